@@ -97,6 +97,11 @@ impl<E: EventType> Events<E> {
             && inner.is_empty()
             && !inner.ended
         {
+            if inner.is_probed {
+                self.queue.after_read(inner);
+                inner = self.queue.inner.lock();
+                continue;
+            }
             let timed_out;
             (inner, timed_out) = self.queue.arrived.wait_until(inner, deadline);
             if timed_out {
@@ -164,7 +169,15 @@ impl<E: EventType> Events<E> {
     /// Whether events wait.
     #[must_use]
     pub fn has_events(&self) -> bool {
-        self.queue.home.is_here() && !self.queue.inner.lock().is_empty()
+        if !self.queue.home.is_here() {
+            return false;
+        }
+        let inner = self.queue.inner.lock();
+        let has_events = !inner.is_empty();
+        if inner.is_probed {
+            self.queue.after_read(inner);
+        }
+        has_events
     }
 
     /// Whether the CLOSED event was read: nothing will follow. Also in a forked child.
@@ -221,6 +234,7 @@ impl<E: EventType> futures_core::Stream for Events<E> {
         }
         inner.woken = false;
         inner.waker = Some(context.waker().clone());
+        self.queue.after_read(inner);
         Poll::Pending
     }
 }

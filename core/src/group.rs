@@ -363,7 +363,22 @@ impl Group {
     /// # Errors
     /// `closed`, `forked`.
     pub fn fence(&self, key: &str) -> Result<Option<u64>> {
-        self.shared.with_engine(|engine, now| Ok(engine.fence(now, self.id, key)))
+        self.shared.with_engine(|engine, now| {
+            engine.group_alive(now, self.id);
+            Ok(engine.fence(now, self.id, key))
+        })
+    }
+
+    /// Returns the fencing token for writes about a key of exclusive work, or `None` if this process must
+    /// not work on it at this moment. Each later worker of the key has a higher token.
+    ///
+    /// Tokens are below 2^53, so they survive JSON, JavaScript and the scripts of Redis. They are the
+    /// numbers of [`fence`](Self::fence) divided by 2048; a store must not mix the two.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn token(&self, key: &str) -> Result<Option<u64>> {
+        Ok(self.fence(key)?.map(seafoam_proto::assignment::token_of))
     }
 
     /// Leaves the group and returns at once. Can be called more than once.
@@ -457,7 +472,10 @@ impl Inboxes {
         let on_read = move |cost, is_end| {
             if let Some(shared) = shared.upgrade() {
                 shared.turn(|engine, now| {
-                    engine.group_read(id, cost);
+                    engine.group_alive(now, id);
+                    if cost > 0 || is_end {
+                        engine.group_read(id, cost);
+                    }
                     if is_end {
                         engine.group_read_to_end(now, id);
                     }
@@ -500,6 +518,13 @@ impl Inboxes {
             state.answers.remove(&ticket);
         }
         true
+    }
+
+    /// Wakes the readers of a group without an event, to see whether its program still runs.
+    pub(crate) fn probe(&self, group: u64) {
+        if let Some(inbox) = self.0.lock().groups.get(&group) {
+            inbox.queue.probe();
+        }
     }
 
     /// The program has merged the state of another member.

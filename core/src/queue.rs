@@ -151,6 +151,8 @@ pub(crate) struct Inner<E = Event> {
     pub(crate) ended: bool,
     /// Whether `on_read` knows that the last event was read.
     end_reported: bool,
+    /// Whether `on_read` must be called when a reader next looks, even if it finds nothing.
+    pub(crate) is_probed: bool,
     pub(crate) waker: Option<Waker>,
     pub(crate) wake: Option<Wake>,
     /// Whether the wake was called and nobody has looked since: one wake for each time that the
@@ -174,6 +176,7 @@ impl<E> Inner<E> {
             closed: None,
             ended: false,
             end_reported: false,
+            is_probed: false,
             waker: None,
             wake: None,
             woken: false,
@@ -337,10 +340,19 @@ impl<E: EventType> Queue<E> {
         let freed = inner.freed();
         let is_end = inner.ended && !inner.end_reported;
         inner.end_reported = inner.ended;
+        let is_probed = std::mem::take(&mut inner.is_probed);
         drop(inner);
-        if freed > 0 || is_end {
+        if freed > 0 || is_end || is_probed {
             on_read(freed, is_end);
         }
+    }
+
+    /// Wakes the readers, and reports the next look of one of them to `on_read`.
+    pub(crate) fn probe(&self) {
+        let mut inner = self.inner.lock();
+        inner.is_probed = true;
+        self.wake(&mut inner);
+        inner.woken = !inner.is_empty(); // the next event needs a wake of its own
     }
 
     /// Changes the maximum number of events, before there are any.

@@ -368,6 +368,8 @@ impl Shared {
                     output.changed |= matches!(event, GroupEvent::Member { .. });
                     self.inboxes.publish(group, event);
                 }
+                Notice::GroupProbe { group } => self.inboxes.probe(group),
+                Notice::JobLease { .. } => {}
                 Notice::GroupCurrent { group } => {
                     self.inboxes.note_current(group);
                     output.changed = true;

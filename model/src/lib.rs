@@ -23,4 +23,4 @@ pub use election::{Election, Fate, Step};
 pub use explore::{Found, explore};
 pub use seafoam_proto::election::rules::Flaws;
 pub use state::{Fault, State};
-pub use work::{BrokenRule, Work, WorkState, WorkStep};
+pub use work::{BrokenRule, Incident, Work, WorkState, WorkStep};

@@ -3,7 +3,7 @@
 
 use std::process::ExitCode;
 
-use seafoam_model::{Work, broken, broken_at_length, explore, rules, rules_at_length};
+use seafoam_model::{Incident, Work, broken, broken_at_length, explore, rules, rules_at_length};
 
 #[expect(clippy::print_stdout, reason = "its output is its purpose")]
 fn main() -> ExitCode {
@@ -21,12 +21,14 @@ fn main() -> ExitCode {
         failed += u32::from(!right);
         println!("model: {name}: {}{found}", if right { "" } else { "NOT AS EXPECTED: " });
     }
-    let work = Work { ticks: 5, asks: 5, slots: 1, broken: None };
-    if only.is_empty() || only.iter().any(|word| "exclusive work".contains(word.as_str())) {
-        println!("model: exclusive work ...");
-        let (states, violated) = work.explore();
+    let is_chosen = only.is_empty() || only.iter().any(|it| "exclusive work".contains(it.as_str()));
+    let incidents = [Incident::Crash, Incident::Handover, Incident::Drop, Incident::DifferentLists];
+    for incident in incidents.into_iter().filter(|_| is_chosen) {
+        let name = format!("exclusive work, {incident:?}");
+        println!("model: {name} ...");
+        let (states, violated) = Work { ticks: 4, asks: 5, incident, broken: None }.explore();
         failed += u32::from(!violated.is_empty());
-        println!("model: exclusive work: {violated:?} of the properties fail in {states} states");
+        println!("model: {name}: {violated:?} of the properties fail in {states} states");
     }
     if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }

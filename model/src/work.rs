@@ -5,15 +5,22 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use seafoam_proto::Time;
-use seafoam_proto::assignment::{Ask, Assigner, Assignment, Slots, Worker};
-use stateright::{Checker, Model, Property};
+use seafoam_proto::assignment::{
+    Ask, Assigner, Assignment, KeySet, Offer, TERM_STEP, Tenure, Worker,
+};
+use stateright::{Checker, HasDiscoveries, Model, Property};
 
 const WORKERS: usize = 2;
 /// Duration of a permit, and the time after which the leader regards it as expired.
 const PERMIT: Duration = Duration::from_micros(2);
 const HOLD: Duration = Duration::from_micros(2);
-/// Two workers in one process confirm under different ids.
+const FIRST_TERM: u64 = 1;
+const SECOND_TERM: u64 = FIRST_TERM + TERM_STEP;
+/// The ids under which a program confirms the end of its work on removed keys, and on a dropped one.
 const STOP_ID: u64 = 9;
+const DROP_ID: u64 = 10;
+/// Hashes of two keys of the only slot.
+const KEYS: [u32; 2] = [0, 1024];
 
 /// A rule that the model breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,8 +31,29 @@ pub enum BrokenRule {
     ShortHold,
     /// A permit counts from the arrival of the answer.
     LateStart,
+    /// A worker takes the duration of its permit from its own, longer lease.
+    OwnLease,
     /// A program confirms that it has stopped before it has.
     EarlyStop,
+    /// A worker keeps no note of a key that its program has dropped and is still stopping.
+    ForgottenDrop,
+    /// The handover note lists no holders.
+    EmptyNote,
+    /// A worker accepts answers of the last leader after it has reported to the next one.
+    LateAnswer,
+}
+
+/// What can happen in a run, besides messages and time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Incident {
+    /// The leader is lost, and the next one knows nothing.
+    Crash,
+    /// The next leader gets the handover note.
+    Handover,
+    /// A program drops its keys from its list.
+    Drop,
+    /// Each worker lists only one of the two keys of the slot, and the leader is lost.
+    DifferentLists,
 }
 
 /// The limits of one exploration.
@@ -35,8 +63,8 @@ pub struct Work {
     pub ticks: u64,
     /// Number of questions that the workers ask.
     pub asks: u8,
-    /// Number of slots.
-    pub slots: u16,
+    /// What happens once.
+    pub incident: Incident,
     /// The rule that is broken, if any.
     pub broken: Option<BrokenRule>,
 }
@@ -45,10 +73,12 @@ pub struct Work {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Side {
     worker: Worker,
-    /// The slots on which the program works.
-    busy: Slots,
-    /// Time of the last question.
-    asked: Time,
+    /// The keys on which the program works.
+    busy: KeySet,
+    /// Whether the program has dropped its keys from its list.
+    has_dropped: bool,
+    /// The term of the leader that the worker knows.
+    term: u64,
 }
 
 /// A state of the model.
@@ -57,26 +87,28 @@ pub struct WorkState {
     now: Time,
     asks_left: u8,
     sides: [Side; WORKERS],
-    /// The term of the present leader, and its state after the first question.
+    /// The term of the present leader, and its state.
     term: u64,
-    leader: Option<Assigner>,
+    leader: Assigner,
     asks: BTreeSet<(usize, Ask)>,
     answers: BTreeSet<(usize, Assignment)>,
 }
 
 /// A step of the model.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WorkStep {
     /// Time passes.
     Tick,
     /// The next leader takes over.
     NextLeader,
-    /// A worker asks the leader.
-    Ask(usize),
+    /// A worker asks the leader of a term.
+    Ask(usize, u64),
     /// A question arrives, perhaps again.
     Question(usize, Ask),
     /// An answer arrives, perhaps again.
     Answer(usize, Assignment),
+    /// A program drops its keys from its list.
+    Drop(usize),
     /// A program has stopped what it was told to stop.
     Stop(usize),
 }
@@ -86,37 +118,45 @@ impl Model for Work {
     type Action = WorkStep;
 
     fn init_states(&self) -> Vec<WorkState> {
-        vec![WorkState {
+        let side = |_| {
+            let (worker, busy) = (Worker::new(Time::ZERO), KeySet::default());
+            Side { worker, busy, has_dropped: false, term: FIRST_TERM }
+        };
+        let state = self.leader(FIRST_TERM, Time::ZERO, Vec::new()).map(|leader| WorkState {
             now: Time(1),
             asks_left: self.asks,
-            sides: std::array::from_fn(|_| Side {
-                worker: Worker::new(Time::ZERO),
-                busy: Slots::default(),
-                asked: Time::ZERO,
-            }),
-            term: 1,
-            leader: Assigner::new(Time::ZERO, Duration::ZERO, 1, self.slots)
-                .map(|it| it.hold(HOLD)),
+            sides: std::array::from_fn(side),
+            term: FIRST_TERM,
+            leader,
             asks: BTreeSet::new(),
             answers: BTreeSet::new(),
-        }]
+        });
+        state.into_iter().collect()
     }
 
     fn actions(&self, state: &WorkState, steps: &mut Vec<WorkStep>) {
         if state.now.0 < self.ticks {
             steps.push(WorkStep::Tick);
         }
-        if state.term == 1 {
+        let drops = self.incident == Incident::Drop;
+        if state.term == FIRST_TERM && !drops {
             steps.push(WorkStep::NextLeader);
         }
-        for place in 0..WORKERS {
-            if state.asks_left > 0 && state.sides[place].asked < state.now {
-                steps.push(WorkStep::Ask(place));
+        for (place, side) in state.sides.iter().enumerate() {
+            if state.asks_left > 0 && side.worker.asked() < state.now {
+                // Only a handover depends on whether a worker knows the next leader.
+                let known =
+                    if self.incident == Incident::Handover { side.term } else { state.term };
+                let terms = BTreeSet::from([known, state.term]);
+                steps.extend(terms.into_iter().map(|term| WorkStep::Ask(place, term)));
+            }
+            if drops && !side.busy.is_empty() {
+                steps.push(WorkStep::Drop(place));
             }
             steps.push(WorkStep::Stop(place));
         }
-        steps.extend(state.asks.iter().map(|(place, ask)| WorkStep::Question(*place, *ask)));
-        steps.extend(state.answers.iter().map(|(place, it)| WorkStep::Answer(*place, *it)));
+        steps.extend(state.asks.iter().cloned().map(|(place, it)| WorkStep::Question(place, it)));
+        steps.extend(state.answers.iter().cloned().map(|(place, it)| WorkStep::Answer(place, it)));
     }
 
     fn next_state(&self, last: &WorkState, step: WorkStep) -> Option<WorkState> {
@@ -128,32 +168,42 @@ impl Model for Work {
                     // The program has stopped when its permit ends.
                     side.worker.expire(state.now, STOP_ID);
                     if state.now >= side.worker.until() {
-                        side.worker.stopped(STOP_ID);
-                        side.busy = Slots::default();
+                        side.worker.stopped_all();
+                        side.busy = KeySet::default();
                     }
                 }
             }
-            WorkStep::NextLeader => (state.term, state.leader) = (2, None),
-            WorkStep::Ask(place) => {
-                state.asks_left -= 1;
-                state.sides[place].asked = state.now;
-                state.asks.insert((place, state.sides[place].worker.ask(state.now, 1)));
+            WorkStep::NextLeader => {
+                (state.term, state.leader) = (SECOND_TERM, self.successor(last)?)
             }
+            WorkStep::Ask(place, term) => self.ask(&mut state, place, term),
             WorkStep::Question(place, ask) => {
                 // The same leader ignores a repetition, but the next one may get it.
-                if state.term == 2 {
-                    state.asks.remove(&(place, ask));
+                if state.term == SECOND_TERM || self.incident == Incident::Drop {
+                    state.asks.remove(&(place, ask.clone()));
                 }
-                self.answer(&mut state, place, &ask);
+                let (id, name) = (u32::from(place == 0) + 1, ["b", "a"][place].into());
+                if state.leader.on_ask(state.now, id, &name, &ask) {
+                    let answer = state.leader.answer(state.now, id, &ask, || true);
+                    state.answers.extend(answer.map(|answer| (place, answer)));
+                }
             }
             WorkStep::Answer(place, answer) => {
-                state.answers.remove(&(place, answer)); // a repetition is ignored
+                state.answers.remove(&(place, answer.clone())); // a repetition is ignored
                 self.receive(&mut state, place, answer);
+            }
+            WorkStep::Drop(place) => {
+                let side = &mut state.sides[place];
+                let is_first = !std::mem::replace(&mut side.has_dropped, true);
+                if is_first && self.broken != Some(BrokenRule::ForgottenDrop) {
+                    side.worker.stop(side.worker.keys().clone(), DROP_ID);
+                }
             }
             WorkStep::Stop(place) => {
                 let side = &mut state.sides[place];
-                side.worker.stopped(STOP_ID);
-                side.busy = side.worker.slots();
+                side.worker.stopped_all();
+                side.busy =
+                    if side.has_dropped { KeySet::default() } else { side.worker.keys().clone() };
             }
         }
         if self.broken != Some(BrokenRule::LateStart) {
@@ -165,53 +215,82 @@ impl Model for Work {
 
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
-            Property::always("one worker at most works on a slot", |model, state: &WorkState| {
-                (0..model.slots).all(|slot| {
-                    let mut sides = state.sides.iter().filter(|side| side.busy.contains(slot));
-                    sides.next().is_none() || sides.next().is_none()
-                })
+            Property::always("one worker at most works on a key", |_, state: &WorkState| {
+                KEYS.iter().all(|key| !state.sides.iter().all(|side| side.busy.contains(*key)))
             }),
             // Without these, a model in which nothing happens would pass.
-            Property::sometimes("a slot moves to the other worker", |_, state: &WorkState| {
-                state.sides.iter().all(|side| side.worker.version() > 0) && state.term == 1
+            Property::sometimes("keys move to the other worker", |_, state: &WorkState| {
+                state.sides.iter().all(|side| side.worker.version() > 0)
             }),
-            Property::sometimes("the next leader gives slots", |_, state: &WorkState| {
-                let given = |side: &Side| side.worker.version() >> 18 == 2;
-                state.sides.iter().any(|side| given(side) && !side.busy.is_empty())
-            }),
+            Property::sometimes(
+                "the incident has its effect",
+                |model: &Self, state: &WorkState| {
+                    let mut working = state.sides.iter().filter(|side| !side.busy.is_empty());
+                    let is_new = |side: &Side| side.worker.version() >> 18 >= SECOND_TERM;
+                    match model.incident {
+                        Incident::Crash => working.any(is_new),
+                        Incident::Handover => working.any(is_new) && state.now < Time(1) + HOLD,
+                        Incident::Drop => working.any(|side| side.has_dropped),
+                        Incident::DifferentLists => working.count() == WORKERS,
+                    }
+                },
+            ),
         ]
     }
 }
 
 impl Work {
-    fn answer(&self, state: &mut WorkState, place: usize, ask: &Ask) {
+    fn leader(&self, term: u64, ready: Time, holders: Vec<(u32, Time)>) -> Option<Assigner> {
         let hold = if self.broken == Some(BrokenRule::ShortHold) { PERMIT / 2 } else { HOLD };
-        let wait = if self.broken == Some(BrokenRule::NoWait) { Duration::ZERO } else { hold };
-        let new = || Assigner::new(state.now, wait, state.term, self.slots).map(|it| it.hold(hold));
-        let Some(mut leader) = state.leader.take().or_else(new) else { return };
-        let (id, name) = (u32::from(place == 0) + 1, ["b", "a"][place].into());
-        let answer = leader.on_ask(state.now, id, &name, ask);
-        state.answers.extend(answer.map(|answer| (place, answer)));
-        state.leader = Some(leader);
+        Assigner::new(Tenure { term, permit: PERMIT, hold, ready }, holders, 1)
+    }
+
+    fn successor(&self, state: &WorkState) -> Option<Assigner> {
+        let knows_all = matches!(self.broken, Some(BrokenRule::NoWait | BrokenRule::EmptyNote));
+        if knows_all {
+            self.leader(SECOND_TERM, Time::ZERO, Vec::new())
+        } else if self.incident == Incident::Handover {
+            self.leader(SECOND_TERM, Time::ZERO, state.leader.holders(state.now).collect())
+        } else {
+            self.leader(SECOND_TERM, state.now + HOLD, Vec::new())
+        }
+    }
+
+    fn ask(&self, state: &mut WorkState, place: usize, term: u64) {
+        let lacks = (self.incident == Incident::DifferentLists).then_some(KEYS[place]);
+        let offer = Offer { weight: 1, declined: KeySet::of_keys(lacks), takes_exceptions: true };
+        let side = &mut state.sides[place];
+        side.term = term;
+        let noted = if self.broken == Some(BrokenRule::LateAnswer) { FIRST_TERM } else { term };
+        let ask = Ask { term, ..side.worker.ask(state.now, noted, offer) };
+        state.asks.insert((place, ask));
+        state.asks_left -= 1;
     }
 
     fn receive(&self, state: &mut WorkState, place: usize, mut answer: Assignment) {
         if self.broken == Some(BrokenRule::LateStart) {
-            answer.sent = state.now;
+            answer.permit += state.now.since(answer.sent);
+        } else if self.broken == Some(BrokenRule::OwnLease) {
+            answer.permit *= 2;
         }
         let side = &mut state.sides[place];
-        if let Some(change) = side.worker.on_answer(state.now, &answer, PERMIT, STOP_ID) {
-            side.busy = side.busy.and(&change.added);
-            if self.broken == Some(BrokenRule::EarlyStop) {
-                side.worker.stopped(STOP_ID);
-            }
+        let Some(change) = side.worker.on_answer(state.now, &answer, STOP_ID) else { return };
+        if !side.has_dropped {
+            side.busy = side.busy.union(&change.added);
+        }
+        // The program gets no event about keys that it does not list.
+        if side.has_dropped || self.broken == Some(BrokenRule::EarlyStop) {
+            side.worker.stopped(STOP_ID);
         }
     }
 
     /// Explores all states. Returns their number and the names of the properties that do not hold.
     #[must_use]
     pub fn explore(self) -> (usize, Vec<&'static str>) {
-        let checker = self.checker().spawn_bfs().join();
+        // A broken rule needs only one violation.
+        let enough =
+            if self.broken.is_some() { HasDiscoveries::AnyFailures } else { HasDiscoveries::All };
+        let checker = self.checker().finish_when(enough).spawn_bfs().join();
         let found = checker.discoveries();
         let violated = self.properties().into_iter().filter(|property| {
             // A discovery is an example of "sometimes", and a violation of "always".

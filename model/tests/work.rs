@@ -1,23 +1,32 @@
-//! Checks the rules of exclusive work, and that breaking any of them lets two workers work on one
-//! slot.
+//! Checks the rules of exclusive work, and that breaking any of them lets two workers work on one key.
 
+use seafoam_model::Incident::{Crash, DifferentLists, Drop, Handover};
 use seafoam_model::{BrokenRule, Work};
 
-const EXCLUSIVE: &str = "one worker at most works on a slot";
+const EXCLUSIVE: &str = "one worker at most works on a key";
 
 #[test]
-fn one_worker_at_most_works_on_a_slot() {
-    let (states, violated) = Work { ticks: 3, asks: 4, slots: 1, broken: None }.explore();
-    println!("{states} states");
-    assert!(violated.is_empty(), "{violated:?}");
+fn one_worker_at_most_works_on_a_key() {
+    for (incident, asks) in [(Crash, 4), (Handover, 3), (Drop, 4), (DifferentLists, 3)] {
+        let (states, violated) = Work { ticks: 3, asks, incident, broken: None }.explore();
+        println!("{incident:?}: {states} states");
+        assert!(violated.is_empty(), "{incident:?}: {violated:?}");
+    }
 }
 
 #[test]
-fn each_broken_rule_lets_two_workers_work_on_a_slot() {
-    use BrokenRule::{EarlyStop, LateStart, NoWait, ShortHold};
-    for broken in [NoWait, ShortHold, LateStart, EarlyStop] {
-        let work = Work { ticks: 3, asks: 5, slots: 1, broken: Some(broken) };
-        let (states, violated) = work.explore();
+fn each_broken_rule_lets_two_workers_work_on_a_key() {
+    for (broken, incident, asks) in [
+        (BrokenRule::NoWait, Crash, 2),
+        (BrokenRule::ShortHold, Crash, 2),
+        (BrokenRule::LateStart, Crash, 2),
+        (BrokenRule::OwnLease, Crash, 2),
+        (BrokenRule::EarlyStop, Drop, 5),
+        (BrokenRule::ForgottenDrop, Drop, 5),
+        (BrokenRule::EmptyNote, Handover, 2),
+        (BrokenRule::LateAnswer, Handover, 3),
+    ] {
+        let (states, violated) = Work { ticks: 3, asks, incident, broken: Some(broken) }.explore();
         println!("{broken:?}: {states} states");
         assert!(violated.contains(&EXCLUSIVE), "{broken:?} does no harm in the model");
     }

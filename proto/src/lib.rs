@@ -57,8 +57,9 @@ pub use api::validity::{
 };
 pub use api::value::{LeaderScope, Profile};
 pub use engine::{Engine, LocalNode, Others, Size};
-pub use groups::assignment;
+pub use groups::work_view::{AssignedWork, LocalKey, LocalWork};
 pub use groups::{GroupAction, GroupFlow, GroupFrame, GroupFrameHead, GroupFrameKind};
+pub use groups::{assignment, check_job_name};
 pub use key_rotation::Goal;
 pub use output::{Change, Notice, StreamFailure, StreamKind, TcpProbeResult, Transmit};
 pub use sorted::SortedMap;

@@ -81,6 +81,8 @@ pub const GROUP_NAME_BYTES: usize = 64;
 pub const GROUP_NAMES_BYTES: usize = 200;
 /// Maximum weight of a member that shares work.
 pub const GROUP_WEIGHT: u8 = 100;
+/// Maximum number of jobs that one node waits for or holds.
+pub const JOBS: usize = 256;
 /// Maximum number of keys that the members of a group share.
 pub const GROUP_KEYS: usize = 100_000;
 /// Maximum length of such a key, in bytes.

@@ -156,6 +156,20 @@ pub enum Notice {
         /// Id of the group.
         group: u64,
     },
+    /// The engine wants to know whether the program of a group still runs. Call
+    /// [`crate::Engine::group_alive`] when the program next looks for events of the group.
+    GroupProbe {
+        /// Id of the group.
+        group: u64,
+    },
+    /// This node has got a job, has renewed its permit for it, or has lost it.
+    JobLease {
+        /// Name of the job.
+        job: Arc<str>,
+        /// The term and the end of the permit, or `None` if the node does not hold the job. Compare the
+        /// end with the clock before each use.
+        lease: Option<(u64, Time)>,
+    },
     /// Result of a message to members of a group.
     GroupSent {
         /// Number that was passed to [`crate::Engine::send_to_group`].

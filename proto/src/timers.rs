@@ -59,7 +59,7 @@ pub(crate) enum Timer {
     GroupWork(u64),
     /// Lets the program take part in the work of a group again, after it has failed.
     GroupPause(u64),
-    /// Asks the leader again for exclusive work, or ends that work.
+    /// Asks the leader again for exclusive work or a job, or ends that work.
     GroupLease(u64),
     /// Ends a request to members of a group.
     GroupRequest(u64),

@@ -351,6 +351,7 @@ impl World {
                     }
                     self.seen_in_groups.push(SeenInGroup { at: self.now, by: node, group, event });
                 }
+                Notice::GroupProbe { group } => read.push((group, 0)),
                 Notice::Lease(lease) => leases.push(lease),
                 Notice::Left => host.left = true,
                 outcome @ (Notice::Pong { .. }
@@ -360,6 +361,7 @@ impl World {
                 | Notice::Receipt { .. }
                 | Notice::GroupSent { .. }
                 | Notice::GroupCurrent { .. }
+                | Notice::JobLease { .. }
                 | Notice::GroupAnswer { .. }
                 | Notice::NameTaken { .. }) => {
                     self.notices.push((node, outcome));
@@ -394,7 +396,10 @@ impl World {
         let now = host.clock.at(self.now);
         let Some(engine) = &mut host.engine else { return };
         for (group, cost) in read {
-            engine.group_read(*group, *cost);
+            engine.group_alive(now, *group);
+            if *cost > 0 {
+                engine.group_read(*group, *cost);
+            }
         }
         for id in stopped {
             let answered = engine.reply(now, *id, Ok(std::sync::Arc::default()));

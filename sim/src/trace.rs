@@ -120,6 +120,8 @@ impl Trace {
                     None => self.text(format_args!("group {group} {event:?}")),
                 }
             }
+            Notice::GroupProbe { group } => self.text(format_args!("group probe {group}")),
+            Notice::JobLease { job, lease } => self.text(format_args!("job {job} {lease:?}")),
             Notice::GroupCurrent { group } => self.text(format_args!("group current {group}")),
             Notice::GroupSent { ticket, number, confirmed, missing } => {
                 let (confirmed, missing) = (confirmed.len(), missing.len());

@@ -64,11 +64,11 @@ impl Election {
         Some((ctx.members.name_of(short_id), term))
     }
 
-    /// Returns the leader of the whole cluster that the host program knows, or `None` if there is none
-    /// or each datacenter has its own.
-    pub(crate) fn cluster_leader(&self, ctx: &Context) -> Option<MemberId> {
-        let (short_id, _) = self.announcements.reported.filter(|_| self.is_for_cluster())?;
-        ctx.members.by_short_id(short_id)
+    /// Returns the leader of the whole cluster that the host program knows and its term, or `None` if
+    /// there is none or each datacenter has its own.
+    pub(crate) fn cluster_leader(&self, ctx: &Context) -> Option<(MemberId, u64)> {
+        let (short_id, term) = self.announcements.reported.filter(|_| self.is_for_cluster())?;
+        Some((ctx.members.by_short_id(short_id)?, term))
     }
 
     /// Returns true if a leader is known.

@@ -9,8 +9,10 @@ use crate::election::messages::own_owner;
 use crate::election::rules::{
     Accepted, CANDIDATES_PER_LEASE, Candidate, Flaws, Next, Promise, Timing,
 };
+use crate::election::succession::Succession;
 use crate::election::transfer::{LeadershipTransfer, Release};
 use crate::election::{Effects, Election, LocalState, bit, wall_term};
+use crate::groups::assignment::TERM_STEP;
 use crate::output::Notice;
 use crate::time::Time;
 use crate::wire::{ElectionMessage, NO_DATACENTER};
@@ -55,6 +57,7 @@ pub(super) struct Campaign {
     /// The lease that this node is giving back.
     pub(super) release: Option<Release>,
     pub(super) transfer: LeadershipTransfer,
+    succession: Succession,
 }
 
 impl Campaign {
@@ -73,6 +76,7 @@ impl Campaign {
             term: None,
             release: None,
             transfer: LeadershipTransfer::default(),
+            succession: Succession::default(),
         }
     }
 
@@ -112,11 +116,6 @@ impl Election {
     pub(crate) fn leads_cluster(&self, now: Time) -> Option<u64> {
         let candidate = self.campaign.candidate.as_ref().filter(|_| self.is_for_cluster())?;
         candidate.leads(now, &self.timing).map(|(term, _)| term)
-    }
-
-    /// Returns the duration of a lease.
-    pub(crate) const fn lease(&self) -> Duration {
-        self.timing.lease
     }
 
     /// Returns true if this node leads, as the host program knows it.
@@ -229,8 +228,8 @@ impl Election {
             let until = now + self.timing.record;
             let release = release.unwrap_or_default().begin(now, ballot, self.voters.len(), until);
             self.campaign.release = Some(release);
-            self.release_tick(ctx, now);
         }
+        self.effects.ended = true;
         // The other candidates come first.
         self.campaign.next_round = self.campaign_time(ctx, now + self.timing.lease);
     }
@@ -240,7 +239,9 @@ impl Election {
         let voters = u8::try_from(self.voters.len()).unwrap_or(u8::MAX);
         let campaign = &mut self.campaign;
         campaign.candidate.take_if(|candidate| candidate.owner() != me);
-        let candidate = campaign.candidate.get_or_insert_with(|| Candidate::new(me, voters));
+        let new = || Candidate::new(me, voters).with_term_step(TERM_STEP);
+        let candidate = campaign.candidate.get_or_insert_with(new);
+        campaign.succession.begin_round();
         candidate.learn_term(self.announcements.term());
         if pre_vote {
             candidate.pre_vote(now, &self.timing);
@@ -269,13 +270,16 @@ impl Election {
         now: Time,
         local: LocalState,
         index: u8,
-        promise: &Promise,
+        (promise, attached): (&Promise, &[u8]),
     ) {
         let Some(candidate) = &mut self.campaign.candidate else { return };
         let is_current = candidate.round(now).is_some_and(|(it, _)| it.ballot == promise.ballot);
         // A repeated answer of the same lighthouse does not count.
         if is_current && candidate.unanswered() & bit(index) != 0 {
             self.campaign.answered = now;
+        }
+        if is_current && !promise.pre_vote {
+            self.campaign.succession.on_promise(now, index, promise, attached);
         }
         let wall_term = wall_term(ctx, now);
         let flaws = Flaws::default();
@@ -359,6 +363,14 @@ impl Election {
 
     /// Leads, or continues to lead, after a majority granted the lease in this term.
     fn lead(&mut self, ctx: &mut Context, now: Time, term: u64, may_lead: bool) {
+        if self.campaign.term != Some(term) {
+            let quorum = self.quorum();
+            let inheritance = self.campaign.succession.inherit(now, term, quorum);
+            match self.campaign.term {
+                None => self.effects.began = Some((term, inheritance)),
+                Some(_) => self.effects.continued = Some(term),
+            }
+        }
         if !may_lead {
             // Give the lease back. The host program does not know of it yet.
             self.campaign.term.get_or_insert(term);

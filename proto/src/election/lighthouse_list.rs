@@ -318,7 +318,7 @@ impl Election {
         self.send_to_voters(ctx, unanswered, ElectionMessage::ListAsk(ballot));
         if let Some(list) = proposed {
             let message = ElectionMessage::ListSet { ballot, term };
-            self.send_list_to_voters(ctx, not_accepted, message, &list);
+            self.send_to_voters_with(ctx, not_accepted, message, list.as_bytes());
         }
     }
 
@@ -422,7 +422,7 @@ impl Election {
             None => (0, Arc::default()),
         };
         let message = ElectionMessage::ListTell { place, ballot, durable, written, term };
-        self.send_with_list(ctx, to, message, &list);
+        self.send_with(ctx, to, message, list.as_bytes());
     }
 
     // The members learn of a new list.
@@ -443,7 +443,7 @@ impl Election {
         let version = self.list.version;
         let list = if version == 0 { Arc::default() } else { render(&self.list.entries) };
         let ballot = Ballot { counter: 0, owner: own_owner(ctx) };
-        self.send_with_list(ctx, to, ElectionMessage::ListNews { ballot, version }, &list);
+        self.send_with(ctx, to, ElectionMessage::ListNews { ballot, version }, list.as_bytes());
     }
 
     /// Handles the list of another member: changes to it if it is later, and answers with the

@@ -43,8 +43,8 @@ pub(super) fn member_of(ctx: &Context, owner: Owner) -> Option<MemberId> {
 }
 
 impl Election {
-    /// Handles a message that `sender` sent from its own address. `list` is the list of lighthouses
-    /// that some messages carry.
+    /// Handles a message that `sender` sent from its own address. `attached` is what some messages
+    /// carry: a list of lighthouses, or a handover note.
     pub(crate) fn on_message(
         &mut self,
         ctx: &mut Context,
@@ -52,10 +52,10 @@ impl Election {
         local: LocalState,
         sender: MemberId,
         configuration: u64,
-        (message, list): (&ElectionMessage, &[u8]),
+        (message, attached): (&ElectionMessage, &[u8]),
     ) -> Effects {
-        let list = std::str::from_utf8(list).unwrap_or_default();
         if let ElectionMessage::ListNews { version, .. } = message {
+            let list = std::str::from_utf8(attached).unwrap_or_default();
             self.on_list_update(ctx, now, sender, *version, list);
             self.handle_own_messages(ctx, now, local);
         } else if self.configuration != configuration {
@@ -64,7 +64,7 @@ impl Election {
             self.warn_of_other_configuration(ctx, now, sender);
         } else {
             self.detect_voter_pause(ctx, now);
-            self.dispatch(ctx, now, local, sender, (message, list));
+            self.dispatch(ctx, now, local, sender, (message, attached));
             self.handle_own_messages(ctx, now, local);
         }
         self.take_effects()
@@ -113,8 +113,8 @@ impl Election {
     /// Handles the messages that this node sent to itself, and the answers to them.
     pub(super) fn handle_own_messages(&mut self, ctx: &mut Context, now: Time, local: LocalState) {
         // This ends, because each message leads to a later step of a round.
-        while let Some((message, list)) = self.own_messages.pop_front() {
-            self.dispatch(ctx, now, local, SELF, (&message, &list));
+        while let Some((message, attached)) = self.own_messages.pop_front() {
+            self.dispatch(ctx, now, local, SELF, (&message, &attached));
         }
     }
 
@@ -125,8 +125,9 @@ impl Election {
         now: Time,
         local: LocalState,
         sender: MemberId,
-        (message, list): (&ElectionMessage, &str),
+        (message, attached): (&ElectionMessage, &[u8]),
     ) {
+        let list = std::str::from_utf8(attached).unwrap_or_default();
         let is_owner = owner_of(ctx, sender) == Some(message.ballot().owner);
         let index = self.index_of_member(ctx, sender);
         match message {
@@ -137,12 +138,13 @@ impl Election {
                 self.on_accept(ctx, now, local, sender, accept);
             }
             ElectionMessage::Release { ballot, successor } if is_owner => {
+                self.keep_note(now, local, attached);
                 self.on_release(ctx, now, local, sender, (*ballot, *successor));
             }
             ElectionMessage::Handoff(_) if is_owner => self.on_handoff(ctx, now, local),
             ElectionMessage::TermAsk(ballot) if is_owner => self.reply_term(ctx, sender, *ballot),
             ElectionMessage::Promise { place, vote } if index == Some(*place) => {
-                self.on_promise(ctx, now, local, *place, vote);
+                self.on_promise(ctx, now, local, *place, (vote, attached));
             }
             ElectionMessage::Accepted { place, grant, durable } if index == Some(*place) => {
                 self.on_accepted(ctx, now, local, *place, (grant, *durable));
@@ -197,29 +199,31 @@ impl Election {
 
     /// Sends a message to one member.
     pub(super) fn send(&mut self, ctx: &mut Context, to: MemberId, message: ElectionMessage) {
-        self.send_with_list(ctx, to, message, &Arc::default());
+        self.send_with(ctx, to, message, &[]);
     }
 
-    /// Sends a message that carries a list of lighthouses.
-    pub(super) fn send_with_list(
+    /// Sends a message that carries a list of lighthouses or a handover note.
+    pub(super) fn send_with(
         &mut self,
         ctx: &mut Context,
         to: MemberId,
         message: ElectionMessage,
-        list: &Arc<str>,
+        attached: &[u8],
     ) {
         if to == SELF {
-            self.own_messages.push_back((message, Arc::clone(list)));
+            self.own_messages.push_back((message, attached.into()));
             return;
         }
         let Some(address) = ctx.members.get(to).map(|member| member.address()) else { return };
+        let is_note =
+            matches!(message, ElectionMessage::Release { .. } | ElectionMessage::Promise { .. });
         let (from, configuration) = (ctx.short_id(), self.configuration);
         let message = Message::Elect { from, configuration, word: message };
         let max_bytes = ctx.settings.max_datagram_bytes as usize;
         let mut bytes = Vec::with_capacity(128);
         let mut packet = PacketWriter::new(&mut bytes, ctx.cluster_tag, &message, max_bytes);
-        // `change_lighthouses` refuses lists that do not fit.
-        if !list.is_empty() && !packet.push(&Record::Piece(list.as_bytes().into())) {
+        // `change_lighthouses` refuses lists that do not fit. Without a note, the next leader waits longer.
+        if !attached.is_empty() && !packet.push(&Record::Piece(attached.into())) && !is_note {
             return;
         }
         ctx.stats.election_sent += 1;
@@ -233,20 +237,20 @@ impl Election {
         voters: u16,
         message: ElectionMessage,
     ) {
-        self.send_list_to_voters(ctx, voters, message, &Arc::default());
+        self.send_to_voters_with(ctx, voters, message, &[]);
     }
 
-    /// Sends a message that carries a list to a set of lighthouses.
-    pub(super) fn send_list_to_voters(
+    /// Sends a message that carries a list or a note to a set of lighthouses.
+    pub(super) fn send_to_voters_with(
         &mut self,
         ctx: &mut Context,
         voters: u16,
         message: ElectionMessage,
-        list: &Arc<str>,
+        attached: &[u8],
     ) {
         for index in (0..16_u8).filter(|index| voters >> index & 1 != 0) {
             if let Some(id) = self.member_at(ctx, index) {
-                self.send_with_list(ctx, id, message, list);
+                self.send_with(ctx, id, message, attached);
             }
         }
     }

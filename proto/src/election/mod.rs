@@ -13,6 +13,7 @@ mod list_file;
 mod messages;
 mod recovery;
 pub mod rules;
+mod succession;
 mod term_file;
 mod transfer;
 mod view;
@@ -26,6 +27,7 @@ use std::sync::Arc;
 
 pub(crate) use lighthouse_list::refused;
 pub use list_file::{AcceptedList, ListFile};
+pub(crate) use succession::Inheritance;
 pub use term_file::{StoredTerm, TermFile};
 pub(crate) use transfer::not_leader;
 pub use view::{ElectionView, VoterView};
@@ -65,7 +67,7 @@ pub(crate) struct Election {
     voter: Option<Voter>,
     announcements: LeaderAnnouncements,
     /// Messages from this node to itself.
-    own_messages: VecDeque<(ElectionMessage, Arc<str>)>,
+    own_messages: VecDeque<(ElectionMessage, Arc<[u8]>)>,
     list: LighthouseList,
     /// Time of the last warning about a node with another configuration.
     configuration_warned: Option<Time>,
@@ -102,6 +104,12 @@ impl LocalState {
 pub(crate) struct Effects {
     /// The new list of lighthouses, if it has changed.
     pub(crate) lighthouses: Option<Vec<LighthouseEntry>>,
+    /// This node has been elected in this term.
+    pub(crate) began: Option<(u64, Inheritance)>,
+    /// This node continues to lead, but in this higher term.
+    pub(crate) continued: Option<u64>,
+    /// The tenure of this node has ended. The engine must call [`Election::release_lease`].
+    pub(crate) ended: bool,
 }
 
 impl Election {

@@ -143,7 +143,7 @@ impl Election {
         }
         recovery.result = Some(highest);
         recovery.next = now + QUERY_INTERVAL;
-        self.persist_term(ctx, highest);
+        self.persist_term(ctx, now, highest);
         true
     }
 

@@ -52,12 +52,21 @@ impl Node {
                 has_gossiped = true;
             } else {
                 let effects = self.election.on_timer(&mut self.ctx, self.now, local);
-                assert_eq!(effects, Effects::default());
+                self.apply(&effects, local);
             }
             self.now = self.now.max(self.ctx.timers.next().min(end));
         }
         self.now = end;
         (has_gossiped, self.election.is_leading())
+    }
+
+    /// Does what the engine does with the effects of a call.
+    fn apply(&mut self, effects: &Effects, local: LocalState) {
+        assert_eq!(effects.lighthouses, None);
+        if effects.ended {
+            let effects = self.election.release_lease(&mut self.ctx, self.now, local, None);
+            assert_eq!(effects, Effects::default());
+        }
     }
 
     /// Returns whether a gossip round is scheduled.
@@ -121,7 +130,7 @@ fn a_node_that_may_not_lead_neither_campaigns_nor_keeps_its_lease() {
         assert!(node.run(Duration::from_secs(20), VALID).1);
         assert!(node.lease().is_some());
         let effects = node.election.on_candidacy_changed(&mut node.ctx, node.now, local);
-        assert_eq!(effects, Effects::default());
+        assert!(effects.ended);
         assert!(node.will_gossip() && !node.election.is_leading(), "{local:?}");
         assert_eq!(node.lease(), None);
     }
@@ -135,6 +144,7 @@ fn only_the_leader_can_resign() {
     assert_eq!(effects, Effects::default());
     let _ = node.run(Duration::from_secs(20), VALID);
     let (result, effects) = node.election.resign(&mut node.ctx, node.now, VALID, 2);
-    assert!(result.is_ok() && effects == Effects::default() && node.will_gossip());
+    node.apply(&effects, VALID);
+    assert!(result.is_ok() && effects.ended && node.will_gossip());
     assert!(node.ctx.notices.contains(&Notice::Resigned { ticket: 2, done: true }));
 }

@@ -39,15 +39,17 @@ pub(super) struct Release {
     successor: Option<Arc<str>>,
     /// The call of the host program that waits for the end.
     ticket: Option<u64>,
+    /// The handover note, and until when the release carries it.
+    note: (Arc<[u8]>, Time),
 }
 
 impl Release {
-    /// Starts the release of this ballot. `until` is the end of the lighthouses' records.
+    /// Prepares the release of this ballot, which [`Election::release_lease`] sends. `until` is the end of the lighthouses' records.
     pub(super) fn begin(self, now: Time, ballot: Ballot, voters: usize, until: Time) -> Self {
         let unacknowledged = u16::try_from((1_u32 << voters) - 1).unwrap_or(u16::MAX);
         let has_successor = self.successor.is_some();
         let until = if has_successor { until.max(now + SUCCESSOR_TIMEOUT) } else { until };
-        Self { ballot, unacknowledged, voters, until, next: now, ..self }
+        Self { ballot, unacknowledged, voters, until, next: Time::NEVER, ..self }
     }
 
     /// Returns the time of the next thing to do.
@@ -196,6 +198,42 @@ impl Election {
         first.map(|(_, member)| Arc::clone(&member.identity.name))
     }
 
+    /// Gives the lease up, so that the next tenure has a new term.
+    pub(crate) fn renew_term(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        local: LocalState,
+    ) -> Effects {
+        if self.give_up(ctx, now, local, Release::default()).is_ok() {
+            let name = ctx.me().identity.name;
+            let text = format!("{name}: resigns, because exclusive work needs a new term");
+            ctx.log(LogLevel::Info, text);
+        }
+        self.take_effects()
+    }
+
+    /// Sends the release of a tenure that has just ended, with its handover note.
+    pub(crate) fn release_lease(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        local: LocalState,
+        note: Option<Vec<u8>>,
+    ) -> Effects {
+        // A lighthouse that restarts after a later election is silent for longer than this.
+        let fresh_until = now + self.timing.lease / 2;
+        // After a change of the list there is no lease to release. The lowest ballot carries the note.
+        let ballot = Ballot { counter: 0, owner: own_owner(ctx) };
+        let only_note = || Release::default().begin(now, ballot, self.voters.len(), fresh_until);
+        let release = self.campaign.release.get_or_insert_with(only_note);
+        (release.next, release.note) = (now, (note.unwrap_or_default().into(), fresh_until));
+        self.release_tick(ctx, now);
+        self.handle_own_messages(ctx, now, local);
+        self.arm_timer(ctx, now);
+        self.take_effects()
+    }
+
     /// Repeats the release to the lighthouses that have not acknowledged it, and asks the successor
     /// to campaign once a majority has.
     pub(super) fn release_tick(&mut self, ctx: &mut Context, now: Time) {
@@ -207,6 +245,8 @@ impl Election {
         let (ballot, unacknowledged) = (release.ballot, release.unacknowledged);
         let (is_free, is_over) = (release.is_free(), now >= release.until);
         let successor = release.successor.clone();
+        let (note, fresh_until) = &release.note;
+        let note = if now < *fresh_until { Arc::clone(note) } else { Arc::default() };
         if is_over || (is_free && successor.is_none()) {
             self.end_release(ctx, successor.is_none());
             return;
@@ -214,7 +254,7 @@ impl Election {
         let id = successor.and_then(|name| ctx.members.by_name(&name));
         let short_id = id.and_then(|id| ctx.members.get(id)).map_or(0, |member| member.short_id);
         let message = ElectionMessage::Release { ballot, successor: short_id };
-        self.send_to_voters(ctx, unacknowledged, message);
+        self.send_to_voters_with(ctx, unacknowledged, message, &note);
         if let Some(id) = id.filter(|_| is_free) {
             let ballot = Ballot { owner: own_owner(ctx), ..ballot };
             self.send(ctx, id, ElectionMessage::Handoff(ballot));

@@ -9,7 +9,9 @@ use crate::election::recovery::Recovery;
 use crate::election::rules::{
     Accept, AcceptOutcome, Acceptor, Ballot, Flaws, HighestTerm, Prepare, Timing,
 };
+use crate::election::succession::Legacy;
 use crate::election::{Effects, Election, LocalState, StoredTerm, TermFile};
+use crate::groups::hold_of;
 use crate::members::MemberId;
 use crate::output::Transmit;
 use crate::time::Time;
@@ -43,6 +45,9 @@ pub(super) struct Voter {
     reserved: Option<(u32, Time)>,
     /// Set while this lighthouse does not know the highest term. It does not vote then.
     pub(super) recovery: Option<Recovery>,
+    legacy: Legacy,
+    /// The silence in the file, if it is longer than that of the present lease.
+    longer_silence: Duration,
 }
 
 impl Voter {
@@ -57,6 +62,8 @@ impl Voter {
             writing: None,
             reserved: None,
             recovery: None,
+            legacy: Legacy::default(),
+            longer_silence: Duration::ZERO,
         }
     }
 
@@ -113,7 +120,10 @@ impl Election {
                     voter.recovery = Some(Recovery::after_change(voters, own));
                 }
                 // A lease of the other configuration may not have expired yet.
-                timing.silence = timing.silence.max(file.silence);
+                if file.silence > timing.silence {
+                    (timing.silence, voter.longer_silence) = (file.silence, file.silence);
+                    voter.legacy.longer_permits = now + file.silence + hold_of(file.silence);
+                }
                 Some(file.floor)
             }
         };
@@ -170,7 +180,10 @@ impl Election {
         }
         let place = voter.index;
         if let Some(vote) = voter.acceptor.on_prepare(now, prepare, Flaws::default()) {
-            self.send(ctx, sender, ElectionMessage::Promise { place, vote });
+            let is_needed = !prepare.pre_vote && !is_leader;
+            let attached = is_needed.then(|| voter.legacy.attachment(now, vote.term));
+            let message = ElectionMessage::Promise { place, vote };
+            self.send_with(ctx, sender, message, attached.as_deref().unwrap_or_default());
         }
     }
 
@@ -194,14 +207,17 @@ impl Election {
             Some(AcceptOutcome::Persist(highest)) if voter.writing == Some(highest) => {}
             Some(AcceptOutcome::Persist(highest)) => {
                 voter.writing = Some(highest);
-                self.persist_term(ctx, highest);
+                self.persist_term(ctx, now, highest);
             }
         }
     }
 
     /// Writes the highest term to disk.
-    pub(super) fn persist_term(&self, ctx: &mut Context, highest: HighestTerm) {
-        let (configuration, silence) = (self.configuration, self.timing.silence);
+    pub(super) fn persist_term(&self, ctx: &mut Context, now: Time, highest: HighestTerm) {
+        // After another restart, this lighthouse must still know of the permits of a longer lease.
+        let voter = self.voter.as_ref().filter(|voter| now < voter.legacy.longer_permits);
+        let silence = voter.map_or(self.timing.silence, |voter| voter.longer_silence);
+        let configuration = self.configuration;
         let file = TermFile { configuration, silence, floor: highest };
         ctx.transmits.push_back(Transmit::Persist { file });
     }
@@ -237,6 +253,17 @@ impl Election {
         self.handle_own_messages(ctx, now, local);
         self.arm_timer(ctx, now);
         self.take_effects()
+    }
+
+    /// Keeps the handover note of a leader for the candidates.
+    ///
+    /// A lighthouse without a disk does not take one while it is silent: the note would vouch for a time
+    /// that it has forgotten.
+    pub(super) fn keep_note(&mut self, now: Time, local: LocalState, note: &[u8]) {
+        let Some(voter) = self.voter.as_mut().filter(|_| local.may_vote()) else { return };
+        if voter.has_disk || !voter.acceptor.is_silent(now) {
+            voter.legacy.keep(note);
+        }
     }
 
     /// Handles a leader that gives up its lease. `successor` is the short id of the node that

@@ -48,7 +48,6 @@ impl Engine {
         self.set_status(now, SELF, Status::Left, incarnation, 0);
         self.emit_status(SELF, crate::api::node::NodeStatus::Alive);
         self.leaving = Some(Leaving::default());
-        self.end_exclusive_work(now);
         self.candidacy_changed(now);
         self.enqueue_update(now, SELF);
         self.announce_leaving(now);

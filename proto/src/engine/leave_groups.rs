@@ -37,6 +37,7 @@ impl Engine {
         }
         let until = now + timeout.saturating_sub(RESERVED.min(timeout / 2));
         self.leaves_cluster_at = Some(if self.leaves_cluster_at.is_some() { now } else { until });
+        self.groups.drop_jobs(&mut self.ctx, now, None);
         for group in self.groups.staying() {
             self.begin_leaving_group(now, group);
         }
@@ -84,21 +85,17 @@ impl Engine {
             if is_done || is_over {
                 self.leave_group_now(now, group);
             } else if !self.groups.is_working(now, group) {
-                self.give_back_work(now, group);
+                self.groups.end_exclusive_work(&mut self.ctx, now, Some(group));
             }
         }
-        let is_waiting = !self.groups.leaving().is_empty();
+        // Without a quorum there is no leader that could confirm.
+        let is_giving_back =
+            is_urgent && !is_over && self.groups.is_giving_back(now) && self.has_work_quorum();
+        let is_waiting = !self.groups.leaving().is_empty() || is_giving_back;
         if is_waiting {
             self.ctx.timers.arm(now + CHECK_INTERVAL, Timer::LeaveGroups);
         } else if self.leaves_cluster_at.take().is_some() {
             self.leave_now(now);
-        }
-    }
-
-    /// Gives back the exclusive work of a group. The program has stopped.
-    pub(super) fn give_back_work(&mut self, now: Time, group: u64) {
-        for (name, ask) in self.groups.end_exclusive_work(now, Some(group)) {
-            self.ask_leader(now, &name, &ask);
         }
     }
 

@@ -8,6 +8,7 @@ use super::Engine;
 use super::merge::UpdateSource;
 use super::probe::ProbeKind;
 use crate::api::level::LogLevel;
+use crate::groups::work_wire::work_details;
 use crate::links::LinkRecord;
 use crate::members::{MemberId, SELF};
 use crate::time::Time;
@@ -116,8 +117,9 @@ impl Engine {
                 self.on_keys_answer(now, sequence, known, ids);
             }
             Message::WorkAsk { .. } | Message::WorkTell { .. } => {
+                let details = work_details(records.clone());
                 let payload = self.handle_records(now, from, sender, records);
-                self.on_work_message(now, from, known, message, &payload);
+                self.on_work_message(now, known, message, (&payload, details.as_deref()));
             }
             Message::GroupCopy { .. } | Message::GroupCopied { .. } => {
                 let payload = self.handle_records(now, from, sender, records);
@@ -185,7 +187,8 @@ impl Engine {
                 }
                 Ok(Record::LeaderAnnouncement(herald)) => self.on_announcement(now, herald),
                 Ok(Record::Datacenter(word)) => self.apply_datacenter_record(now, &word),
-                Ok(Record::Newcomer(_)) => {} // belongs into a request for the table
+                // These belong into a request for the table, and to a message about work.
+                Ok(Record::Newcomer(_) | Record::WorkDetails(_)) => {}
                 Err(error) => {
                     self.count_refused(error);
                     break;

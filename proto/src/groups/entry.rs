@@ -1,7 +1,7 @@
 //! What a member publishes about its groups, with its tags: their names, separated by spaces. After a
 //! name follow `+` if the member shares state, and `?` while it still lacks that of the others. If the
 //! member shares work, `=` and the digest of its keys follow, and `*` and its weight, or `^` and its
-//! weight until it has begun. `?` and the digest are left out if there is no room for them.
+//! weight until it has begun. Exclusive work has `!` and the digest instead. `?` and the digest are left out if there is no room for them.
 //!
 //! The entry [`NEWER_FRAMES`] says that the member understands the frames that version 0.1.0 lacks.
 
@@ -31,6 +31,8 @@ pub(crate) struct Entry {
     pub(crate) weight: u8,
     /// Whether the member has begun to work. Earlier versions do not expect work of others.
     pub(crate) has_begun: bool,
+    /// Whether the member takes part in exclusive work.
+    pub(crate) is_exclusive: bool,
     /// Digest of its list of keys, of 24 bits.
     pub(crate) list: Option<u32>,
 }
@@ -44,6 +46,7 @@ impl Entry {
         };
         let list = self.list.map_or_else(String::new, |list| format!("={list:06x}"));
         match (self.weight, self.has_begun) {
+            (0, _) if self.is_exclusive => format!("{name}{state}!{list}"),
             (0, _) => format!("{name}{state}"),
             (weight, true) => format!("{name}{state}{list}*{weight}"),
             (weight, false) => format!("{name}{state}{list}^{weight}"),
@@ -68,7 +71,9 @@ impl Entry {
                 Some(_) => SharedState::Present,
                 None => SharedState::None,
             };
-            Some(Self { state, weight, has_begun, list: list.filter(|_| weight > 0) })
+            let is_exclusive = weight == 0 && marks.contains('!');
+            let list = list.filter(|_| weight > 0 || is_exclusive);
+            Some(Self { state, weight, has_begun, is_exclusive, list })
         })
     }
 
@@ -125,17 +130,19 @@ mod tests {
             (Without, 7, true, Some(0xabc)),
             (Present, 100, true, None),
             (Missing, 3, false, Some(0)),
+            (Present, 0, false, Some(7)),
         ];
         let entries = entries.map(|(state, weight, has_begun, list)| Entry {
             state,
             weight,
             has_begun,
+            is_exclusive: weight == 0 && list.is_some(),
             list,
         });
-        let names = ["a", "a.b", "jobs", "job", "new"];
+        let names = ["a", "a.b", "jobs", "job", "new", "one"];
         let all = names.iter().zip(entries).map(|(name, entry)| entry.render(name));
         let text = join(&all.collect::<Vec<_>>());
-        assert_eq!(text, "a a.b+ jobs=000abc*7 job+*100 new+?=000000^3 ~");
+        assert_eq!(text, "a a.b+ jobs=000abc*7 job+*100 new+?=000000^3 one+!=000007 ~");
         for (name, entry) in names.iter().zip(entries) {
             assert_eq!(Entry::find(&text, name), Some(entry), "{name}");
         }

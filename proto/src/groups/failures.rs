@@ -89,8 +89,9 @@ impl Groups {
     pub(crate) fn pause_timer(&mut self, ctx: &mut Context, now: Time, group_id: u64) {
         let Some(group) = self.joined.get_mut(&group_id) else { return };
         group.failures.is_paused = false;
-        if group.exclusive.is_some() {
-            ctx.timers.arm(now, Timer::GroupLease(group_id));
+        if let Some(work) = &mut group.exclusive {
+            work.permit.hurry(ctx, now);
+            ctx.timers.arm(now, Timer::GroupEntries);
         }
         self.begin_sharing(ctx, now, group_id);
     }

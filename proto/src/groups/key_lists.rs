@@ -7,10 +7,13 @@
 use std::sync::Arc;
 
 use crate::context::Context;
-use crate::groups::Groups;
 use crate::groups::calls::own_ticket;
+use crate::groups::entry::Entry;
+use crate::groups::exclusive::Exclusive;
 use crate::groups::frame::{GroupFrame, GroupFrameKind};
+use crate::groups::key_set::{KeySet, MAX_EXCEPTIONS, short_hash, slot_of};
 use crate::groups::sharing::WORK_DELAY;
+use crate::groups::{Group, Groups};
 use crate::hash::score;
 use crate::limits;
 use crate::members::MemberId;
@@ -88,6 +91,30 @@ impl KeyLists {
         self.others.iter().find(|list| list.digest == digest).map(|list| &*list.has)
     }
 
+    /// Returns the keys of exclusive work that this node leaves to workers with the lists of these
+    /// digests: a slot if one of them has more keys in it and lacks none, and otherwise the single keys
+    /// that this node does not list.
+    fn declined(&self, present: &[u32]) -> KeySet {
+        let others: Vec<_> = self.others.iter().filter(|it| present.contains(&it.digest)).collect();
+        if others.is_empty() {
+            return KeySet::default();
+        }
+        let mut own = self.own.clone();
+        own.sort_unstable();
+        let (mut slots, mut singles) = (KeySet::default(), Vec::new());
+        for list in others {
+            let lacking = list.hashes.iter().filter(|hash| own.binary_search(hash).is_err());
+            let lacking: Vec<_> = lacking.copied().map(short_hash).collect();
+            let only_here = self.own.iter().zip(&list.has).filter(|(_, has)| !**has);
+            let kept = KeySet::of_slots(only_here.map(|(hash, _)| slot_of(short_hash(*hash))));
+            let richer = KeySet::of_slots(lacking.iter().copied().map(slot_of));
+            slots = slots.union(&richer.without(&kept));
+            singles.extend(lacking);
+        }
+        let singles = KeySet::of_keys(singles).without(&slots);
+        slots.union(&KeySet::of_keys(singles.exceptions().iter().copied().take(MAX_EXCEPTIONS)))
+    }
+
     /// Returns whether this node must ask for the list with this digest. Forgets lists that no worker
     /// has, to make room for it.
     fn wants(&mut self, digest: u32, present: &[u32]) -> bool {
@@ -107,7 +134,7 @@ impl KeyLists {
     }
 
     /// Forgets the requests to a member that is gone.
-    pub(super) fn forget(&mut self, member: MemberId) {
+    fn forget(&mut self, member: MemberId) {
         self.requests.retain(|request| request.member != member);
     }
 
@@ -124,22 +151,71 @@ fn digest(hashes: &[u64]) -> u32 {
     u32::from_le_bytes([a, b, c, 0])
 }
 
+impl Group {
+    /// What this node knows of the lists, if it shares work in either way.
+    pub(super) fn lists(&self) -> Option<&KeyLists> {
+        let exclusive = self.exclusive.as_ref().map(|work| &work.lists);
+        exclusive.or(self.sharing.as_ref().map(|sharing| &sharing.lists))
+    }
+
+    fn lists_mut(&mut self) -> Option<&mut KeyLists> {
+        let exclusive = self.exclusive.as_mut().map(|work| &mut work.lists);
+        exclusive.or(self.sharing.as_mut().map(|sharing| &mut sharing.lists))
+    }
+
+    /// Returns the digest of this node's list, unless it takes no exclusive work at the moment.
+    pub(super) fn offered_list(&self) -> Option<u32> {
+        let is_idle = |work: &Exclusive| !work.is_ready() || self.failures.is_paused();
+        self.lists().filter(|_| !self.exclusive.as_ref().is_some_and(is_idle)).map(KeyLists::digest)
+    }
+}
+
 impl Groups {
-    /// Asks for the lists of keys that differ from this node's and are unknown, one worker for each.
-    pub(super) fn ask_for_keys(&mut self, ctx: &mut Context, now: Time, group_id: u64) {
+    /// The entry of a member has changed.
+    pub(super) fn note_list(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        (group_id, member): (u64, MemberId),
+        entry: Entry,
+    ) {
+        let lists = self.joined.get_mut(&group_id).and_then(Group::lists_mut);
+        if let Some(lists) = lists.filter(|_| entry.list.is_none()) {
+            lists.forget(member);
+        }
+        self.compare_lists(ctx, now, group_id);
+    }
+
+    /// Asks for unknown lists, and tells the leader which keys of exclusive work others should get.
+    pub(super) fn compare_lists(&mut self, ctx: &mut Context, now: Time, group_id: u64) {
+        self.ask_for_keys(ctx, now, group_id);
         let Some(group) = self.joined.get_mut(&group_id) else { return };
-        let Some(sharing) = &mut group.sharing else { return };
+        let Some(work) = &mut group.exclusive else { return };
+        let workers = group.peers.values().filter(|peer| peer.entry.is_exclusive);
+        let present: Vec<_> = workers.filter_map(|peer| peer.entry.list).collect();
+        let declined = work.lists.declined(&present);
+        if std::mem::replace(&mut work.declined, declined) != work.declined {
+            work.permit.hurry(ctx, now);
+        }
+    }
+
+    /// Asks for the lists of keys that differ from this node's and are unknown, one worker for each.
+    fn ask_for_keys(&mut self, ctx: &mut Context, now: Time, group_id: u64) {
+        let Some(group) = self.joined.get_mut(&group_id).filter(|it| it.lists().is_some()) else {
+            return;
+        };
         let peers = group.peers.iter().filter(|(_, peer)| peer.has_newer_frames);
         let lists: Vec<_> = peers.filter_map(|(id, it)| Some((*id, it.entry.list?))).collect();
-        if lists.iter().all(|(_, digest)| *digest == sharing.lists.digest) {
+        let Some(known) = group.lists_mut() else { return };
+        if lists.iter().all(|(_, digest)| *digest == known.digest) {
             return;
         }
         let present: Vec<_> = lists.iter().map(|(_, digest)| *digest).collect();
         let mut requests = Vec::new();
         for (member, digest) in lists {
-            if sharing.lists.wants(digest, &present) {
+            if known.wants(digest, &present) {
                 let ticket = own_ticket(ctx);
-                sharing.lists.requests.push(Request { digest, ticket, member });
+                known.requests.push(Request { digest, ticket, member });
                 requests.push((member, ticket));
             }
         }
@@ -151,8 +227,8 @@ impl Groups {
 
     /// Returns the answer to a request for the keys that this node shares.
     pub(super) fn key_list(&self, group_id: u64) -> Result<Arc<[u8]>, &'static str> {
-        let sharing = self.joined.get(&group_id).and_then(|group| group.sharing.as_ref());
-        sharing.map(|sharing| sharing.lists.to_bytes()).ok_or("this member shares no keys")
+        let lists = self.joined.get(&group_id).and_then(Group::lists);
+        lists.map(KeyLists::to_bytes).ok_or("this member shares no keys")
     }
 
     /// Handles the answer of another worker with its list of keys.
@@ -163,9 +239,8 @@ impl Groups {
         (group_id, member): (u64, MemberId),
         frame: &GroupFrame,
     ) {
-        let group = self.joined.get_mut(&group_id);
-        let Some(sharing) = group.and_then(|group| group.sharing.as_mut()) else { return };
-        sharing.lists.forget(member);
+        let Some(lists) = self.joined.get_mut(&group_id).and_then(Group::lists_mut) else { return };
+        lists.forget(member);
         let (hashes, rest) = frame.payload.as_chunks::<8>();
         if frame.kind != GroupFrameKind::Answer
             || !rest.is_empty()
@@ -173,8 +248,9 @@ impl Groups {
         {
             return;
         }
-        sharing.lists.add(hashes.iter().map(|hash| u64::from_le_bytes(*hash)).collect());
+        lists.add(hashes.iter().map(|hash| u64::from_le_bytes(*hash)).collect());
         self.schedule_work(ctx, now, group_id, WORK_DELAY);
+        self.compare_lists(ctx, now, group_id);
     }
 }
 
@@ -205,6 +281,18 @@ mod tests {
         let digest = before.digest;
         after.replace(before);
         assert_eq!(after.find(digest), Some(&[true, false][..]));
+    }
+
+    #[test]
+    fn a_worker_declines_the_keys_that_only_others_list() {
+        let list =
+            |own: &[u64]| KeyLists { digest: digest(own), own: own.into(), ..KeyLists::default() };
+        // Slot 1 is equal, the other list has more in slots 2 and 3, and each has its own key in slot 4.
+        let (mut own, other) = (list(&[1, 2, 4]), list(&[1, 2, 1026, 3, 1028]));
+        own.add(other.own);
+        let expected = KeySet::of_slots([2, 3]).union(&KeySet::of_keys([1028]));
+        assert_eq!(own.declined(&[other.digest]), expected);
+        assert!(own.declined(&[own.digest]).is_empty(), "no worker has that list any more");
     }
 
     #[test]

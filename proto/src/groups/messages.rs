@@ -403,8 +403,7 @@ impl Groups {
         if joined.is_some_and(|group| group.exchange.awaits(ticket)) {
             return self.on_state(ctx, now, (group, id), node, frame);
         }
-        let sharing = joined.and_then(|group| group.sharing.as_ref());
-        if sharing.is_some_and(|sharing| sharing.lists.awaits(ticket)) {
+        if joined.and_then(|group| group.lists()).is_some_and(|lists| lists.awaits(ticket)) {
             return self.on_key_list(ctx, now, (group, id), &frame);
         }
         let answer = if frame.kind == GroupFrameKind::Answer {

@@ -11,20 +11,31 @@ pub mod assignment;
 mod calls;
 mod connections;
 mod copies;
+mod departures;
 mod entry;
 mod exclusive;
 mod failures;
 mod frame;
+mod handover;
+mod jobs;
 mod kept_answers;
 mod key_lists;
+mod key_set;
+mod leader;
 mod leaving;
 mod messages;
+mod mixed_sharing;
 mod opening;
 mod peer;
+mod permit;
 mod sharing;
 mod slow_members;
 mod state;
+mod watchdog;
 mod work;
+pub mod work_view;
+pub(crate) mod work_wire;
+mod worker;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -42,14 +53,19 @@ use crate::wire::Status;
 use absent::{AbsentMembers, Returned};
 use calls::Calls;
 use connections::Connection;
+use departures::Departures;
 use entry::{Entry, SharedState};
 pub(crate) use entry::{is_valid_group_name, names};
-use exclusive::{Exclusive, Leader};
+use exclusive::Exclusive;
 use failures::Failures;
+use jobs::Job;
+pub use jobs::check_job_name;
 use kept_answers::KeptAnswers;
+pub(crate) use leader::{Leader, hold_of, permit_of};
 use leaving::Leaving;
 pub(crate) use messages::Call;
 use messages::{Purpose, Questions};
+use mixed_sharing::Yielding;
 use peer::{LAST_ANSWER_TIME, Left, Link, Peer, Receiving, Sending};
 use sharing::Sharing;
 use state::Exchange;
@@ -74,6 +90,7 @@ struct Group {
     /// The weight with which this node takes part in the work.
     weight: u8,
     sharing: Option<Sharing>,
+    yielding: Option<Yielding>,
     exclusive: Option<Exclusive>,
     failures: Failures,
 }
@@ -90,7 +107,10 @@ pub(crate) struct Groups {
     former: VecDeque<(u64, u64, u64)>,
     absent: AbsentMembers,
     actions: VecDeque<GroupAction>,
-    leader: Leader,
+    /// By the ids of their timers.
+    jobs: SortedMap<u64, Job>,
+    departures: Departures,
+    pub(crate) leader: Leader,
     kept: KeptAnswers,
 }
 
@@ -104,8 +124,9 @@ impl Groups {
                 let state = if is_short { SharedState::Present } else { state };
                 let sharing = group.sharing.as_ref();
                 let has_begun = sharing.is_some_and(|sharing| sharing.has_begun);
-                let list = sharing.filter(|_| is_complete).map(|sharing| sharing.lists.digest());
-                Entry { state, weight, has_begun, list }.render(&group.name)
+                let list = group.offered_list().filter(|_| is_complete);
+                let is_exclusive = group.exclusive.is_some();
+                Entry { state, weight, has_begun, is_exclusive, list }.render(&group.name)
             };
             let members = self.joined.values().filter(|group| group.leaving.is_none());
             let mut names: Vec<_> = members.map(entry).collect();
@@ -196,6 +217,7 @@ impl Groups {
             exchange: Exchange::new(shares_state),
             weight: 0,
             sharing: None,
+            yielding: None,
             exclusive: None,
             failures: Failures::default(),
         };
@@ -329,9 +351,12 @@ impl Groups {
         if before.state != after.state && after.shares_state() {
             self.meet_state(ctx, now, place, !before.shares_state());
         }
-        let work = |entry: Entry| (entry.weight, entry.has_begun, entry.list);
+        let work = |entry: Entry| (entry.weight, entry.has_begun, entry.is_exclusive, entry.list);
         if work(before) != work(after) {
+            self.yield_to_exclusive_work(ctx, now, place.0);
+            self.note_sharer(ctx, now, place, (before, after));
             self.note_worker(ctx, now, place, (before, after));
+            self.note_list(ctx, now, place, after);
         }
     }
 

@@ -12,6 +12,7 @@ use crate::api::event::GroupEvent;
 use crate::context::Context;
 use crate::groups::entry::Entry;
 use crate::groups::key_lists::KeyLists;
+use crate::groups::mixed_sharing::Yielding;
 use crate::groups::{Group, Groups, left};
 use crate::hash::score;
 use crate::limits;
@@ -253,7 +254,8 @@ impl Groups {
         } else {
             self.schedule_work(ctx, now, group_id, WORK_DELAY);
         }
-        self.ask_for_keys(ctx, now, group_id);
+        self.yield_to_exclusive_work(ctx, now, group_id);
+        self.compare_lists(ctx, now, group_id);
         Ok(())
     }
 
@@ -281,7 +283,6 @@ impl Groups {
         let is_new = before.weight == 0;
         sharing.has_predecessors |= is_new && after.works() && !sharing.has_begun;
         let delay = if after.weight == 0 {
-            sharing.lists.forget(id);
             Duration::ZERO
         } else if is_new && after.works() && !tells {
             EARLIER_VERSION_DELAY
@@ -289,7 +290,6 @@ impl Groups {
             WORK_DELAY
         };
         self.schedule_work(ctx, now, group_id, delay);
-        self.ask_for_keys(ctx, now, group_id);
     }
 
     pub(super) fn schedule_work(
@@ -315,9 +315,10 @@ impl Groups {
 
     /// Divides the work of a group among its present workers.
     pub(crate) fn work_timer(&mut self, ctx: &mut Context, now: Time, group_id: u64) {
+        self.yield_to_exclusive_work(ctx, now, group_id);
         let me = ctx.me().identity.name;
         let Some(group) = self.joined.get_mut(&group_id) else { return };
-        let weight = group.own_weight();
+        let weight = if group.yielding.is_some() { 0 } else { group.own_weight() };
         let Some(sharing) = group.sharing.as_mut().filter(|_| weight > 0) else { return };
         let workers = group.peers.iter().filter(|(_, peer)| peer.entry.weight > 0);
         let workers: Vec<_> = workers.map(|(id, peer)| (*id, peer.instance, peer.entry)).collect();
@@ -341,19 +342,24 @@ impl Groups {
 impl Group {
     /// The weight with which the program takes part at the moment.
     pub(super) fn own_weight(&self) -> u8 {
-        if self.failures.is_paused() { 0 } else { self.weight }
+        if self.failures.is_paused() || self.yielding == Some(Yielding::Stopped) {
+            0
+        } else {
+            self.weight
+        }
     }
 
-    /// Reports the keys that the program has got and lost, if there are any.
-    pub(super) fn tell_work(&mut self, ctx: &mut Context, id: u64, (gained, lost): Moves) {
-        if !gained.is_empty() || !lost.is_empty() {
-            let event = GroupEvent::Work {
-                id: ctx.next_token(),
-                added: gained.into(),
-                removed: lost.into(),
-            };
-            self.report_work(ctx, id, event);
-        }
+    /// Reports the keys that the program has got and lost, if there are any. Returns the id of the event.
+    pub(super) fn tell_work(
+        &mut self,
+        ctx: &mut Context,
+        group: u64,
+        (gained, lost): Moves,
+    ) -> Option<u64> {
+        let id = (!gained.is_empty() || !lost.is_empty()).then(|| ctx.next_token())?;
+        let event = GroupEvent::Work { id, added: gained.into(), removed: lost.into() };
+        self.report_work(ctx, group, event);
+        Some(id)
     }
 }
 

@@ -22,9 +22,9 @@ impl Groups {
         let Some(group) = self.joined.get_mut(&group_id) else { return };
         ctx.timers.arm(now, Timer::GroupEntries);
         if let Some(work) = &mut group.exclusive {
-            let event = work.release(ctx.next_token());
+            let event = work.release(now, ctx.next_token());
+            work.permit.hurry(ctx, now);
             event.into_iter().for_each(|event| group.report_work(ctx, group_id, event));
-            ctx.timers.arm(now, Timer::GroupLease(group_id));
         }
         if let Some(sharing) = &mut group.sharing {
             let lost = sharing.release();
@@ -56,10 +56,10 @@ mod tests {
 
     use super::*;
     use crate::api::event::GroupEvent;
-    use crate::groups::assignment::{Assignment, SLOTS};
+    use crate::groups::assignment::{Ask, Assignment, KeySet, SLOTS, hash_of};
     use crate::output::Notice;
 
-    const LEASE: Duration = Duration::from_secs(3);
+    const PERMIT: Duration = Duration::from_secs(6);
 
     /// The last event about work: its id, and the numbers of added and removed keys.
     fn last_work(ctx: &Context) -> Option<(u64, usize, usize)> {
@@ -81,17 +81,29 @@ mod tests {
         let (mut ctx, mut groups) = (Context::for_test(&[]), Groups::default());
         let group = groups.join(&mut ctx, "jobs", false).expect("a valid name");
         let start = Time(500_000);
-        let shared = groups.share_exclusively(&mut ctx, start, group, keys(), (1, LEASE));
+        let shared = groups.share_exclusively(&mut ctx, start, group, (keys(), 1));
         shared.expect("valid keys");
-        tell(&mut ctx, &mut groups, Time(1_000_000), 7);
+        tell(&mut ctx, &mut groups, group, Time(1_000_000), 7);
         assert_eq!(last_work(&ctx).map(|(_, added, removed)| (added, removed)), Some((9, 0)));
         (ctx, groups, group)
     }
 
-    /// The leader gives all slots to the node.
-    fn tell(ctx: &mut Context, groups: &mut Groups, sent: Time, version: u64) {
-        let answer = Assignment { sent, version, slots: (0..SLOTS).collect() };
+    fn ask(ctx: &mut Context, groups: &mut Groups, group: u64, now: Time) -> Ask {
+        groups.lease_timer(ctx, now, group, Some(1)).expect("a question").1
+    }
+
+    /// The node asks, and the leader gives it all slots.
+    fn tell(ctx: &mut Context, groups: &mut Groups, group: u64, sent: Time, version: u64) {
+        ask(ctx, groups, group, sent);
+        let answer = Assignment { sent, permit: PERMIT, version, keys: KeySet::of_slots(0..SLOTS) };
         groups.on_assignment(ctx, sent, "jobs", &answer);
+    }
+
+    /// Lets the node give its permit back, and returns the first question about that.
+    fn last_question(ctx: &mut Context, groups: &mut Groups, group: u64, now: Time) -> Ask {
+        groups.end_exclusive_work(ctx, now, Some(group));
+        let departure = ctx.token;
+        ask(ctx, groups, departure, now)
     }
 
     #[test]
@@ -104,14 +116,14 @@ mod tests {
         assert_eq!((added, removed), (0, 9));
         assert!(groups.is_working(now, group));
         let before = ctx.notices.len();
-        tell(&mut ctx, &mut groups, now, 8);
+        tell(&mut ctx, &mut groups, group, now, 8);
         assert_eq!(ctx.notices.len(), before, "a late answer brings no new keys");
         assert_eq!(groups.fence(now, group, "job 1"), None);
         assert!(groups.is_working(now, group));
         groups.reply(&mut ctx, now, id, Ok(Arc::default())).expect("a confirmation");
         assert!(!groups.is_working(now, group));
-        let asks = groups.end_exclusive_work(now, Some(group));
-        assert!(asks.iter().all(|(_, ask)| ask.stopping.is_empty()));
+        assert!(last_question(&mut ctx, &mut groups, group, Time(2_000_001)).stopping.is_empty());
+        assert!(groups.is_giving_back(now), "the leader has not confirmed that");
     }
 
     #[test]
@@ -120,8 +132,7 @@ mod tests {
         groups.stop_work(&mut ctx, Time(2_000_000), group);
         assert!(groups.is_working(Time(6_999_999), group));
         assert!(!groups.is_working(Time(7_000_000), group));
-        let asks = groups.end_exclusive_work(Time(7_000_000), Some(group));
-        let (_, ask) = asks.first().expect("a last question");
+        let ask = last_question(&mut ctx, &mut groups, group, Time(7_000_000));
         assert!(!ask.stopping.is_empty(), "the leader waits for the end of the permit");
     }
 
@@ -152,16 +163,36 @@ mod tests {
         assert!(logged);
         let (id, added, removed) = last_work(&ctx).expect("an event");
         assert_eq!((added, removed), (0, 9));
-        let ask = |groups: &mut Groups, ctx: &mut Context, now| {
-            groups.lease_timer(ctx, now, group).expect("a question").1
-        };
-        let question = ask(&mut groups, &mut ctx, now);
-        assert_eq!((question.weight, question.stopping.is_empty()), (0, false));
+        let question = ask(&mut ctx, &mut groups, group, now);
+        assert_eq!((question.offer.weight, question.stopping.is_empty()), (0, false));
         let events = ctx.notices.len();
         groups.reply(&mut ctx, now, id, Err("no database")).expect("a refusal");
         assert_eq!(ctx.notices.len(), events, "it has no more keys, and the pause has begun");
-        assert!(ask(&mut groups, &mut ctx, now).stopping.is_empty());
+        assert!(ask(&mut ctx, &mut groups, group, Time(2_000_001)).stopping.is_empty());
         groups.pause_timer(&mut ctx, Time(7_000_000), group);
-        assert_eq!(ask(&mut groups, &mut ctx, Time(7_000_000)).weight, 1);
+        assert_eq!(ask(&mut ctx, &mut groups, group, Time(7_000_000)).offer.weight, 1);
+    }
+
+    #[test]
+    fn a_dropped_key_is_reported_as_stopping_until_the_program_confirms() {
+        let (mut ctx, mut groups, group) = working();
+        let fewer = (keys().split_off(1), 1);
+        groups.share_exclusively(&mut ctx, Time(2_000_000), group, fewer).expect("valid keys");
+        let (id, _, removed) = last_work(&ctx).expect("an event");
+        let stopping = ask(&mut ctx, &mut groups, group, Time(2_000_000)).stopping;
+        assert!(removed == 1 && stopping.contains(hash_of("job 0")));
+        groups.reply(&mut ctx, Time(2_000_001), id, Ok(Arc::default())).expect("a confirmation");
+        assert!(ask(&mut ctx, &mut groups, group, Time(2_000_001)).stopping.is_empty());
+    }
+
+    #[test]
+    fn an_answer_does_not_continue_a_permit_that_has_ended_during_a_pause() {
+        let (mut ctx, mut groups, group) = working();
+        let (sent, now) = (Time(6_000_000), Time(9_000_000));
+        ask(&mut ctx, &mut groups, group, sent);
+        let answer =
+            Assignment { sent, permit: PERMIT, version: 7, keys: KeySet::of_slots(0..SLOTS) };
+        groups.on_assignment(&mut ctx, now, "jobs", &answer);
+        assert_eq!(groups.fence(now, group, "job 1"), None);
     }
 }

@@ -96,6 +96,7 @@ impl<'a> StreamReader<'a> {
                 | Record::Ask { .. }
                 | Record::Heard { .. }
                 | Record::Repeat { .. }
+                | Record::WorkDetails(_)
                 | Record::Have(_)
                 | Record::Want(_)
                 | Record::Datacenter(_)

@@ -248,6 +248,7 @@ fn decode_record(reader: &mut Reader<'_>) -> Result<Option<Record>, DecodeError>
         record::HEARD => Record::Heard { peer: body.u32()?, millis: body.varint_u32()? },
         record::NEWCOMER => Record::Newcomer(decode_member(&mut body, SHORT_NAME_BYTES)?),
         record::LONG_NEWCOMER => Record::Newcomer(decode_member(&mut body, MAX_NAME_BYTES)?),
+        record::WORK_DETAILS => Record::WorkDetails(body.shared(MAX_PIECE_BYTES)?),
         record::REPEAT => Record::Repeat { millis: body.varint_u32()?, times: body.u8()? },
         _ => return Ok(None),
     }))

@@ -244,6 +244,7 @@ enum Content<'a> {
     Ask(u32),
     Heard(u32, u32),
     Repeat(u32, u8),
+    WorkDetails(&'a [u8]),
     Newcomer(&'a MemberRecord),
 }
 
@@ -264,8 +265,9 @@ pub(super) fn body_of(record: &Record) -> Option<Body<'_>> {
         Record::Receipt { origin, index } => simple(Content::Receipt(*origin, *index)),
         Record::Have(set) => simple(Content::Have(*set)),
         Record::Want(set) => simple(Content::Want(*set)),
-        Record::Piece(bytes) if bytes.len() > MAX_PIECE_BYTES => None,
+        Record::Piece(bytes) | Record::WorkDetails(bytes) if bytes.len() > MAX_PIECE_BYTES => None,
         Record::Piece(bytes) => simple(Content::Piece(bytes)),
+        Record::WorkDetails(bytes) => simple(Content::WorkDetails(bytes)),
         Record::Datacenter(record) => simple(Content::Datacenter(record)),
         Record::Ask { peer } => simple(Content::Ask(*peer)),
         Record::Heard { peer, millis } => simple(Content::Heard(*peer, *millis)),
@@ -327,6 +329,7 @@ impl<'a> Body<'a> {
             Content::Have(_) => record_kind::HAVE,
             Content::Want(_) => record_kind::WANT,
             Content::Piece(_) => record_kind::PIECE,
+            Content::WorkDetails(_) => record_kind::WORK_DETAILS,
             Content::Datacenter(_) => record_kind::DATACENTER,
             Content::Ask(_) => record_kind::ASK,
             Content::Heard(..) => record_kind::HEARD,
@@ -345,7 +348,7 @@ impl<'a> Body<'a> {
             }
             Content::Broadcast(broadcast) => put_broadcast(out, self.identity_flags, broadcast),
             Content::Digest(digest) => out.put(digest),
-            Content::Piece(bytes) => out.put_prefixed(bytes),
+            Content::Piece(bytes) | Content::WorkDetails(bytes) => out.put_prefixed(bytes),
             Content::Beacon(lighthouse, sequence, age) => {
                 put_u32s(out, &[lighthouse]);
                 out.put_varint(u64::from(sequence));

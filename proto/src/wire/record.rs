@@ -295,4 +295,6 @@ pub enum Record {
     /// Member record of a sender that does not know yet whether another process uses its name.
     /// Versions without this record skip it, so they do not take the name away from that process.
     Newcomer(MemberRecord),
+    /// The part of a question or an answer about exclusive work that version 0.1.0 does not know.
+    WorkDetails(Arc<[u8]>),
 }

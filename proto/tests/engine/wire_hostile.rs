@@ -68,7 +68,7 @@ fn drain(bytes: &[u8], carrier: Carrier) -> Option<Vec<Record>> {
                 member.identity.name.len() + member.tags.as_ref().map_or(0, |tags| tags.len())
             }
             Record::Broadcast(broadcast) => broadcast.origin.name.len() + broadcast.bytes.len(),
-            Record::Piece(bytes) => bytes.len(),
+            Record::Piece(bytes) | Record::WorkDetails(bytes) => bytes.len(),
             Record::Receipt { .. }
             | Record::Datacenter(_)
             | Record::Ask { .. }

@@ -215,6 +215,8 @@ impl Cluster {
                 | Notice::Receipt { .. }
                 | Notice::Group { .. }
                 | Notice::GroupCurrent { .. }
+                | Notice::GroupProbe { .. }
+                | Notice::JobLease { .. }
                 | Notice::Lease(_)
                 | Notice::Left
                 | Notice::Lighthouses { .. }

@@ -64,7 +64,11 @@ impl Iterator for RecordIter<'_> {
     fn next(&mut self) -> Option<Self::Item> {
         loop {
             match self.records.next()? {
-                Ok(now::Record::Newcomer(_) | now::Record::Repeat { .. }) => self.added += 1,
+                Ok(
+                    now::Record::Newcomer(_)
+                    | now::Record::Repeat { .. }
+                    | now::Record::WorkDetails(_),
+                ) => self.added += 1,
                 record => return Some(record.map(Record::from)),
             }
         }

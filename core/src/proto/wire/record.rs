@@ -196,6 +196,6 @@ renamed! {
     } else {
         // Only for a program that converts records itself: `RecordIter` skips these.
         Now::Newcomer(member) => Self::Member(member.into()),
-        Now::Repeat { .. } => Self::Ask { peer: 0 },
+        Now::Repeat { .. } | Now::WorkDetails(_) => Self::Ask { peer: 0 },
     }
 }

@@ -86,6 +86,8 @@ pub struct Candidate {
     counter: u32,
     /// The highest term that it used or that others reported.
     term: u64,
+    /// Minimum distance between a new term and the highest one before.
+    term_step: u64,
     round: Option<Round>,
     lease: Option<Lease>,
 }
@@ -94,7 +96,14 @@ impl Candidate {
     /// Returns a candidate without a lease. There are 1 to 15 lighthouses.
     #[must_use]
     pub const fn new(owner: Owner, lighthouses: u8) -> Self {
-        Self { owner, lighthouses, counter: 0, term: 0, round: None, lease: None }
+        Self { owner, lighthouses, counter: 0, term: 0, term_step: 1, round: None, lease: None }
+    }
+
+    /// Makes each new term higher than the earlier ones by at least `step` instead of 1.
+    #[must_use]
+    pub const fn with_term_step(mut self, step: u64) -> Self {
+        self.term_step = step;
+        self
     }
 
     /// Returns the process that campaigns.
@@ -252,7 +261,7 @@ impl Candidate {
             !used || flaws.renewal_keeps_term()
         });
         self.term = self.term.max(raise_term(self.term.max(wall_term), round.term));
-        let term = own.unwrap_or_else(|| self.term.saturating_add(1).max(wall_term));
+        let term = own.unwrap_or_else(|| self.term.saturating_add(self.term_step).max(wall_term));
         self.term = self.term.max(term);
         // The first phase is over. Clearing its results makes more states of the model equal.
         *round = Round { proposed: Some(term), promises: 0, rejections: 0, ..*round };

@@ -3,6 +3,7 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::api::error::Result;
 use crate::api::lighthouses::LighthouseEntry;
@@ -34,15 +35,37 @@ impl Engine {
         call: impl FnOnce(&mut Election, &mut Context, LocalState) -> (R, Effects),
     ) -> Option<R> {
         let local = self.local_state();
+        let leader = self.work_leader();
         let (result, effects) = call(self.election.as_mut()?, &mut self.ctx, local);
         self.apply_election_effects(now, effects);
+        if self.work_leader() != leader {
+            self.leader_changed(now);
+        }
         Some(result)
     }
 
     fn apply_election_effects(&mut self, now: Time, effects: Effects) {
+        if let Some((term, inherited)) = effects.began {
+            self.begin_work_tenure(now, term, inherited.note.as_deref(), inherited.longer_permits);
+        }
+        if let Some(term) = effects.continued {
+            let note = self.end_work_tenure(now);
+            self.begin_work_tenure(now, term, note.as_deref(), Duration::ZERO);
+        }
+        if effects.ended {
+            let note = self.end_work_tenure(now);
+            self.with_election(now, |election, ctx, local| {
+                election.release_lease(ctx, now, local, note)
+            });
+        }
         if let Some(entries) = effects.lighthouses {
             self.set_voters(now, &entries);
         }
+    }
+
+    /// Ends the tenure of this node, because exclusive work has used most of its numbers.
+    pub(super) fn renew_term(&mut self, now: Time) {
+        self.with_election(now, |election, ctx, local| election.renew_term(ctx, now, local));
     }
 
     fn local_state(&self) -> LocalState {

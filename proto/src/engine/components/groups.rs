@@ -5,15 +5,12 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::Result;
 use crate::api::node::Node;
 use crate::engine::Engine;
 use crate::engine::merge::UpdateSource;
 use crate::engine::sync::first_message;
-use crate::groups::assignment::{Ask, Assignment, Slots};
-use crate::groups::{
-    Call, GroupAction, GroupFlow, GroupFrame, is_opening, is_valid_group_name, read_opening,
-};
+use crate::groups::{Call, GroupAction, GroupFlow, GroupFrame, is_opening, read_opening};
 use crate::members::tags::Tags;
 use crate::members::{MemberId, SELF};
 use crate::output::StreamFailure;
@@ -48,7 +45,7 @@ impl Engine {
     }
 
     pub(in crate::engine) fn leave_group_now(&mut self, now: Time, group: u64) {
-        self.give_back_work(now, group);
+        self.groups.end_exclusive_work(&mut self.ctx, now, Some(group));
         self.groups.repeat_last_answers(&mut self.ctx, now, Some(group));
         self.groups.leave(&mut self.ctx, group);
         self.publish_groups(now);
@@ -209,126 +206,6 @@ impl Engine {
     pub fn group_read_to_end(&mut self, now: Time, group: u64) {
         self.groups.read_to_end(group);
         self.continue_leaving(now);
-    }
-
-    /// Shares keys with the other members of a group so that one member at most works on each.
-    /// [`GroupEvent::Work`](crate::GroupEvent::Work) reports those of this node. It must be answered with
-    /// [`reply`](Self::reply) when the program has stopped to work on the removed ones.
-    ///
-    /// # Errors
-    /// `not_available` if the whole cluster elects no leader, `invalid_config` for a key or a weight
-    /// that is not accepted, `conflict` if the group shares keys in the other way, `closed`.
-    pub fn share_work_exclusively(
-        &mut self,
-        now: Time,
-        group: u64,
-        keys: Vec<Arc<str>>,
-        weight: u8,
-    ) -> Result<()> {
-        let election = self.election.as_ref().filter(|election| election.is_for_cluster());
-        let Some(lease) = election.map(|election| election.lease()) else {
-            let text = "exclusive work needs a leader of the whole cluster: configure lighthouses, and \
-                        leave leader_scope at its default";
-            return Err(Error::new(ErrorCode::NotAvailable, text));
-        };
-        self.groups.share_exclusively(&mut self.ctx, now, group, keys, (weight, lease))
-    }
-
-    /// Returns the number to send with writes about a key of exclusive work, or `None` if this node
-    /// must not work on it at this moment. Each later worker of the key has a higher number.
-    #[must_use]
-    pub fn fence(&self, now: Time, group: u64, key: &str) -> Option<u64> {
-        self.groups.fence(now, group, key)
-    }
-
-    pub(in crate::engine) fn group_lease_timer(&mut self, now: Time, group: u64) {
-        if let Some((name, ask)) = self.groups.lease_timer(&mut self.ctx, now, group) {
-            self.ask_leader(now, &name, &ask);
-        }
-    }
-
-    pub(in crate::engine) fn end_exclusive_work(&mut self, now: Time) {
-        for (name, ask) in self.groups.end_exclusive_work(now, None) {
-            self.ask_leader(now, &name, &ask);
-        }
-    }
-
-    /// Sends a question about exclusive work to the leader, or answers it if this node leads.
-    pub(in crate::engine) fn ask_leader(&mut self, now: Time, name: &str, ask: &Ask) {
-        let election = self.election.as_ref();
-        let Some(id) = election.and_then(|it| it.cluster_leader(&self.ctx)) else { return };
-        if id == SELF {
-            if let Some(answer) = self.assign(now, SELF, name, ask) {
-                self.groups.on_assignment(&mut self.ctx, now, name, &answer);
-            }
-            return;
-        }
-        let Some(leader) = self.ctx.members.get(id) else { return };
-        let (address, to) = (leader.address(), leader.short_id);
-        let Ask { sent, version, weight, slots, stopping } = *ask;
-        let message =
-            Message::WorkAsk { from: self.ctx.short_id(), to, sent: sent.0, version, weight };
-        let payload = [slots.to_bytes(), stopping.to_bytes(), name.into()].concat();
-        self.ctx.send_piece(address, &message, payload);
-    }
-
-    fn assign(&mut self, now: Time, id: MemberId, name: &str, ask: &Ask) -> Option<Assignment> {
-        let election = self.election.as_ref()?;
-        let lease = (election.leads_cluster(now)?, election.lease());
-        self.groups.assign(&self.ctx, now, lease, id, (name, ask))
-    }
-
-    /// Handles a message about exclusive work, if it is for this instance and from a member.
-    pub(in crate::engine) fn on_work_message(
-        &mut self,
-        now: Time,
-        from: SocketAddr,
-        sender: Option<MemberId>,
-        message: &Message,
-        payload: &[u8],
-    ) {
-        let (me, Some(id)) = (self.ctx.short_id(), sender) else { return };
-        if let Message::WorkAsk { to, sent, version, weight, .. } = *message {
-            if to == me {
-                self.on_work_question(now, from, id, (sent, version, weight), payload);
-            }
-        } else if let Message::WorkTell { to, sent, version, .. } = *message
-            && to == me
-        {
-            self.groups.on_work_answer(&mut self.ctx, now, (sent, version), payload);
-        }
-    }
-
-    /// Answers a worker, if this node leads.
-    fn on_work_question(
-        &mut self,
-        now: Time,
-        from: SocketAddr,
-        id: MemberId,
-        (sent, version, weight): (u64, u64, u8),
-        payload: &[u8],
-    ) {
-        let parts = payload.split_at_checked(Slots::BYTES);
-        let parts = parts.and_then(|(slots, rest)| {
-            let (stopping, name) = rest.split_at_checked(Slots::BYTES)?;
-            Some((
-                Slots::from_bytes(slots)?,
-                Slots::from_bytes(stopping)?,
-                str::from_utf8(name).ok()?,
-            ))
-        });
-        let Some((slots, stopping, name)) = parts.filter(|(.., name)| is_valid_group_name(name))
-        else {
-            self.ctx.stats.dropped_malformed += 1;
-            return;
-        };
-        let ask = Ask { sent: Time(sent), version, weight, slots, stopping };
-        let Some(answer) = self.assign(now, id, name, &ask) else { return };
-        let to = self.ctx.members.get(id).map_or(0, |member| member.short_id);
-        let (sent, version) = (answer.sent.0, answer.version);
-        let message = Message::WorkTell { from: self.ctx.short_id(), to, sent, version };
-        let payload = [answer.slots.to_bytes(), name.into()].concat();
-        self.ctx.send_piece(from, &message, payload);
     }
 
     /// Handles a datagram with frames of a group, if it is for this instance and from a member.

@@ -9,3 +9,4 @@ mod key_rotation;
 mod links;
 mod quorum;
 mod unicast;
+mod work;

@@ -290,6 +290,7 @@ fn other_records() -> Vec<Case> {
         case("want", Record::Want(IndexSet { origin: u32::MAX, highest: 1, below: 1 })),
         case("ask", Record::Ask { peer: 7 }),
         case("heard", Record::Heard { peer: 7, millis: 1500 }),
+        case("work_details", Record::WorkDetails([0x70, 0x17, 0, 0, 0, 0].into())),
         case("repeat", Record::Repeat { millis: 700, times: 32 }),
         case("newcomer", Record::Newcomer(full())),
         case("member with a long name", Record::Member(host())),

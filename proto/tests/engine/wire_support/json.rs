@@ -208,6 +208,7 @@ pub fn record(record: &Record) -> Value {
             json!({ "kind": "repeat", "millis": millis, "times": times })
         }
         Record::Piece(bytes) => json!({ "kind": "piece", "bytes": hex(bytes) }),
+        Record::WorkDetails(bytes) => json!({ "kind": "work_details", "bytes": hex(bytes) }),
         Record::Datacenter(record) => json!({
             "kind": "datacenter",
             "observer": record.observer,

@@ -1,0 +1,264 @@
+//! Exclusive work and jobs: the calls of the host program, and the messages between workers and the
+//! leader.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::engine::Engine;
+use crate::groups::assignment::{Ask, Assignment, KeySet, token_of};
+use crate::groups::work_view::{AssignedWork, LocalWork};
+use crate::groups::{Leader, permit_of, work_wire};
+use crate::members::{MemberId, SELF};
+use crate::time::Time;
+use crate::wire::Message;
+
+/// The time of the question in a message that requests a question instead of answering one.
+const UNASKED: Time = Time::ZERO;
+
+/// **Exclusive work and jobs**
+impl Engine {
+    /// Shares keys with the other members of a group so that one member at most works on each.
+    /// [`GroupEvent::Work`](crate::GroupEvent::Work) reports those of this node. It must be answered with
+    /// [`reply`](Self::reply) when the program has stopped to work on the removed ones.
+    ///
+    /// # Errors
+    /// `not_available` if the whole cluster elects no leader, `invalid_config` for a key or a weight
+    /// that is not accepted, `conflict` if the group shares keys in the other way, `closed`.
+    pub fn share_work_exclusively(
+        &mut self,
+        now: Time,
+        group: u64,
+        keys: Vec<Arc<str>>,
+        weight: u8,
+    ) -> Result<()> {
+        self.check_work_leader(ErrorCode::NotAvailable, "exclusive work")?;
+        self.groups.share_exclusively(&mut self.ctx, now, group, (keys, weight))?;
+        self.publish_groups(now);
+        Ok(())
+    }
+
+    /// Returns the number to send with writes about a key of exclusive work, or `None` if this node
+    /// must not work on it at this moment. Each later worker of the key has a higher number.
+    #[must_use]
+    pub fn fence(&self, now: Time, group: u64, key: &str) -> Option<u64> {
+        self.groups.fence(now, group, key)
+    }
+
+    /// Returns a number like that of [`fence`](Self::fence), but below 2^53.
+    #[must_use]
+    pub fn token(&self, now: Time, group: u64, key: &str) -> Option<u64> {
+        self.fence(now, group, key).map(token_of)
+    }
+
+    /// Reports that the program of a group runs: it has looked for events after a
+    /// [`Notice::GroupProbe`](crate::Notice::GroupProbe), or has asked for the number of a key.
+    pub fn group_alive(&mut self, now: Time, group: u64) {
+        self.groups.on_sign_of_life(now, group);
+    }
+
+    /// Sets whether this node is a candidate for a job. [`Notice::JobLease`](crate::Notice::JobLease)
+    /// reports when it holds the job. A node that stops being a candidate gives the job back.
+    ///
+    /// # Errors
+    /// `not_valid` if the whole cluster elects no leader, `invalid_config` for a name that is not
+    /// accepted, `busy` if the node has too many jobs.
+    pub fn want_job(&mut self, now: Time, name: &str, wants: bool) -> Result<()> {
+        if !wants || self.leaves_cluster_at.is_some() || self.leaving.is_some() {
+            self.groups.drop_jobs(&mut self.ctx, now, Some(name));
+            return Ok(());
+        }
+        self.check_work_leader(ErrorCode::NotValid, "a job")?;
+        self.groups.want_job(&mut self.ctx, now, name)
+    }
+
+    /// Gives a job back if this node holds it in this term. The program has stopped. The node remains a
+    /// candidate, after all others.
+    pub fn resign_job(&mut self, now: Time, name: &str, term: u64) {
+        self.groups.resign_job(&mut self.ctx, now, name, term);
+    }
+
+    /// Returns whether this node asks the leader for exclusive work or for a job.
+    #[must_use]
+    pub fn is_worker(&self) -> bool {
+        self.groups.is_worker()
+    }
+
+    /// Returns the exclusive work and the jobs of this node.
+    #[must_use]
+    pub fn local_work(&self, now: Time) -> Vec<LocalWork> {
+        self.groups.local_work(now)
+    }
+
+    /// Returns what this node knows of the work of all members, if it leads.
+    #[must_use]
+    pub fn assigned_work(&self, now: Time) -> Vec<AssignedWork> {
+        self.groups.assigned_work(now)
+    }
+
+    /// Returns the note for the next leader in case this process ends, or `None` if this node does not
+    /// lead. The note holds until [`handover_revision`](Self::handover_revision) changes.
+    #[must_use]
+    pub fn handover_note(&self, now: Time) -> Option<Vec<u8>> {
+        self.groups.leader.lasting_note(now, self.ctx.short_id())
+    }
+
+    /// Returns a number that changes whenever the [note](Self::handover_note) is out of date.
+    #[must_use]
+    pub const fn handover_revision(&self) -> u64 {
+        self.groups.leader.revision()
+    }
+
+    /// Returns the note of a leader that has given no permit.
+    #[must_use]
+    pub fn empty_handover_note() -> Vec<u8> {
+        Leader::empty_note()
+    }
+
+    /// Begins to assign work in this term. `note` is that of the last leader. `unknown` is the time for
+    /// which permits of a leader with a longer lease can be valid.
+    pub(in crate::engine) fn begin_work_tenure(
+        &mut self,
+        now: Time,
+        term: u64,
+        note: Option<&[u8]>,
+        unknown: Duration,
+    ) {
+        self.groups.leader.begin(now, (term, self.work_lease()), note, unknown);
+    }
+
+    /// Stops to assign work. Returns the note for the next leader.
+    pub(in crate::engine) fn end_work_tenure(&mut self, now: Time) -> Option<Vec<u8>> {
+        let note = self.groups.leader.note(now);
+        self.groups.leader.end();
+        note
+    }
+
+    /// Gives the keys and jobs of a process to others, now or when this node leads next. The caller has
+    /// proof that the process with this short id has ended.
+    pub fn on_process_ended(&mut self, now: Time, short_id: u32) {
+        for name in self.groups.leader.on_ended(&self.ctx, now, short_id) {
+            self.wake_workers(now, &name);
+        }
+    }
+
+    /// Lets the workers of this node report to a new leader at once.
+    pub(in crate::engine) fn leader_changed(&mut self, now: Time) {
+        self.groups.hurry(&mut self.ctx, now, None);
+    }
+
+    /// Returns the member that assigns work, as far as this node knows, and its term.
+    pub(in crate::engine) fn work_leader(&self) -> Option<(MemberId, u64)> {
+        self.election.as_ref()?.cluster_leader(&self.ctx)
+    }
+
+    /// Returns the term if this node may assign work at this moment.
+    fn work_tenure(&self, now: Time) -> Option<u64> {
+        self.election.as_ref()?.leads_cluster(now)
+    }
+
+    /// Returns whether a leader can be elected on this side of the network.
+    pub(in crate::engine) fn has_work_quorum(&self) -> bool {
+        self.work_leader().is_some() || self.is_valid()
+    }
+
+    fn work_lease(&self) -> Duration {
+        self.ctx.settings.leader_lease()
+    }
+
+    fn check_work_leader(&self, code: ErrorCode, what: &str) -> Result<()> {
+        if self.election.as_ref().is_some_and(|election| election.is_for_cluster()) {
+            return Ok(());
+        }
+        let text = format!(
+            "{what} needs a leader of the whole cluster: configure lighthouses, and leave \
+             leader_scope at its default"
+        );
+        Err(Error::new(code, text))
+    }
+
+    /// Sends the next question about a group or job to the leader, or answers it if this node leads.
+    pub(in crate::engine) fn group_lease_timer(&mut self, now: Time, id: u64) {
+        let leader = self.work_leader();
+        let question = self.groups.lease_timer(&mut self.ctx, now, id, leader.map(|it| it.1));
+        let (Some((name, ask)), Some((leader, _))) = (question, leader) else { return };
+        if leader == SELF {
+            self.answer_worker(now, SELF, (&name, &ask));
+        } else if let Some(to) = self.work_receiver(leader) {
+            work_wire::send_ask(&mut self.ctx, to, &name, &ask);
+        }
+    }
+
+    /// Handles a message about exclusive work, if it is for this instance and from a member.
+    pub(in crate::engine) fn on_work_message(
+        &mut self,
+        now: Time,
+        sender: Option<MemberId>,
+        message: &Message,
+        (piece, details): (&[u8], Option<&[u8]>),
+    ) {
+        let (me, Some(id)) = (self.ctx.short_id(), sender) else { return };
+        if let Message::WorkAsk { to, sent, version, weight, .. } = *message
+            && to == me
+        {
+            match work_wire::read_ask((sent, version, weight), piece, details) {
+                Some((name, ask)) => self.answer_worker(now, id, (name, &ask)),
+                None => self.ctx.stats.dropped_malformed += 1,
+            }
+        } else if let Message::WorkTell { to, sent, version, .. } = *message
+            && to == me
+        {
+            let permit = permit_of(self.work_lease());
+            match work_wire::read_answer((sent, version), piece, details, permit) {
+                Some((name, answer)) => self.on_work_answer(now, name, &answer),
+                None => self.ctx.stats.dropped_malformed += 1,
+            }
+        }
+    }
+
+    fn on_work_answer(&mut self, now: Time, name: &str, answer: &Assignment) {
+        if answer.sent == UNASKED {
+            self.groups.hurry(&mut self.ctx, now, Some(name));
+        } else {
+            self.groups.on_assignment(&mut self.ctx, now, name, answer);
+        }
+    }
+
+    /// Answers a worker, if this node leads.
+    fn answer_worker(&mut self, now: Time, worker: MemberId, (name, ask): (&str, &Ask)) {
+        let term = self.work_tenure(now).filter(|term| Some(*term) == self.groups.leader.term());
+        let (Some(_), Some((_, id))) = (term, self.work_receiver(worker)) else { return };
+        let answer = self.groups.leader.assign(&self.ctx, now, id, (name, ask));
+        if let Some(answer) = answer {
+            self.tell_worker(now, worker, name, &answer);
+        }
+        self.wake_workers(now, name);
+        if self.groups.leader.is_running_out(name) {
+            self.renew_term(now);
+        }
+    }
+
+    /// Requests a question from the workers whose keys can change now.
+    fn wake_workers(&mut self, now: Time, name: &str) {
+        let (permit, keys) = (Duration::ZERO, KeySet::default());
+        let request = Assignment { sent: UNASKED, permit, version: 0, keys };
+        for id in self.groups.leader.wake(now, name) {
+            if let Some(worker) = self.ctx.members.by_short_id(id) {
+                self.tell_worker(now, worker, name, &request);
+            }
+        }
+    }
+
+    fn tell_worker(&mut self, now: Time, worker: MemberId, name: &str, answer: &Assignment) {
+        if worker == SELF {
+            self.on_work_answer(now, name, answer);
+        } else if let Some(to) = self.work_receiver(worker) {
+            work_wire::send_answer(&mut self.ctx, to, name, answer);
+        }
+    }
+
+    fn work_receiver(&self, id: MemberId) -> Option<(SocketAddr, u32)> {
+        self.ctx.members.get(id).map(|member| (member.address(), member.short_id))
+    }
+}

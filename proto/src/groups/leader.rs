@@ -1,0 +1,328 @@
+//! What a leader knows of the exclusive work of all groups and jobs.
+
+use std::collections::VecDeque;
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::context::Context;
+use crate::groups::assignment::{Ask, Assigner, Assignment, SLOTS, Tenure};
+use crate::groups::entry::Entry;
+use crate::groups::handover::{Holders, Note, name_hash};
+use crate::groups::jobs::job_of;
+use crate::hash::score;
+use crate::sorted::SortedMap;
+use crate::time::Time;
+use crate::wire::Status;
+
+/// Number of groups and jobs with workers for which a leader assigns work. It ignores others.
+const MAX_GROUPS: usize = 1024;
+/// Number of ended processes that a node remembers.
+const MAX_ENDED: usize = 256;
+
+/// Returns the duration of a permit. Work goes on while another leader is elected.
+pub(crate) fn permit_of(lease: Duration) -> Duration {
+    lease * 2
+}
+
+/// Returns the time after which the leader regards a permit as expired. The program has the difference
+/// to stop its work, which also covers clocks that run at different speeds.
+pub(crate) fn hold_of(lease: Duration) -> Duration {
+    lease * 7 / 3
+}
+
+struct Table {
+    assigner: Assigner,
+    /// The number of holders and the sum of their short ids, as the last note has them.
+    holders: (usize, u32),
+    /// The last holder of a job.
+    last: Option<u32>,
+}
+
+/// The state of this node as the leader.
+#[derive(Default)]
+pub(crate) struct Leader {
+    /// `None` while this node does not lead.
+    tenure: Option<Tenure>,
+    /// The highest version of the groups that were forgotten in this tenure.
+    forgotten: u64,
+    tables: SortedMap<Arc<str>, Table>,
+    /// The holders of a predecessor's permits, for groups that have not asked yet.
+    inherited: Vec<(u64, Holders)>,
+    /// Short ids of processes that have certainly ended. They outlast tenures.
+    ended: VecDeque<u32>,
+    revision: u64,
+    /// Whether the last note says that unknown workers may hold permits.
+    is_waiting: bool,
+}
+
+impl Leader {
+    /// Begins a tenure. Without the `note` of the predecessor, any worker may hold a permit. `unknown` is
+    /// the time for which permits can outlast that: those of a leader with a longer lease.
+    pub(crate) fn begin(
+        &mut self,
+        now: Time,
+        (term, lease): (u64, Duration),
+        note: Option<&[u8]>,
+        unknown: Duration,
+    ) {
+        let (permit, hold) = (permit_of(lease), hold_of(lease));
+        let note = note.and_then(|note| Note::from_bytes(now, note));
+        let note = note.unwrap_or(Note { ready: now + hold.max(unknown), groups: Vec::new() });
+        self.end();
+        self.tenure = Some(Tenure { term, permit, hold, ready: note.ready });
+        (self.inherited, self.is_waiting) = (note.groups, now < note.ready);
+        for (_, holders) in &mut self.inherited {
+            holders.retain(|(id, _)| !self.ended.contains(id));
+        }
+    }
+
+    /// Forgets the tenure.
+    pub(crate) fn end(&mut self) {
+        let (ended, revision) = (std::mem::take(&mut self.ended), self.revision + 1);
+        *self = Self { ended, revision, ..Self::default() };
+    }
+
+    /// Returns the term of the tenure.
+    pub(crate) fn term(&self) -> Option<u64> {
+        self.tenure.map(|tenure| tenure.term)
+    }
+
+    /// Returns a number that changes whenever an earlier [`lasting_note`](Self::lasting_note) is out of
+    /// date.
+    pub(crate) const fn revision(&self) -> u64 {
+        self.revision
+    }
+
+    /// Returns the note for the next leader, if the tenure ends at this moment.
+    pub(crate) fn note(&self, now: Time) -> Option<Vec<u8>> {
+        Some(self.permits(now)?.to_bytes(now, self.term()?))
+    }
+
+    /// Returns a note that holds however late the process `me` ends.
+    pub(crate) fn lasting_note(&self, now: Time, me: u32) -> Option<Vec<u8>> {
+        let (mut note, tenure) = (self.permits(now)?, self.tenure?);
+        for (_, holders) in &mut note.groups {
+            holders.retain(|(id, _)| *id != me);
+            holders.iter_mut().for_each(|(_, until)| *until = (*until).max(now + tenure.hold));
+        }
+        Some(note.to_bytes(now, tenure.term))
+    }
+
+    /// Returns the note of a tenure in which nobody held a permit.
+    pub(crate) fn empty_note() -> Vec<u8> {
+        Note::default().to_bytes(Time::ZERO, 0)
+    }
+
+    fn permits(&self, now: Time) -> Option<Note> {
+        let mut groups = self.inherited.clone();
+        groups.iter_mut().for_each(|(_, holders)| holders.retain(|(_, until)| now < *until));
+        let holders = |table: &Table| table.assigner.holders(now).collect();
+        groups.extend(self.tables.iter().map(|(name, table)| (name_hash(name), holders(table))));
+        Some(Note { ready: self.tenure?.ready, groups })
+    }
+
+    /// Returns the state of each group and job.
+    pub(super) fn assigners(&self) -> impl Iterator<Item = (&Arc<str>, &Assigner)> {
+        self.tables.iter().map(|(name, table)| (name, &table.assigner))
+    }
+
+    /// Returns whether a group has used most versions of this tenure.
+    pub(crate) fn is_running_out(&self, name: &str) -> bool {
+        self.tables.get(name).is_some_and(|table| table.assigner.is_running_out())
+    }
+
+    /// Answers the worker with this short id.
+    pub(crate) fn assign(
+        &mut self,
+        ctx: &Context,
+        now: Time,
+        id: u32,
+        (name, ask): (&str, &Ask),
+    ) -> Option<Assignment> {
+        let member = ctx.members.get(ctx.members.by_short_id(id)?)?;
+        let is_noted = !self.ended.contains(&id)
+            && self.table(now, name)?.assigner.on_ask(now, id, &member.identity.name, ask);
+        let answer = is_noted.then(|| {
+            self.choose_holder(ctx, now, name);
+            let assigner = &mut self.tables.get_mut(name)?.assigner;
+            assigner.answer(now, id, ask, || !is_shared_otherwise(ctx, name))
+        });
+        self.revise(now, name);
+        answer?
+    }
+
+    /// Returns the workers of a group or job that should ask now.
+    pub(crate) fn wake(&mut self, now: Time, name: &str) -> Vec<u32> {
+        self.tables.get_mut(name).map(|table| table.assigner.wake(now)).unwrap_or_default()
+    }
+
+    /// Frees what a process that has certainly ended held. Returns the names of the groups and jobs.
+    pub(crate) fn on_ended(&mut self, ctx: &Context, now: Time, id: u32) -> Vec<Arc<str>> {
+        if self.ended.contains(&id) {
+            return Vec::new();
+        }
+        if self.ended.len() >= MAX_ENDED {
+            self.ended.pop_front();
+        }
+        self.ended.push_back(id);
+        self.inherited.iter_mut().for_each(|(_, all)| all.retain(|(holder, _)| *holder != id));
+        self.tables.values_mut().for_each(|table| table.assigner.remove(id));
+        let names: Vec<_> = self.tables.keys().cloned().collect();
+        for name in &names {
+            self.choose_holder(ctx, now, name);
+            self.revise(now, name);
+        }
+        names
+    }
+
+    fn table(&mut self, now: Time, name: &str) -> Option<&mut Table> {
+        if !self.tables.contains_key(name) {
+            let tenure = self.tenure.filter(|_| self.make_room(now))?;
+            let hash = name_hash(name);
+            let inherited = self.inherited.extract_if(.., |(group, _)| *group == hash);
+            let unreported = inherited.flat_map(|(_, holders)| holders).collect();
+            let count = if job_of(name).is_some() { 1 } else { SLOTS };
+            let assigner = Assigner::new(tenure, unreported, count)?.above(self.forgotten);
+            self.tables.insert(name.into(), Table { assigner, holders: (0, 0), last: None });
+        }
+        self.tables.get_mut(name)
+    }
+
+    /// Forgets the groups without workers if there are too many. Returns whether another one has room.
+    fn make_room(&mut self, now: Time) -> bool {
+        if self.tables.len() >= MAX_GROUPS {
+            let forgotten = &mut self.forgotten;
+            self.tables.retain(|_, table| {
+                let version = table.assigner.finished(now);
+                *forgotten = version.unwrap_or(0).max(*forgotten);
+                version.is_none()
+            });
+        }
+        self.tables.len() < MAX_GROUPS
+    }
+
+    /// Raises the revision if the holders of a group have changed.
+    fn revise(&mut self, now: Time, name: &str) {
+        let is_waiting = self.tenure.is_some_and(|tenure| now < tenure.ready);
+        let Some(table) = self.tables.get_mut(name) else { return };
+        let add = |(count, sum): (usize, u32), (id, _)| (count + 1, sum.wrapping_add(id));
+        let holders = table.assigner.holders(now).fold((0, 0), add);
+        if (holders, is_waiting) != (table.holders, self.is_waiting) {
+            (table.holders, self.is_waiting) = (holders, is_waiting);
+            self.revision += 1;
+        }
+    }
+
+    /// Decides who should hold a job. Its holder keeps it. A free job goes to the host, and then the
+    /// process, that has the fewest jobs; the last holder comes after all others.
+    fn choose_holder(&mut self, ctx: &Context, now: Time, name: &str) {
+        let Some(table) = self.tables.get(name).filter(|_| job_of(name).is_some()) else { return };
+        let waiting = table.assigner.workers().filter(|(_, record)| record.offer.weight > 0);
+        let holder = waiting.clone().find(|(_, record)| !record.held.is_empty()).map(|(id, _)| id);
+        let chosen = holder.or_else(|| {
+            let jobs = self.job_holders(ctx, now);
+            // A candidate that has missed a question may be gone, and the job would wait for it.
+            let recent = self.tenure.map(|tenure| now + tenure.hold - tenure.permit / 6)?;
+            let candidates = waiting.filter(|(_, record)| record.until >= recent);
+            let ranked = candidates.filter_map(|(id, record)| {
+                let host = host_of(ctx, id)?;
+                let on_host = jobs.iter().filter(|(_, other)| *other == host).count();
+                let own = jobs.iter().filter(|(other, _)| *other == id).count();
+                let tie = score(name.as_bytes(), &record.name);
+                Some(((table.last == Some(id), on_host, own, tie), id))
+            });
+            ranked.min().map(|(_, id)| id)
+        });
+        if let Some(table) = self.tables.get_mut(name) {
+            table.last = holder.or(table.last);
+            table.assigner.choose(chosen);
+        }
+    }
+
+    /// Returns the short id and the host of the holder of each job.
+    fn job_holders(&self, ctx: &Context, now: Time) -> Vec<(u32, IpAddr)> {
+        let jobs = self.assigners().filter(|(name, _)| job_of(name).is_some());
+        let holders = jobs.flat_map(|(_, assigner)| assigner.holders(now));
+        holders.filter_map(|(id, _)| Some((id, host_of(ctx, id)?))).collect()
+    }
+}
+
+/// Returns the IP address of the member with this short id, unless it is gone.
+fn host_of(ctx: &Context, id: u32) -> Option<IpAddr> {
+    let member = ctx.members.get(ctx.members.by_short_id(id)?)?;
+    (member.status != Status::Left).then(|| member.address().ip())
+}
+
+/// Returns whether a member works on the keys of this group with `share`.
+fn is_shared_otherwise(ctx: &Context, name: &str) -> bool {
+    let mut entries = ctx.members.iter().filter(|(_, member)| member.is_healthy());
+    entries.any(|(_, it)| Entry::find(it.tags.groups(), name).is_some_and(|it| it.weight > 0))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::groups::assignment::{KeySet, Offer};
+
+    const LEASE: Duration = Duration::from_secs(3);
+
+    fn at(seconds: u64) -> Time {
+        Time(seconds * 1_000_000)
+    }
+
+    /// Lets the leader's own node ask. Returns the version of the answer.
+    fn ask(leader: &mut Leader, ctx: &Context, now: Time, name: &str) -> Option<u64> {
+        let offer = Offer { weight: 1, ..Offer::default() };
+        let (keys, stopping, term) = (KeySet::default(), KeySet::default(), leader.term()?);
+        let ask = Ask { sent: now, term, version: 0, offer, keys, stopping };
+        leader.assign(ctx, now, ctx.short_id(), (name, &ask)).map(|answer| answer.version)
+    }
+
+    #[test]
+    fn a_leader_forgets_groups_without_workers_but_not_their_versions() {
+        let (ctx, mut leader) = (Context::for_test(&[]), Leader::default());
+        leader.begin(at(0), (5, LEASE), None, Duration::ZERO);
+        for number in 0..MAX_GROUPS {
+            assert_eq!(ask(&mut leader, &ctx, at(1), &format!("group-{number}")), Some(0));
+        }
+        assert_eq!(ask(&mut leader, &ctx, at(1), "more"), None, "all groups have a worker");
+        let first = ask(&mut leader, &ctx, at(8), "group-0").expect("an answer");
+        assert!(first > 5 << 18, "the worker gets keys");
+        assert!(ask(&mut leader, &ctx, at(20), "more").is_some(), "there is room again");
+        assert!(ask(&mut leader, &ctx, at(21), "group-0") > Some(first));
+    }
+
+    #[test]
+    fn leaders_that_follow_each_other_wait_only_once_for_unknown_permits() {
+        let (ctx, mut leader) = (Context::for_test(&[]), Leader::default());
+        leader.begin(at(0), (5, LEASE), None, Duration::ZERO);
+        let note = leader.note(at(5));
+        leader.begin(at(5), (9000, LEASE), note.as_deref(), Duration::ZERO);
+        assert_eq!(ask(&mut leader, &ctx, at(6), "jobs"), Some(0));
+        assert!(ask(&mut leader, &ctx, at(7), "jobs") > Some(0));
+    }
+
+    #[test]
+    fn a_leader_waits_for_the_permits_of_a_longer_lease() {
+        let (ctx, mut leader) = (Context::for_test(&[]), Leader::default());
+        leader.begin(at(0), (5, LEASE), None, Duration::from_secs(20));
+        assert_eq!(ask(&mut leader, &ctx, at(19), "jobs"), Some(0));
+        assert!(ask(&mut leader, &ctx, at(20), "jobs") > Some(0));
+    }
+
+    #[test]
+    fn the_revision_rises_with_each_new_holder_and_a_process_that_has_ended_gets_nothing() {
+        let (ctx, mut leader) = (Context::for_test(&[]), Leader::default());
+        leader.begin(at(0), (5, LEASE), Some(&Leader::empty_note()), Duration::ZERO);
+        let before = leader.revision();
+        assert!(ask(&mut leader, &ctx, at(1), "#mailer") > Some(0));
+        assert!(leader.revision() > before);
+        let holders = |note: Option<Vec<u8>>| Some(Note::from_bytes(at(1), &note?)?.groups.len());
+        assert_eq!(holders(leader.lasting_note(at(1), 0)), Some(1));
+        assert_eq!(holders(leader.lasting_note(at(1), ctx.short_id())), Some(0));
+        leader.on_ended(&ctx, at(1), ctx.short_id());
+        assert_eq!(holders(leader.note(at(1))), Some(0));
+        assert_eq!(ask(&mut leader, &ctx, at(2), "#mailer"), None);
+    }
+}

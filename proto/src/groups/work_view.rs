@@ -1,0 +1,85 @@
+//! Snapshots of exclusive work and jobs: what this node works on, and what it knows as the leader.
+
+use std::sync::Arc;
+
+use crate::groups::assignment::{Record, token_of};
+use crate::groups::jobs::job_of;
+use crate::groups::{Group, Groups};
+use crate::time::Time;
+
+/// The exclusive work of this node in one group, or one of its jobs.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct LocalWork {
+    /// Name of the group or job.
+    pub name: Arc<str>,
+    /// Whether this is a job. Its only key is its name.
+    pub is_job: bool,
+    /// The keys that the program lists, sorted.
+    pub keys: Vec<LocalKey>,
+    /// Whether the program takes no keys because its function `work` has failed.
+    pub is_paused: bool,
+    /// Whether the program takes no keys because it hangs.
+    pub hangs: bool,
+}
+
+/// A key that the program lists.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct LocalKey {
+    /// The key.
+    pub key: Arc<str>,
+    /// Its fencing token and since when this node has had it, or `None` if it does not work on it.
+    pub held: Option<(u64, Time)>,
+}
+
+/// What the leader knows of one group or job.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct AssignedWork {
+    /// Name of the group or job.
+    pub name: Arc<str>,
+    /// Whether this is a job. Its only key has the hash 0.
+    pub is_job: bool,
+    /// Until when the leader waits for permits of its predecessors, or `None` if it does not.
+    pub waits_until: Option<Time>,
+    /// The workers whose permits can be valid, by their short ids.
+    pub workers: Vec<(u32, Record)>,
+}
+
+impl Groups {
+    pub(crate) fn local_work(&self, now: Time) -> Vec<LocalWork> {
+        let jobs = self.jobs.values().map(|job| {
+            let name = Arc::<str>::from(job_of(&job.name).unwrap_or_default());
+            let held = job.tenure.filter(|_| now < job.permit.worker.until());
+            let keys = vec![LocalKey { key: Arc::clone(&name), held }];
+            LocalWork { name, is_job: true, keys, is_paused: false, hangs: false }
+        });
+        self.joined.values().filter_map(|group| work_of(group, now)).chain(jobs).collect()
+    }
+
+    pub(crate) fn assigned_work(&self, now: Time) -> Vec<AssignedWork> {
+        let work = self.leader.assigners().map(|(name, assigner)| {
+            let workers = assigner.workers().filter(|(_, record)| now < record.until);
+            AssignedWork {
+                name: job_of(name).unwrap_or(name).into(),
+                is_job: job_of(name).is_some(),
+                waits_until: assigner.waits_until(now),
+                workers: workers.map(|(id, record)| (id, record.clone())).collect(),
+            }
+        });
+        work.filter(|work| !work.workers.is_empty()).collect()
+    }
+}
+
+fn work_of(group: &Group, now: Time) -> Option<LocalWork> {
+    let work = group.exclusive.as_ref()?;
+    let keys = work.keys.iter().map(|(key, hash)| {
+        let held = work.grant_of(now, *hash).map(|grant| (token_of(grant.version), grant.since));
+        LocalKey { key: Arc::clone(key), held }
+    });
+    Some(LocalWork {
+        name: Arc::clone(&group.name),
+        is_job: false,
+        keys: keys.collect(),
+        is_paused: group.failures.is_paused(),
+        hangs: work.hangs_since.is_some(),
+    })
+}
