@@ -91,6 +91,8 @@ mod bench;
 #[cfg(feature = "runtime")]
 mod callbacks;
 #[cfg(feature = "runtime")]
+mod claims;
+#[cfg(feature = "runtime")]
 mod clock;
 #[cfg(feature = "runtime")]
 mod cluster;

@@ -21,6 +21,7 @@ use crate::api::rules::{check_meta, tags_text};
 use crate::api::stats::Stats;
 use crate::api::validity::Lease;
 use crate::callbacks::Callbacks;
+use crate::claims::ClaimCalls;
 use crate::clock::Clock;
 use crate::events::{EventOptions, Events};
 use crate::fork::Home;
@@ -71,6 +72,7 @@ pub(crate) struct Shared {
     pub(crate) callbacks: Arc<Callbacks>,
     pub(crate) log: Arc<ClusterLog>,
     pub(crate) waiters: Waiters,
+    pub(crate) claims: ClaimCalls,
     pub(crate) leases: LeaseTracker,
     pub(crate) leadership_callbacks: LeadershipCallbacks,
     pub(crate) counters: Counters,
@@ -126,6 +128,7 @@ struct EngineOutput {
     concerns_driver: bool,
     pongs: Vec<(u64, Option<f64>)>,
     sent: Vec<(u64, bool)>,
+    claims: Vec<(u64, Result<bool>)>,
     reports: Vec<(u64, Result<Report>)>,
     receipts: Vec<(u64, Receipt)>,
     resigned: Vec<(u64, bool)>,
@@ -155,6 +158,9 @@ impl Shared {
         let entropy = Box::new(crate::runtime::System);
         let mut engine =
             Engine::with_entropy(Time::ZERO, wall_millis, &settings, me.clone(), entropy);
+        if let Some(claims) = &disk.claims {
+            engine.restore_claims(Time::ZERO, claims);
+        }
         engine.restore_list(disk.exists, disk.list.as_ref());
         engine.restore_terms(Time::ZERO, disk.kept);
         let shared = Self {
@@ -173,6 +179,7 @@ impl Shared {
             callbacks: attempt.callbacks(),
             log: attempt.log(),
             waiters: Waiters::default(),
+            claims: ClaimCalls::default(),
             counters: Counters::default(),
             tasks,
             wake: Notify::new(),
@@ -310,6 +317,10 @@ impl Shared {
             let mut engine = self.engine.lock();
             input(&mut engine, self.now());
             let mut output = self.publish(&mut engine);
+            output.claims.extend(std::iter::from_fn(|| engine.poll_claim()));
+            if engine.has_claim_write() {
+                self.claims.changed.notify_one();
+            }
             let sleeps_until = Time(self.sleeps_until.load(Ordering::Relaxed));
             output.concerns_driver =
                 engine.has_transmits() || engine.next_deadline() < sleeps_until;
@@ -413,6 +424,9 @@ impl Shared {
         for (ticket, acknowledged) in output.sent {
             self.waiters.sent(ticket, acknowledged).deliver();
         }
+        for (ticket, result) in output.claims {
+            self.claims.complete(ticket, result);
+        }
         for (ticket, outcome) in output.reports {
             self.waiters.report(ticket, outcome).deliver();
         }
@@ -513,6 +527,7 @@ impl Shared {
         self.stop.notify_one();
         let reason = error.clone().unwrap_or_else(Error::closed);
         self.leases.fail(&reason);
+        self.claims.fail(&reason);
         self.waiters.fail(&reason).deliver();
         self.inboxes.end(error.as_ref());
         self.hub.close(error);

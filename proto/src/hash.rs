@@ -1,6 +1,6 @@
 //! Hashes that all nodes, in all languages, must compute alike.
 //!
-//! All of them are SipHash-2-4. Each purpose has its own 16-byte ASCII key, so that equal inputs
+//! All but one are SipHash-2-4. Each purpose has its own 16-byte ASCII key, so that equal inputs
 //! have different hashes. The keys are public: the hashes distribute and identify, but do not
 //! authenticate. Below, `lp(x)` is the length of `x` as u32 followed by `x`. Integers are little
 //! endian. `docs/wire.md` specifies the same for other languages.
@@ -83,6 +83,14 @@ pub fn configuration<'a>(texts: impl IntoIterator<Item = &'a str>) -> u64 {
         push_prefixed(&mut input, text.as_bytes());
     }
     Sip64::new_with_key(ELECTOR_KEY).hash(&input)
+}
+
+/// The key of a claim: the first 16 bytes of SHA-256 over its name. Names can come from strangers,
+/// as those of web hooks do, so this is the one hash here that resists collisions.
+#[must_use]
+pub fn claim(name: &str) -> [u8; 16] {
+    use sha2::Digest;
+    sha2::Sha256::digest(name).first_chunk().copied().unwrap_or_default()
 }
 
 /// The checksum at the end of files, which detects damage: SipHash-2-4 with a key of zeros.

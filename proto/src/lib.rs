@@ -13,6 +13,7 @@
 pub mod api;
 mod broadcast;
 mod buffer_pool;
+pub mod claims;
 mod context;
 pub mod election;
 pub mod engine;

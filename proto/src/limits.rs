@@ -171,6 +171,26 @@ pub const COMMANDS: usize = 4096;
 /// Maximum timeout of a call, about 31 years. Longer timeouts are reduced to it.
 pub const WAIT: Duration = Duration::from_secs(1_000_000_000);
 
+/// Maximum length of the name of a claim, in bytes.
+pub const CLAIM_NAME_BYTES: usize = 1024;
+/// Default time for which a claim is remembered. It outlasts a name that stands for a month.
+pub const CLAIM_REMEMBER: Duration = Duration::from_secs(35 * 86_400);
+/// Range of the time for which a claim is remembered.
+pub const CLAIM_REMEMBER_RANGE: std::ops::RangeInclusive<Duration> =
+    Duration::from_secs(1)..=Duration::from_secs(3650 * 86_400);
+/// Default timeout of a claim.
+pub const CLAIM_TIMEOUT: Duration = Duration::from_secs(30);
+/// Number of remembered claims from which a node refuses to vote on new ones.
+pub const CLAIMS: usize = 100_000;
+/// Maximum number of rows in a table of claims, including those that other nodes have decided.
+pub const CLAIM_ROWS: usize = 2 * CLAIMS;
+/// Maximum number of undecided calls of `claim` on one node.
+pub const CLAIM_CALLS: usize = 4096;
+/// Maximum number of answers about claims that wait for the disk.
+pub const CLAIM_ANSWERS: usize = 4096;
+/// Maximum number of members whose claims a node copies at the same time.
+pub const CLAIM_COPIES: usize = 32;
+
 /// Maximum number of connections to the admin endpoint.
 pub const ADMIN_CONNECTIONS: usize = 256;
 /// Maximum number of event streams that clients of the admin endpoint read at the same time.

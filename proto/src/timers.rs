@@ -38,6 +38,12 @@ pub(crate) enum Timer {
     MissingBroadcasts,
     /// Repeats a unicast message or gives it up.
     Message(u32),
+    /// Continues a call of `claim`, or ends it at its deadline.
+    Claim(u64),
+    /// Repeats the outcome of such a call to its keepers.
+    ClaimReport(u64),
+    /// Continues to copy the claims of other keepers.
+    ClaimCopies,
     /// Answers a multicast announcement.
     Answer(SocketAddr),
     /// Continues the election: a lease ends, a message is repeated, or this node's turn to campaign

@@ -2,6 +2,7 @@
 
 mod address;
 mod channel;
+mod claims;
 mod connections;
 mod counters;
 mod dial;
@@ -65,6 +66,7 @@ use follow::Follower;
 use identity::identity;
 use multicast::Multicast;
 use seafoam_proto::LocalNode;
+use seafoam_proto::claims::StoredClaims;
 use state::StateDir;
 
 /// Port of addresses without one if this node listens on any free port.
@@ -111,7 +113,7 @@ async fn bring_up(
     thread: EngineThread,
     attempt: Attempt,
 ) -> Result<Arc<Handle>> {
-    let (mut settings, state) = from_disk(settings).await?;
+    let (mut settings, state, claims) = from_disk(settings).await?;
     let sockets = udp::bind(settings.listen_ip, &settings.listen_ports)?;
     let listen = sockets.listen;
     let list = list::kept_list(&mut settings, state.as_deref())?;
@@ -140,7 +142,7 @@ async fn bring_up(
     settings.admin_address = endpoint.as_ref().map(admin::Prepared::address);
     let tasks = Tasks::new(thread.handle().clone());
     let kept = term::kept_term(&settings, &me.name, state.as_deref())?;
-    let disk = Disk { exists: state.is_some(), list, kept };
+    let disk = Disk { exists: state.is_some(), list, kept, claims };
     let shared = Arc::new(Shared::new(settings, me, default_port, tasks, &disk, &attempt));
     let spawn_all = || {
         let udp = (sockets.udp, sockets.scope, sockets.alarm);
@@ -155,6 +157,7 @@ async fn bring_up(
         }
         if let Some(dir) = &state {
             peers::load(&shared, dir);
+            spawn(&shared, claims::remember(Arc::clone(&shared), Arc::clone(dir)));
             spawn(&shared, peers::follow(Arc::clone(&shared)));
             spawn(&shared, peers::remember(Arc::clone(&shared), Arc::clone(dir)));
             if learned::learns(&shared) {
@@ -198,10 +201,12 @@ fn log_start(settings: &Settings, me: &LocalNode, listen: SocketAddr) {
 
 /// Reads all files that a start needs, on a thread that may wait for the disk. If the disk hangs,
 /// only this cluster is delayed, not the others of the process.
-async fn from_disk(mut settings: Settings) -> Result<(Settings, Option<Arc<StateDir>>)> {
+async fn from_disk(
+    mut settings: Settings,
+) -> Result<(Settings, Option<Arc<StateDir>>, Option<StoredClaims>)> {
     const FILES: [&str; 4] = [list::NAME, term::NAME, peers::PEERS.name, learned::FILE.name];
     if settings.keys_file.is_none() && settings.state_dir.is_none() {
-        return Ok((settings, None)); // no thread is needed
+        return Ok((settings, None, None)); // no thread is needed
     }
     let read = move || {
         settings.keys = keys::at_start(&settings)?;
@@ -210,7 +215,8 @@ async fn from_disk(mut settings: Settings) -> Result<(Settings, Option<Arc<State
         if let Some(dir) = &state {
             dir.read_ahead(&FILES);
         }
-        Ok((settings, state))
+        let claims = state.as_deref().map(claims::load).transpose()?;
+        Ok((settings, state, claims))
     };
     let read = executor::waiting_for_disk(move || Ok(read())).await;
     read.unwrap_or_else(|error| {
@@ -268,6 +274,7 @@ async fn supervise(
         // completes.
         let (of, path) = (&shared, dir.path().to_owned());
         let saves = async move {
+            claims::save_at_end(of, &dir).await;
             peers::save_at_end(of, &dir).await;
             learned::save_at_end(of, &dir).await;
             drop(dir.turn().await); // waits for a term that is being written

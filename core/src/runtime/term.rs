@@ -6,11 +6,12 @@ use super::state::StateDir;
 use crate::api::config::Settings;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::log::logged;
+use seafoam_proto::claims::StoredClaims;
 use seafoam_proto::election::{ListFile, StoredTerm, TermFile};
 
 pub(super) const NAME: &str = "term";
 
-/// State of the election that was read from `state_dir`.
+/// State of the election and of claims that was read from `state_dir`.
 pub(crate) struct Disk {
     /// Whether `state_dir` is set.
     pub(crate) exists: bool,
@@ -18,6 +19,8 @@ pub(crate) struct Disk {
     pub(crate) list: Option<ListFile>,
     /// Highest term of this lighthouse.
     pub(crate) kept: StoredTerm,
+    /// Claims that this node remembers.
+    pub(crate) claims: Option<StoredClaims>,
 }
 
 impl StateDir {

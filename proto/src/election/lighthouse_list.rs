@@ -145,6 +145,11 @@ impl Election {
         (self.list.version, render(&self.list.entries))
     }
 
+    /// Returns the number of changes of the list, and whether a restart keeps that list.
+    pub(crate) const fn list_state(&self) -> (u32, bool) {
+        (self.list.version, self.list.written)
+    }
+
     /// Takes what the disk holds of a changed list. Call this once, before
     /// [`restore_terms`](Self::restore_terms). The settings already have that list
     /// ([`ListFile::apply`]).

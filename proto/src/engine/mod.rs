@@ -48,6 +48,7 @@ use crate::api::config::Settings;
 use crate::api::stats::Stats;
 use crate::broadcast::Broadcasts;
 use crate::buffer_pool::Spare;
+use crate::claims::Claims;
 use crate::context::Context;
 use crate::election::Election;
 use crate::gossip_queue::GossipQueue;
@@ -105,6 +106,7 @@ pub struct Engine {
     gossip: Gossip,
     broadcasts: Broadcasts,
     unicast: Unicast,
+    claims: Box<Claims>,
     groups: Groups,
     syncs: Syncs,
     discovery: Discovery,
@@ -196,6 +198,7 @@ impl Engine {
             gossip: Gossip::default(),
             broadcasts: Broadcasts::default(),
             unicast: Unicast::new(instance),
+            claims: Box::new(Claims::new(now)),
             groups: Groups::default(),
             syncs: Syncs::new(now),
             discovery: Discovery::new(now),
@@ -246,7 +249,13 @@ impl Engine {
         }
         while let Some(timer) = self.ctx.timers.pop_due(now) {
             match timer {
-                Timer::ProbeInterval => self.probe_tick(now),
+                Timer::ProbeInterval => {
+                    self.probe_tick(now);
+                    self.with_claims(now, |claims, ctx| claims.tick(ctx, now));
+                }
+                Timer::Claim(id) => self.with_claims(now, |it, ctx| it.call_timer(ctx, now, id)),
+                Timer::ClaimReport(id) => self.claim_report_timer(now, id),
+                Timer::ClaimCopies => self.with_claims(now, |it, ctx| it.copy_timer(ctx, now)),
                 Timer::Watch => self.watch_timer(now),
                 Timer::Gossip => self.gossip_round(now),
                 Timer::ProbeTimeout(sequence) => self.probe_timer(now, sequence),

@@ -108,6 +108,10 @@ impl Engine {
             Message::DirectAck { sequence, .. } => {
                 self.unicast.on_ack(&mut self.ctx, now, from, sequence);
             }
+            Message::Claim { message, .. } => {
+                let piece = self.handle_records(now, from, sender, records);
+                self.on_claim_message(now, from, known, (message, &piece));
+            }
             Message::KeysAsk { sequence, first, .. } => {
                 if known.is_some() {
                     self.on_keys_query(from, sequence, first);

@@ -61,6 +61,8 @@ impl Engine {
             ("requests to groups", self.groups.calls(), limits::GROUP_REQUESTS),
             ("requests without a reply", self.groups.unanswered(), limits::GROUP_REQUESTS),
             ("answers kept", self.groups.kept_answers(), limits::GROUP_ANSWERS_KEPT),
+            ("rows of claims", self.claims.sizes().0, limits::CLAIM_ROWS),
+            ("votes on claims", self.claims.sizes().1, limits::CLAIM_ANSWERS),
             ("surveys", self.key_rotation.len(), limits::SURVEYS),
             ("lighthouses", self.quorum.len(), limits::LIGHTHOUSES),
             (
@@ -68,6 +70,7 @@ impl Engine {
                 self.ctx.timers.len(),
                 (3 + 2 * groups) * members
                     + 2 * probes
+                    + 2 * limits::CLAIM_CALLS
                     + messages
                     + 2 * limits::GROUP_REQUESTS
                     + OTHERS,

@@ -50,11 +50,8 @@ fn is_bulk(body: &[u8]) -> bool {
     matches!(
         body.first(),
         Some(
-            &(kind::GOSSIP
-                | kind::DIRECT
-                | kind::DIRECT_ACK
-                | kind::GROUP_COPY
-                | kind::GROUP_COPIED)
+            &(kind::GOSSIP | kind::DIRECT | kind::DIRECT_ACK | kind::CLAIM_ASK
+                ..=kind::CLAIM_PAGE | kind::GROUP_COPY | kind::GROUP_COPIED)
         )
     )
 }

@@ -6,6 +6,7 @@ use super::{
     MAX_NAME_BYTES, MAX_PIECE_BYTES, MAX_TAGS_BYTES, MemberRecord, Message, NO_DATACENTER, Record,
     SHORT_NAME_BYTES, Status, VERSION, WitnessSet,
 };
+use crate::wire::claims::ClaimMessage;
 use crate::wire::election::ElectionMessage;
 use crate::wire::fields::Reader;
 use crate::wire::kinds::{
@@ -120,6 +121,9 @@ fn decode_message(kind: u8, mut fields: Reader<'_>) -> Result<Message, DecodeErr
         },
         kind::DIRECT_STREAM_ACK => {
             Message::DirectStreamAck { sequence: fields.u32()?, from: fields.u32()? }
+        }
+        kind::CLAIM_ASK..=kind::CLAIM_PAGE => {
+            Message::Claim { from: fields.u32()?, message: ClaimMessage::take(kind, &mut fields)? }
         }
         kind::GROUP_OPEN => Message::GroupOpen {
             from: fields.u32()?,

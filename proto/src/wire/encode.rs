@@ -154,6 +154,7 @@ fn put_fields(out: &mut impl Sink, message: &Message) -> u8 {
             message_kind::SYNC_REQUEST
         }
         Message::Elect { from, configuration, word } => word.put(out, *from, *configuration),
+        Message::Claim { from, message } => message.put(out, *from),
         Message::Direct { sequence, from, to } => {
             put_u32s(out, &[*sequence, *from, *to]);
             message_kind::DIRECT

@@ -39,6 +39,12 @@ pub(crate) mod message {
     pub const KEYS_TELL: u8 = 43;
     pub const GROUP_COPY: u8 = 48;
     pub const GROUP_COPIED: u8 = 49;
+    pub const CLAIM_ASK: u8 = 52;
+    pub const CLAIM_VOTE: u8 = 53;
+    pub const CLAIM_END: u8 = 54;
+    pub const CLAIM_OFFER: u8 = 55;
+    pub const CLAIM_PULL: u8 = 56;
+    pub const CLAIM_PAGE: u8 = 57;
 }
 
 /// Record kinds.

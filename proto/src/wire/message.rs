@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use crate::wire::claims::ClaimMessage;
 use crate::wire::election::ElectionMessage;
 
 /// Transport of a packet. Each kind of message has one.
@@ -141,6 +142,13 @@ pub enum Message {
         /// The election message.
         word: ElectionMessage,
     },
+    /// A message about claims.
+    Claim {
+        /// Short id of the sender.
+        from: u32,
+        /// The message.
+        message: ClaimMessage,
+    },
     /// A unicast message. Its payload follows in `Piece` records.
     Direct {
         /// Number that is unique in the sender's instance. The answer repeats it.
@@ -252,6 +260,7 @@ impl Message {
             | Self::Ack { from, .. }
             | Self::PingReq { from, .. }
             | Self::Nack { from, .. }
+            | Self::Claim { from, .. }
             | Self::Gossip { from }
             | Self::SyncRequest { from, .. }
             | Self::SyncResponse { from, .. }
@@ -280,6 +289,7 @@ impl Message {
             | Self::Ack { .. }
             | Self::PingReq { .. }
             | Self::Nack { .. }
+            | Self::Claim { .. }
             | Self::Gossip { .. }
             | Self::KeysAsk { .. }
             | Self::KeysTell { .. }

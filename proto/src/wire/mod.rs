@@ -3,6 +3,7 @@
 //! The codec has no state and does no I/O. Decoding checks each length before it uses it, never
 //! panics, and allocates memory only for bytes that have arrived.
 
+mod claims;
 mod decode;
 mod election;
 mod encode;
@@ -15,6 +16,7 @@ mod record;
 
 mod witness;
 
+pub use claims::{Bid, ClaimAnswer, ClaimKey, ClaimMessage, ClaimRow, RowId};
 pub use decode::{Packet, RecordIter};
 pub use election::ElectionMessage;
 pub use encode::{PacketWriter, broadcast_record_len, member_record_len, record_len};
@@ -40,8 +42,8 @@ pub const MAX_DATAGRAM_BYTES: usize = 65_507;
 /// Longest frame of a stream, without its length prefix.
 pub const MAX_FRAME_BYTES: usize = 65_536;
 
-/// Room for any message without records, header included, except election messages. This is the
-/// smallest limit of a [`PacketWriter`].
+/// Room for any message without records, header included, except those of elections and claims.
+/// This is the smallest limit of a [`PacketWriter`].
 pub const MIN_PACKET_BYTES: usize = 48;
 
 /// Room for any election message, header included.

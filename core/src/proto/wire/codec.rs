@@ -22,6 +22,9 @@ impl<'a> Packet<'a> {
     ) -> Result<Self, DecodeError> {
         let now::Packet { header, message, records } =
             now::Packet::decode(bytes, cluster_tag, carrier)?;
+        if let (now::Message::Claim { .. }, Some(kind)) = (message, bytes.get(now::HEADER_BYTES)) {
+            return Err(DecodeError::UnknownKind(*kind));
+        }
         if matches!(message, now::Message::GroupOpen { .. }) {
             return Err(DecodeError::UnknownKind(36));
         }

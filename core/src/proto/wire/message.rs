@@ -68,6 +68,7 @@ renamed! {
     } else {
         // `Packet::decode` refuses them before.
         Now::GroupOpen { .. }
+        | Now::Claim { .. }
         | Now::GroupOpened { .. }
         | Now::WorkAsk { .. }
         | Now::WorkTell { .. }

@@ -2,6 +2,7 @@
 //! effects that it applies. The rules are in the components themselves.
 
 mod broadcasts;
+mod claims;
 mod election;
 pub(super) mod encryption;
 mod groups;

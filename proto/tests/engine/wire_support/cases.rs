@@ -154,7 +154,7 @@ fn election_case((name, word): (&'static str, ElectionMessage)) -> Case {
 }
 
 pub fn all() -> Vec<Case> {
-    [messages(), election_messages(), members(), other_records()].concat()
+    [messages(), election_messages(), members(), other_records(), super::claims::cases()].concat()
 }
 
 fn messages() -> Vec<Case> {

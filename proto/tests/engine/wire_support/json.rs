@@ -86,6 +86,7 @@ pub fn message(message: &Message) -> Value {
         Message::GroupOpened { from, delivered } => json!({
             "kind": "group_opened", "from": from, "delivered": delivered.to_string(),
         }),
+        Message::Claim { from, message } => super::claims::json(*from, message),
         Message::WorkAsk { from, to, sent, version, weight } => json!({
             "kind": "work_ask", "from": from, "to": to, "sent": sent.to_string(),
             "version": version.to_string(), "weight": weight,

@@ -1,0 +1,97 @@
+//! Claims: of all calls with the same name, at most one returns true.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use tokio::sync::Notify;
+
+use crate::api::error::{Error, Result};
+use crate::cluster::Cluster;
+use crate::limits;
+use crate::pending::{Pending, Promise, pending};
+use crate::sync::Mutex;
+
+/// **Once for each name**
+impl Cluster {
+    /// Claims a name. Returns true to the first caller in the cluster, and false to all others for
+    /// 35 days. Two calls in one process are two callers.
+    ///
+    /// ```no_run
+    /// # fn send_invoices() {}
+    /// # fn main() -> seafoam::Result<()> {
+    /// # let cluster = seafoam::Cluster::start(seafoam::Config::new()).wait()?;
+    /// if cluster.claim("send invoices 2026-12").wait()? {
+    ///     send_invoices();
+    /// }
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// With `lighthouses`, a majority of them decides. Without them, the healthy members decide,
+    /// and each side of a network partition can have a winner.
+    ///
+    /// The work is done at most once: if the winner crashes, or drops the [`Pending`], the name
+    /// stays claimed.
+    ///
+    /// # Errors
+    /// `invalid_config` unless the name has 1 to 1024 bytes; `busy` if too many claims are
+    /// remembered or undecided; `timeout` after 30 s without a decision. A call that fails has not
+    /// won, and can be repeated.
+    pub fn claim(&self, name: &str) -> Pending<bool> {
+        self.claim_with(name, None, None)
+    }
+
+    /// Like [`claim`](Self::claim), with the time for which the name stays claimed if this call
+    /// wins, and with a timeout. `None` means the default.
+    ///
+    /// # Errors
+    /// Those of [`claim`](Self::claim); `invalid_config` unless `remember` is 1 s to 3650 days.
+    pub fn claim_with(
+        &self,
+        name: &str,
+        remember: Option<Duration>,
+        timeout: Option<Duration>,
+    ) -> Pending<bool> {
+        let shared = &self.shared;
+        if let Err(error) = shared.check() {
+            return Pending::ready(Err(error));
+        }
+        let remember = remember.unwrap_or(limits::CLAIM_REMEMBER);
+        let times = (remember, timeout.unwrap_or(limits::CLAIM_TIMEOUT));
+        let (promise, pending) = pending();
+        let ticket = shared.next_ticket();
+        shared.claims.waiting.lock().insert(ticket, promise);
+        // If the cluster closes meanwhile, either this fails or `fail` finds the promise.
+        let begun = shared.with_engine(|engine, now| engine.claim(now, name, times, ticket));
+        if let Err(error) = begun {
+            shared.claims.complete(ticket, Err(error));
+        }
+        pending
+    }
+}
+
+/// The calls of `claim` that wait for their result. The engine limits their number.
+#[derive(Default)]
+pub(crate) struct ClaimCalls {
+    waiting: Mutex<BTreeMap<u64, Promise<bool>>>,
+    /// Notified when the engine has claims to write to disk.
+    pub(crate) changed: Notify,
+}
+
+impl ClaimCalls {
+    /// Delivers the result of a call. Must run without the engine's lock.
+    pub(crate) fn complete(&self, ticket: u64, result: Result<bool>) {
+        let promise = self.waiting.lock().remove(&ticket);
+        if let Some(promise) = promise {
+            promise.deliver(result);
+        }
+    }
+
+    /// Fails all calls, because the cluster has closed.
+    pub(crate) fn fail(&self, error: &Error) {
+        let waiting = std::mem::take(&mut *self.waiting.lock());
+        for promise in waiting.into_values() {
+            promise.deliver(Err(error.clone()));
+        }
+    }
+}

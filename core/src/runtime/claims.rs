@@ -1,0 +1,230 @@
+//! Storage of claims in `state_dir`: a log of rows that is replaced when it has grown too long.
+//!
+//! Each line ends with its checksum. The first three have the version of the format, the cluster,
+//! and the state of the voter's memory. Each further line is a row: claim, caller, attempt, and the
+//! wall clock time at which it expires, in milliseconds.
+
+use std::fmt::Write as _;
+use std::fs::OpenOptions;
+use std::io::{self, Write as _};
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::counters::LogLimiter;
+use super::state::StateDir;
+use super::wall_millis;
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::log::logged;
+use crate::shared::Shared;
+use seafoam_proto::claims::{ClaimWrite, Memory, StoredClaims};
+use seafoam_proto::hash::checksum;
+use seafoam_proto::wire::{ClaimRow, RowId};
+
+const NAME: &str = "claims";
+const TITLE: &str = "seafoam claims 1";
+/// Delay before a failed write is repeated.
+const RETRY: Duration = Duration::from_millis(500);
+
+/// Why a file is not used.
+#[derive(Debug, PartialEq, Eq)]
+enum Refusal {
+    LaterFormat,
+    OtherCluster,
+}
+
+/// Reads the claims of an earlier process. Waits for the disk.
+///
+/// # Errors
+/// `invalid_config` if the file cannot be read or is of a later version. The node would replace it.
+pub(super) fn load(dir: &StateDir) -> Result<StoredClaims> {
+    let path = dir.path().join(NAME);
+    let refused = |why: &dyn std::fmt::Display| {
+        let text = format!("{}: {why}; delete the file to forget its claims", path.display());
+        Error::new(ErrorCode::InvalidConfig, text)
+    };
+    let new = StoredClaims { memory: Memory::New, rows: Vec::new() };
+    let bytes = match std::fs::read(&path) {
+        Ok(bytes) => bytes,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(new),
+        Err(error) => return Err(refused(&error)),
+    };
+    match parse(&String::from_utf8_lossy(&bytes), dir.cluster(), wall_millis()) {
+        Ok(stored) => {
+            if stored.memory == Memory::Lost {
+                logged!(Error, "{}: the file is damaged, and may lack claims", path.display());
+            }
+            Ok(stored)
+        }
+        Err(Refusal::LaterFormat) => Err(refused(&"this version does not know its format")),
+        Err(Refusal::OtherCluster) => {
+            logged!(Warn, "{}: the file is of another cluster: it is ignored", path.display());
+            Ok(new)
+        }
+    }
+}
+
+/// Writes the changes of the claims while the node runs. Changes that occur during a write share
+/// the next one.
+pub(super) async fn remember(shared: Arc<Shared>, dir: Arc<StateDir>) {
+    let failing = LogLimiter::default();
+    loop {
+        shared.claims.changed.notified().await;
+        let Err(error) = save(&shared, &dir).await else { continue };
+        if let Some(others) = failing.passes() {
+            logged!(
+                Error,
+                "{}: claims are not on disk, so this node does not vote on them: {error} ({others} \
+                 more since the last such line)",
+                dir.path().display()
+            );
+        }
+        tokio::time::sleep(RETRY).await;
+    }
+}
+
+/// Writes the last changes when the node ends.
+pub(super) async fn save_at_end(shared: &Shared, dir: &Arc<StateDir>) {
+    // The result of a write that was in progress is lost with its task.
+    shared.feed(|engine, now| engine.handle_claims_written(now, false));
+    if let Err(error) = save(shared, dir).await {
+        logged!(Warn, "{}: the last claims are not saved: {error}", dir.path().display());
+    }
+}
+
+async fn save(shared: &Shared, dir: &Arc<StateDir>) -> io::Result<()> {
+    let Some(write) = shared.turn(|engine, now| engine.poll_claim_write(now)).flatten() else {
+        return Ok(());
+    };
+    let now = wall_millis();
+    let saved = Arc::clone(dir).write(move |dir| write_to(dir, &write, now)).await;
+    shared.feed(|engine, now| engine.handle_claims_written(now, saved.is_ok()));
+    saved
+}
+
+fn write_to(dir: &StateDir, write: &ClaimWrite, now_millis: u64) -> io::Result<()> {
+    let text = render(write, dir.cluster(), now_millis);
+    if write.replaces {
+        return dir.replace_durably(NAME, &text);
+    }
+    let mut file = OpenOptions::new().append(true).open(dir.path().join(NAME))?;
+    file.write_all(text.as_bytes())?;
+    file.sync_data()
+}
+
+fn render(write: &ClaimWrite, cluster: &str, now_millis: u64) -> String {
+    let mut text = String::new();
+    let mut line = |body: &str| {
+        let _infallible = writeln!(text, "{body} {:016x}", checksum(body.as_bytes()));
+    };
+    if write.replaces {
+        line(TITLE);
+        line(&format!("cluster {cluster:?}"));
+        line(&match write.claims.memory {
+            Memory::Lost => "memory lost".to_owned(),
+            Memory::New => "memory new".to_owned(),
+            Memory::Complete(voters) => format!("memory {voters:016x}"),
+        });
+    }
+    for ClaimRow { id, attempt, remaining } in &write.claims.rows {
+        // Both terms are rounded down, hence the 2.
+        let millis = u64::try_from(remaining.as_millis()).unwrap_or(u64::MAX).saturating_add(2);
+        let until = if remaining.is_zero() { 0 } else { now_millis.saturating_add(millis) };
+        line(&format!("{:032x} {:016x} {attempt} {until}", u128::from_be_bytes(id.key), id.caller));
+    }
+    text
+}
+
+/// Reads what is intact. An incomplete last line is a write that a crash has cut, and no vote
+/// depends on it. Any other bad line means that the memory is lost.
+fn parse(text: &str, cluster: &str, now_millis: u64) -> std::result::Result<StoredClaims, Refusal> {
+    let complete = text.split_inclusive('\n').filter_map(|line| line.strip_suffix('\n'));
+    let mut lines = complete.map(|line| {
+        let (body, sum) = line.rsplit_once(' ')?;
+        (sum == format!("{:016x}", checksum(body.as_bytes()))).then_some(body)
+    });
+    let [title, of, memory] = [(); 3].map(|()| lines.next().flatten());
+    if title.is_some_and(|title| title != TITLE) {
+        return Err(Refusal::LaterFormat);
+    }
+    if of.is_some_and(|of| of.starts_with("cluster ") && of != format!("cluster {cluster:?}")) {
+        return Err(Refusal::OtherCluster);
+    }
+    let mut memory = match title.and(of).and(memory).and_then(|it| it.strip_prefix("memory ")) {
+        Some("new") => Memory::New,
+        Some(voters) => u64::from_str_radix(voters, 16).map_or(Memory::Lost, Memory::Complete),
+        None => Memory::Lost,
+    };
+    let mut rows = Vec::new();
+    for line in lines {
+        match line.and_then(|line| parse_row(line, now_millis)) {
+            Some(row) => rows.push(row),
+            None => memory = Memory::Lost,
+        }
+    }
+    Ok(StoredClaims { memory, rows })
+}
+
+fn parse_row(line: &str, now_millis: u64) -> Option<ClaimRow> {
+    let mut words = line.split(' ');
+    let key = u128::from_str_radix(words.next()?, 16).ok()?.to_be_bytes();
+    let id = RowId { key, caller: u64::from_str_radix(words.next()?, 16).ok()? };
+    let (attempt, until) = (words.next()?.parse().ok()?, words.next()?.parse::<u64>().ok()?);
+    Some(ClaimRow {
+        id,
+        attempt,
+        remaining: Duration::from_millis(until.saturating_sub(now_millis)),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: u64 = 1_800_000_000_000;
+
+    fn claims(millis: u64) -> StoredClaims {
+        let row = |number: u8| ClaimRow {
+            id: RowId { key: [number; 16], caller: number.into() },
+            attempt: 3,
+            remaining: Duration::from_millis(millis),
+        };
+        StoredClaims { memory: Memory::Complete(77), rows: vec![row(1), row(2)] }
+    }
+
+    fn file() -> String {
+        render(&ClaimWrite { claims: claims(5000), replaces: true }, "reef", NOW)
+    }
+
+    #[test]
+    fn rows_expire_by_the_wall_clock() {
+        assert_eq!(parse(&file(), "reef", NOW + 1002), Ok(claims(4000)));
+        assert_eq!(parse(&file(), "reef", NOW + 6000), Ok(claims(0)));
+    }
+
+    #[test]
+    fn a_cut_last_line_loses_only_that_row() {
+        let file = file();
+        let start = file.trim_end().rfind('\n').expect("several lines") + 1;
+        for end in start..file.len() {
+            let stored = parse(&file[..end], "reef", NOW).expect("it is accepted");
+            assert_eq!((stored.memory, stored.rows.len()), (Memory::Complete(77), 1));
+        }
+    }
+
+    #[test]
+    fn damage_is_noticed() {
+        for at in 0..file().len() - 1 {
+            let mut bytes = file().into_bytes();
+            bytes[at] ^= 1;
+            let stored = parse(&String::from_utf8_lossy(&bytes), "reef", NOW);
+            assert_eq!(stored.map(|stored| stored.memory), Ok(Memory::Lost), "byte {at}");
+        }
+    }
+
+    #[test]
+    fn files_of_later_versions_and_other_clusters_are_refused() {
+        assert_eq!(parse(&file(), "kelp", NOW), Err(Refusal::OtherCluster));
+        let later = format!("seafoam claims 2 {:016x}\n", checksum(b"seafoam claims 2"));
+        assert_eq!(parse(&later, "reef", NOW), Err(Refusal::LaterFormat));
+    }
+}

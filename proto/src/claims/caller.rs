@@ -1,0 +1,406 @@
+//! The calls of this node's program: they collect votes, and report the outcome to the keepers.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::{Claims, RESEND, VOTE_VALID};
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::context::Context;
+use crate::hash;
+use crate::limits;
+use crate::members::MemberId;
+use crate::sorted::SortedMap;
+use crate::time::Time;
+use crate::timers::Timer;
+use crate::wire::{Bid, ClaimAnswer, ClaimKey, ClaimMessage, RowId};
+
+/// Maximum number of calls that send messages at the same time. More would overflow the socket
+/// buffers of the keepers.
+const ACTIVE: usize = 64;
+/// Time before the first repetition of a question. It doubles up to [`RESEND`].
+const FIRST_POLL: Duration = Duration::from_millis(10);
+/// Time after which a caller returns its votes in favour of a caller with a lower number. It doubles
+/// each time, so that it soon exceeds any round trip.
+const FIRST_PATIENCE: Duration = Duration::from_millis(50);
+/// Time after which a caller that has enough votes counts as the winner, although it has not
+/// reported that. It has probably crashed.
+const SILENT_WINNER: Duration = Duration::from_secs(2);
+/// A loser passes on that a claim is taken only if it is remembered for at least this time.
+/// Otherwise keepers could renew each other's records without end.
+const WORTH_REPEATING: Duration = Duration::from_secs(5);
+/// Number of times that the outcome is sent to a keeper.
+const REPORTS: u8 = 10;
+/// Maximum number of keepers whose answers a call stores.
+const ANSWERS: usize = 2 * limits::LIGHTHOUSES;
+/// Without voters: probe intervals after its start in which a node only looks for other members.
+/// They answer a multicast announcement within one interval.
+const SEARCH_INTERVALS: u32 = 2;
+/// The same for a node that has seeds and has found nobody.
+const SEED_SEARCH_INTERVALS: u32 = 8;
+
+struct Call {
+    ticket: u64,
+    name: Arc<str>,
+    key: ClaimKey,
+    remember: Duration,
+    timeout: Duration,
+    deadline: Time,
+    is_active: bool,
+    attempt: u32,
+    /// Start of the attempt, or `None` between two attempts.
+    began: Option<Time>,
+    /// Digest of the voters of the attempt.
+    voters: u64,
+    /// The keepers that were asked, by short id, with their last answer in this attempt and the time
+    /// of its question.
+    answers: SortedMap<u32, Option<(Time, ClaimAnswer)>>,
+    poll: Duration,
+    patience: Duration,
+    /// Another caller that has enough votes, and since when.
+    rival: Option<(Bid, Time)>,
+}
+
+/// The end of an attempt that keepers have not acknowledged yet.
+struct Report {
+    message: ClaimMessage,
+    attempt: u32,
+    to: Vec<u32>,
+    left: u8,
+}
+
+#[derive(Default)]
+pub(super) struct Calls {
+    /// By the number of the caller.
+    calls: BTreeMap<u64, Call>,
+    queued: VecDeque<u64>,
+    active: usize,
+    reports: BTreeMap<u64, Report>,
+    results: VecDeque<(u64, Result<bool>)>,
+}
+
+/// The recent answers of the keepers of a call.
+struct Tally {
+    keepers: Vec<(MemberId, Option<(Time, ClaimAnswer)>)>,
+    quorum: usize,
+    /// Number of refusals that leave no quorum.
+    veto: usize,
+}
+
+impl Tally {
+    fn answers(&self) -> impl Iterator<Item = ClaimAnswer> {
+        self.keepers.iter().filter_map(|(_, answer)| answer.map(|(_, answer)| answer))
+    }
+
+    fn count(&self, wanted: ClaimAnswer) -> usize {
+        self.answers().filter(|answer| *answer == wanted).count()
+    }
+
+    fn rivals(&self) -> impl Iterator<Item = Bid> {
+        self.answers()
+            .filter_map(|it| if let ClaimAnswer::Held(bid) = it { Some(bid) } else { None })
+    }
+}
+
+impl Claims {
+    /// Starts a call. [`poll_result`](Self::poll_result) returns its result with the same ticket.
+    pub(crate) fn call(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        (name, ticket): (&str, u64),
+        (remember, timeout): (Duration, Duration),
+    ) -> Result<()> {
+        check(name, remember)?;
+        if self.calls.calls.len() >= limits::CLAIM_CALLS {
+            let text = format!("{} claims are undecided, which is the limit", limits::CLAIM_CALLS);
+            return Err(Error::new(ErrorCode::Busy, text));
+        }
+        let (caller, timeout) = (ctx.below(RowId::TAKEN), timeout.min(limits::WAIT));
+        let call = Call {
+            ticket,
+            name: name.into(),
+            key: hash::claim(name),
+            remember,
+            timeout,
+            deadline: now + timeout,
+            is_active: false,
+            attempt: 0,
+            began: None,
+            voters: 0,
+            answers: SortedMap::new(),
+            poll: FIRST_POLL,
+            patience: FIRST_PATIENCE,
+            rival: None,
+        };
+        ctx.timers.arm(call.deadline, Timer::Claim(caller));
+        self.calls.calls.insert(caller, call);
+        self.calls.queued.push_back(caller);
+        Ok(())
+    }
+
+    pub(crate) fn poll_result(&mut self) -> Option<(u64, Result<bool>)> {
+        self.calls.results.pop_front()
+    }
+
+    /// Starts the next queued call if there is room. Returns whether there was one.
+    pub(super) fn start_queued_call(&mut self, ctx: &mut Context, now: Time) -> bool {
+        let calls = &mut self.calls;
+        let next = (calls.active < ACTIVE).then(|| calls.queued.pop_front()).flatten();
+        let Some((caller, mut call)) = next.and_then(|it| calls.calls.remove_entry(&it)) else {
+            return false;
+        };
+        call.is_active = true;
+        calls.active += 1;
+        self.advance(ctx, now, caller, call);
+        true
+    }
+
+    /// Continues a call, or ends it at its deadline.
+    pub(crate) fn call_timer(&mut self, ctx: &mut Context, now: Time, caller: u64) {
+        let Some(call) = self.calls.calls.remove(&caller) else { return };
+        if now < call.deadline {
+            return self.advance(ctx, now, caller, call);
+        }
+        let error = self.timed_out(ctx, now, &call);
+        self.finish(ctx, now, (caller, &call), Err(error), Duration::ZERO);
+    }
+
+    /// Asks the keepers whose votes are missing, or yields to another caller.
+    fn advance(&mut self, ctx: &mut Context, now: Time, caller: u64, mut call: Call) {
+        if let Some(remaining) = self.table.taken(now, call.key) {
+            return self.lose(ctx, now, (caller, &call), remaining);
+        }
+        let is_better = |rival: Bid| rival.caller < caller;
+        let pause = if self.is_searching(ctx, now) {
+            FIRST_PATIENCE
+        } else if call.began.is_some_and(|began| now.since(began) >= call.patience)
+            && self.tally(ctx, now, &call).rivals().any(is_better)
+        {
+            self.report(ctx, now, (caller, &call), Duration::ZERO, false);
+            call.began = None;
+            let pause = call.patience;
+            call.patience = (2 * pause).min(VOTE_VALID);
+            pause + Duration::from_micros(ctx.below(pause.as_micros() as u64))
+        } else {
+            self.ask(ctx, now, caller, &mut call);
+            let pause = call.poll;
+            call.poll = (2 * pause).min(RESEND);
+            pause
+        };
+        ctx.timers.arm(call.deadline.min(now + pause), Timer::Claim(caller));
+        self.calls.calls.insert(caller, call);
+    }
+
+    /// Returns whether this node has no voters, and is too new to know the other members.
+    fn is_searching(&self, ctx: &Context, now: Time) -> bool {
+        let lacks_seeds = !ctx.settings.initial_hosts.is_empty() && ctx.members.len() == 1;
+        let intervals = if lacks_seeds { SEED_SEARCH_INTERVALS } else { SEARCH_INTERVALS };
+        let interval = Duration::from_millis(ctx.settings.heartbeat_millis.into());
+        !self.voters.exist() && now < self.started + interval * intervals
+    }
+
+    /// Returns whether the votes of the present attempt still count. The keepers store them for
+    /// `remember`, of which half is a margin.
+    fn is_open(&self, now: Time, call: &Call) -> bool {
+        call.voters == self.voters.digest
+            && call.began.is_some_and(|began| now.since(began) < call.remember / 2)
+    }
+
+    fn ask(&mut self, ctx: &mut Context, now: Time, caller: u64, call: &mut Call) {
+        if !self.is_open(now, call) {
+            call.attempt += 1;
+            (call.began, call.voters, call.poll) = (Some(now), self.voters.digest, FIRST_POLL);
+            call.answers.values_mut().for_each(|answer| *answer = None);
+        }
+        let Call { key, voters, remember, .. } = *call;
+        let bid = Bid { caller, attempt: call.attempt };
+        for (id, answer) in self.tally(ctx, now, call).keepers {
+            let is_recent = |sent| now.since(sent) < VOTE_VALID / 2;
+            if matches!(answer, Some((sent, ClaimAnswer::Granted)) if is_recent(sent)) {
+                continue;
+            }
+            let Some(member) = ctx.members.get(id) else { continue };
+            if call.answers.len() >= ANSWERS && !call.answers.contains_key(&member.short_id) {
+                call.answers.retain(|_, answer| answer.is_some_and(|(sent, _)| is_recent(sent)));
+            }
+            call.answers.get_or_insert_with(member.short_id, || None);
+            self.send(ctx, id, ClaimMessage::Ask { key, bid, voters, sent: now.0, remember });
+        }
+    }
+
+    fn tally(&self, ctx: &Context, now: Time, call: &Call) -> Tally {
+        let answer = |id: MemberId| {
+            let answer = *call.answers.get(&ctx.members.get(id)?.short_id)?;
+            answer.filter(|(sent, _)| now.since(*sent) < VOTE_VALID)
+        };
+        let keepers = self.voters.keepers(ctx, &call.key);
+        let quorum = self.voters.quorum(keepers.len());
+        let veto = keepers.len().max(self.voters.names.len()) + 1 - quorum;
+        Tally { keepers: keepers.into_iter().map(|id| (id, answer(id))).collect(), quorum, veto }
+    }
+
+    pub(super) fn on_vote(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        sender: MemberId,
+        bid: Bid,
+        (sent, answer): (Time, ClaimAnswer),
+    ) {
+        let Some(short_id) = ctx.members.get(sender).map(|member| member.short_id) else { return };
+        if answer == ClaimAnswer::Ended {
+            return self.on_acknowledged(ctx, short_id, bid);
+        }
+        let Some(mut call) = self.calls.calls.remove(&bid.caller) else { return };
+        if let ClaimAnswer::Taken(remaining) = answer {
+            return self.lose(ctx, now, (bid.caller, &call), remaining);
+        }
+        if bid.attempt == call.attempt && sent <= now && self.is_open(now, &call) {
+            let last = call.answers.get_mut(&short_id);
+            if let Some(last) = last.filter(|last| last.is_none_or(|(before, _)| before <= sent)) {
+                *last = Some((sent, answer));
+            }
+            if let Some(result) = self.decide(ctx, now, &mut call) {
+                let taken = if result == Ok(true) { call.remember } else { Duration::ZERO };
+                return self.finish(ctx, now, (bid.caller, &call), result, taken);
+            }
+        }
+        self.calls.calls.insert(bid.caller, call);
+    }
+
+    /// Returns the result of a call if the answers determine it.
+    fn decide(&self, ctx: &Context, now: Time, call: &mut Call) -> Option<Result<bool>> {
+        let tally = self.tally(ctx, now, call);
+        if tally.count(ClaimAnswer::Granted) >= tally.quorum {
+            return Some(Ok(true));
+        }
+        if tally.count(ClaimAnswer::Full) >= tally.veto {
+            let text = format!(
+                "{:?} was not claimed: its keepers remember {} claims, which is the limit; pass a \
+                 shorter time to remember them",
+                call.name,
+                limits::CLAIMS
+            );
+            return Some(Err(Error::new(ErrorCode::Busy, text)));
+        }
+        let rival = tally.rivals().find(|it| tally.count(ClaimAnswer::Held(*it)) >= tally.veto)?;
+        let since = call.rival.filter(|(bid, _)| *bid == rival).map_or(now, |(_, since)| since);
+        call.rival = Some((rival, since));
+        (now.since(since) >= SILENT_WINNER).then_some(Ok(false))
+    }
+
+    fn lose(&mut self, ctx: &mut Context, now: Time, call: (u64, &Call), remaining: Duration) {
+        let taken = if remaining >= WORTH_REPEATING { remaining } else { Duration::ZERO };
+        self.finish(ctx, now, call, Ok(false), taken);
+    }
+
+    /// Ends a call. The keepers record the claim as taken for the time `taken`.
+    fn finish(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        (caller, call): (u64, &Call),
+        result: Result<bool>,
+        taken: Duration,
+    ) {
+        ctx.timers.disarm(Timer::Claim(caller));
+        if call.is_active {
+            self.calls.active -= 1;
+        } else {
+            self.calls.queued.retain(|queued| *queued != caller);
+        }
+        self.report(ctx, now, (caller, call), taken, result == Ok(true));
+        self.calls.results.push_back((call.ticket, result));
+    }
+
+    /// Reports the end of an attempt to the keepers that were asked.
+    fn report(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        (caller, call): (u64, &Call),
+        taken: Duration,
+        won: bool,
+    ) {
+        let Call { key, attempt, .. } = *call;
+        let message = ClaimMessage::End { key, bid: Bid { caller, attempt }, taken, won };
+        let to = call.answers.keys().copied().collect();
+        let left = if self.calls.reports.len() < limits::CLAIM_CALLS { REPORTS } else { 1 };
+        self.calls.reports.insert(caller, Report { message, attempt, to, left });
+        self.report_timer(ctx, now, caller);
+    }
+
+    /// Sends a report to the keepers that have not acknowledged it.
+    pub(crate) fn report_timer(&mut self, ctx: &mut Context, now: Time, caller: u64) {
+        let Some(mut report) = self.calls.reports.remove(&caller) else { return };
+        for short_id in &report.to {
+            if let Some(id) = ctx.members.by_short_id(*short_id) {
+                self.send(ctx, id, report.message);
+            }
+        }
+        report.left -= 1;
+        if report.left > 0 && !report.to.is_empty() {
+            self.calls.reports.insert(caller, report);
+            ctx.timers.arm(now + RESEND, Timer::ClaimReport(caller));
+        }
+    }
+
+    fn on_acknowledged(&mut self, ctx: &mut Context, short_id: u32, bid: Bid) {
+        let report = self.calls.reports.get_mut(&bid.caller);
+        let Some(report) = report.filter(|report| report.attempt == bid.attempt) else { return };
+        report.to.retain(|other| *other != short_id);
+        if report.to.is_empty() {
+            self.calls.reports.remove(&bid.caller);
+            ctx.timers.disarm(Timer::ClaimReport(bid.caller));
+        }
+    }
+
+    /// Returns the error of a call that has reached its deadline, with the answer of each keeper.
+    fn timed_out(&self, ctx: &Context, now: Time, call: &Call) -> Error {
+        let tally = self.tally(ctx, now, call);
+        let absent = self.voters.names.iter().filter(|name| ctx.members.by_name(name).is_none());
+        let absent = absent.map(|name| format!("{name} was not found"));
+        let asked = tally.keepers.iter().filter_map(|(id, answer)| {
+            let member = ctx.members.get(*id)?;
+            let state = describe(answer.map(|(_, answer)| answer), member.is_healthy());
+            Some(format!("{} {state}", member.identity.name))
+        });
+        let states = asked.chain(absent).collect::<Vec<_>>().join("; ");
+        let why = match call.attempt {
+            0 if call.is_active => "this node still looks for other members".to_owned(),
+            0 => "earlier claims of this node are undecided".to_owned(),
+            _ => format!("it needs {} votes: {states}", tally.quorum),
+        };
+        let (name, millis) = (&call.name, call.timeout.as_millis());
+        let text = format!("the claim {name:?} was not decided within {millis} ms: {why}");
+        Error::new(ErrorCode::Timeout, text)
+    }
+}
+
+fn describe(answer: Option<ClaimAnswer>, is_healthy: bool) -> &'static str {
+    match answer {
+        Some(ClaimAnswer::Granted) => "voted for this call",
+        Some(ClaimAnswer::Held(_) | ClaimAnswer::Taken(_)) => "voted for another call",
+        Some(ClaimAnswer::Full) => "has no room for more claims",
+        Some(ClaimAnswer::Copying) => "must first copy the claims of other lighthouses",
+        Some(ClaimAnswer::OtherVoters) => "has another list of lighthouses",
+        Some(ClaimAnswer::Ended) | None if is_healthy => {
+            "does not answer (its version has no claims, its disk fails, or packets are lost)"
+        }
+        Some(ClaimAnswer::Ended) | None => "is dead or has left",
+    }
+}
+
+fn check(name: &str, remember: Duration) -> Result<()> {
+    let (range, most) = (limits::CLAIM_REMEMBER_RANGE, limits::CLAIM_NAME_BYTES);
+    let text = if name.is_empty() || name.len() > most {
+        format!("the name of a claim has {} bytes; it must have 1 to {most}", name.len())
+    } else if !range.contains(&remember) {
+        let (least, days) = (range.start(), range.end().as_secs() / 86_400);
+        format!("remember = {remember:?}: a claim is remembered for {least:?} to {days} days")
+    } else {
+        return Ok(());
+    };
+    Err(Error::new(ErrorCode::InvalidConfig, text))
+}

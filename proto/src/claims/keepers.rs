@@ -1,0 +1,102 @@
+//! Which members keep a claim: the voters, or without voters a few members chosen by a hash.
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+use crate::context::Context;
+use crate::election::rules::majority;
+use crate::hash;
+use crate::members::{MemberId, SELF};
+use crate::wire::ClaimKey;
+
+/// Number of members that keep a claim if there are no voters, besides its caller.
+const KEEPERS: usize = 3;
+
+/// The lighthouses of the list, of all datacenters.
+#[derive(Default)]
+pub(super) struct Voters {
+    /// Empty if there is no list, or `fallback` is set.
+    pub(super) names: Vec<Arc<str>>,
+    /// Digest of the names and the version; 0 if there are no voters.
+    pub(super) digest: u64,
+    /// Version of the list, or `None` before it was read.
+    pub(super) version: Option<u32>,
+    pub(super) includes_self: bool,
+    /// Whether this node still has the list after a restart.
+    pub(super) is_stored: bool,
+}
+
+impl Voters {
+    pub(super) fn of(ctx: &Context, version: u32) -> Self {
+        let entries = ctx.settings.lighthouse_entries();
+        if entries.is_empty() || ctx.settings.fallback {
+            return Self { version: Some(version), ..Self::default() };
+        }
+        let names: Vec<Arc<str>> = entries.iter().map(|entry| entry.name.as_str().into()).collect();
+        let title = format!("claims {version}");
+        let texts = std::iter::once(&*title).chain(names.iter().map(AsRef::as_ref));
+        Self {
+            digest: hash::configuration(texts).max(1),
+            includes_self: names.contains(&ctx.me().identity.name),
+            names,
+            version: Some(version),
+            is_stored: true,
+        }
+    }
+
+    pub(super) const fn exist(&self) -> bool {
+        self.digest != 0
+    }
+
+    pub(super) fn majority(&self) -> usize {
+        majority(self.names.len())
+    }
+
+    /// Returns the voters that are in the member table, whatever their status.
+    pub(super) fn members<'a>(&'a self, ctx: &'a Context) -> impl Iterator<Item = MemberId> + 'a {
+        self.names.iter().filter_map(|name| ctx.members.by_name(name))
+    }
+
+    /// Returns the members that a caller asks.
+    pub(super) fn keepers(&self, ctx: &Context, key: &ClaimKey) -> Vec<MemberId> {
+        if self.exist() {
+            return self.members(ctx).collect();
+        }
+        let best = best(key, &healthy(ctx));
+        let others = best.into_iter().filter_map(|short_id| ctx.members.by_short_id(short_id));
+        others.filter(|id| *id != SELF).chain([SELF]).collect()
+    }
+
+    /// Returns the number of votes that a caller needs. Without voters it needs those of all
+    /// keepers, so that two callers with different member tables need to share only one.
+    pub(super) fn quorum(&self, keepers: usize) -> usize {
+        if self.exist() { self.majority() } else { keepers }
+    }
+}
+
+/// Returns the sorted short ids of the healthy members, including this node unless it has left.
+pub(super) fn healthy(ctx: &Context) -> Vec<u32> {
+    let healthy = ctx.members.iter().filter(|(_, member)| member.is_healthy());
+    let mut short_ids: Vec<u32> = healthy.map(|(_, member)| member.short_id).collect();
+    short_ids.sort_unstable();
+    short_ids
+}
+
+/// Returns the members with the highest scores for a claim (rendezvous hashing).
+pub(super) fn best(key: &ClaimKey, short_ids: &[u32]) -> Vec<u32> {
+    let mut ranked: Vec<_> = short_ids.iter().map(|id| (Reverse(score(key, *id)), *id)).collect();
+    if ranked.len() > KEEPERS {
+        ranked.select_nth_unstable(KEEPERS);
+        ranked.truncate(KEEPERS);
+    }
+    ranked.into_iter().map(|(_, short_id)| short_id).collect()
+}
+
+/// The finalizer of SplitMix64. Both inputs are hashes already, and a change of the members scores
+/// every row, so a cryptographic hash would cost too much.
+fn score(key: &ClaimKey, short_id: u32) -> u64 {
+    let mut mixed = u128::from_le_bytes(*key) as u64 ^ u64::from(short_id);
+    mixed = (mixed ^ mixed >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    mixed = (mixed ^ mixed >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
+    mixed ^ mixed >> 31
+}

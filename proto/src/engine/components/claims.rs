@@ -1,0 +1,100 @@
+//! The calls of the engine that concern claims.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::claims::{ClaimWrite, Claims, StoredClaims};
+use crate::context::Context;
+use crate::engine::Engine;
+use crate::members::MemberId;
+use crate::time::Time;
+use crate::wire::ClaimMessage;
+
+impl Engine {
+    /// Calls the component with the present list of lighthouses.
+    pub(in crate::engine) fn with_claims<R>(
+        &mut self,
+        now: Time,
+        call: impl FnOnce(&mut Claims, &mut Context) -> R,
+    ) -> R {
+        let (version, is_stored) = self.election.as_ref().map_or((0, true), |it| it.list_state());
+        self.claims.follow_list(&self.ctx, version, is_stored);
+        let result = call(&mut self.claims, &mut self.ctx);
+        self.claims.settle(&mut self.ctx, now);
+        result
+    }
+
+    /// Claims a name for the time `remember`. [`poll_claim`](Self::poll_claim) returns the result,
+    /// after `timeout` at the latest.
+    ///
+    /// # Errors
+    /// `invalid_config` for the name or for `remember`; `busy` if too many calls are undecided;
+    /// `closed` if this node has left.
+    pub fn claim(
+        &mut self,
+        now: Time,
+        name: &str,
+        (remember, timeout): (Duration, Duration),
+        ticket: u64,
+    ) -> Result<()> {
+        if self.leaving.is_some() {
+            let text = "this node has left the cluster: start a new one to claim a name";
+            return Err(Error::new(ErrorCode::Closed, text));
+        }
+        self.with_claims(now, |claims, ctx| {
+            claims.call(ctx, now, (name, ticket), (remember, timeout))
+        })
+    }
+
+    /// Returns the ticket and the result of the next call of [`claim`](Self::claim) that has ended.
+    pub fn poll_claim(&mut self) -> Option<(u64, Result<bool>)> {
+        self.claims.poll_result()
+    }
+
+    /// Takes the claims that the disk holds. Call this once, before any other input, if there is a
+    /// disk. The node then votes only for what [`poll_claim_write`](Self::poll_claim_write) has
+    /// stored.
+    pub fn restore_claims(&mut self, now: Time, stored: &StoredClaims) {
+        self.claims.restore(now, stored);
+    }
+
+    /// Returns whether [`poll_claim_write`](Self::poll_claim_write) has an output.
+    #[must_use]
+    pub fn has_claim_write(&self) -> bool {
+        self.claims.has_write()
+    }
+
+    /// Returns the changes of the claims since the last write. Write and sync them, and report the
+    /// result to [`handle_claims_written`](Self::handle_claims_written). Until then, this returns
+    /// `None`.
+    pub fn poll_claim_write(&mut self, now: Time) -> Option<ClaimWrite> {
+        self.claims.begin_write(now)
+    }
+
+    /// Handles the result of a write. After a failure, the next write replaces the whole file.
+    pub fn handle_claims_written(&mut self, now: Time, written: bool) {
+        self.with_claims(now, |claims, ctx| claims.end_write(ctx, written));
+    }
+
+    pub(in crate::engine) fn claim_report_timer(&mut self, now: Time, caller: u64) {
+        self.with_claims(now, |claims, ctx| claims.report_timer(ctx, now, caller));
+    }
+
+    /// Handles a message about claims. `sender` is `None` if the sender is not a member.
+    pub(in crate::engine) fn on_claim_message(
+        &mut self,
+        now: Time,
+        from: SocketAddr,
+        sender: Option<MemberId>,
+        (message, piece): (ClaimMessage, &[u8]),
+    ) {
+        // Two processes with the name of one voter must not both vote.
+        let sender = sender.filter(|id| self.speaks_at(*id, from) && !self.name_taken);
+        if let Some(sender) = sender {
+            self.with_claims(now, |claims, ctx| {
+                claims.on_message(ctx, now, sender, message, piece)
+            });
+        }
+    }
+}

@@ -1,0 +1,325 @@
+//! Encoding and decoding of the messages about claims.
+
+use std::time::Duration;
+
+use crate::wire::DecodeError;
+use crate::wire::fields::{Reader, Sink};
+use crate::wire::kinds::message as kind;
+
+/// Identifies a claim: the first 16 bytes of the SHA-256 hash of its name.
+pub type ClaimKey = [u8; 16];
+
+/// One attempt of one call to win a claim.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Bid {
+    /// Random number of the call.
+    pub caller: u64,
+    /// Number of the attempt. Votes for different attempts never count together.
+    pub attempt: u32,
+}
+
+/// Identifies a row in a table of claims. Rows are ordered by it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct RowId {
+    /// The claim.
+    pub key: ClaimKey,
+    /// The caller that has the vote, or [`TAKEN`](Self::TAKEN).
+    pub caller: u64,
+}
+
+impl RowId {
+    /// Stands for the caller in the row which records that a claim was won. This row replaces the
+    /// winner's vote and comes after it, so a copy in pages cannot miss both.
+    pub const TAKEN: u64 = u64::MAX;
+}
+
+/// A row of a table of claims, as it is sent and stored.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ClaimRow {
+    /// The claim and the caller.
+    pub id: RowId,
+    /// The caller's highest attempt.
+    pub attempt: u32,
+    /// Time until the row expires. Zero removes the row from a file.
+    pub remaining: Duration,
+}
+
+/// The answer of a keeper.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum ClaimAnswer {
+    /// The caller has the vote, which is on disk if the keeper has one.
+    Granted,
+    /// Another caller has the vote.
+    Held(Bid),
+    /// The claim was won, and is remembered for this time.
+    Taken(Duration),
+    /// The table has no room.
+    Full,
+    /// The voter must first copy the claims of other voters.
+    Copying,
+    /// The keeper has another list of voters.
+    OtherVoters,
+    /// Acknowledges an [`End`](ClaimMessage::End).
+    Ended,
+}
+
+/// A message about claims. `voters` is the digest of the sender's list of voters, or 0 if it has
+/// none.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum ClaimMessage {
+    /// A caller asks a keeper for its vote.
+    Ask {
+        /// The claim.
+        key: ClaimKey,
+        /// The attempt.
+        bid: Bid,
+        /// Digest of the voters.
+        voters: u64,
+        /// Time of the question, by the caller's clock.
+        sent: u64,
+        /// Time for which the keeper stores its vote.
+        remember: Duration,
+    },
+    /// Answers [`Ask`](Self::Ask) or [`End`](Self::End).
+    Vote {
+        /// The attempt.
+        bid: Bid,
+        /// Time of the question, or 0 in an acknowledgement.
+        sent: u64,
+        /// The answer.
+        answer: ClaimAnswer,
+    },
+    /// A caller returns the votes for an attempt and for all earlier ones.
+    End {
+        /// The claim.
+        key: ClaimKey,
+        /// The attempt.
+        bid: Bid,
+        /// Time for which the keeper records the claim as taken; zero if that is not known.
+        taken: Duration,
+        /// Whether the sender has won the claim. Only the winner prolongs an existing record.
+        won: bool,
+    },
+    /// A keeper asks another one to copy its rows.
+    Offer {
+        /// Digest of the voters.
+        voters: u64,
+        /// Number that the requests repeat.
+        round: u32,
+    },
+    /// Requests the rows from `start` on.
+    Pull {
+        /// Digest of the voters.
+        voters: u64,
+        /// Round of the offer, or 0 if there was none.
+        round: u32,
+        /// Random number that the answer repeats.
+        nonce: u64,
+        /// First row.
+        start: RowId,
+    },
+    /// Answers [`Pull`](Self::Pull). The rows follow in a `Piece` record.
+    Page {
+        /// Number of the request.
+        nonce: u64,
+        /// Number of rows.
+        rows: u8,
+        /// Start of the next page, or `None` if this is the last one.
+        next: Option<RowId>,
+        /// The sender may lack votes that it has given.
+        blank: bool,
+        /// The sender began to vote because a majority was blank, the receiver among them.
+        founder: bool,
+    },
+}
+
+// Answers in a CLAIM_VOTE.
+const GRANTED: u8 = 0;
+const HELD: u8 = 1;
+const TAKEN: u8 = 2;
+const FULL: u8 = 3;
+const COPYING: u8 = 4;
+const OTHER_VOTERS: u8 = 5;
+const ENDED: u8 = 6;
+
+// Flag of a CLAIM_END.
+const WON: u8 = 1;
+
+// Flags of a CLAIM_PAGE.
+const HAS_NEXT: u8 = 1;
+const BLANK: u8 = 2;
+const FOUNDER: u8 = 4;
+
+impl ClaimMessage {
+    /// Writes all fields and returns the kind.
+    pub(super) fn put(&self, out: &mut impl Sink, from: u32) -> u8 {
+        let flag = |is_set: bool, flag: u8| if is_set { flag } else { 0 };
+        out.put(&from.to_le_bytes());
+        match *self {
+            Self::Ask { key, bid, voters, sent, remember } => {
+                out.put(&key);
+                put_bid(out, bid);
+                out.put(&voters.to_le_bytes());
+                out.put(&sent.to_le_bytes());
+                put_millis(out, remember);
+                kind::CLAIM_ASK
+            }
+            Self::Vote { bid, sent, answer } => {
+                put_bid(out, bid);
+                out.put(&sent.to_le_bytes());
+                put_answer(out, answer);
+                kind::CLAIM_VOTE
+            }
+            Self::End { key, bid, taken, won } => {
+                out.put(&key);
+                put_bid(out, bid);
+                put_millis(out, taken);
+                out.put(&[flag(won, WON)]);
+                kind::CLAIM_END
+            }
+            Self::Offer { voters, round } => {
+                out.put(&voters.to_le_bytes());
+                out.put(&round.to_le_bytes());
+                kind::CLAIM_OFFER
+            }
+            Self::Pull { voters, round, nonce, start } => {
+                out.put(&voters.to_le_bytes());
+                out.put(&round.to_le_bytes());
+                out.put(&nonce.to_le_bytes());
+                put_row_id(out, start);
+                kind::CLAIM_PULL
+            }
+            Self::Page { nonce, rows, next, blank, founder } => {
+                out.put(&nonce.to_le_bytes());
+                let flags = flag(blank, BLANK) | flag(founder, FOUNDER);
+                out.put(&[rows, flags | flag(next.is_some(), HAS_NEXT)]);
+                if let Some(next) = next {
+                    put_row_id(out, next);
+                }
+                kind::CLAIM_PAGE
+            }
+        }
+    }
+
+    /// Reads the fields after the sender's short id.
+    pub(super) fn take(kind: u8, fields: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        Ok(match kind {
+            kind::CLAIM_ASK => Self::Ask {
+                key: fields.array()?,
+                bid: take_bid(fields)?,
+                voters: fields.u64()?,
+                sent: fields.u64()?,
+                remember: take_millis(fields)?,
+            },
+            kind::CLAIM_VOTE => Self::Vote {
+                bid: take_bid(fields)?,
+                sent: fields.u64()?,
+                answer: take_answer(fields)?,
+            },
+            kind::CLAIM_END => Self::End {
+                key: fields.array()?,
+                bid: take_bid(fields)?,
+                taken: take_millis(fields)?,
+                won: fields.u8()? & WON != 0,
+            },
+            kind::CLAIM_OFFER => Self::Offer { voters: fields.u64()?, round: fields.u32()? },
+            kind::CLAIM_PULL => Self::Pull {
+                voters: fields.u64()?,
+                round: fields.u32()?,
+                nonce: fields.u64()?,
+                start: take_row_id(fields)?,
+            },
+            kind::CLAIM_PAGE => {
+                let (nonce, rows, flags) = (fields.u64()?, fields.u8()?, fields.u8()?);
+                let next = (flags & HAS_NEXT != 0).then(|| take_row_id(fields)).transpose()?;
+                let (blank, founder) = (flags & BLANK != 0, flags & FOUNDER != 0);
+                Self::Page { nonce, rows, next, blank, founder }
+            }
+            unknown => return Err(DecodeError::UnknownKind(unknown)),
+        })
+    }
+}
+
+impl ClaimRow {
+    /// Length of a row in a page, in bytes.
+    pub(crate) const BYTES: usize = 36;
+
+    /// Appends the row to a page.
+    pub(crate) fn put(&self, page: &mut Vec<u8>) {
+        put_row_id(page, self.id);
+        page.put(&self.attempt.to_le_bytes());
+        put_millis(page, self.remaining);
+    }
+
+    /// Reads the first `count` rows of a page.
+    pub(crate) fn take_all(page: &[u8], count: u8) -> Result<Vec<Self>, DecodeError> {
+        let fields = &mut Reader::new(page);
+        let row = |_| {
+            let (id, attempt) = (take_row_id(fields)?, fields.u32()?);
+            Ok(Self { id, attempt, remaining: take_millis(fields)? })
+        };
+        (0..count).map(row).collect()
+    }
+}
+
+/// Rounds up, so that no receiver forgets a claim early.
+fn put_millis(out: &mut impl Sink, span: Duration) {
+    let millis = span.as_micros().div_ceil(1000);
+    out.put(&u64::try_from(millis).unwrap_or(u64::MAX).to_le_bytes());
+}
+
+fn take_millis(fields: &mut Reader<'_>) -> Result<Duration, DecodeError> {
+    fields.u64().map(Duration::from_millis)
+}
+
+fn put_bid(out: &mut impl Sink, bid: Bid) {
+    out.put(&bid.caller.to_le_bytes());
+    out.put(&bid.attempt.to_le_bytes());
+}
+
+fn take_bid(fields: &mut Reader<'_>) -> Result<Bid, DecodeError> {
+    match (fields.u64()?, fields.u32()?) {
+        (RowId::TAKEN, _) => Err(DecodeError::BadField("caller")),
+        (caller, attempt) => Ok(Bid { caller, attempt }),
+    }
+}
+
+fn put_row_id(out: &mut impl Sink, id: RowId) {
+    out.put(&id.key);
+    out.put(&id.caller.to_le_bytes());
+}
+
+fn take_row_id(fields: &mut Reader<'_>) -> Result<RowId, DecodeError> {
+    Ok(RowId { key: fields.array()?, caller: fields.u64()? })
+}
+
+fn put_answer(out: &mut impl Sink, answer: ClaimAnswer) {
+    match answer {
+        ClaimAnswer::Granted => out.put(&[GRANTED]),
+        ClaimAnswer::Held(bid) => {
+            out.put(&[HELD]);
+            put_bid(out, bid);
+        }
+        ClaimAnswer::Taken(remaining) => {
+            out.put(&[TAKEN]);
+            put_millis(out, remaining);
+        }
+        ClaimAnswer::Full => out.put(&[FULL]),
+        ClaimAnswer::Copying => out.put(&[COPYING]),
+        ClaimAnswer::OtherVoters => out.put(&[OTHER_VOTERS]),
+        ClaimAnswer::Ended => out.put(&[ENDED]),
+    }
+}
+
+fn take_answer(fields: &mut Reader<'_>) -> Result<ClaimAnswer, DecodeError> {
+    Ok(match fields.u8()? {
+        GRANTED => ClaimAnswer::Granted,
+        HELD => ClaimAnswer::Held(take_bid(fields)?),
+        TAKEN => ClaimAnswer::Taken(take_millis(fields)?),
+        FULL => ClaimAnswer::Full,
+        COPYING => ClaimAnswer::Copying,
+        OTHER_VOTERS => ClaimAnswer::OtherVoters,
+        ENDED => ClaimAnswer::Ended,
+        _ => return Err(DecodeError::BadField("answer")),
+    })
+}
