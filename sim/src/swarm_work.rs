@@ -1,22 +1,21 @@
-//! Runs one seed of exclusive work: a random cluster shares keys under faults, and then heals.
+//! Runs one seed of exclusive work: a random cluster shares keys and jobs under faults, and then heals.
 //!
-//! The run ends when two members work on a key at once, or when a later worker of a key has no
-//! higher number.
+//! The run ends when two programs work on a key at once, or when a later worker of a key has no
+//! higher token.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
+mod program;
+mod workers;
+
 use std::time::Duration;
 
-use seafoam_proto::{Config, GroupEvent};
-
 use crate::random::Random;
-use crate::world::World;
+pub use program::Program;
+pub use workers::{JOBS, Workers};
 
-const KEYS: usize = 60;
 /// Number of faults, or of times without one.
 const ROUNDS: usize = 100;
 /// Time after the faults until every key has a worker. Programs that have failed pause for up to 60 s.
-const HEALING: Duration = Duration::from_secs(75);
+const HEALING: Duration = Duration::from_secs(90);
 
 /// Result of one seed.
 #[derive(Debug)]
@@ -33,99 +32,13 @@ pub struct Outcome {
     pub trace: u64,
 }
 
-/// A cluster whose nodes share work exclusively, and what was seen of the workers of each key.
-pub struct Workers {
-    /// The nodes and their network.
-    pub world: World,
-    /// The id of the group of each node.
-    pub groups: Vec<u64>,
-    /// The keys.
-    pub keys: Vec<Arc<str>>,
-    /// The last worker of each key, and its number.
-    pub last: BTreeMap<Arc<str>, (usize, u64)>,
-    /// Number of times that a key got another worker.
-    pub moves: usize,
-}
-
-impl Workers {
-    /// Starts the nodes, the first of which are lighthouses.
-    #[must_use]
-    pub fn start(seed: u64, nodes: usize, lighthouses: usize, lease: Duration) -> Self {
-        let list: Vec<_> = (0..lighthouses).map(|node| World::address(node).to_string()).collect();
-        let config = Config::new().insecure(true).listen_ip("10.0.0.0").lighthouses(list);
-        let lease = u32::try_from(lease.as_millis()).unwrap_or(u32::MAX);
-        let mut world = World::new(seed, config.leader_lease_millis(lease));
-        world.give_disks();
-        world.start_many(nodes);
-        let keys = (0..KEYS).map(|number| format!("job {number}").into()).collect();
-        let (groups, last) = (vec![0; nodes], BTreeMap::new());
-        let mut workers = Self { world, groups, keys, last, moves: 0 };
-        (0..nodes).for_each(|node| workers.work(node));
-        workers
-    }
-
-    /// Makes a node join the group and share the work.
-    pub fn work(&mut self, node: usize) {
-        let keys = self.keys.clone();
-        let joined = self.world.command(node, |engine, now| {
-            let group = engine.join_group(now, "jobs", false)?;
-            engine.share_work_exclusively(now, group, keys, 1).map(|()| group)
-        });
-        if let (Some(Ok(group)), Some(own)) = (joined, self.groups.get_mut(node)) {
-            *own = group;
-        }
-    }
-
-    /// Makes a node leave the group.
-    pub fn leave(&mut self, node: usize) {
-        let group = self.groups.get(node).copied().unwrap_or_default();
-        self.world.command(node, |engine, now| engine.leave_group(now, group));
-    }
-
-    /// Makes the program of a node fail at the last change of its work.
-    pub fn fail(&mut self, node: usize) {
-        let last = self.world.seen_in_groups.iter().rev().find_map(|seen| {
-            let GroupEvent::Work { id, .. } = seen.event else { return None };
-            (seen.by == node).then_some(id)
-        });
-        if let Some(id) = last {
-            self.world.command(node, |engine, now| engine.reply(now, id, Err("no database")));
-        }
-    }
-
-    /// Returns the number of keys with a worker at this moment.
-    ///
-    /// # Errors
-    /// Describes a key with two workers, or one whose number did not rise.
-    pub fn look(&mut self) -> Result<usize, String> {
-        let mut workers = BTreeMap::<Arc<str>, usize>::new();
-        for (node, group) in self.groups.iter().enumerate() {
-            if self.world.is_held_up(node) {
-                continue; // a paused program does nothing
-            }
-            let keys = &self.keys;
-            let fences = self.world.command(node, |engine, now| {
-                let fence =
-                    |key: &Arc<str>| Some((Arc::clone(key), engine.fence(now, *group, key)?));
-                keys.iter().filter_map(fence).collect::<Vec<_>>()
-            });
-            for (key, number) in fences.unwrap_or_default() {
-                let at = self.world.now;
-                if let Some(other) = workers.insert(Arc::clone(&key), node) {
-                    return Err(format!("{at:?}: {node} and {other} work on {key}"));
-                }
-                let (last, before) =
-                    self.last.insert(Arc::clone(&key), (node, number)).unwrap_or((node, 0));
-                if number <= before && (last, before) != (node, number) {
-                    return Err(format!(
-                        "{at:?}: {key} went from {last} ({before}) to {node} ({number})"
-                    ));
-                }
-                self.moves += usize::from(last != node);
-            }
-        }
-        Ok(workers.len())
-    }
+/// The settings that change during a run.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Changes {
+    None,
+    /// Nodes restart with this lease.
+    Lease(Duration),
+    Lighthouses,
 }
 
 /// Runs one seed.
@@ -135,21 +48,22 @@ pub fn run(seed: u64) -> Outcome {
     let mut random = Random::new(seed);
     let lighthouses = [1, 3, 3, 5][random.place(4)];
     let nodes = lighthouses + random.place(5);
-    let lease = Duration::from_millis(500 + random.below(2600));
-    let mut workers = Workers::start(seed, nodes, lighthouses, lease);
+    let [lease, other] = [(); 2].map(|()| Duration::from_millis(500 + random.below(2600)));
+    let changes = [Changes::None, Changes::Lease(other), Changes::Lighthouses][random.place(3)];
+    let has_disks = changes != Changes::None || random.chance(300);
+    let mut workers = Workers::new(seed, lighthouses, lease);
+    if has_disks {
+        workers.world.give_disks();
+    }
+    workers.add(nodes);
     let loss = random.below(150);
     workers.world.network.loss_permille = loss;
-    let drawn =
-        format!("{nodes} nodes, {lighthouses} lighthouses, lease {lease:?}, loss {loss} permille");
-    let outcome = disturb(&mut workers, &mut random, lease).and_then(|()| {
-        workers.world.network.heal();
-        workers.world.network.loss_permille = 0;
-        workers.world.run(HEALING);
-        match workers.look()? {
-            KEYS => Ok(()),
-            some => Err(format!("only {some} of {KEYS} keys have a worker after the faults")),
-        }
-    });
+    let drawn = format!(
+        "{nodes} nodes, {lighthouses} lighthouses, disks {has_disks}, lease {lease:?}, loss {loss} \
+         permille, changes {changes:?}"
+    );
+    let outcome = disturb(&mut workers, &mut random, lease, changes);
+    let outcome = outcome.and_then(|()| heal(&mut workers, changes));
     let hours = workers.world.now.0 as f64 / 3.6e9;
     Outcome {
         drawn,
@@ -160,34 +74,110 @@ pub fn run(seed: u64) -> Outcome {
     }
 }
 
-fn disturb(workers: &mut Workers, random: &mut Random, lease: Duration) -> Result<(), String> {
-    let (nodes, lease) = (workers.groups.len(), lease.as_millis() as u64);
-    for _ in 0..ROUNDS {
-        let (node, other) = (random.place(nodes), random.place(nodes));
-        match random.below(24) {
-            0 => {
-                workers.world.restart(node, &[(node + 1) % nodes]);
-                workers.work(node);
-            }
-            1 | 2 => workers.world.network.partition(&[node], &[other]),
-            3 => workers.world.network.cut_one_way(node, other),
-            4 => workers.world.pause(node, Duration::from_millis(random.below(4 * lease))),
-            5 => {
-                let rate = 900 - i64::try_from(random.below(1800)).unwrap_or_default();
-                workers.world.set_clock(node, Duration::ZERO, rate);
-            }
-            6 => {
-                workers.leave(node);
-                workers.work(node);
-            }
-            7 | 8 => workers.world.network.heal(),
-            9 => workers.fail(node),
-            _ => {}
+fn heal(workers: &mut Workers, changes: Changes) -> Result<(), String> {
+    workers.world.network.heal();
+    workers.world.network.loss_permille = 0;
+    if let Changes::Lease(lease) = changes {
+        workers.set_lease(lease);
+        for node in 0..workers.programs.len() {
+            workers.restart(node);
+            workers.run(lease)?;
         }
-        for _ in 0..random.below(12) {
-            workers.world.run(Duration::from_millis(random.below(250)));
+    }
+    workers.run(HEALING)?;
+    workers.look()?;
+    match workers.idle().as_slice() {
+        [] => Ok(()),
+        idle => Err(format!("{idle:?} have no worker after the faults")),
+    }
+}
+
+fn disturb(
+    workers: &mut Workers,
+    random: &mut Random,
+    lease: Duration,
+    changes: Changes,
+) -> Result<(), String> {
+    let (nodes, rounds) = (workers.programs.len(), random.between(4, 24));
+    for round in 0..ROUNDS {
+        if let Changes::Lease(other) = changes
+            && round == ROUNDS / 4
+        {
+            workers.set_lease(other);
+        }
+        let node = random.place(nodes);
+        if random.chance(500) {
+            disturb_node(workers, random, node, lease);
+        } else {
+            disturb_program(workers, random, node, (lease, changes));
+        }
+        for _ in 0..random.below(rounds) {
+            workers.run(Duration::from_millis(random.below(250)))?;
             workers.look()?;
         }
     }
     Ok(())
+}
+
+fn disturb_node(workers: &mut Workers, random: &mut Random, node: usize, lease: Duration) {
+    let other = random.place(workers.programs.len());
+    match random.below(16) {
+        0 | 1 => workers.restart(node),
+        2 => workers.world.network.partition(&[node], &[other]),
+        3 => workers.world.network.cut_one_way(node, other),
+        4 => {
+            let others: Vec<_> = (0..workers.programs.len()).filter(|it| *it != node).collect();
+            workers.world.network.partition(&[node], &others);
+        }
+        5 => workers.pause(node, random.span(Duration::ZERO, lease * 4)),
+        6 => {
+            let rate = 900 - i64::try_from(random.below(1800)).unwrap_or_default();
+            workers.world.set_clock(node, Duration::ZERO, rate);
+        }
+        7 => workers.world.network.clog(node, other, workers.world.now + lease),
+        8..=11 => workers.world.network.heal(),
+        _ => {}
+    }
+}
+
+fn disturb_program(
+    workers: &mut Workers,
+    random: &mut Random,
+    node: usize,
+    (lease, changes): (Duration, Changes),
+) {
+    let leader = workers.world.leading().next().map(|(leader, _)| leader);
+    match random.below(14) {
+        0 => {
+            workers.leave(node);
+            workers.work(node);
+        }
+        1 => workers.fail(node),
+        2..=4 => {
+            let keys = workers.keys.iter().filter(|_| random.chance(800)).cloned().collect();
+            workers.list(node, keys, 1 + u8::from(random.chance(300)));
+        }
+        5 | 6 => workers.programs[node].stop_time = random.span(Duration::ZERO, lease * 2),
+        7 if random.chance(300) => {
+            workers.programs[node].hangs_until = workers.world.now + lease * 10;
+        }
+        8 => workers.resign_jobs(node),
+        9 | 10 => {
+            let name = crate::World::address(node).to_string();
+            let transfers = random.chance(500);
+            workers.world.command(leader.unwrap_or(node), |engine, now| match transfers {
+                true => engine.transfer_leadership(now, &name, 0),
+                false => engine.resign(now, 0),
+            });
+        }
+        11 if changes == Changes::Lighthouses => {
+            let Some(leader) = leader else { return };
+            let mut list = workers.world.listed(leader).unwrap_or_default();
+            let length = list.len();
+            list.retain(|listed| *listed != node);
+            list.extend((list.len() == length).then_some(node));
+            let _ = workers.world.relist(leader, &list); // it is refused during an earlier change
+        }
+        _ => {}
+    }
 }

@@ -63,6 +63,11 @@ impl Groups {
         self.joined.get(&group)?.exclusive.as_ref()?.fence(now, key)
     }
 
+    pub(crate) fn has_permit(&self, now: Time, group: u64) -> bool {
+        let work = self.joined.get(&group).and_then(|group| group.exclusive.as_ref());
+        work.is_some_and(|work| now < work.permit.worker.until())
+    }
+
     /// Ends the work of an expired permit. Returns the question for the leader of `term`, and the name
     /// of the group or job.
     pub(crate) fn lease_timer(

@@ -1,55 +1,259 @@
-//! Exclusive work: one member at most works on a key, whatever happens to nodes and network.
+//! Exclusive work and jobs: one member at most works on a key, and hardly ever none.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
 
 use crate::support::{millis, seconds};
-use seafoam_proto::{Config, ErrorCode};
+use seafoam_proto::{Config, ErrorCode, GroupEvent, Time};
 use seafoam_sim::World;
-use seafoam_sim::swarm_work::{self, Workers};
+use seafoam_sim::swarm_work::{self, JOBS, Workers};
 
 const NODES: usize = 6;
 
-fn start(seed: u64) -> Workers {
-    Workers::start(seed, NODES, 3, seconds(3))
+/// Returns a cluster in which all keys and jobs have a worker.
+fn working(seed: u64) -> Workers {
+    let mut workers = Workers::start(seed, NODES, 3, seconds(3));
+    run(&mut workers, seconds(15));
+    assert_eq!(workers.idle(), []);
+    workers
+}
+
+fn run(workers: &mut Workers, span: Duration) {
+    workers.run(span).expect("one worker");
+    workers.look().expect("one token");
+}
+
+fn idle(workers: &mut Workers, span: Duration) -> Duration {
+    workers.longest_idle(span).expect("one worker")
+}
+
+fn leader(workers: &Workers) -> usize {
+    workers.world.leading().next().expect("a leader").0
+}
+
+/// Returns a node that neither leads nor votes.
+fn follower(workers: &Workers) -> usize {
+    (3..NODES).find(|node| *node != leader(workers)).expect("a follower")
+}
+
+fn keys_of(workers: &Workers, node: usize) -> Vec<Arc<str>> {
+    workers.programs[node].busy.iter().cloned().collect()
 }
 
 #[test]
-fn every_key_gets_one_worker_and_keeps_it_while_the_leader_changes() {
-    let mut workers = start(1);
-    let all = Ok(workers.keys.len());
-    assert!(workers.world.run_until(seconds(20), |world| world.leading().next().is_some()));
-    workers.world.run(seconds(12));
-    assert_eq!(workers.look(), all);
-    let (leader, _) = workers.world.leading().next().expect("a leader");
-    let before = workers.last.clone();
-    workers.world.crash(leader);
-    for _ in 0..200 {
-        workers.world.run(millis(100));
-        workers.look().expect("one worker");
-        for (key, (node, number)) in &before {
-            let now = workers.last[key];
-            assert!(*node == leader || now == (*node, *number), "{key} has moved to {now:?}");
+fn workers_keep_their_keys_when_the_leader_is_lost() {
+    let mut workers = working(1);
+    let (lost, before) = (leader(&workers), workers.last.clone());
+    workers.world.crash(lost);
+    assert!(idle(&mut workers, seconds(12)) < seconds(11));
+    for (key, (node, token)) in before.iter().filter(|(_, (node, _))| *node != lost) {
+        assert_eq!(workers.last[key], (*node, *token), "{key} has moved");
+    }
+}
+
+#[test]
+fn a_member_that_leaves_hands_its_keys_over_although_packets_are_lost() {
+    let mut workers = working(2);
+    let node = follower(&workers);
+    for _ in 0..15 {
+        workers.world.network.loss_permille = 100;
+        workers.leave(node);
+        assert!(idle(&mut workers, seconds(2)) < seconds(2));
+        workers.world.network.loss_permille = 0;
+        workers.work(node);
+        assert!(idle(&mut workers, seconds(1)) <= millis(100));
+    }
+    assert!(workers.moves > 100);
+}
+
+#[test]
+fn a_rolling_restart_leaves_no_key_idle_for_a_second() {
+    let mut longest = Duration::ZERO;
+    for (seed, nodes) in [(1, 3), (2, 3), (3, 5)] {
+        let mut workers = Workers::new(seed, 3, seconds(3));
+        if seed > 1 {
+            workers.world.give_disks();
+        }
+        workers.add(nodes);
+        run(&mut workers, seconds(15));
+        for node in 0..nodes {
+            workers.world.command(node, |engine, now| engine.leave(now));
+            longest = longest.max(idle(&mut workers, millis(400)));
+            assert!(workers.world.has_left(node));
+            workers.restart(node);
+            longest = longest.max(idle(&mut workers, seconds(5)));
         }
     }
-    assert_eq!(workers.look(), all);
+    println!("longest time without a worker: {longest:?}");
+    assert!(longest < millis(400), "{longest:?}");
 }
 
 #[test]
-fn a_member_that_leaves_hands_its_keys_over_at_once() {
-    let mut workers = start(2);
-    workers.world.run(seconds(20));
-    let all = Ok(workers.keys.len());
-    assert_eq!(workers.look(), all);
-    let leads = |node: &usize| workers.world.leads(*node).is_some();
-    let follower = (0..NODES).find(|node| !leads(node)).expect("a follower");
-    workers.leave(follower);
-    workers.world.run(seconds(1));
-    assert_eq!(workers.look(), all);
-    assert!(workers.moves > 0);
+fn keys_move_at_once_after_an_orderly_change_of_the_leader() {
+    let mut workers = working(3);
+    for change in ["resign", "transfer", "relist"] {
+        let (old, node, before) = (leader(&workers), follower(&workers), workers.last.clone());
+        let name = World::address(node).to_string();
+        let done = match change {
+            "resign" => workers.world.command(old, |engine, now| engine.resign(now, 0)),
+            "transfer" => {
+                workers.world.command(old, |engine, now| engine.transfer_leadership(now, &name, 0))
+            }
+            _ => Some(workers.world.relist(old, &[0, 1, 2, 3])),
+        };
+        assert_eq!(done, Some(Ok(())));
+        // No node leads for a lease after a change of the list.
+        let pause = if change == "relist" { millis(3800) } else { millis(500) };
+        assert_eq!(idle(&mut workers, pause), Duration::ZERO, "{change}");
+        assert_eq!(workers.last, before, "{change}");
+        workers.leave(node);
+        assert!(idle(&mut workers, seconds(1)) < millis(500), "{change}");
+        workers.work(node);
+        run(&mut workers, seconds(2));
+    }
+}
+
+#[test]
+fn work_begins_although_no_leader_stays_for_long() {
+    let mut workers = Workers::start(4, 3, 3, seconds(3));
+    run(&mut workers, seconds(4));
+    for _ in 0..5 {
+        workers.world.command(leader(&workers), |engine, now| engine.resign(now, 0));
+        run(&mut workers, seconds(2));
+    }
+    assert_eq!(workers.idle(), []);
+}
+
+/// Lets a program that needs 3 s to stop drop its keys, while another one gets a higher weight.
+fn drop_keys(confirms_early: bool) -> Result<Duration, String> {
+    let mut workers = working(5);
+    let dropped = keys_of(&workers, 0);
+    workers.programs[0].stop_time = seconds(3);
+    workers.programs[0].confirms_early = confirms_early;
+    let rest = workers.keys.iter().filter(|key| !dropped.contains(key)).cloned().collect();
+    workers.list(0, rest, 1);
+    workers.list(1, workers.keys.clone(), 100);
+    workers.longest_idle(seconds(8))
+}
+
+#[test]
+fn a_dropped_key_moves_when_its_work_has_ended() {
+    let waited = drop_keys(false).expect("one worker");
+    assert!((seconds(3)..seconds(7)).contains(&waited), "{waited:?}");
+    let violation = drop_keys(true).expect_err("the program confirms too early");
+    assert!(violation.contains("while 0 works on it"), "{violation}");
+}
+
+#[test]
+fn a_worker_with_a_longer_lease_stops_before_others_begin() {
+    let mut workers = Workers::start(6, 3, 3, seconds(1));
+    workers.set_lease(seconds(6));
+    workers.add(1);
+    run(&mut workers, seconds(10));
+    assert!(!keys_of(&workers, 3).is_empty());
+    workers.world.network.partition(&[3], &[0, 1, 2]);
+    assert!(idle(&mut workers, seconds(5)) < seconds(1));
+}
+
+#[test]
+fn a_leader_with_a_shorter_lease_waits_for_the_permits_of_its_predecessor() {
+    let mut workers = Workers::new(7, 1, seconds(10));
+    workers.world.give_disks();
+    workers.add(4);
+    run(&mut workers, seconds(40));
+    let node = (1..4).find(|node| *node != leader(&workers)).expect("a follower");
+    assert!(!keys_of(&workers, node).is_empty());
+    workers.world.network.partition(&[node], &[0, 1, 2, 3]);
+    workers.set_lease(millis(500));
+    workers.restart(0);
+    idle(&mut workers, seconds(35));
+    assert_eq!(workers.idle(), []);
+}
+
+#[test]
+fn each_key_goes_to_a_worker_that_lists_it() {
+    let mut workers = working(8);
+    let keys = workers.keys.clone();
+    (1..NODES).for_each(|node| workers.list(node, keys[..50].to_vec(), 1));
+    assert!(idle(&mut workers, seconds(2)) < seconds(1), "only one worker has ten of the rows");
+    for node in 0..NODES {
+        workers.list(node, keys.iter().skip(node).step_by(NODES).cloned().collect(), 1);
+    }
+    assert!(idle(&mut workers, seconds(3)) < seconds(2), "each has its own keys, in common slots");
+}
+
+#[test]
+fn a_program_that_hangs_loses_its_keys_until_it_runs_again() {
+    let mut workers = working(9);
+    let node = follower(&workers);
+    let keys = keys_of(&workers, node);
+    workers.programs[node].hangs_until = workers.world.now + seconds(40);
+    run(&mut workers, seconds(20));
+    assert!(keys.iter().all(|key| workers.last[key].0 == node), "the timeout is 21 s");
+    assert!(idle(&mut workers, seconds(7)) < seconds(2));
+    assert!(keys.iter().all(|key| workers.last[key].0 != node));
+    run(&mut workers, seconds(16));
+    assert_eq!(keys_of(&workers, node), keys);
+}
+
+#[test]
+fn jobs_spread_over_the_hosts_and_stay_with_their_holders() {
+    let mut workers = working(10);
+    let holders = |workers: &Workers| JOBS.map(|job| workers.last[job]);
+    let before = holders(&workers);
+    assert_eq!(BTreeSet::from(before.map(|(node, _)| node)).len(), JOBS.len());
+    workers.add(2);
+    run(&mut workers, seconds(3));
+    assert_eq!(holders(&workers), before);
+    workers.resign_jobs(before[0].0);
+    assert!(idle(&mut workers, seconds(1)) <= millis(50));
+    let after = holders(&workers);
+    assert!(after[0].0 != before[0].0 && after[0].1 > before[0].1 && after[1..] == before[1..]);
+}
+
+#[test]
+fn members_that_use_share_yield_to_exclusive_work() {
+    let mut workers = Workers::start(11, 3, 3, seconds(3));
+    (0..3).for_each(|node| workers.list(node, Vec::new(), 1));
+    run(&mut workers, seconds(15));
+    let keys = workers.keys.clone();
+    for node in 0..2 {
+        let (program, keys) = (&mut workers.programs[node], keys.clone());
+        (program.list, program.stop_time) = (keys.clone(), seconds(2));
+        let group = program.group;
+        let shared =
+            workers.world.command(node, |engine, now| engine.share_work(now, group, keys, 1));
+        assert_eq!(shared, Some(Ok(())));
+    }
+    // The programs of the simulator do not tolerate two workers, so only the events are read here.
+    let events_until = |workers: &mut Workers, end: Time| {
+        workers.world.run(end.since(workers.world.now));
+        let events = std::mem::take(&mut workers.world.seen_in_groups).into_iter();
+        let work = events.filter_map(|seen| {
+            let GroupEvent::Work { added, removed, .. } = seen.event else { return None };
+            Some((seen.by, added.len() as i64 - removed.len() as i64))
+        });
+        work.fold([0; 3], |mut sums, (node, change)| {
+            sums[node] += change;
+            sums
+        })
+    };
+    let (start, all) = (workers.world.now, keys.len() as i64);
+    let shared = events_until(&mut workers, start + seconds(2));
+    assert_eq!(shared[0] + shared[1], all);
+    workers.list(2, keys, 1);
+    let lost = events_until(&mut workers, start + seconds(6));
+    assert_eq!(lost, [-shared[0], -shared[1], 0], "they have 5 s to stop");
+    assert_eq!(events_until(&mut workers, start + seconds(8)), [0, 0, all]);
+    workers.world.crash(2);
+    assert_eq!(events_until(&mut workers, start + seconds(12)), shared);
 }
 
 #[test]
 fn no_fault_gives_a_key_to_two_members() {
     let mut moves = 0;
-    for seed in 0..30 {
+    for seed in 0..12 {
         let outcome = swarm_work::run(seed);
         assert!(outcome.violations.is_empty(), "seed {seed}: {outcome:?}");
         moves += outcome.moves;

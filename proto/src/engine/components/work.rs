@@ -52,6 +52,12 @@ impl Engine {
         self.fence(now, group, key).map(token_of)
     }
 
+    /// Returns whether this node has a valid permit for the exclusive work of a group.
+    #[must_use]
+    pub fn has_permit(&self, now: Time, group: u64) -> bool {
+        self.groups.has_permit(now, group)
+    }
+
     /// Reports that the program of a group runs: it has looked for events after a
     /// [`Notice::GroupProbe`](crate::Notice::GroupProbe), or has asked for the number of a key.
     pub fn group_alive(&mut self, now: Time, group: u64) {
