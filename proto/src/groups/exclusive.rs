@@ -162,7 +162,7 @@ impl Exclusive {
 
     /// The program has confirmed the event with this id.
     pub(super) fn stopped(&mut self, ctx: &mut Context, now: Time, id: u64) {
-        self.watchdog.confirm(id);
+        self.watchdog.confirm(now, id);
         if self.permit.worker.stopped(id) {
             self.permit.hurry(ctx, now);
         }

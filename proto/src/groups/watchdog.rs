@@ -30,7 +30,13 @@ impl Watchdog {
         self.unconfirmed.push_back((id, now));
     }
 
-    pub(super) fn confirm(&mut self, id: u64) {
+    /// A program that handles one event after the other has the whole timeout for each.
+    pub(super) fn confirm(&mut self, now: Time, id: u64) {
+        if self.unconfirmed.front().is_some_and(|(first, _)| *first == id)
+            && let Some((_, since)) = self.unconfirmed.get_mut(1)
+        {
+            *since = now;
+        }
         self.unconfirmed.retain(|(expected, _)| *expected != id);
     }
 
@@ -91,7 +97,10 @@ mod tests {
         assert!(watchdog.complaint(at(24), TIMEOUT).is_none());
         assert!(watchdog.complaint(at(25), TIMEOUT).is_some());
         assert!(watchdog.complaint(at(9999), Duration::ZERO).is_none());
-        watchdog.confirm(7);
+        watchdog.expect(at(6), 8);
+        watchdog.confirm(at(30), 7);
+        assert!(watchdog.complaint(at(49), TIMEOUT).is_none(), "the second event had to wait");
+        watchdog.confirm(at(49), 8);
         assert!(watchdog.is_satisfied());
     }
 }

@@ -31,6 +31,8 @@ pub struct Program {
     pub(super) events: VecDeque<Work>,
     /// When it has stopped the removed keys of the first event.
     pub(super) stopped_at: Option<Time>,
+    /// When it last looked for events.
+    pub(super) looked: Time,
     /// Id of the last event.
     pub(super) last_event: Option<u64>,
 }

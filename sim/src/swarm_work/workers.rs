@@ -17,6 +17,8 @@ const KEYS: usize = 60;
 const COLLIDING: usize = 12;
 /// Interval at which programs check whether they have stopped their work.
 const STEP: Duration = Duration::from_millis(50);
+/// Interval at which programs without events look for some.
+const IDLE_STEP: Duration = Duration::from_secs(1);
 
 /// A cluster whose nodes share work exclusively, and what was seen of the workers of each key and job.
 pub struct Workers {
@@ -167,7 +169,8 @@ impl Workers {
                 self.world.notices.clear();
                 return Ok(());
             }
-            let step = STEP.min(end.since(self.world.now));
+            let is_busy = self.programs.iter().any(|it| it.is_behind || !it.events.is_empty());
+            let step = end.since(self.world.now).min(if is_busy { STEP } else { IDLE_STEP });
             self.world.run_until(step, |world| !world.seen_in_groups.is_empty());
         }
     }
@@ -183,12 +186,16 @@ impl Workers {
             self.programs[node].is_behind = true;
             return Ok(());
         }
-        let group = self.programs[node].group;
+        let (now, program) = (self.world.now, &mut self.programs[node]);
+        if program.events.is_empty() && !program.is_behind && now < program.looked + IDLE_STEP {
+            return Ok(());
+        }
+        program.looked = now;
+        let group = program.group;
         let has_permit = self.world.command(node, |engine, now| {
             engine.group_alive(now, group);
             engine.has_permit(now, group)
         });
-        let now = self.world.now;
         while let Some((id, added, removed)) =
             self.programs[node].finish_event(now, has_permit == Some(true))
         {
