@@ -73,6 +73,10 @@ enum Action {
     #[command(display_order = 10)]
     Groups(query::Groups),
 
+    /// Show who works on which keys and jobs, and why some have no worker
+    #[command(display_order = 10)]
+    Work(query::Work),
+
     /// Send a payload to the other members of a group
     #[command(display_order = 11)]
     Publish(query::Publish),
@@ -132,6 +136,7 @@ impl Action {
             Self::Broadcast(command) => command.run().await,
             Self::Send(command) => command.run().await,
             Self::Groups(command) => command.run().await,
+            Self::Work(command) => command.run().await,
             Self::Publish(command) => command.run().await,
             Self::Ask(command) => command.run().await,
             Self::Tags(command) => command.run().await,

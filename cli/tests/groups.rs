@@ -67,3 +67,27 @@ fn a_shell_lists_groups_and_asks_them() {
     south.close().wait().expect("it closes");
     north.close().wait().expect("it closes");
 }
+
+#[test]
+fn a_shell_sees_who_works_and_fails_while_keys_have_no_worker() {
+    let east = start("east", &[]);
+    assert_eq!(run(&east, &["work"]), (Some(1), "no member reports shared keys or jobs\n".into()));
+    let group = east.group("feeds").expect("it joins");
+    group.share(["a", "b"], 1).expect("valid keys");
+    let next_work = || loop {
+        let event = group.events().next_timeout(LONG).expect("it is open").expect("in time");
+        if let GroupEvent::Work { id, .. } = &*event {
+            break *id;
+        }
+    };
+    let id = next_work();
+    let (code, table) = run(&east, &["work", "feeds"]);
+    let start = "feeds: 2 shared keys; east has 2\nKEY  WORKER  SINCE\na    east    ";
+    assert!(code == Some(0) && table.starts_with(start), "{table}");
+    group.refuse(id, "no database").expect("it is open");
+    let (code, json) = run(&east, &["work", "--json"]);
+    assert!(code == Some(1) && json.contains("east pauses after a failure"), "{json}");
+    assert_eq!(run(&east, &["work", "no name"]).0, Some(2));
+    drop(group);
+    east.close().wait().expect("it closes");
+}

@@ -20,6 +20,7 @@ use crate::api::receipt::Receipt;
 use crate::api::rules::{check_meta, tags_text};
 use crate::api::stats::Stats;
 use crate::api::validity::Lease;
+use crate::api::work::WorkReport;
 use crate::callbacks::Callbacks;
 use crate::claims::ClaimCalls;
 use crate::clock::Clock;
@@ -35,6 +36,7 @@ use crate::runtime::{Counters, GroupConnections, PeerAddresses, Tasks};
 use crate::sync::{Mutex, RwLock};
 use crate::view::View;
 use crate::waiters::{Deliveries, Readiness, Report, Waiters, Wanted};
+use seafoam_proto::WorkQuery;
 use seafoam_proto::{Engine, GroupAction, LocalNode, Notice, Time};
 
 /// A call of the engine. It is behind a pointer, so that the code around it is compiled once and not
@@ -130,6 +132,7 @@ struct EngineOutput {
     sent: Vec<(u64, bool)>,
     claims: Vec<(u64, Result<bool>)>,
     reports: Vec<(u64, Result<Report>)>,
+    work: Vec<(u64, WorkReport)>,
     receipts: Vec<(u64, Receipt)>,
     resigned: Vec<(u64, bool)>,
     /// Receipts of messages to members of groups.
@@ -371,6 +374,7 @@ impl Shared {
                 Notice::Pong { ticket, millis } => output.pongs.push((ticket, millis)),
                 Notice::Sent { ticket, acknowledged } => output.sent.push((ticket, acknowledged)),
                 Notice::Keys { ticket, outcome } => output.reports.push((ticket, outcome)),
+                Notice::Work { ticket, report } => output.work.push((ticket, *report)),
                 Notice::Receipt { ticket, index, confirmed, missing } => {
                     let label = Label::new(self.advertised(), index);
                     output.receipts.push((ticket, Receipt { label, confirmed, missing }));
@@ -430,6 +434,9 @@ impl Shared {
         for (ticket, outcome) in output.reports {
             self.waiters.report(ticket, outcome).deliver();
         }
+        for (ticket, report) in output.work {
+            self.waiters.work(ticket, Ok(report)).deliver();
+        }
         for (ticket, receipt) in output.receipts {
             self.waiters.receipt(ticket, Ok(receipt)).deliver();
         }
@@ -477,6 +484,18 @@ impl Shared {
 
     pub(crate) fn next_ticket(&self) -> u64 {
         self.next_ticket.fetch_add(1, Ordering::Relaxed)
+    }
+
+    /// Asks the members for their work.
+    pub(crate) fn survey_work(&self, query: WorkQuery, timeout: Duration) -> Pending<WorkReport> {
+        let (promise, pending) = pending();
+        let ticket = self.next_ticket();
+        self.waiters.add_work(ticket, promise).deliver();
+        let asked = self.with_engine(|engine, now| engine.survey_work(now, ticket, query, timeout));
+        if let Err(error) = asked {
+            self.waiters.work(ticket, Err(error)).deliver();
+        }
+        pending
     }
 
     pub(crate) fn leave(&self, timeout: Duration) -> Pending<()> {

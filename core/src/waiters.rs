@@ -10,6 +10,7 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::keys::MemberKeys;
 use crate::api::receipt::Receipt;
 use crate::api::validity::Validity;
+use crate::api::work::WorkReport;
 use crate::limits;
 use crate::pending::Promise;
 use crate::sync::Mutex;
@@ -23,6 +24,7 @@ pub(crate) struct Deliveries {
     units: Vec<(Promise<()>, Result<()>)>,
     millis: Vec<(Promise<f64>, Result<f64>)>,
     reports: Vec<(Promise<Report>, Result<Report>)>,
+    work: Vec<(Promise<WorkReport>, Result<WorkReport>)>,
     receipts: Vec<(Promise<Receipt>, Result<Receipt>)>,
     answers: Vec<(Promise<Answer>, Result<Answer>)>,
 }
@@ -42,6 +44,9 @@ impl Deliveries {
             promise.deliver(result);
         }
         for (promise, result) in self.reports {
+            promise.deliver(result);
+        }
+        for (promise, result) in self.work {
             promise.deliver(result);
         }
         for (promise, result) in self.receipts {
@@ -66,6 +71,7 @@ struct State {
     pongs: SortedMap<u64, Pong>,
     sends: BTreeMap<u64, Sent>,
     reports: SortedMap<u64, Promise<Report>>,
+    work: SortedMap<u64, Promise<WorkReport>>,
     receipts: SortedMap<u64, Promise<Receipt>>,
     answers: SortedMap<u64, Promise<Answer>>,
     close: Vec<Promise<()>>,
@@ -328,6 +334,27 @@ impl Waiters {
         }
     }
 
+    /// Adds a call that waits for a report on the work. The engine limits their number and their
+    /// duration.
+    pub(crate) fn add_work(&self, ticket: u64, promise: Promise<WorkReport>) -> Deliveries {
+        let mut state = self.state.lock();
+        if let Some(closed) = &state.closed {
+            return Deliveries {
+                work: vec![(promise, Err(closed.clone()))],
+                ..Deliveries::default()
+            };
+        }
+        state.work.insert(ticket, promise);
+        Deliveries::default()
+    }
+
+    /// Delivers a report on the work, or the reason why there is none.
+    pub(crate) fn work(&self, ticket: u64, outcome: Result<WorkReport>) -> Deliveries {
+        let promise = self.state.lock().work.remove(&ticket);
+        let work = promise.map(|promise| (promise, outcome)).into_iter().collect();
+        Deliveries { work, ..Deliveries::default() }
+    }
+
     /// Adds a call of `close`. It completes when everything is released. A call from inside a
     /// callback does not wait for callbacks.
     pub(crate) fn add_close(&self, promise: Promise<()>, inside: bool) -> Deliveries {
@@ -443,6 +470,8 @@ impl Waiters {
         out.millis.extend(pongs.map(|pong| (pong.promise, Err(error.clone()))));
         let reports = std::mem::take(&mut state.reports).into_values();
         out.reports.extend(reports.map(|promise| (promise, Err(error.clone()))));
+        let work = std::mem::take(&mut state.work).into_values();
+        out.work.extend(work.map(|promise| (promise, Err(error.clone()))));
         out
     }
 

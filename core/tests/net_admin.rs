@@ -193,6 +193,44 @@ fn groups_are_listed_and_asked() {
 }
 
 #[test]
+fn work_is_reported_with_the_fields_of_the_description() {
+    let name = cluster_name();
+    let first = start(with_endpoint(&name));
+    let second = join(&name, &first);
+    let group = second.group("feeds").expect("a group");
+    group.share(["a", "b", "c"], 1).expect("valid keys");
+    let at = endpoint(&first);
+    let report = || get(&at, "/work?name=feeds&limit=2").json();
+    net_support::eventually("workers", || report()["groups"][0]["workers"][0]["held_count"] == 3);
+    let (report, description) = (report(), get(&at, "/openapi.json").json());
+    let (feeds, key) = (&report["groups"][0], &report["groups"][0]["keys"][1]);
+    assert_eq!((&feeds["key_count"], &feeds["keys"][2]), (&json!(3), &Value::Null));
+    assert_eq!(key["holders"][0]["name"], address(&second));
+    let names =
+        |value: &Value| value.as_object().expect("an object").keys().cloned().collect::<Vec<_>>();
+    for (record, value) in [
+        ("WorkReport", &report),
+        ("GroupWork", feeds),
+        ("Worker", &feeds["workers"][0]),
+        ("KeyWork", key),
+        ("Holder", &key["holders"][0]),
+    ] {
+        assert_eq!(
+            names(value),
+            names(&description["components"]["schemas"][record]["properties"])
+        );
+    }
+    assert_eq!(get(&at, "/work?limit=100001").code(), "bad_request");
+    assert_eq!(get(&at, "/work?name=a%20b").code(), "invalid_config");
+    let own = first.group("own").expect("a group");
+    own.share(["a", "b"], 1).expect("valid keys");
+    assert!(get(&at, "/metrics").body.contains("\nseafoam_keys_listed{group=\"own\"} 2\n"));
+    drop((own, group));
+    crash(first);
+    crash(second);
+}
+
+#[test]
 fn a_program_that_does_not_read_is_reported() {
     let name = cluster_name();
     let first = start(with_endpoint(&name).name("first"));

@@ -18,6 +18,18 @@ groups:
         for: 1m
         annotations:
           summary: "{{ $labels.job }} has had no leader for a minute"
+      - alert: SeafoamKeysWithoutWorker
+        expr: max by (job, group) (seafoam_keys_idle) > 0
+        for: 2m
+        annotations:
+          summary: "{{ $value }} keys of the group {{ $labels.group }} have no worker"
+          description: "`seafoam work {{ $labels.group }}` or the live page lists them, with the reason."
+      - alert: SeafoamJobWithoutWorker
+        expr: max by (job, name) (seafoam_job_idle) > 0
+        for: 1m
+        annotations:
+          summary: "the job {{ $labels.name }} has had no worker for a minute"
+          description: "`seafoam work {{ $labels.name }}` or the live page gives the reason."
       - alert: SeafoamNameConflict
         expr: increase(seafoam_conflicts_total[10m]) > 0
         annotations:

@@ -36,6 +36,7 @@ mod token_bucket;
 mod unicast;
 mod window;
 pub mod wire;
+mod work_report;
 
 pub use api::calls::{CLUSTER_CALLS, Call, GROUP_CALLS, KEYRING_CALLS, PROCESS_CALLS};
 pub use api::config::{CONFIG_KEYS, Config, ConfigKey, Settings};
@@ -57,6 +58,7 @@ pub use api::validity::{
     Why,
 };
 pub use api::value::{LeaderScope, Profile};
+pub use api::work::WorkReport;
 pub use engine::{Engine, LocalNode, Others, Size};
 pub use groups::work_view::{AssignedWork, LocalKey, LocalWork};
 pub use groups::{GroupAction, GroupFlow, GroupFrame, GroupFrameHead, GroupFrameKind};
@@ -65,6 +67,7 @@ pub use key_rotation::Goal;
 pub use output::{Change, Notice, StreamFailure, StreamKind, TcpProbeResult, Transmit};
 pub use sorted::SortedMap;
 pub use time::Time;
+pub use work_report::{WorkGauges, WorkQuery};
 
 /// Version of this library: that of its package.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -199,6 +199,13 @@ pub const ADMIN_STREAMS: usize = 64;
 pub const KEYS: usize = 8;
 /// Maximum number of keyring calls that wait for answers of members.
 pub const SURVEYS: usize = 8;
+/// Maximum number of surveys of the cluster's work that wait for answers of members.
+pub const WORK_SURVEYS: usize = 4;
+/// Maximum number of members that such a survey asks at the same time.
+pub const WORK_SURVEY_STREAMS: usize = 16;
+/// Maximum total size of the answers that such a survey accepts, in bytes. Members whose answers do
+/// not fit count as unanswered.
+pub const WORK_SURVEY_BYTES: usize = 64 << 20;
 /// Maximum number of encrypted sessions of other nodes that are remembered. This is twice the size
 /// of a full table, so that restarting nodes do not displace running ones.
 pub const SESSIONS: usize = 2 * 16_384;

@@ -10,6 +10,7 @@ use crate::api::keys::MemberKeys;
 use crate::api::level::LogLevel;
 use crate::api::node::Node;
 use crate::api::validity::TermQuality;
+use crate::api::work::WorkReport;
 use crate::election::{ListFile, TermFile};
 use crate::time::Time;
 
@@ -130,6 +131,13 @@ pub enum Notice {
         ticket: u64,
         /// The keys of the members, ordered by name, or the reason why a rotation stopped.
         outcome: Result<Vec<MemberKeys>>,
+    },
+    /// Result of a survey of the cluster's work.
+    Work {
+        /// Number that was passed to [`crate::Engine::survey_work`].
+        ticket: u64,
+        /// The merged answers.
+        report: Box<WorkReport>,
     },
     /// Receipts of a broadcast, after all have arrived or the timeout has expired.
     Receipt {

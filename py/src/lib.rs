@@ -29,6 +29,7 @@ mod record;
 mod setup;
 mod sim;
 mod sim_group;
+mod sim_work;
 mod subscription;
 mod wake;
 mod words;

@@ -9,13 +9,14 @@ use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::PyDict;
 use seafoam::{CONFIG_KEYS, Config, Stats};
-use seafoam_sim::cluster::{Ticket, describe};
+use seafoam_sim::cluster::{Ticket, WorkQuery, describe};
 use seafoam_sim::{Cluster, Options};
 
 use crate::config::{bytes_of, config, text};
 use crate::error::raise;
 use crate::event::of_cluster;
 use crate::node::{Lease, Node, Validity, Why, name_of};
+use crate::sim_work::rows;
 use crate::words::{event_kinds, value};
 
 /// Number of simulation steps, some milliseconds of work, before signals are checked and other
@@ -210,6 +211,56 @@ impl SimCluster {
 
     fn fingerprint(&self) -> u64 {
         self.with(|cluster| cluster.fingerprint())
+    }
+
+    fn work<'py>(&self, py: Python<'py>, name: Option<&str>) -> PyResult<Bound<'py, PyAny>> {
+        let report = self.with(|cluster| cluster.work_report(name));
+        Ok(rows(&report).into_pyobject(py)?.into_any())
+    }
+
+    fn survey_work(
+        &self,
+        py: Python<'_>,
+        node: &str,
+        name: Option<&str>,
+        limit: usize,
+        timeout: f64,
+    ) -> PyResult<SimTicket> {
+        let (query, timeout) =
+            (WorkQuery { name: name.map(Into::into), limit }, span("timeout", timeout)?);
+        self.call(py, |cluster| cluster.survey_work(node, query, timeout)).map(SimTicket)
+    }
+
+    fn surveyed_work<'py>(
+        &self,
+        py: Python<'py>,
+        ticket: &SimTicket,
+    ) -> PyResult<Bound<'py, PyAny>> {
+        let report = self.with(|cluster| cluster.surveyed_work(ticket.0).cloned());
+        report.as_ref().map(rows).into_pyobject(py)
+    }
+
+    fn log(&self, py: Python<'_>, node: &str) -> PyResult<Vec<String>> {
+        let line = |(level, text)| format!("{level}: {text}");
+        self.call(py, |cluster| Ok(cluster.log(node)?.into_iter().map(line).collect()))
+    }
+
+    // Jobs
+
+    fn want_job(&self, py: Python<'_>, node: &str, job: &str, wants: bool) -> PyResult<()> {
+        self.call(py, |cluster| cluster.want_job(node, job, wants))
+    }
+
+    fn job_term(&self, py: Python<'_>, node: &str, job: &str) -> PyResult<Option<u64>> {
+        self.call(py, |cluster| cluster.job_term(node, job))
+    }
+
+    fn job_holder(&self, job: &str) -> Option<String> {
+        self.with(|cluster| cluster.job_holder(job).map(str::to_owned))
+    }
+
+    fn resign_job(&self, py: Python<'_>, node: &str, job: &str) -> PyResult<()> {
+        self.call(py, |cluster| cluster.resign_job(node, job))
     }
 
     // Faults

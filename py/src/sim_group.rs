@@ -99,6 +99,10 @@ impl SimGroup {
         self.call(py, |cluster, group| cluster.fence(group, key))
     }
 
+    fn token(&self, py: Python<'_>, key: &str) -> PyResult<Option<u64>> {
+        self.call(py, |cluster, group| cluster.token(group, key))
+    }
+
     fn leave(&self, py: Python<'_>) -> PyResult<()> {
         self.call(py, seafoam_sim::Cluster::leave_group)
     }

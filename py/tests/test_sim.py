@@ -359,3 +359,48 @@ def test_a_message_to_a_lost_member_of_a_group_fails() -> None:
             cluster.run_until(sent.done)
         assert one.publish(b"alone").done()
         other.events()
+
+
+def test_the_report_shows_keys_and_jobs() -> None:
+    with sim.Cluster(nodes=5, seed=1, lighthouses=3) as cluster:
+        groups = {member.name: member.group("feeds") for member in cluster}
+        jobs = {name: cluster[name].job("mailer") for name in ("n3", "n4")}
+        for group in groups.values():
+            group.share_exclusively(["a", "b"])
+        idle = cluster.work().groups["feeds"].keys["a"].idle
+        assert idle is not None
+        assert idle.reason in {"no_leader", "new_leader", "moving"}
+        cluster.run_until(lambda: cluster.work().idle_count == 0)
+        cluster.advance(2)
+        report = cluster.run_until(cluster["n0"].survey_work().report)
+        feeds, holder = report.groups["feeds"], cluster.leader("mailer")
+        (worker,) = feeds.keys["a"].holders
+        assert worker.token == groups[worker.name].token("a") is not None
+        assert (feeds.key_count, feeds.idle_count, feeds.workers["n1"].listed_count) == (2, 0, 2)
+        assert holder is not None
+        job = jobs.pop(holder.name)
+        assert report.jobs["mailer"].holders[0][:2] == (holder.name, job.term())
+        assert report.jobs["mailer"].candidates == ["n3", "n4"]
+        job.step_down()
+        (other,) = jobs.values()
+        cluster.run_until(other.is_leader, timeout=2)
+        other.leave()
+        cluster.run_until(job.is_leader, timeout=2)
+        assert cluster.work("mailer").groups == {}
+
+
+def test_a_node_has_a_log() -> None:
+    with sim.Cluster(nodes=4, lighthouses=3) as cluster:
+        cluster["n0"].group("feeds").share(["a"])
+        cluster["n1"].group("feeds").share_exclusively(["a"])
+        cluster.advance(1)
+        assert any(line.startswith("warn: n1 calls share_") for line in cluster["n0"].log())
+
+
+@pytest.mark.parametrize("seconds", [1 / 3, 0.1 + 0.2, 1e-9])
+def test_any_time_passes(seconds: float) -> None:
+    cluster = sim.Cluster(nodes=2)
+    cluster.advance(seconds)
+    assert cluster.now == pytest.approx(seconds, abs=1e-6)
+    with pytest.raises(SeafoamTimeoutError):
+        cluster.run_until(lambda: None, timeout=seconds)

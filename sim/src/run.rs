@@ -1,6 +1,7 @@
 //! The event loop of a world: delivers packets, runs timers and sends what the engines put out.
 
 use std::cmp::Reverse;
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use seafoam_proto::election::StoredTerm;
@@ -357,6 +358,7 @@ impl World {
                 outcome @ (Notice::Pong { .. }
                 | Notice::Sent { .. }
                 | Notice::Keys { .. }
+                | Notice::Work { .. }
                 | Notice::Resigned { .. }
                 | Notice::Receipt { .. }
                 | Notice::GroupSent { .. }
@@ -366,7 +368,8 @@ impl World {
                 | Notice::NameTaken { .. }) => {
                     self.notices.push((node, outcome));
                 }
-                Notice::Lighthouses { .. } | Notice::Log(..) => {}
+                Notice::Log(level, text) => keep_line(self.log.as_mut(), (node, level, text)),
+                Notice::Lighthouses { .. } => {}
             }
         }
         if let Some(configuration) =
@@ -535,4 +538,13 @@ fn corrupt(bytes: &mut Vec<u8>, turn: u64) {
             *byte ^= 1 << (bit % 8);
         }
     }
+}
+
+/// Adds a line to a log that is kept. The oldest line makes room.
+fn keep_line<T>(log: Option<&mut VecDeque<T>>, line: T) {
+    let Some(log) = log else { return };
+    if log.len() >= limits::LOG_LINES {
+        log.pop_front();
+    }
+    log.push_back(line);
 }

@@ -105,6 +105,9 @@ impl Trace {
                 let members = outcome.as_ref().map_err(seafoam_proto::Error::code);
                 self.text(format_args!("keys {ticket} {members:?}"));
             }
+            Notice::Work { ticket, report } => {
+                self.text(format_args!("work {ticket} {}", report.idle_count()));
+            }
             Notice::Receipt { ticket, index, confirmed, missing } => {
                 let (confirmed, missing) = (confirmed.len(), missing.len());
                 self.text(format_args!("receipt {ticket} {index} {confirmed} {missing}"));

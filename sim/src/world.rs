@@ -1,14 +1,14 @@
 //! The simulated world: engines, a network and a virtual clock.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::{BTreeMap, BinaryHeap, VecDeque};
 use std::hash::Hasher;
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
 use seafoam_proto::election::StoredTerm;
-use seafoam_proto::{Config, Node, NodeStatus, Settings, Stats};
+use seafoam_proto::{Config, LogLevel, Node, NodeStatus, Settings, Stats};
 use seafoam_proto::{Engine, LocalNode, Notice, Time};
 use siphasher::sip::SipHasher24;
 
@@ -64,6 +64,8 @@ pub struct World {
     pub(crate) leaders: Leaders,
     /// Whether hosts record when each member was last heard from.
     pub(crate) keeps_ages: bool,
+    /// The last lines that nodes have logged, oldest first, or `None` if they are not kept.
+    pub(crate) log: Option<VecDeque<(usize, LogLevel, String)>>,
     /// Whether hosts store only the status of each member.
     pub(crate) slim: bool,
     /// Whether programs read the messages of their groups at once.
@@ -103,6 +105,7 @@ impl World {
             happened: None,
             leaders: Leaders::default(),
             keeps_ages: false,
+            log: None,
             slim: false,
             reads_at_once: true,
             running: 0,

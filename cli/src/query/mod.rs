@@ -17,6 +17,7 @@ mod send;
 mod tags;
 mod watch;
 mod why;
+mod work;
 
 pub use ask::Ask;
 pub use broadcast::Broadcast;
@@ -33,6 +34,7 @@ pub use send::Send;
 pub use tags::Tags;
 pub use watch::Watch;
 pub use why::Why;
+pub use work::Work;
 
 /// Reads a duration in seconds, such as `10`, `0.5` or `10s`.
 pub fn seconds(text: &str) -> Result<std::time::Duration, String> {

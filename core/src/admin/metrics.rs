@@ -1,6 +1,6 @@
 //! The statistics in the text format of Prometheus.
 
-use std::fmt::Write as _;
+use std::fmt::Display;
 
 use crate::api::error::Result;
 use crate::api::stats::Stats;
@@ -34,16 +34,42 @@ pub(super) fn render(cluster: &Cluster) -> Result<String> {
         let ending = if *kind == "counter" { "_total" } else { "" };
         put(&mut text, &format!("{name}{ending}"), kind, about, &format!(" {value}"));
     }
+    put_work(&mut text, cluster)?;
     Ok(text)
 }
 
+/// Renders the gauges about work. Prometheus reserves the label `job`, so that of a job is `name`.
+fn put_work(text: &mut String, cluster: &Cluster) -> Result<()> {
+    let work = cluster.shared.with_engine(|engine, now| Ok(engine.work_gauges(now)))?;
+    let gauges = [
+        ("keys_listed", "group", "Keys of a group that this node lists.", work.keys_listed),
+        ("keys_held", "group", "Keys of a group on which this node works.", work.keys_held),
+        ("keys_idle", "group", "On the leader: keys that stay without a worker.", work.keys_idle),
+        ("slots_idle", "group", "On the leader: hash slots without a worker.", work.slots_idle),
+        ("job_held", "name", "Whether this node holds a job that it wants.", work.jobs_held),
+        ("job_idle", "name", "On the leader: whether a job has no worker.", work.jobs_idle),
+    ];
+    for (name, label, about, values) in gauges {
+        let samples =
+            values.iter().map(|(of, value)| format!("{{{label}=\"{}\"}} {value}", escaped(of)));
+        put_all(text, (name, "gauge", about), samples);
+    }
+    Ok(())
+}
+
 fn put(text: &mut String, name: &str, kind: &str, about: &str, value: &str) {
+    put_all(text, (name, kind, about), [value]);
+}
+
+/// Appends a metric. Each sample is the rest of a line after the name: labels and value.
+fn put_all(
+    text: &mut String,
+    (name, kind, about): (&str, &str, &str),
+    samples: impl IntoIterator<Item = impl Display>,
+) {
     let about = about.replace('\\', "\\\\").replace('\n', "\\n");
-    let written = write!(
-        text,
-        "# HELP seafoam_{name} {about}\n# TYPE seafoam_{name} {kind}\nseafoam_{name}{value}\n"
-    );
-    debug_assert!(written.is_ok(), "writing to a string does not fail");
+    text.push_str(&format!("# HELP seafoam_{name} {about}\n# TYPE seafoam_{name} {kind}\n"));
+    text.extend(samples.into_iter().map(|sample| format!("seafoam_{name}{sample}\n")));
 }
 
 /// Escapes the value of a label.

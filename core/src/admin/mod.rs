@@ -18,6 +18,7 @@ mod query;
 mod routes;
 mod source;
 mod value;
+mod work;
 
 use std::io;
 use std::sync::{Arc, Weak};

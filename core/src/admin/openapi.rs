@@ -12,6 +12,7 @@ use crate::api::stats::Stats;
 use crate::api::validity::{
     Hint, TermQuality, VALIDITY_FIELDS, ValidityBasis, ValidityState, WHY_FIELDS,
 };
+use crate::api::work::{IdleReason, WORK_RECORDS, WorkerState};
 
 /// Names and types of the fields of a record.
 type Fields = &'static [(&'static str, &'static str)];
@@ -143,9 +144,11 @@ fn schemas() -> Value {
         ("TermQuality", words(TermQuality::ALL)),
         ("Hint", words(Hint::ALL)),
         ("LinkDirection", words(LinkDirection::ALL)),
+        ("IdleReason", words(IdleReason::ALL)),
+        ("WorkerState", words(WorkerState::ALL)),
     ];
-    let records =
-        tables.iter().chain(OWN).map(|(name, fields)| (*name, record(fields.iter().copied())));
+    let records = tables.iter().chain(OWN).chain(WORK_RECORDS);
+    let records = records.map(|(name, fields)| (*name, record(fields.iter().copied())));
     members(records.chain(single).map(|(name, schema)| (name.to_owned(), schema)))
 }
 

@@ -17,7 +17,7 @@ use super::events::EventBody;
 use super::query::{Parameter, Query};
 use super::source::{File, Leader, Member};
 use super::value::{ToJson, list, members, object, read_texts, with};
-use super::{json, metrics, openapi, page};
+use super::{json, metrics, openapi, page, work};
 use crate::api::config::{CONFIG_KEYS, ConfigKey};
 use crate::api::event::{EventKind, EventKinds, GroupEvent};
 use crate::api::node::{Node, NodeStatus};
@@ -25,6 +25,8 @@ use crate::api::stats::Stats;
 use crate::cluster::now_millis;
 use crate::events::EventOptions;
 use crate::group;
+use crate::limits;
+use seafoam_proto::WorkQuery;
 
 /// Timeout of calls that ask other members, if the client gives none.
 const USUAL: Duration = Duration::from_secs(5);
@@ -144,6 +146,11 @@ routes! {
     POST "/groups/{name}/ask", "Asks the other members of a group to which this node belongs." {
         "timeout": "Time for the answers, in seconds. Default: 5.",
     } body "The request, at most 64 KiB." -> "list of Reply" = ask;
+    GET "/work", "Asks the members who works on which keys and jobs, and why some have no worker." {
+        "name": "Only the group or the job with this name.",
+        "limit": "Maximum number of keys to list for each group, up to 100000. Default: 1000.",
+        "timeout": "Time for the answers, in seconds. Default: 5.",
+    } -> "WorkReport" = work_report;
     GET "/leader", "Returns the leader that was last announced, and the lease if this node leads." {} -> "Leader" = leader;
     POST "/leader/resign", "Gives up the lead of this node." {} -> "nothing" = resign;
     POST "/leader/transfer", "Hands the lead of this node over to another one." {
@@ -283,6 +290,18 @@ async fn ask(asked: Asked) -> Outcome {
         }
     }
     Ok(Answer::Json(list(replies)))
+}
+
+async fn work_report(asked: Asked) -> Outcome {
+    let accepted = format!("a number from 0 to {}", limits::GROUP_KEYS);
+    let parse = |text: &str| text.parse().ok().filter(|limit| *limit <= limits::GROUP_KEYS);
+    let query = WorkQuery {
+        name: asked.query.get("name").map(Into::into),
+        limit: asked.query.value("limit", &accepted, parse)?.unwrap_or(WorkQuery::DEFAULT_LIMIT),
+    };
+    let timeout = asked.query.seconds("timeout")?.unwrap_or(USUAL);
+    let report = asked.member.cluster()?.shared.survey_work(query, timeout).await?;
+    Ok(Answer::Json(work::report(&report)))
 }
 
 async fn leader(asked: Asked) -> Outcome {

@@ -58,6 +58,7 @@ renamed! {
     } else {
         // Version 0.1.0 has no groups, so its programs join none and get none of these.
         Now::Group { .. } | Now::GroupCurrent { .. } | Now::GroupProbe { .. } | Now::JobLease { .. }
+        | Now::Work { .. }
         | Now::GroupSent { .. } | Now::GroupAnswer { .. } => Self::Left,
     }
 }

@@ -31,3 +31,4 @@ pub mod text;
 pub mod validity;
 pub mod value;
 mod words;
+pub mod work;

@@ -67,6 +67,7 @@ use crate::time::Time;
 use crate::timers::{Timer, Timers};
 use crate::unicast::Unicast;
 use crate::wire::{Candidacy, Identity, MemberRecord, Status};
+use crate::work_report::WorkReports;
 use absence::Absence;
 use awareness::Awareness;
 use components::encryption::with_room;
@@ -121,6 +122,7 @@ pub struct Engine {
     /// `None` in an unencrypted cluster.
     channel: Option<Box<SecureChannel>>,
     key_rotation: KeyRotation,
+    work_reports: WorkReports,
     /// `None` if there is no election.
     election: Option<Box<Election>>,
     /// The two members that were heard last, newest first, and when. Two are enough to tell when
@@ -211,6 +213,7 @@ impl Engine {
             quorum,
             channel,
             key_rotation: KeyRotation::default(),
+            work_reports: WorkReports::default(),
             election,
             heard: [(SELF, Time::ZERO); 2],
             no_verdicts_until: Time::ZERO,
@@ -251,6 +254,7 @@ impl Engine {
             match timer {
                 Timer::ProbeInterval => {
                     self.probe_tick(now);
+                    self.watch_work(now);
                     self.with_claims(now, |claims, ctx| claims.tick(ctx, now));
                 }
                 Timer::Claim(id) => self.with_claims(now, |it, ctx| it.call_timer(ctx, now, id)),

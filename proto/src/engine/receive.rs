@@ -138,6 +138,8 @@ impl Engine {
             | Message::SyncResponse { .. }
             | Message::DirectStream { .. }
             | Message::DirectStreamAck { .. }
+            | Message::ReportAsk { .. }
+            | Message::ReportTell { .. }
             | Message::GroupOpen { .. }
             | Message::GroupOpened { .. } => {
                 self.ctx.stats.dropped_malformed += 1; // the codec lets none of these through here

@@ -147,6 +147,9 @@ impl Engine {
         if matches!(first, Some(Message::DirectStream { .. })) {
             return self.serve_message_stream(now, request);
         }
+        if matches!(first, Some(Message::ReportAsk { .. })) {
+            return self.serve_work_report(now, request);
+        }
         if is_opening(first.as_ref()) {
             return None; // `accept_group_connection` has refused it
         }
@@ -185,6 +188,9 @@ impl Engine {
     /// Handles the end of the TCP exchange with this token.
     pub fn handle_stream(&mut self, now: Time, token: u64, answer: Result<Vec<u8>, StreamFailure>) {
         if self.unicast.on_stream_ended(&mut self.ctx, now, token, &answer) {
+            return;
+        }
+        if self.on_work_report_stream(now, token, &answer) {
             return;
         }
         let Some(to) = self.syncs.under_way.remove(&token) else { return };

@@ -20,7 +20,7 @@ use crate::members::MemberId;
 use crate::time::Time;
 
 /// Maximum number of other lists that a node keeps. It regards further ones as equal to its own.
-const MAX_LISTS: usize = 8;
+pub(super) const MAX_LISTS: usize = 8;
 
 /// The list of another worker.
 struct KeyList {
@@ -57,6 +57,11 @@ impl KeyLists {
     /// The digest of this node's list.
     pub(super) fn digest(&self) -> u32 {
         self.digest
+    }
+
+    /// The hashes of this node's keys, in the order of the keys.
+    pub(super) fn hashes(&self) -> &[u64] {
+        &self.own
     }
 
     /// Keeps what was known before this node has changed its own list. Other workers may still have

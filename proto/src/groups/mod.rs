@@ -33,6 +33,7 @@ mod slow_members;
 mod state;
 mod watchdog;
 mod work;
+mod work_facts;
 pub mod work_view;
 pub(crate) mod work_wire;
 mod worker;
@@ -69,6 +70,7 @@ use mixed_sharing::Yielding;
 use peer::{LAST_ANSWER_TIME, Left, Link, Peer, Receiving, Sending};
 use sharing::Sharing;
 use state::Exchange;
+pub(crate) use work_facts::{are_too_many_lists, key_hash, shows_work};
 
 pub use connections::{GroupAction, GroupFlow};
 pub use frame::{GroupFrame, GroupFrameHead, GroupFrameKind};

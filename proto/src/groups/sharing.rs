@@ -45,6 +45,8 @@ struct Key {
     /// The worker with the highest score, and this score.
     best: Option<(u64, Arc<str>)>,
     is_mine: bool,
+    /// When this node last got the key.
+    since: Time,
 }
 
 /// The keys that the program works on together with other members.
@@ -71,7 +73,12 @@ impl Sharing {
     pub(super) fn new(texts: Vec<Arc<str>>) -> Result<Self> {
         let texts = checked_keys(texts)?;
         let lists = KeyLists::new(texts.iter().map(|text| &**text));
-        let keys = texts.into_iter().map(|text| Key { text, best: None, is_mine: false });
+        let keys = texts.into_iter().map(|text| Key {
+            text,
+            best: None,
+            is_mine: false,
+            since: Time::ZERO,
+        });
         Ok(Self {
             keys: keys.collect(),
             workers: Workers::new(),
@@ -108,7 +115,7 @@ impl Sharing {
             match self.keys.binary_search_by(|key| key.text.cmp(&old.text)) {
                 Ok(place) => {
                     if let Some(key) = self.keys.get_mut(place) {
-                        (key.best, key.is_mine) = (old.best, old.is_mine);
+                        (key.best, key.is_mine, key.since) = (old.best, old.is_mine, old.since);
                     }
                 }
                 Err(_) if old.is_mine => dropped.push(old.text),
@@ -116,6 +123,17 @@ impl Sharing {
             }
         }
         dropped
+    }
+
+    /// Returns the keys in order, each with the time since which this node has had it.
+    pub(super) fn keys(&self) -> impl Iterator<Item = (&Arc<str>, Option<Time>)> {
+        self.keys.iter().map(|key| (&key.text, key.is_mine.then_some(key.since)))
+    }
+
+    /// Notes when this node got these keys, which are sorted.
+    fn note_gained(&mut self, now: Time, gained: &[Arc<str>]) {
+        let keys = self.keys.iter_mut().filter(|key| gained.binary_search(&key.text).is_ok());
+        keys.for_each(|key| key.since = now);
     }
 
     /// Takes all keys from the program, and returns them.
@@ -335,6 +353,7 @@ impl Groups {
         let own = (Arc::clone(&me), Share { weight, list: None });
         let workers = others.chain([own]).collect();
         let moves = sharing.divide(workers, &me);
+        sharing.note_gained(now, &moves.0);
         group.tell_work(ctx, group_id, moves);
     }
 }

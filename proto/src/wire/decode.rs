@@ -125,6 +125,8 @@ fn decode_message(kind: u8, mut fields: Reader<'_>) -> Result<Message, DecodeErr
         kind::CLAIM_ASK..=kind::CLAIM_PAGE => {
             Message::Claim { from: fields.u32()?, message: ClaimMessage::take(kind, &mut fields)? }
         }
+        kind::REPORT_ASK => Message::ReportAsk { from: fields.u32()?, to: fields.u32()? },
+        kind::REPORT_TELL => Message::ReportTell { from: fields.u32()? },
         kind::GROUP_OPEN => Message::GroupOpen {
             from: fields.u32()?,
             to: fields.u32()?,

@@ -171,6 +171,14 @@ fn put_fields(out: &mut impl Sink, message: &Message) -> u8 {
             put_u32s(out, &[*sequence, *from]);
             message_kind::DIRECT_STREAM_ACK
         }
+        Message::ReportAsk { from, to } => {
+            put_u32s(out, &[*from, *to]);
+            message_kind::REPORT_ASK
+        }
+        Message::ReportTell { from } => {
+            put_u32s(out, &[*from]);
+            message_kind::REPORT_TELL
+        }
         Message::GroupOpen { from, to, epoch, acknowledged } => {
             put_u32s(out, &[*from, *to]);
             out.put(&epoch.to_le_bytes());

@@ -45,6 +45,8 @@ pub(crate) mod message {
     pub const CLAIM_OFFER: u8 = 55;
     pub const CLAIM_PULL: u8 = 56;
     pub const CLAIM_PAGE: u8 = 57;
+    pub const REPORT_ASK: u8 = 58;
+    pub const REPORT_TELL: u8 = 59;
 }
 
 /// Record kinds.

@@ -182,6 +182,18 @@ pub enum Message {
         /// Short id of the sender.
         from: u32,
     },
+    /// Asks a member for its work; stream only. The question follows in pieces.
+    ReportAsk {
+        /// Short id of the sender.
+        from: u32,
+        /// Short id of the receiving instance.
+        to: u32,
+    },
+    /// Answers a [`ReportAsk`](Self::ReportAsk); stream only. The answer follows in pieces.
+    ReportTell {
+        /// Short id of the sender.
+        from: u32,
+    },
     /// Opens a lasting connection for the messages of a group; stream only. The sender's member
     /// record follows, and the name of the group as a piece.
     GroupOpen {
@@ -269,6 +281,8 @@ impl Message {
             | Self::DirectStream { from, .. }
             | Self::Elect { from, .. }
             | Self::DirectStreamAck { from, .. }
+            | Self::ReportAsk { from, .. }
+            | Self::ReportTell { from }
             | Self::GroupOpen { from, .. }
             | Self::WorkAsk { from, .. }
             | Self::WorkTell { from, .. }
@@ -305,6 +319,8 @@ impl Message {
             | Self::SyncResponse { .. }
             | Self::DirectStream { .. }
             | Self::DirectStreamAck { .. }
+            | Self::ReportAsk { .. }
+            | Self::ReportTell { .. }
             | Self::GroupOpen { .. }
             | Self::GroupOpened { .. } => Carrier::Stream,
         }

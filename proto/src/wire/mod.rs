@@ -13,6 +13,7 @@ mod frame;
 mod kinds;
 mod message;
 mod record;
+pub(crate) mod report;
 
 mod witness;
 

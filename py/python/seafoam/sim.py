@@ -25,6 +25,16 @@ from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from seafoam import _native
 from seafoam._native import AnswerEvent, Lease, Node, SimTicket, Validity, Why
+from seafoam._sim_work import (
+    GroupWork,
+    Holder,
+    Idle,
+    JobWork,
+    KeyWork,
+    Worker,
+    WorkReport,
+    report_of,
+)
 from seafoam._words import EventKind, NodeStatus
 
 if TYPE_CHECKING:
@@ -33,7 +43,23 @@ if TYPE_CHECKING:
     from seafoam import Event
     from seafoam._options import Options
 
-__all__ = ["Answers", "Cluster", "Group", "Member", "Pending", "Seen"]
+__all__ = [
+    "Answers",
+    "Cluster",
+    "Group",
+    "GroupWork",
+    "Holder",
+    "Idle",
+    "Job",
+    "JobWork",
+    "KeyWork",
+    "Member",
+    "Pending",
+    "Seen",
+    "Survey",
+    "WorkReport",
+    "Worker",
+]
 
 T = TypeVar("T")
 Payload = bytes | bytearray | memoryview | str
@@ -85,6 +111,17 @@ class Answers(Pending):
     def answers(self) -> list[AnswerEvent]:
         """Return the answers so far. That of a member that has died or refused has an error."""
         return self._group.answers(self._ticket)
+
+
+class Survey(Pending):
+    """A survey of the cluster's work. `Member.survey_work` begins one."""
+
+    __slots__ = ()
+
+    def report(self) -> WorkReport | None:
+        """Return the report, or None while members are being asked. Raises what `done` raises."""
+        rows = self._native.surveyed_work(self._ticket) if self.done() else None
+        return None if rows is None else report_of(rows)
 
 
 class Group:
@@ -173,6 +210,10 @@ class Group:
         """Return the keys on which this node works, sorted."""
         return self._native.work()
 
+    def token(self, key: str) -> int | None:
+        """Return a number like that of `fence`, but below 2**53."""
+        return self._native.token(key)
+
     def fence(self, key: str) -> int | None:
         """Return the number to send with writes about a key, or None if the node must not work."""
         return self._native.fence(key)
@@ -182,11 +223,47 @@ class Group:
         self._native.leave()
 
 
+class Job:
+    """The candidacy of a simulated node for a job. `Member.job` begins one.
+
+    The simulated program stops the job as soon as it loses it. A node that is restarted is no
+    candidate until `Member.job` is called again.
+    """
+
+    __slots__ = ("_name", "_native", "_node")
+
+    def __init__(self, native: _native.SimCluster, node: str, name: str) -> None:
+        """Become a candidate. Programs call `Member.job` instead."""
+        native.want_job(node, name, True)
+        self._native, self._node, self._name = native, node, name
+
+    @property
+    def name(self) -> str:
+        """Name of the job."""
+        return self._name
+
+    def is_leader(self) -> bool:
+        """Return whether this node holds the job at this instant, by its own clock."""
+        return self.term() is not None
+
+    def term(self) -> int | None:
+        """Return the number to send with writes, or None if this node does not hold the job."""
+        return self._native.job_term(self._node, self._name)
+
+    def step_down(self) -> None:
+        """Give the job back, and remain a candidate after all others. Raises `not_leader`."""
+        self._native.resign_job(self._node, self._name)
+
+    def leave(self) -> None:
+        """End the candidacy, and give the job back if this node holds it. Raises `closed`."""
+        self._native.want_job(self._node, self._name, False)
+
+
 class Member:
     """A node of a simulated cluster. It has the calls of `seafoam.Cluster`, but none of them waits.
 
-    If the node is not running, the `is_...` methods return false, `events` and `settings` still
-    work, and all other calls raise `closed`.
+    If the node is not running, the `is_...` methods return false, `events`, `log` and `settings`
+    still work, and all other calls raise `closed`.
     """
 
     __slots__ = ("_name", "_native")
@@ -227,6 +304,13 @@ class Member:
         the list begins with a LaggedEvent.
         """
         return self._native.events(self.name, kinds, since)
+
+    def log(self) -> list[str]:
+        """Return the lines that the engine of this node has logged, each as `level: text`.
+
+        The cluster keeps the last 1024 lines of all nodes.
+        """
+        return self._native.log(self.name)
 
     def all_nodes(self) -> list[Node]:
         """Return every node in the table of this node, including itself, sorted by name."""
@@ -327,6 +411,24 @@ class Member:
         the group.
         """
         return Group(self._native, self.name, name, shares_state)
+
+    def job(self, name: str) -> Job:
+        """Make this node a candidate for a job. Needs lighthouses.
+
+        Raises `not_valid` without lighthouses, `invalid_config` for a name that is not accepted,
+        and `busy`.
+        """
+        return Job(self._native, self.name, name)
+
+    def survey_work(
+        self, name: str | None = None, *, limit: int = 1000, timeout: float = 5.0
+    ) -> Survey:
+        """Ask the members for their work over the simulated network, as `seafoam work` does.
+
+        `name` selects one group or job, and `limit` is the maximum number of keys to list for each
+        group. Raises `invalid_config` for a name that is not accepted, and `busy`.
+        """
+        return Survey(self._native, self._native.survey_work(self.name, name, limit, timeout))
 
     def resign(self) -> Pending:
         """Give up the lead. Raises `not_leader`."""
@@ -466,15 +568,15 @@ class Cluster:
         ms. Raises `SeafoamTimeoutError` after `timeout` seconds of virtual time. The message
         contains the last events and the nodes that are not running.
         """
-        end = self.now + timeout
+        end, has_time = self.now + timeout, timeout > 0
         while True:
             value = condition()
             if value:
                 return value
-            if self.now >= end:
+            if not has_time:
                 name = getattr(condition, "__qualname__", type(condition).__qualname__)
                 raise self._native.timed_out(f"{name} did not become true", timeout)
-            self._native.step(end)
+            has_time = self._native.step(end)
 
     def settle(self, timeout: float = 60.0) -> None:
         """Advance the clock until all running nodes see each other as ALIVE.
@@ -482,11 +584,11 @@ class Cluster:
         With lighthouses, also until all running nodes are valid, that is have a quorum. Raises
         `SeafoamTimeoutError` after `timeout` seconds of virtual time.
         """
-        end = self.now + timeout
+        end, has_time = self.now + timeout, timeout > 0
         while not self._native.is_settled():
-            if self.now >= end:
+            if not has_time:
                 raise self._native.timed_out("the nodes did not come to agree", timeout)
-            self._native.step(end)
+            has_time = self._native.step(end)
 
     # Nodes and events
 
@@ -494,10 +596,18 @@ class Cluster:
         """Return the running nodes."""
         return [Member(self._native, name) for name in self._native.running()]
 
-    def leader(self) -> Member | None:
-        """Return the node that leads at this instant, by its own clock, or None."""
-        name = self._native.leading()
+    def leader(self, job: str | None = None) -> Member | None:
+        """Return the node that leads, or holds `job`, at this instant by its own clock, or None."""
+        name = self._native.leading() if job is None else self._native.job_holder(job)
         return None if name is None else Member(self._native, name)
+
+    def work(self, name: str | None = None) -> WorkReport:
+        """Return who works on which keys and jobs at this instant, and why some have no worker.
+
+        `name` selects one group or job. The call takes no virtual time, and it also sees nodes that
+        are paused or cut off.
+        """
+        return report_of(self._native.work(name))
 
     def timeline(self, kinds: Kinds | None = None, *, since: float = 0.0) -> list[Seen]:
         """Return the events that all nodes saw at or after the time `since`, oldest first.

@@ -9,7 +9,7 @@ use seafoam_proto::Time;
 use seafoam_proto::hash::owners;
 use seafoam_proto::{
     Error, ErrorCode, GroupEvent, Label, Lease, Node, NodeStatus, Result, Settings, Stats,
-    Validity, Why,
+    Validity, Why, WorkReport,
 };
 
 use super::Cluster;
@@ -32,6 +32,7 @@ struct Asked {
     needs_receiver: bool,
     /// Answers of the members of a group.
     answers: Vec<GroupEvent>,
+    report: Option<WorkReport>,
 }
 
 #[derive(Debug, Default)]
@@ -48,7 +49,7 @@ impl Tickets {
         }
         self.asked.insert(
             self.last,
-            Asked { by, outcome: None, needs_receiver: false, answers: Vec::new() },
+            Asked { by, outcome: None, needs_receiver: false, answers: Vec::new(), report: None },
         );
         self.last
     }
@@ -90,6 +91,16 @@ impl Tickets {
         if is_last {
             self.done(ticket, Ok(()));
         }
+    }
+
+    pub(super) fn reported(&mut self, ticket: u64, report: WorkReport) {
+        if let Some(asked) = self.asked.get_mut(&ticket) {
+            (asked.report, asked.outcome) = (Some(report), Some(Ok(())));
+        }
+    }
+
+    pub(super) fn report(&self, ticket: Ticket) -> Option<&WorkReport> {
+        self.asked.get(&ticket.0)?.report.as_ref()
     }
 
     pub(super) fn resigned(&mut self, ticket: u64, done: bool) {
@@ -413,7 +424,7 @@ impl World {
     }
 
     /// Returns the current time of a node's own clock.
-    fn clock_of(&self, node: usize) -> Time {
+    pub(super) fn clock_of(&self, node: usize) -> Time {
         self.hosts.get(node).map_or(Time::ZERO, |host| host.clock.at(self.now))
     }
 

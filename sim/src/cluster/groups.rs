@@ -205,6 +205,14 @@ impl Cluster {
         self.in_group(group, |engine, now, id| Ok(engine.fence(now, id, key)))
     }
 
+    /// Returns a number like that of [`fence`](Self::fence), but below 2^53.
+    ///
+    /// # Errors
+    /// `closed`.
+    pub fn token(&mut self, group: Group, key: &str) -> Result<Option<u64>> {
+        self.in_group(group, |engine, now, id| Ok(engine.token(now, id, key)))
+    }
+
     /// Returns the name of the node and the id of the group in its engine.
     fn membership(&self, group: Group) -> Result<(String, u64)> {
         let membership = self.memberships.0.get(group.0);

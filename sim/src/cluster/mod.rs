@@ -6,19 +6,22 @@
 mod calls;
 mod faults;
 mod groups;
+mod jobs;
 mod options;
 mod story;
+mod work;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
 use seafoam_proto::{Config, Error, ErrorCode, Event, EventKinds, NodeStatus, Result, Settings};
-use seafoam_proto::{Notice, Time};
+use seafoam_proto::{LogLevel, Notice, Time};
 
 pub use calls::Ticket;
 pub use groups::Group;
 pub use options::{MOST_NODES, Options};
+pub use seafoam_proto::WorkQuery;
 pub use story::{EVENTS_KEPT, describe};
 
 use crate::happening::Seen;
@@ -103,6 +106,7 @@ impl Cluster {
             world.give_disks();
         }
         world.keep_ages();
+        world.log = Some(VecDeque::new());
         let names = processes.iter().enumerate();
         let mut cluster = Self {
             world,
@@ -203,6 +207,7 @@ impl Cluster {
             match notice {
                 Notice::Sent { ticket, acknowledged } => self.tickets.sent(ticket, acknowledged),
                 Notice::Resigned { ticket, done } => self.tickets.resigned(ticket, done),
+                Notice::Work { ticket, report } => self.tickets.reported(ticket, *report),
                 Notice::GroupSent { ticket, missing, .. } => {
                     self.tickets.sent_to_group(ticket, &missing);
                 }
@@ -254,10 +259,10 @@ impl Cluster {
     /// not beyond `end`.
     ///
     /// `end` is measured from the creation of the cluster. Returns true if `end` has not been
-    /// reached.
+    /// reached. The clock counts microseconds, so `end` is rounded up to the next one.
     pub fn step(&mut self, end: Duration) -> bool {
         let look = (self.now() + LOOK).min(end).saturating_sub(self.now());
-        self.world.step_until(self.world.now + look);
+        self.world.step_until(self.world.now + (look + Duration::from_nanos(999)));
         self.hear();
         self.now() < end
     }
@@ -387,6 +392,17 @@ impl Cluster {
     /// `unknown_node`.
     pub fn events(&self, node: &str, kinds: EventKinds, since: Duration) -> Result<Vec<Event>> {
         self.number(node).map(|number| self.story.of(number, kinds, since))
+    }
+
+    /// Returns the lines that the engine of a node has logged, oldest first, including those of its
+    /// earlier processes. The cluster keeps the last 1024 lines of all nodes together.
+    ///
+    /// # Errors
+    /// `unknown_node`.
+    pub fn log(&self, node: &str) -> Result<Vec<(LogLevel, &str)>> {
+        let number = self.number(node)?;
+        let lines = self.world.log.iter().flatten().filter(|(by, ..)| *by == number);
+        Ok(lines.map(|(_, level, text)| (*level, text.as_str())).collect())
     }
 
     /// Returns the events of all nodes with their times, oldest first.

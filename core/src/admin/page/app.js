@@ -182,11 +182,12 @@ async function refresh() {
 byId('menu').addEventListener('click', ({ target }) => {
   const { name } = /** @type {HTMLButtonElement} */ (target)
   byId('menu').hidePopover()
-  if (name) dialogs[/** @type {'broadcast' | 'tags' | 'keys' | 'resign'} */ (name)]()
+  if (name) dialogs[/** @type {'broadcast' | 'tags' | 'keys' | 'resign' | 'work'} */ (name)]()
 })
 byId('menu').addEventListener('beforetoggle', () => {
   byId('menu').querySelector('[name=resign]')?.toggleAttribute('disabled', !model.leads)
 })
+byId('show-work').addEventListener('click', () => dialogs.work())
 byId('show-all').addEventListener('click', () => change({ search: '', status: '', datacenter: null }))
 search.addEventListener('input', () => change({ search: search.value }))
 pause.addEventListener('click', () => {

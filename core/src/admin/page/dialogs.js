@@ -3,6 +3,7 @@
 import { button, h, setText } from './dom.js'
 import { tally } from './health.js'
 import { count, list, tagList } from './words.js'
+import { showWork } from './work.js'
 
 const MOST_TAG_BYTES = 512
 const MOST_MESSAGE_BYTES = 65_536
@@ -134,6 +135,10 @@ export class Dialogs {
       async () => {},
       h('ul', {}, ...list),
     )
+  }
+
+  work() {
+    showWork(this.dialog, this.source)
   }
 
   /** Asks for the token of the endpoint. @param {string} reason @param {(token: string) => void} use */

@@ -98,6 +98,7 @@ export function httpSource(base) {
     stop() {},
     member: (name) => json(path(name)),
     config: () => json('config'),
+    work: () => json('work?limit=200'),
     actions: {
       ping: (name) => post(`${path(name)}/ping`),
       send: (name, text) => post(`${path(name)}/send`, text),

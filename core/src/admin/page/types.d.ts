@@ -93,6 +93,28 @@ interface Key {
   seals: boolean
 }
 
+interface KeyWork {
+  key: string
+  holders: { name: string; token: number | null; since_millis: number }[]
+  idle: { reason: string; message: string } | null
+}
+
+interface GroupWork {
+  name: string
+  is_exclusive: boolean
+  key_count: number
+  idle_count: number
+  duplicate_count: number
+  workers: { name: string; state: string; held_count: number }[]
+  keys: KeyWork[]
+}
+
+interface WorkReport {
+  groups: GroupWork[]
+  jobs: (Omit<KeyWork, 'key'> & { name: string })[]
+  unanswered: string[]
+}
+
 /** Where the page gets its data, and what it can do. `HttpSource` reads a running node. */
 interface Source {
   snapshot(): Promise<Snapshot>
@@ -106,6 +128,8 @@ interface Source {
   /** Returns one member, with the reason if it is suspected or dead. */
   member(name: string): Promise<Member & { why: Why | null }>
   config(): Promise<Record<string, string>>
+  /** Asks the members for their keys and jobs. */
+  work(): Promise<WorkReport>
   actions: Actions
 }
 

@@ -31,6 +31,12 @@ impl<'a> Packet<'a> {
         if matches!(message, now::Message::GroupOpened { .. }) {
             return Err(DecodeError::UnknownKind(37));
         }
+        if matches!(message, now::Message::ReportAsk { .. }) {
+            return Err(DecodeError::UnknownKind(58));
+        }
+        if matches!(message, now::Message::ReportTell { .. }) {
+            return Err(DecodeError::UnknownKind(59));
+        }
         if matches!(message, now::Message::WorkAsk { .. }) {
             return Err(DecodeError::UnknownKind(38));
         }

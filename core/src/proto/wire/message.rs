@@ -70,6 +70,8 @@ renamed! {
         Now::GroupOpen { .. }
         | Now::Claim { .. }
         | Now::GroupOpened { .. }
+        | Now::ReportAsk { .. }
+        | Now::ReportTell { .. }
         | Now::WorkAsk { .. }
         | Now::WorkTell { .. }
         | Now::GroupCopy { .. }

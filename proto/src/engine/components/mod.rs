@@ -11,3 +11,4 @@ mod links;
 mod quorum;
 mod unicast;
 mod work;
+mod work_report;

@@ -160,7 +160,7 @@ impl Engine {
     }
 
     /// Returns the term if this node may assign work at this moment.
-    fn work_tenure(&self, now: Time) -> Option<u64> {
+    pub(in crate::engine) fn work_tenure(&self, now: Time) -> Option<u64> {
         self.election.as_ref()?.leads_cluster(now)
     }
 

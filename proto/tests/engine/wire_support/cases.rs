@@ -181,6 +181,8 @@ fn messages() -> Vec<Case> {
         ("direct_ack", Message::DirectAck { sequence, from }, vec![]),
         ("direct_stream", Message::DirectStream { sequence, from, to: 0 }, typical.clone()),
         ("direct_stream_ack", Message::DirectStreamAck { sequence, from }, vec![]),
+        ("report_ask", Message::ReportAsk { from, to }, vec![Record::Piece([0; 4].into())]),
+        ("report_tell", Message::ReportTell { from }, vec![]),
         ("keys_ask", Message::KeysAsk { sequence, from, first: 0 }, vec![]),
         ("keys_ask to seal", Message::KeysAsk { sequence, from, first: 0x2a17 }, vec![]),
         (

@@ -79,6 +79,8 @@ pub fn message(message: &Message) -> Value {
         Message::DirectStreamAck { sequence, from } => {
             json!({ "kind": "direct_stream_ack", "sequence": sequence, "from": from })
         }
+        Message::ReportAsk { from, to } => json!({ "kind": "report_ask", "from": from, "to": to }),
+        Message::ReportTell { from } => json!({ "kind": "report_tell", "from": from }),
         Message::GroupOpen { from, to, epoch, acknowledged } => json!({
             "kind": "group_open", "from": from, "to": to, "epoch": epoch.to_string(),
             "acknowledged": acknowledged.to_string(),

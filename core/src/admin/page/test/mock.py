@@ -39,6 +39,32 @@ POLICY = (
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 )
 KEEP_ALIVE_S = 10
+_HELD = {
+    "holders": [{"name": "db-1", "token": 28771234567890, "since_millis": 754000}],
+    "idle": None,
+}
+_SILENT = "worker-1 has been silent for 3.2 s; its permit expires in 3.8 s"
+WORK: Json = {
+    "unanswered": ["worker-1"],
+    "jobs": [{"name": "mailer", **_HELD}],
+    "groups": [
+        {
+            "name": "feeds",
+            "is_exclusive": True,
+            "key_count": 300,
+            "idle_count": 1,
+            "duplicate_count": 0,
+            "workers": [
+                {"name": "db-1", "state": "ready", "held_count": 299},
+                {"name": "db-2", "state": "paused", "held_count": 0},
+            ],
+            "keys": [
+                {"key": "<img src=x>", "holders": [], "idle": {"message": _SILENT}},
+                *({"key": f"feed-{number}", **_HELD} for number in range(5)),
+            ],
+        }
+    ],
+}
 
 
 class RefusedError(Exception):
@@ -154,6 +180,7 @@ class Handler(BaseHTTPRequestHandler):
             "GET /quorum": cluster.quorum,
             "GET /config": cluster.config,
             "GET /keys": cluster.keys,
+            "GET /work": lambda: WORK,
             "GET /tags": lambda: dict(cluster.nodes[cluster.local]["tags"]),
         }
         if asked not in answers:

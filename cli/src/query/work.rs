@@ -1,0 +1,237 @@
+//! `seafoam work`: who works on which keys and jobs, and why some have no worker.
+
+use std::time::Duration;
+
+use clap::Args;
+use serde::Deserialize;
+
+use super::seconds;
+use crate::client::{Request, Target, encoded};
+use crate::outcome::{NO, Outcome};
+use crate::show::{Cell, Screen, Style, Table, print, print_json, printable, span};
+
+/// Number of keys of each group in the tables of all groups.
+const FEW_KEYS: u32 = 20;
+
+/// Options of `seafoam work`.
+#[derive(Args, Debug)]
+pub struct Work {
+    /// Show only the group or the job with this name
+    #[arg(value_name = "GROUP")]
+    name: Option<String>,
+
+    /// Maximum number of keys to list for each group [default: 20; with GROUP or --json: 1000]
+    #[arg(long, value_name = "KEYS")]
+    limit: Option<u32>,
+
+    /// Time for the members to answer
+    #[arg(long, value_name = "SECONDS", default_value = "5", value_parser = seconds)]
+    timeout: Duration,
+
+    /// Print the node's answer as one line of JSON
+    #[arg(long)]
+    json: bool,
+
+    #[command(flatten)]
+    target: Target,
+}
+
+/// Answer to `GET /work`.
+#[derive(Debug, Deserialize)]
+struct Report {
+    idle_count: u64,
+    groups: Vec<Group>,
+    jobs: Vec<Job>,
+    unanswered: Vec<String>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Group {
+    name: String,
+    is_exclusive: bool,
+    key_count: u64,
+    idle_count: u64,
+    duplicate_count: u64,
+    workers: Vec<Worker>,
+    keys: Vec<Key>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Worker {
+    name: String,
+    state: String,
+    held_count: u64,
+}
+
+#[derive(Debug, Deserialize)]
+struct Key {
+    key: String,
+    holders: Vec<Holder>,
+    idle: Option<Idle>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Job {
+    name: String,
+    candidates: Vec<String>,
+    holders: Vec<Holder>,
+    idle: Option<Idle>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Holder {
+    name: String,
+    token: Option<u64>,
+    since_millis: u64,
+}
+
+#[derive(Debug, Deserialize)]
+struct Idle {
+    message: String,
+}
+
+impl Work {
+    pub async fn run(self) -> Outcome {
+        let client = self.target.client()?;
+        let mut path = format!("/work?timeout={}", self.timeout.as_secs_f64());
+        if let Some(name) = &self.name {
+            path.push_str(&format!("&name={}", encoded(name)));
+        }
+        let is_overview = self.name.is_none() && !self.json;
+        if let Some(limit) = self.limit.or(is_overview.then_some(FEW_KEYS)) {
+            path.push_str(&format!("&limit={limit}"));
+        }
+        let answer = client.ask(Request::get(path).takes(self.timeout)).await?;
+        let report: Report = client.parse(&answer)?;
+        let is_empty = report.groups.is_empty() && report.jobs.is_empty();
+        if self.json {
+            print_json(&answer)?;
+        } else if !is_empty {
+            print(&render(&report, Screen::of_stdout()))?;
+        } else if let Some(name) = &self.name {
+            eprintln!("no member reports keys of a group or a job with the name {name:?}");
+        } else {
+            eprintln!("no member reports shared keys or jobs");
+        }
+        if !self.json && !report.unanswered.is_empty() {
+            let names = printable(&report.unanswered.join(", "));
+            eprintln!("no answer from {names}: unreachable, paused, or of an earlier version");
+        }
+        Ok(if is_empty || report.idle_count > 0 { NO } else { 0 })
+    }
+}
+
+/// Returns a table for the jobs and one for each group, those with idle work first.
+fn render(report: &Report, screen: Screen) -> String {
+    let mut parts = Vec::new();
+    if !report.jobs.is_empty() {
+        let is_busy = report.jobs.iter().all(|job| job.idle.is_none());
+        parts.push((is_busy, render_jobs(&report.jobs, screen)));
+    }
+    parts.extend(report.groups.iter().map(|it| (it.idle_count == 0, render_group(it, screen))));
+    parts.sort_by_key(|(is_busy, _)| *is_busy);
+    parts.into_iter().map(|(_, text)| text).collect::<Vec<_>>().join("\n")
+}
+
+fn render_jobs(jobs: &[Job], screen: Screen) -> String {
+    let mut jobs: Vec<_> = jobs.iter().collect();
+    jobs.sort_by_key(|job| job.idle.is_none());
+    let mut table = Table::new(&["JOB", "WORKER", "TOKEN", "SINCE", "WAITING", "NOTE"]);
+    for job in jobs {
+        let waits = |name: &&str| job.holders.iter().all(|holder| holder.name != *name);
+        let waiting: Vec<_> = job.candidates.iter().map(String::as_str).filter(waits).collect();
+        let waiting = printable(&waiting.join(", "));
+        for [worker, token, since, note] in cells(&job.holders, job.idle.as_ref()) {
+            table.row([printable(&job.name).into(), worker, token, since, (&waiting).into(), note]);
+        }
+    }
+    table.render(screen)
+}
+
+fn render_group(group: &Group, screen: Screen) -> String {
+    let kind = if group.is_exclusive { "exclusive" } else { "shared" };
+    let plural = if group.key_count == 1 { "" } else { "s" };
+    let mut text = format!("{}: {} {kind} key{plural}", printable(&group.name), group.key_count);
+    if group.idle_count > 0 {
+        let idle = format!(", {} without a worker", group.idle_count);
+        text.push_str(&screen.paint(Style::Bad, &idle));
+    }
+    if group.duplicate_count > 0 {
+        let duplicates = format!(", {} with several workers", group.duplicate_count);
+        text.push_str(&screen.paint(Style::Warning, &duplicates));
+    }
+    let workers = group.workers.iter().map(|worker| match &*worker.state {
+        "ready" => format!("{} has {}", worker.name, worker.held_count),
+        state => format!("{} has {} ({state})", worker.name, worker.held_count),
+    });
+    text.push_str(&format!("; {}\n", printable(&workers.collect::<Vec<_>>().join(", "))));
+    let mut table = Table::new(&["KEY", "WORKER", "TOKEN", "SINCE", "NOTE"]);
+    for key in &group.keys {
+        for [worker, token, since, note] in cells(&key.holders, key.idle.as_ref()) {
+            table.row([printable(&key.key).into(), worker, token, since, note]);
+        }
+    }
+    if !group.keys.is_empty() {
+        text.push_str(&table.render(screen));
+    }
+    let omitted = group.key_count.saturating_sub(group.keys.len() as u64);
+    if omitted > 0 {
+        text.push_str(&format!("and {omitted} more; --limit sets the number of keys\n"));
+    }
+    text
+}
+
+/// Returns worker, token, time and note: one row for each holder, or one with the reason.
+fn cells(holders: &[Holder], idle: Option<&Idle>) -> Vec<[Cell; 4]> {
+    if let Some(idle) = idle {
+        let none = Cell("none".to_owned(), Style::Bad);
+        return vec![[none, "".into(), "".into(), printable(&idle.message).into()]];
+    }
+    let note = if holders.len() > 1 { "several workers" } else { "" };
+    let row = |holder: &Holder| {
+        let token = holder.token.map(|token| token.to_string()).unwrap_or_default();
+        let note =
+            Cell(note.to_owned(), if note.is_empty() { Style::Plain } else { Style::Warning });
+        [printable(&holder.name).into(), token.into(), span(holder.since_millis).into(), note]
+    };
+    holders.iter().map(row).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn idle_work_comes_first_and_keys_cannot_control_the_terminal() {
+        let answer = r#"{"idle_count": 1, "unanswered": [], "jobs": [
+            {"name": "mailer", "candidates": ["a", "b"], "idle": null,
+             "holders": [{"name": "b", "token": 9, "since_millis": 125000}]}
+        ], "groups": [
+            {"name": "feeds", "is_exclusive": true, "key_count": 5, "idle_count": 1,
+             "duplicate_count": 1, "workers": [
+                {"name": "a", "state": "ready", "held_count": 4},
+                {"name": "b", "state": "hung", "held_count": 1}
+             ], "keys": [
+                {"key": "x\u001b[2J", "holders": [], "idle": {"message": "b is still stopping it"}},
+                {"key": "y", "idle": null, "holders": [
+                    {"name": "a", "token": 7, "since_millis": 400},
+                    {"name": "b", "token": null, "since_millis": 12000}
+                ]}
+             ]}
+        ]}"#;
+        let report = serde_json::from_str(answer).expect("a report");
+        let screen = Screen { width: None, has_colour: false, is_terminal: false };
+        let expected = "\
+feeds: 5 exclusive keys, 1 without a worker, 1 with several workers; a has 4, b has 1 (hung)
+KEY         WORKER  TOKEN  SINCE  NOTE
+x\\u{1b}[2J  none                  b is still stopping it
+y           a       7      0.4 s  several workers
+y           b              12 s   several workers
+and 3 more; --limit sets the number of keys
+
+JOB     WORKER  TOKEN  SINCE  WAITING
+mailer  b       9      2 min  a
+";
+        assert_eq!(render(&report, screen), expected);
+    }
+}

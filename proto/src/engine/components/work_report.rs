@@ -1,0 +1,223 @@
+//! The report on the work of the cluster: the calls of the host program, the exchanges of its
+//! surveys, and the leader's watch.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::work::WorkReport;
+use crate::engine::Engine;
+use crate::groups::is_valid_group_name;
+use crate::limits;
+use crate::members::{Member, SELF};
+use crate::output::{Notice, StreamFailure, StreamKind, Transmit};
+use crate::time::Time;
+use crate::wire::report::{Fact, Question, encode_answer, from_stream, to_stream};
+use crate::wire::{DecodeError, Message};
+use crate::work_report::{Peer, Subject, Survey, WorkGauges, WorkQuery};
+
+/// Timeout of the surveys that the leader begins by itself.
+const WATCH_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// **Reports on work**
+impl Engine {
+    /// Asks the members who works on which keys and jobs. [`Notice::Work`] with this `ticket` reports
+    /// the result within `timeout`.
+    ///
+    /// # Errors
+    /// `invalid_config` for a name that no group or job can have; `busy` if too many surveys wait
+    /// for members.
+    pub fn survey_work(
+        &mut self,
+        now: Time,
+        ticket: u64,
+        query: WorkQuery,
+        timeout: Duration,
+    ) -> Result<()> {
+        if let Some(name) = query.name.as_ref().filter(|name| !is_valid_group_name(name)) {
+            let text = format!(
+                "name {name:?} is refused: that of a group or a job takes 1 to {} letters, digits \
+                 and ._:/@-",
+                limits::GROUP_NAME_BYTES
+            );
+            return Err(Error::new(ErrorCode::InvalidConfig, text));
+        }
+        let callers = self.work_reports.surveys.iter().filter(|(ticket, _)| ticket.is_some());
+        if callers.count() >= limits::WORK_SURVEYS {
+            let most = limits::WORK_SURVEYS;
+            let text = format!("{most} surveys of the work wait for members, which is the limit");
+            return Err(Error::new(ErrorCode::Busy, text));
+        }
+        self.begin_work_survey(now, Some(ticket), query, timeout.min(limits::WAIT));
+        Ok(())
+    }
+
+    /// Returns the report that a survey would give if all of these engines answered at once, each at
+    /// the time of its own clock. For simulators.
+    #[must_use]
+    pub fn work_of(engines: &[(&Self, Time)], query: WorkQuery) -> WorkReport {
+        let own = |engine: &Self| engine.ctx.members.get(SELF).map(peer);
+        let peers: Vec<_> = engines.iter().filter_map(|(engine, _)| own(engine)).collect();
+        let by_name: BTreeMap<_, _> = peers.iter().map(|it| it.name.clone()).zip(engines).collect();
+        let mut survey = Survey::new(query, (Time::ZERO, Duration::ZERO), None, peers);
+        while let Some(request) = survey.next_request(Time::ZERO, 0) {
+            let answer =
+                |(engine, now): &&(&Self, Time)| engine.work_answer(*now, &request.question);
+            // An answer without room makes its member count as unanswered.
+            survey.on_answer(0, by_name.get(&request.member).map(answer).as_deref()).ok();
+        }
+        survey.finish().unwrap_or_default()
+    }
+
+    /// Returns the numbers about work that this node has without asking others.
+    #[must_use]
+    pub fn work_gauges(&self, now: Time) -> WorkGauges {
+        let mut gauges = self.groups.own_gauges(now);
+        let outlooks = self.assigns_work(now).then(|| self.groups.outlooks(&self.ctx, now));
+        for (subject, outlook) in outlooks.unwrap_or_default() {
+            let idle_keys = self.work_reports.watch.idle_count(&subject);
+            match subject {
+                Subject::Job(name) => gauges.jobs_idle.push((name, outlook.idle_slots)),
+                Subject::Group(name) => {
+                    gauges.slots_idle.push((Arc::clone(&name), outlook.idle_slots));
+                    gauges.keys_idle.push((name, idle_keys));
+                }
+            }
+        }
+        gauges
+    }
+
+    /// Returns the term in which this node holds a job at this moment, or `None` if it does not.
+    #[must_use]
+    pub fn job_term(&self, now: Time, job: &str) -> Option<u64> {
+        self.groups.job_term(now, job)
+    }
+
+    fn assigns_work(&self, now: Time) -> bool {
+        self.work_tenure(now).is_some()
+    }
+
+    fn begin_work_survey(
+        &mut self,
+        now: Time,
+        ticket: Option<u64>,
+        query: WorkQuery,
+        timeout: Duration,
+    ) {
+        let members = &self.ctx.members;
+        let others = members.healthy_others().map(|(_, member)| member);
+        let peers: Vec<_> = members.get(SELF).into_iter().chain(others).map(peer).collect();
+        let leader = self.work_leader().and_then(|(id, _)| members.get(id));
+        let leader = leader.filter(|member| member.is_healthy());
+        let leader = leader.map(|member| Arc::clone(&member.identity.name));
+        self.advance_work_survey(now, ticket, Survey::new(query, (now, timeout), leader, peers));
+    }
+
+    /// Sends the questions that a survey has, and then keeps the survey or delivers its report.
+    fn advance_work_survey(&mut self, now: Time, ticket: Option<u64>, mut survey: Survey) {
+        loop {
+            let token = self.ctx.next_token();
+            let Some(request) = survey.next_request(now, token) else { break };
+            let id = self.ctx.members.by_name(&request.member);
+            let other = id.filter(|id| *id != SELF).and_then(|id| self.ctx.members.get(id));
+            let Some(member) = other else {
+                let answer = id.map(|_| self.work_answer(now, &request.question));
+                survey
+                    .on_answer(token, answer.as_deref())
+                    .unwrap_or_else(|it| self.count_refused(it));
+                continue;
+            };
+            let message = Message::ReportAsk { from: self.ctx.short_id(), to: member.short_id };
+            let (to, kind) = (member.address(), StreamKind::Message { within: request.within });
+            let request = to_stream(self.ctx.cluster_tag, &message, &request.question.encode());
+            self.ctx.transmits.push_back(Transmit::Stream { to, token, request, kind });
+        }
+        match (survey.finish(), ticket) {
+            (None, _) => self.work_reports.surveys.push((ticket, survey)),
+            (Some(report), None) => self.work_reports.watch.on_report(&mut self.ctx, now, &report),
+            (Some(report), Some(ticket)) => {
+                self.ctx.notices.push_back(Notice::Work { ticket, report: Box::new(report) });
+            }
+        }
+    }
+
+    /// Handles the end of a TCP exchange. Returns false if it belongs to no survey.
+    pub(in crate::engine) fn on_work_report_stream(
+        &mut self,
+        now: Time,
+        token: u64,
+        answer: &Result<Vec<u8>, StreamFailure>,
+    ) -> bool {
+        let surveys = &mut self.work_reports.surveys;
+        let Some(place) = surveys.iter().position(|(_, survey)| survey.awaits(token)) else {
+            return false;
+        };
+        let (ticket, mut survey) = surveys.remove(place);
+        // Earlier versions close the connection without an answer.
+        let bytes = answer.as_ref().ok().filter(|bytes| !bytes.is_empty());
+        let payload = bytes.map(|bytes| match from_stream(self.ctx.cluster_tag, bytes)? {
+            (Message::ReportTell { .. }, payload) => Ok(payload),
+            _ => Err(DecodeError::BadField("message kind")),
+        });
+        let payload = payload.and_then(|it| it.map_err(|error| self.count_refused(error)).ok());
+        survey.on_answer(token, payload.as_deref()).unwrap_or_else(|it| self.count_refused(it));
+        self.advance_work_survey(now, ticket, survey);
+        true
+    }
+
+    /// Answers the question of a member. Returns `None` to close the stream without an answer.
+    pub(in crate::engine) fn serve_work_report(
+        &mut self,
+        now: Time,
+        request: &[u8],
+    ) -> Option<Vec<u8>> {
+        let read = from_stream(self.ctx.cluster_tag, request)
+            .and_then(|(message, payload)| Ok((message, Question::decode(&payload)?)));
+        let (message, question) = read.map_err(|error| self.count_refused(error)).ok()?;
+        let Message::ReportAsk { from, to } = message else { return None };
+        self.ctx.members.by_short_id(from).filter(|_| to == self.ctx.short_id())?;
+        let answer = self.work_answer(now, &question);
+        Some(to_stream(self.ctx.cluster_tag, &Message::ReportTell { from: to }, &answer))
+    }
+
+    fn work_answer(&self, now: Time, question: &Question) -> Vec<u8> {
+        match question {
+            Question::Work { name, after, known } => {
+                let is_wanted =
+                    |it: &str| it > &**after && name.as_deref().is_none_or(|name| name == it);
+                let mut facts = self.groups.own_facts(now, &is_wanted, known);
+                if self.assigns_work(now) {
+                    facts.extend(self.groups.leader_facts(&self.ctx, now, &is_wanted));
+                    facts.extend(after.is_empty().then(|| (Arc::default(), Fact::Leads)));
+                }
+                facts.sort_by(|one, other| one.0.cmp(&other.0));
+                encode_answer(facts)
+            }
+            Question::Keys { group, hashes } => {
+                let keys = self.groups.keys_with_hashes(now, group, hashes).into_iter();
+                encode_answer(keys.map(|key| (Arc::clone(group), Fact::Key(key))))
+            }
+        }
+    }
+
+    /// Looks for keys and jobs that stay without a worker, if this node leads.
+    pub(in crate::engine) fn watch_work(&mut self, now: Time) {
+        if !self.assigns_work(now) {
+            return self.work_reports.watch.stop();
+        }
+        if !self.work_reports.watch.is_due(now) {
+            return;
+        }
+        let subjects = self.groups.outlooks(&self.ctx, now).into_iter().collect();
+        let may_survey = self.work_reports.surveys.iter().all(|(ticket, _)| ticket.is_some());
+        if let Some(query) = self.work_reports.watch.look(&mut self.ctx, now, &subjects, may_survey)
+        {
+            self.begin_work_survey(now, None, query, WATCH_TIMEOUT);
+        }
+    }
+}
+
+fn peer(member: &Member) -> Peer {
+    Peer { name: Arc::clone(&member.identity.name), groups: Arc::clone(member.tags.groups()) }
+}

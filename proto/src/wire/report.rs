@@ -1,0 +1,411 @@
+//! The payloads of `REPORT_ASK` and `REPORT_TELL`: a question about a member's work, and the facts
+//! with which the member answers.
+
+use std::sync::Arc;
+
+use super::fields::{Reader, Sink};
+use super::{
+    Carrier, DecodeError, FrameReader, FrameStep, FrameWriter, MAX_FRAME_BYTES, MAX_PIECE_BYTES,
+    Message, Packet, Record,
+};
+use crate::api::work::WorkerState;
+use crate::limits;
+
+/// Maximum size of the facts of one answer. The rest of a stream is for the framing.
+const ANSWER_BYTES: usize = limits::STREAM_BYTES - (128 << 10);
+
+/// What a node asks a member.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Question {
+    /// Asks for all facts about groups and jobs.
+    Work {
+        /// The only group or job of interest.
+        name: Option<Arc<str>>,
+        /// Selects the names after this one, to continue an answer that ended with [`Fact::More`].
+        after: Arc<str>,
+        /// Digests of the lists that the sender already has.
+        known: Vec<u64>,
+    },
+    /// Asks for the keys with these hashes, in this order.
+    Keys { group: Arc<str>, hashes: Vec<u64> },
+}
+
+/// One part of an answer: a fact about the group or the job with this name.
+pub(crate) type Statement = (Arc<str>, Fact);
+
+/// What a member reports. Keys appear as their hashes.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Fact {
+    /// The member shares the keys of the group.
+    Share(Share),
+    /// The member wants the job, and may hold it.
+    Job(Option<Held>),
+    /// The member leads. The name is empty.
+    Leads,
+    /// The leader assigns the keys of the group.
+    Group(Assigning),
+    /// The leader assigns the job.
+    Candidates(Assigning),
+    /// A key of the group.
+    Key(Arc<str>),
+    /// The answer is full. Facts about the names after this one are missing.
+    More,
+}
+
+/// The part of one member in the work of a group.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Share {
+    pub(crate) is_exclusive: bool,
+    pub(crate) state: WorkerState,
+    /// Sum of the hashes of its list.
+    pub(crate) digest: u64,
+    /// Its list, sorted. Empty if the receiver has a list with this digest.
+    pub(crate) listed: Vec<u64>,
+    /// The keys on which it works.
+    pub(crate) held: Vec<(u64, Held)>,
+}
+
+/// A key or a job that a member holds.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Held {
+    /// The fencing token, or 0 if there is none.
+    pub(crate) token: u64,
+    pub(crate) since_millis: u64,
+}
+
+/// The leader's state of one group or job.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Assigning {
+    /// Time until the permits of its predecessor have expired.
+    pub(crate) wait_millis: u64,
+    pub(crate) permits: Vec<Permit>,
+}
+
+/// The leader's record of one worker or candidate.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct Permit {
+    pub(crate) member: Arc<str>,
+    /// Time since its last request if the next one is overdue, and otherwise 0.
+    pub(crate) silent_millis: u64,
+    /// Time until the leader regards the permit as expired.
+    pub(crate) remaining_millis: u64,
+    /// The slots in which it may hold keys, as a bitmap. A job is slot 0.
+    pub(crate) held: Vec<u8>,
+    /// The slots in which it must stop the work on keys, and has not confirmed that.
+    pub(crate) stopping: Vec<u8>,
+}
+
+/// Returns the digest of a list.
+pub(crate) fn digest(hashes: &[u64]) -> u64 {
+    hashes.iter().fold(0, |sum, hash| sum.wrapping_add(*hash))
+}
+
+/// Returns the frames of a message whose payload follows in pieces.
+pub(crate) fn to_stream(cluster_tag: u32, message: &Message, payload: &[u8]) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(payload.len() + payload.len() / 128 + 64);
+    let mut frames = FrameWriter::new(&mut bytes, cluster_tag, message, MAX_FRAME_BYTES);
+    for piece in payload.chunks(MAX_PIECE_BYTES) {
+        frames.push(&Record::Piece(piece.into()));
+    }
+    frames.finish();
+    bytes
+}
+
+/// Returns the message of a stream and its joined pieces.
+pub(crate) fn from_stream(
+    cluster_tag: u32,
+    mut bytes: &[u8],
+) -> Result<(Message, Vec<u8>), DecodeError> {
+    let (mut frames, mut message, mut payload) = (FrameReader::new(), None, Vec::new());
+    while let FrameStep::Frame(frame) = frames.step(&mut bytes)? {
+        let packet = Packet::decode(frame, cluster_tag, Carrier::Stream)?;
+        if *message.get_or_insert(packet.message) != packet.message {
+            return Err(DecodeError::BadField("message kind"));
+        }
+        for record in packet.records {
+            if let Record::Piece(piece) = record? {
+                payload.extend_from_slice(&piece);
+            }
+        }
+    }
+    frames.finish()?;
+    Ok((message.ok_or(DecodeError::Truncated)?, payload))
+}
+
+impl Question {
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let (kind, name, after, hashes) = match self {
+            Self::Work { name, after, known } => {
+                (0, name.as_deref().unwrap_or(""), &**after, known)
+            }
+            Self::Keys { group, hashes } => (1, &**group, "", hashes),
+        };
+        let mut out = vec![kind];
+        out.put_prefixed(name.as_bytes());
+        out.put_prefixed(after.as_bytes());
+        put_hashes(&mut out, hashes);
+        out
+    }
+
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
+        let mut reader = Reader::new(bytes);
+        let (kind, name, after) = (reader.u8()?, name(&mut reader)?, name(&mut reader)?);
+        let hashes = hashes(&mut reader)?;
+        match kind {
+            0 => Ok(Self::Work { name: (!name.is_empty()).then_some(name), after, known: hashes }),
+            1 => Ok(Self::Keys { group: name, hashes }),
+            _ => Err(DecodeError::BadField("question")),
+        }
+    }
+}
+
+/// Encodes as many statements as fit into a stream. They must be sorted by name. An answer that is
+/// full ends after the last fact about a name, with [`Fact::More`], or after any key.
+pub(crate) fn encode_answer(statements: impl IntoIterator<Item = Statement>) -> Vec<u8> {
+    let mut out = Vec::new();
+    // The last name whose facts are all in the answer, and their end.
+    let (mut whole, mut current): (Option<(Arc<str>, usize)>, Option<Arc<str>>) = (None, None);
+    for (name, fact) in statements {
+        let start = out.len();
+        if let Some(last) = current.replace(Arc::clone(&name)).filter(|last| *last != name) {
+            whole = Some((last, start));
+        }
+        put_statement(&mut out, &name, &fact);
+        if out.len() > ANSWER_BYTES {
+            out.truncate(whole.as_ref().map_or(start, |(_, end)| *end));
+            if let Some((last, _)) = whole {
+                put_statement(&mut out, &last, &Fact::More);
+            }
+            break;
+        }
+    }
+    out
+}
+
+fn put_statement(out: &mut Vec<u8>, name: &str, fact: &Fact) {
+    let mut body = Vec::new();
+    body.put_prefixed(name.as_bytes());
+    let kind = match fact {
+        Fact::Share(share) => {
+            body.put(&[share.is_exclusive.into(), share.state.number()]);
+            body.put(&share.digest.to_le_bytes());
+            put_hashes(&mut body, &share.listed);
+            body.put_varint(share.held.len() as u64);
+            for (hash, held) in &share.held {
+                body.put(&hash.to_le_bytes());
+                put_held(&mut body, *held);
+            }
+            1
+        }
+        Fact::Job(held) => {
+            body.push(held.is_some().into());
+            held.iter().for_each(|held| put_held(&mut body, *held));
+            2
+        }
+        Fact::Leads => 3,
+        Fact::Group(assigning) => {
+            put_assigning(&mut body, assigning);
+            4
+        }
+        Fact::Candidates(assigning) => {
+            put_assigning(&mut body, assigning);
+            5
+        }
+        Fact::Key(key) => {
+            body.put_prefixed(key.as_bytes());
+            6
+        }
+        Fact::More => 7,
+    };
+    out.push(kind);
+    out.put_prefixed(&body);
+}
+
+fn put_held(out: &mut Vec<u8>, held: Held) {
+    out.put_varint(held.token);
+    out.put_varint(held.since_millis);
+}
+
+fn put_assigning(out: &mut Vec<u8>, assigning: &Assigning) {
+    out.put_varint(assigning.wait_millis);
+    out.put_varint(assigning.permits.len() as u64);
+    for permit in &assigning.permits {
+        out.put_prefixed(permit.member.as_bytes());
+        out.put_varint(permit.silent_millis);
+        out.put_varint(permit.remaining_millis);
+        out.put_prefixed(&permit.held);
+        out.put_prefixed(&permit.stopping);
+    }
+}
+
+fn put_hashes(out: &mut Vec<u8>, hashes: &[u64]) {
+    out.put_varint(hashes.len() as u64);
+    out.extend(hashes.iter().flat_map(|hash| hash.to_le_bytes()));
+}
+
+/// Decodes an answer. Skips facts of unknown kinds and extra bytes in a fact, which later versions
+/// may add.
+pub(crate) fn decode_answer(bytes: &[u8]) -> Result<Vec<Statement>, DecodeError> {
+    let (mut reader, mut statements) = (Reader::new(bytes), Vec::new());
+    while !reader.rest().is_empty() {
+        let (kind, body) = (reader.u8()?, &mut Reader::new(reader.prefixed()?));
+        let name = name(body)?;
+        let fact = match kind {
+            1 => Fact::Share(share(body)?),
+            2 => Fact::Job((body.u8()? != 0).then(|| held(body)).transpose()?),
+            3 => Fact::Leads,
+            4 => Fact::Group(assigning(body)?),
+            5 => Fact::Candidates(assigning(body)?),
+            6 => Fact::Key(text(body, limits::GROUP_KEY_BYTES)?),
+            7 => Fact::More,
+            _ => continue,
+        };
+        if statements.len() > limits::GROUP_KEYS {
+            return Err(DecodeError::Oversized);
+        }
+        statements.push((name, fact));
+    }
+    Ok(statements)
+}
+
+fn share(body: &mut Reader<'_>) -> Result<Share, DecodeError> {
+    let (is_exclusive, state, digest) = (body.u8()? & 1 != 0, state(body)?, body.u64()?);
+    let listed = hashes(body)?;
+    if !listed.is_sorted() {
+        return Err(DecodeError::BadField("hashes"));
+    }
+    let held = list(body, |body| Ok((body.u64()?, held(body)?)))?;
+    Ok(Share { is_exclusive, state, digest, listed, held })
+}
+
+fn assigning(body: &mut Reader<'_>) -> Result<Assigning, DecodeError> {
+    let wait_millis = body.varint()?;
+    let permits = list(body, |body| {
+        Ok(Permit {
+            member: text(body, limits::NAME_BYTES)?,
+            silent_millis: body.varint()?,
+            remaining_millis: body.varint()?,
+            held: body.prefixed()?.to_vec(),
+            stopping: body.prefixed()?.to_vec(),
+        })
+    })?;
+    Ok(Assigning { wait_millis, permits })
+}
+
+fn held(body: &mut Reader<'_>) -> Result<Held, DecodeError> {
+    Ok(Held { token: body.varint()?, since_millis: body.varint()? })
+}
+
+/// A state of a later version counts as a pause: it is one in which the member takes no work.
+fn state(body: &mut Reader<'_>) -> Result<WorkerState, DecodeError> {
+    Ok(WorkerState::from_number(body.u8()?).unwrap_or(WorkerState::Paused))
+}
+
+fn hashes(body: &mut Reader<'_>) -> Result<Vec<u64>, DecodeError> {
+    list(body, Reader::u64)
+}
+
+/// Reads a count and that many items.
+fn list<'a, T>(
+    body: &mut Reader<'a>,
+    mut item: impl FnMut(&mut Reader<'a>) -> Result<T, DecodeError>,
+) -> Result<Vec<T>, DecodeError> {
+    let count = body.varint()?;
+    if count > limits::GROUP_KEYS as u64 {
+        return Err(DecodeError::Oversized);
+    }
+    (0..count).map(|_| item(body)).collect()
+}
+
+fn name(body: &mut Reader<'_>) -> Result<Arc<str>, DecodeError> {
+    text(body, limits::GROUP_NAME_BYTES)
+}
+
+fn text(body: &mut Reader<'_>, most_bytes: usize) -> Result<Arc<str>, DecodeError> {
+    let text = str::from_utf8(body.prefixed()?).ok().filter(|text| text.len() <= most_bytes);
+    text.map(Into::into).ok_or(DecodeError::BadField("text"))
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn share(keys: u64) -> Fact {
+        let held = Held { token: (1 << 53) - 1, since_millis: 1 << 34 };
+        let listed: Vec<_> = (0..keys).collect();
+        Fact::Share(Share {
+            is_exclusive: true,
+            state: WorkerState::Hung,
+            digest: digest(&listed),
+            held: listed.iter().map(|hash| (*hash, held)).collect(),
+            listed,
+        })
+    }
+
+    fn statements() -> Vec<Statement> {
+        let permit = Permit {
+            member: "n1".into(),
+            silent_millis: 1,
+            remaining_millis: 2,
+            held: vec![9],
+            stopping: vec![1],
+        };
+        let assigning = Assigning { wait_millis: 300, permits: vec![permit] };
+        let held = Some(Held { token: 7, since_millis: 8 });
+        let facts = [
+            Fact::Leads,
+            share(3),
+            Fact::Job(held),
+            Fact::Job(None),
+            Fact::Group(assigning.clone()),
+            Fact::Candidates(assigning),
+            Fact::Key("ü".into()),
+            Fact::More,
+        ];
+        facts.into_iter().map(|fact| ("feeds".into(), fact)).collect()
+    }
+
+    #[test]
+    fn questions_and_answers_are_read_as_they_were_written() {
+        for question in [
+            Question::Work { name: None, after: "".into(), known: vec![] },
+            Question::Work { name: Some("a".into()), after: "b".into(), known: vec![2, 1] },
+            Question::Keys { group: "a".into(), hashes: vec![u64::MAX] },
+        ] {
+            assert_eq!(Question::decode(&question.encode()), Ok(question));
+        }
+        let later_kind = [200, 2, 0, 77];
+        let bytes = [&later_kind, &encode_answer(statements())[..]].concat();
+        assert_eq!(decode_answer(&bytes), Ok(statements()));
+        assert_eq!(decode_answer(&bytes[..bytes.len() - 1]), Err(DecodeError::Truncated));
+    }
+
+    #[test]
+    fn a_full_answer_fits_into_a_stream_and_says_where_it_ends() {
+        let largest = share(limits::GROUP_KEYS as u64);
+        let all = [("a", largest.clone()), ("b", Fact::Leads), ("b", largest.clone())];
+        let payload = encode_answer(all.map(|(name, fact)| (name.into(), fact)));
+        let expected = vec![("a".into(), largest), ("a".into(), Fact::More)];
+        assert!(decode_answer(&payload) == Ok(expected));
+
+        let key: Statement = ("a".into(), Fact::Key("x".repeat(limits::GROUP_KEY_BYTES).into()));
+        let payload = encode_answer(std::iter::repeat(key));
+        let message = Message::ReportTell { from: 1 };
+        let stream = to_stream(7, &message, &payload);
+        assert!((ANSWER_BYTES..limits::STREAM_BYTES).contains(&stream.len()));
+        assert!(from_stream(7, &stream) == Ok((message, payload)));
+    }
+
+    proptest! {
+        #[test]
+        fn a_damaged_answer_never_reads_as_the_original(place: prop::sample::Index, mask in 1_u8..) {
+            let mut bytes = encode_answer([("feeds".into(), Fact::Key("key".into()))]);
+            let original = decode_answer(&bytes);
+            let place = place.index(bytes.len());
+            bytes[place] ^= mask;
+            prop_assert_ne!(decode_answer(&bytes), original);
+        }
+    }
+}

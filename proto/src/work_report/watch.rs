@@ -1,0 +1,180 @@
+//! The leader's watch for keys and jobs that stay without a worker.
+//!
+//! The leader's table only suggests that work is idle, and it lacks the names of keys. The watch
+//! therefore asks for a survey, and logs its result.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::WorkQuery;
+use crate::api::level::LogLevel;
+use crate::api::work::{GroupWork, WorkReport};
+use crate::context::Context;
+use crate::time::Time;
+
+/// Minimum interval between two looks at the leader's table.
+const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+/// Minimum time without a worker before the leader warns. A failover takes less.
+const MIN_PATIENCE: Duration = Duration::from_secs(10);
+/// Minimum interval between two surveys, and so between two warnings, about one group or job.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+/// Number of keys that a warning names.
+const NAMED_KEYS: usize = 3;
+/// Number of characters of a key in a warning.
+const KEY_CHARACTERS: usize = 80;
+
+/// What the leader assigns.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Subject {
+    Group(Arc<str>),
+    Job(Arc<str>),
+}
+
+/// What the leader's table shows of one subject.
+#[derive(Clone, Copy)]
+pub(crate) struct Outlook {
+    /// Number of hash slots with keys that no worker has. A job has one slot.
+    pub(crate) idle_slots: u64,
+    /// Whether only a survey can show that all of its work has a worker.
+    pub(crate) may_be_idle: bool,
+}
+
+#[derive(Default)]
+struct Spell {
+    /// Since when work has been idle, or `None` if it no longer is.
+    since: Option<Time>,
+    /// Earliest time of the next survey.
+    next_survey: Time,
+    /// Whether the survey that runs is about this subject.
+    is_surveyed: bool,
+    /// Number of keys without a worker, as the last line in the log has it.
+    idle_count: u64,
+}
+
+/// The subjects with idle work, and those that had some within the last minute. The leader's table
+/// limits their number.
+#[derive(Default)]
+pub(crate) struct Watch {
+    next_look: Time,
+    spells: BTreeMap<Subject, Spell>,
+}
+
+impl Watch {
+    /// Returns whether it is time to call [`look`](Self::look).
+    pub(crate) fn is_due(&self, now: Time) -> bool {
+        now >= self.next_look
+    }
+
+    /// Forgets everything, because this node does not lead.
+    pub(crate) fn stop(&mut self) {
+        self.spells.clear();
+    }
+
+    /// Takes note of which subjects have idle work. Returns the query of a survey to begin, whose
+    /// result goes to [`on_report`](Self::on_report).
+    pub(crate) fn look(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        subjects: &BTreeMap<Subject, Outlook>,
+        may_survey: bool,
+    ) -> Option<WorkQuery> {
+        self.next_look = now + LOOK_INTERVAL;
+        for (subject, _) in subjects.iter().filter(|(_, outlook)| outlook.may_be_idle) {
+            self.spells.entry(subject.clone()).or_default().since.get_or_insert(now);
+        }
+        for (subject, spell) in &mut self.spells {
+            let is_idle = subjects.get(subject).map(|outlook| outlook.may_be_idle);
+            if is_idle != Some(true) {
+                spell.since = None;
+                if std::mem::take(&mut spell.idle_count) > 0 {
+                    ctx.log(LogLevel::Info, recovery(subject, is_idle.is_some()));
+                }
+            }
+        }
+        self.spells.retain(|_, spell| spell.since.is_some() || now < spell.next_survey);
+        let patience = MIN_PATIENCE.max(ctx.settings.leader_lease() * 10 / 3);
+        let mut names = Vec::new();
+        for (Subject::Group(name) | Subject::Job(name), spell) in &mut self.spells {
+            let is_long = spell.since.is_some_and(|since| now >= since + patience);
+            if may_survey && is_long && now >= spell.next_survey {
+                (spell.is_surveyed, spell.next_survey) = (true, now + WARNING_INTERVAL);
+                names.push(Arc::clone(name));
+            }
+        }
+        let name = names.pop()?;
+        Some(WorkQuery { name: names.is_empty().then_some(name), limit: NAMED_KEYS })
+    }
+
+    /// Logs the idle work that a survey has confirmed.
+    pub(crate) fn on_report(&mut self, ctx: &mut Context, now: Time, report: &WorkReport) {
+        for (subject, spell) in &mut self.spells {
+            let is_surveyed = std::mem::take(&mut spell.is_surveyed);
+            let Some(since) = spell.since.filter(|_| is_surveyed) else { continue };
+            if let Some((count, text)) = warning(subject, now.since(since).as_secs(), report) {
+                (spell.idle_count, spell.next_survey) = (count, now + WARNING_INTERVAL);
+                ctx.log(LogLevel::Warn, text);
+            } else if std::mem::take(&mut spell.idle_count) > 0 {
+                ctx.log(LogLevel::Info, recovery(subject, true));
+            }
+        }
+    }
+
+    /// Returns the number of keys without a worker that the last warning had, if it still applies.
+    pub(crate) fn idle_count(&self, subject: &Subject) -> u64 {
+        self.spells.get(subject).map_or(0, |spell| spell.idle_count)
+    }
+}
+
+/// Returns the number of keys without a worker and the line about them, or `None` if there is none.
+fn warning(subject: &Subject, seconds: u64, report: &WorkReport) -> Option<(u64, String)> {
+    match subject {
+        Subject::Group(name) => {
+            let group = report.groups.iter().find(|it| it.name == *name && it.idle_count > 0)?;
+            let GroupWork { idle_count, key_count, .. } = group;
+            let text = format!(
+                "{idle_count} of {key_count} keys of the group {name:?} have no worker{}; \
+                 `seafoam work {name}` lists them",
+                examples(group)
+            );
+            Some((*idle_count, text))
+        }
+        Subject::Job(name) => {
+            let idle = report.jobs.iter().find(|job| job.name == *name)?.idle.as_ref()?;
+            Some((
+                1,
+                format!("the job {name:?} has had no worker for {seconds} s: {}", idle.message),
+            ))
+        }
+    }
+}
+
+/// Names the listed keys without a worker, and the reason for each run of them.
+fn examples(group: &GroupWork) -> String {
+    let keys = group.keys.iter().filter_map(|it| Some((&it.key, &it.idle.as_ref()?.message)));
+    let keys: Vec<_> = keys.collect();
+    let mut text = String::new();
+    for run in keys.chunk_by(|one, other| one.1 == other.1) {
+        let short =
+            |key: &str| format!("{:?}", key.chars().take(KEY_CHARACTERS).collect::<String>());
+        let names: Vec<_> = run.iter().map(|(key, _)| short(key)).collect();
+        let reason = run.first().map_or("", |(_, reason)| reason);
+        let start = if text.is_empty() { ", such as" } else { " and" };
+        text.push_str(&format!("{start} {} ({reason})", names.join(", ")));
+    }
+    text
+}
+
+fn recovery(subject: &Subject, is_wanted: bool) -> String {
+    match (subject, is_wanted) {
+        (Subject::Group(name), true) => {
+            format!("all keys of the group {name:?} have a worker again")
+        }
+        (Subject::Group(name), false) => {
+            format!("no member lists keys of the group {name:?} any more")
+        }
+        (Subject::Job(name), true) => format!("the job {name:?} has a worker again"),
+        (Subject::Job(name), false) => format!("no member wants the job {name:?} any more"),
+    }
+}
