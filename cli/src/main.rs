@@ -8,6 +8,7 @@ mod doctor;
 mod lead;
 mod manual;
 mod member;
+mod once;
 mod outcome;
 mod play;
 mod query;
@@ -40,6 +41,10 @@ enum Action {
     #[cfg(unix)]
     #[command(after_help = manual::LEAD, display_order = 2)]
     Lead(Box<lead::Lead>),
+
+    /// Run a command on the first host that claims a name
+    #[command(after_help = once::HELP, display_order = 2)]
+    Once(Box<once::Once>),
 
     /// List the members
     #[command(display_order = 3)]
@@ -124,6 +129,7 @@ impl Action {
             Self::Agent(command) => command.run().await,
             #[cfg(unix)]
             Self::Lead(command) => command.run().await,
+            Self::Once(command) => command.run().await,
             Self::Members(command) => command.run().await,
             Self::Watch(command) => command.run().await,
             Self::Events(command) => command.run().await,

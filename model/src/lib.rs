@@ -11,6 +11,7 @@
 mod bounds;
 mod catalogue;
 mod change;
+mod claims;
 mod election;
 mod explore;
 mod small;
@@ -19,6 +20,7 @@ mod work;
 
 pub use bounds::{Bounds, Change};
 pub use catalogue::{Case, broken, broken_at_length, rules, rules_at_length};
+pub use claims::{BrokenClaimRule, Claim, ClaimState, ClaimStep};
 pub use election::{Election, Fate, Step};
 pub use explore::{Found, explore};
 pub use seafoam_proto::election::rules::Flaws;

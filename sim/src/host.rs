@@ -4,10 +4,12 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use seafoam_proto::claims::ClaimWrite;
 use seafoam_proto::election::{ListFile, StoredTerm, TermFile};
 use seafoam_proto::{Engine, StreamFailure, TcpProbeResult, Time, Transmit};
 use seafoam_proto::{Node, NodeStatus};
 
+use crate::claims::ClaimFile;
 use crate::connections::AtEnd;
 use crate::world::World;
 
@@ -61,6 +63,11 @@ pub(crate) enum Arrival {
     ListPersisted {
         run: u64,
         file: ListFile,
+    },
+    /// Claims have been written to disk.
+    ClaimsWritten {
+        run: u64,
+        write: ClaimWrite,
     },
     /// The process learns that its host has a new address.
     Moved {
@@ -125,11 +132,12 @@ impl Clock {
 pub(crate) struct Disk {
     pub(crate) kept: StoredTerm,
     pub(crate) list: Option<ListFile>,
+    pub(crate) claims: ClaimFile,
 }
 
 impl Default for Disk {
     fn default() -> Self {
-        Self { kept: StoredTerm::NoDisk, list: None }
+        Self { kept: StoredTerm::NoDisk, list: None, claims: ClaimFile::default() }
     }
 }
 

@@ -74,13 +74,13 @@ impl World {
     /// Gives one host an empty disk. The next process on this host uses it.
     pub fn give_disk(&mut self, node: usize) {
         if let Some(host) = self.hosts.get_mut(node) {
-            host.disk = Disk { kept: StoredTerm::Missing, list: None };
+            host.disk = Disk { kept: StoredTerm::Missing, ..Disk::default() };
         }
     }
 
     /// Gives every host that is added later an empty disk, on which a lighthouse stores its term.
     pub fn give_disks(&mut self) {
-        self.leaders.disk = Disk { kept: StoredTerm::Missing, list: None };
+        self.leaders.disk = Disk { kept: StoredTerm::Missing, ..Disk::default() };
     }
 
     /// Erases a host's disk. Does nothing if the host has none.
@@ -88,7 +88,7 @@ impl World {
         if let Some(host) = self.hosts.get_mut(node)
             && host.disk.kept != StoredTerm::NoDisk
         {
-            host.disk = Disk { kept: StoredTerm::Missing, list: None };
+            host.disk = Disk { kept: StoredTerm::Missing, ..Disk::default() };
         }
     }
 

@@ -6,6 +6,7 @@
 mod check;
 #[cfg(feature = "command")]
 pub mod checkers;
+mod claims;
 pub mod cluster;
 mod connections;
 mod exchange;
@@ -28,6 +29,8 @@ pub mod scenario;
 pub mod swarm;
 #[cfg(feature = "command")]
 mod swarm_actions;
+#[cfg(feature = "command")]
+pub mod swarm_claims;
 #[cfg(feature = "command")]
 pub mod swarm_groups;
 #[cfg(feature = "command")]

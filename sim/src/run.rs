@@ -184,6 +184,7 @@ impl World {
             | Arrival::Unreachable
             | Arrival::Persisted { .. }
             | Arrival::ListPersisted { .. }
+            | Arrival::ClaimsWritten { .. }
             | Arrival::Moved { .. }
             | Arrival::Connection { .. }
             | Arrival::Contact { .. } => node,
@@ -227,6 +228,11 @@ impl World {
                     engine.handle_list_persisted(now, &file, true);
                 }
             }
+            Arrival::ClaimsWritten { run, write } if run == runs => {
+                host.disk.claims.write(self.now, &write);
+                engine.handle_claims_written(now, true);
+            }
+            Arrival::ClaimsWritten { .. } => {}
             Arrival::Knock { .. } | Arrival::Unreachable => {} // handled by the kernel
             Arrival::Moved { run } => {
                 if run == runs {
@@ -263,6 +269,7 @@ impl World {
             | Arrival::Unreachable
             | Arrival::Persisted { .. }
             | Arrival::ListPersisted { .. }
+            | Arrival::ClaimsWritten { .. }
             | Arrival::Moved { .. }
             | Arrival::Contact { .. } => {}
         }
@@ -386,6 +393,11 @@ impl World {
         if self.reads_at_once {
             self.act_for_program(node, &read, &stopped);
         }
+        self.finish_turn(node);
+    }
+
+    fn finish_turn(&mut self, node: usize) {
+        self.settle_claims(node);
         self.act_on_connections(node);
         self.enter(node);
     }

@@ -37,6 +37,9 @@ pub struct World {
     /// Results that the engines have reported, for example of messages and pings, with the node's
     /// number. The vector grows until the caller clears it.
     pub notices: Vec<(usize, Notice)>,
+    /// Results of calls of [`Engine::claim`], with their tickets. The vector grows until the caller
+    /// clears it.
+    pub claimed: Vec<(u64, seafoam_proto::Result<bool>)>,
     /// Number of datagrams sent so far.
     pub datagrams: u64,
     /// Bytes of all datagrams, without IP and UDP headers.
@@ -86,6 +89,7 @@ impl World {
             seen: Vec::new(),
             seen_in_groups: Vec::new(),
             notices: Vec::new(),
+            claimed: Vec::new(),
             datagrams: 0,
             bytes: 0,
             streams: 0,
@@ -251,6 +255,9 @@ impl World {
         }
         let mut engine = Engine::new(host.clock.at(now), wall, &settings, me);
         let has_disk = host.disk.kept != StoredTerm::NoDisk;
+        if has_disk {
+            engine.restore_claims(host.clock.at(now), &host.disk.claims.read(now));
+        }
         engine.restore_list(has_disk, host.disk.list.as_ref());
         engine.restore_terms(host.clock.at(now), host.disk.kept);
         host.engine = Some(engine);

@@ -39,6 +39,7 @@ const OWN: &[(&str, Fields)] = &[
         ],
     ),
     ("Lease", &[("term", "u64"), ("remaining_millis", "u64"), ("term_quality", "TermQuality")]),
+    ("Claim", &[("claimed", "bool")]),
     ("KeyId", &[("id", "text")]),
     ("Receipt", &[("label", "text"), ("confirmed", "list of text"), ("missing", "list of text")]),
     (

@@ -144,6 +144,10 @@ routes! {
     POST "/groups/{name}/ask", "Asks the other members of a group to which this node belongs." {
         "timeout": "Time for the answers, in seconds. Default: 5.",
     } body "The request, at most 64 KiB." -> "list of Reply" = ask;
+    POST "/claims", "Claims a name. `claimed` is true for the first caller in the cluster only." {
+        "remember": "Time for which the name stays claimed, in seconds. Default: 35 days.",
+        "timeout": "Time for the decision, in seconds. Default: 30.",
+    } body "The name, 1 to 1024 bytes of UTF-8." -> "Claim" = claim;
     GET "/leader", "Returns the leader that was last announced, and the lease if this node leads." {} -> "Leader" = leader;
     POST "/leader/resign", "Gives up the lead of this node." {} -> "nothing" = resign;
     POST "/leader/transfer", "Hands the lead of this node over to another one." {
@@ -283,6 +287,15 @@ async fn ask(asked: Asked) -> Outcome {
         }
     }
     Ok(Answer::Json(list(replies)))
+}
+
+async fn claim(asked: Asked) -> Outcome {
+    let remember = asked.query.value("remember", "a number of seconds", |text| {
+        Duration::try_from_secs_f64(text.parse().ok()?).ok()
+    })?;
+    let timeout = asked.query.seconds("timeout")?;
+    let claimed = asked.member.cluster()?.claim_with(text(&asked.body)?, remember, timeout).await?;
+    Ok(Answer::Json(object!({"claimed": claimed})))
 }
 
 async fn leader(asked: Asked) -> Outcome {

@@ -139,6 +139,17 @@ impl Claims {
         Ok(())
     }
 
+    /// Fails all calls and returns their votes, because this node leaves. A program that is about to
+    /// end must not win.
+    pub(crate) fn abandon_calls(&mut self, ctx: &mut Context, now: Time) {
+        self.calls.queued.clear();
+        for (caller, call) in std::mem::take(&mut self.calls.calls) {
+            let text = format!("{:?} was not claimed: this node has left the cluster", call.name);
+            let error = Error::new(ErrorCode::Closed, text);
+            self.finish(ctx, now, (caller, &call), Err(error), Duration::ZERO);
+        }
+    }
+
     pub(crate) fn poll_result(&mut self) -> Option<(u64, Result<bool>)> {
         self.calls.results.pop_front()
     }

@@ -21,7 +21,8 @@ use crate::wire::{ClaimMessage, ClaimRow, MAX_PIECE_BYTES, Message, PacketWriter
 
 /// Time after its start before which a blank voter copies nothing. By then, the votes of its
 /// previous process count no longer, so each caller that won with one has its other votes stored.
-/// The margin covers differences between clock rates.
+/// It also sends no pages, so voters that report within [`VOTE_VALID`] that they are blank were so at
+/// the same moment. The margin covers differences between clock rates.
 const QUIET: Duration = VOTE_VALID.saturating_add(Duration::from_millis(20));
 /// Time for which a voter waits for the next page of a healthy voter that it does not need.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -51,6 +52,14 @@ struct Pull {
     progress: Time,
 }
 
+/// A complete copy.
+struct Copied {
+    short_id: u32,
+    source: Source,
+    /// Time of the request for the last page.
+    asked: Time,
+}
+
 #[derive(Default)]
 pub(super) struct Copying {
     /// The keepers at the time of the last offers, as sorted short ids.
@@ -62,8 +71,8 @@ pub(super) struct Copying {
     offers: SortedMap<u32, (u32, u8)>,
     /// By the short id of the source.
     pulls: SortedMap<u32, Pull>,
-    /// The voters whose rows were copied, with their short ids.
-    copied: SortedMap<Arc<str>, (u32, Source)>,
+    /// The voters whose rows were copied.
+    copied: SortedMap<Arc<str>, Copied>,
     /// Short ids of the voters that formed a blank majority with this one.
     founders: Vec<u32>,
     /// This voter starts copies until this time, because it was asked for its vote.
@@ -74,6 +83,10 @@ impl Claims {
     /// Returns whether this node is a voter that may not vote yet.
     pub(super) fn must_copy(&self) -> bool {
         self.voters.includes_self && self.table.memory() != Memory::Complete(self.voters.digest)
+    }
+
+    pub(crate) fn votes(&self) -> bool {
+        self.voters.includes_self && !self.must_copy()
     }
 
     const fn is_blank(&self) -> bool {
@@ -145,7 +158,8 @@ impl Claims {
         start: RowId,
     ) {
         // After a restart with its previous list, this node could give votes that the copy lacks.
-        let Some(member) = ctx.members.get(to).filter(|_| self.voters.is_stored) else { return };
+        let may_send = self.voters.is_stored && now >= self.may_copy_at();
+        let Some(member) = ctx.members.get(to).filter(|_| may_send) else { return };
         let (short_id, address) = (member.short_id, member.address());
         let members = (!self.voters.exist()).then(|| healthy(ctx));
         let keeps = |key| members.as_ref().is_none_or(|all| best(&key, all).contains(&short_id));
@@ -213,10 +227,10 @@ impl Claims {
         }
         let is_wanted = now < self.copying.wanted_until;
         if is_wanted && self.must_copy() && now >= self.may_copy_at() {
+            self.check_copied(ctx, now);
             for id in self.uncopied_voters(ctx) {
                 self.start_pull(ctx, now, id, 0);
             }
-            self.check_copied(ctx, now);
         }
         if !self.copying.pulls.is_empty() || (is_wanted && self.must_copy()) {
             let at = if now < self.may_copy_at() { self.may_copy_at() } else { now + RESEND };
@@ -229,7 +243,7 @@ impl Claims {
         let is_copied = |id: MemberId| {
             ctx.members.get(id).is_some_and(|member| {
                 let copied = self.copying.copied.get(&member.identity.name);
-                copied.is_some_and(|(short_id, _)| *short_id == member.short_id)
+                copied.is_some_and(|copied| copied.short_id == member.short_id)
             })
         };
         self.voters.members(ctx).filter(|id| *id != SELF && !is_copied(*id)).collect()
@@ -279,13 +293,16 @@ impl Claims {
         if !rows.iter().all(|row| self.table.merge(now, row)) {
             return; // the page is requested again
         }
-        pull.source = Source { blank: pull.source.blank || source.blank, ..source };
+        if std::mem::replace(&mut pull.source, source).blank && !source.blank {
+            self.copying.pulls.remove(&short_id); // the earlier pages may lack rows
+            return;
+        }
         if let Some(next) = next {
             (pull.start, pull.nonce, pull.progress) = (next, ctx.below(u64::MAX), now);
             return self.request_page(ctx, short_id);
         }
         if self.voters.names.contains(&name) {
-            self.copying.copied.insert(name, (short_id, pull.source));
+            self.copying.copied.insert(name, Copied { short_id, source, asked: pull.progress });
         }
         self.copying.pulls.remove(&short_id);
         if self.must_copy() {
@@ -295,6 +312,7 @@ impl Claims {
 
     /// Lets this voter vote if it has copied from enough others.
     fn check_copied(&mut self, ctx: &mut Context, now: Time) {
+        self.copying.copied.retain(|_, it| !it.source.blank || now.since(it.asked) < VOTE_VALID);
         let is_expected = |id: &MemberId| {
             let Some(member) = ctx.members.get(*id) else { return false };
             let pull = self.copying.pulls.get(&member.short_id);
@@ -306,7 +324,7 @@ impl Claims {
         let (voters, majority) = (self.voters.names.len(), self.voters.majority());
         let copied = self.copying.copied.values();
         let blank: Vec<u32> =
-            copied.clone().filter(|(_, it)| it.blank).map(|(id, _)| *id).collect();
+            copied.clone().filter(|it| it.source.blank).map(|it| it.short_id).collect();
         // A blank majority is a first start, or has lost more than any rule can bring back.
         let founds = self.is_blank() && blank.len() + 1 >= majority;
         let is_enough = match self.table.memory() {
@@ -315,7 +333,7 @@ impl Claims {
                 copied.len() - blank.len() > voters - majority
                     || copied.len() + 1 == voters
                     || founds
-                    || copied.clone().any(|(_, source)| source.founder)
+                    || copied.clone().any(|it| it.source.founder)
             }
             // Every majority of the previous list has one of these, or this voter.
             Memory::New | Memory::Complete(_) => copied.len() + 1 >= majority,

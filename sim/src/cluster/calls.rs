@@ -32,6 +32,8 @@ struct Asked {
     needs_receiver: bool,
     /// Answers of the members of a group.
     answers: Vec<GroupEvent>,
+    /// Whether the call is a claim that has won.
+    has_won: bool,
 }
 
 #[derive(Debug, Default)]
@@ -48,7 +50,7 @@ impl Tickets {
         }
         self.asked.insert(
             self.last,
-            Asked { by, outcome: None, needs_receiver: false, answers: Vec::new() },
+            Asked { by, outcome: None, needs_receiver: false, answers: Vec::new(), has_won: false },
         );
         self.last
     }
@@ -90,6 +92,17 @@ impl Tickets {
         if is_last {
             self.done(ticket, Ok(()));
         }
+    }
+
+    pub(super) fn claimed(&mut self, ticket: u64, result: Result<bool>) {
+        if let Some(asked) = self.asked.get_mut(&ticket) {
+            asked.has_won = result == Ok(true);
+        }
+        self.done(ticket, result.map(drop));
+    }
+
+    pub(super) fn has_won(&self, ticket: Ticket) -> bool {
+        self.asked.get(&ticket.0).is_some_and(|asked| asked.has_won)
     }
 
     pub(super) fn resigned(&mut self, ticket: u64, done: bool) {

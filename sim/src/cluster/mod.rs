@@ -4,6 +4,7 @@
 //! return errors instead of causing a panic. [`Cluster`] is built on [`World`].
 
 mod calls;
+mod claims;
 mod faults;
 mod groups;
 mod options;
@@ -198,6 +199,9 @@ impl Cluster {
         }
         for seen in std::mem::take(&mut self.world.seen_in_groups) {
             self.memberships.add_event(seen);
+        }
+        for (ticket, result) in std::mem::take(&mut self.world.claimed) {
+            self.tickets.claimed(ticket, result);
         }
         for (_, notice) in std::mem::take(&mut self.world.notices) {
             match notice {

@@ -31,6 +31,7 @@ Scenarios that look for errors
   programs    the same with more features: live settings, receipts, floods, encryption, moving nodes
   leaders     the same for the election: never two leaders, no term twice, a leader after healing
   workers     the same for exclusive work: never two workers of a key, and rising numbers
+  claims      the same for claims: never a second winner, and a decision after healing
   members     the same for groups whose programs fail, hang, come and go: it harms only themselves
 
 Scenarios that measure
@@ -62,14 +63,14 @@ Scenarios that measure
 Options
   --seeds A..B   seeds from A to B - 1, each with its own cluster
   --seed N       one seed; scenarios that look for errors run it twice and compare the results
-  --nodes N,N    cluster sizes; swarm and programs take only one, leaders, workers and members none
+  --nodes N,N    cluster sizes; swarm and programs take only one, leaders, workers, claims and members none
   --trials N     number of trials in each cluster
   --jobs N       number of clusters that run in parallel (default: number of cores)
   --only TEXT    only cases whose names contain TEXT (pause, partition, failover, tenures), or only these
                  checkers (members)
   --record       traces: store the hashes before a change; run without it afterwards to compare
   --insecure     measure without encryption
-  --json FILE    write the figures to a file (not with leaders, workers and members); traces: file of the hashes
+  --json FILE    write the figures to a file (not with leaders, workers, claims and members); traces: file of the hashes
   --svg FILE     write a chart of a measurement
   --verbose      print details of each seed
 
@@ -144,7 +145,7 @@ pub fn parse(mut words: lexopt::Parser) -> Result<Asked, Failure> {
     if several
         && matches!(
             asked.scenario.as_str(),
-            "swarm" | "programs" | "leaders" | "workers" | "members"
+            "swarm" | "programs" | "leaders" | "workers" | "claims" | "members"
         )
     {
         return Err(format!("--nodes: {} takes one size", asked.scenario).into());
@@ -188,7 +189,7 @@ pub fn run(asked: &Asked) -> Result<bool, Failure> {
         }
         "traces" => traces::run(asked),
         "swarm" | "programs" => seeds::run(asked),
-        "leaders" | "workers" | "members" => rules::run(asked),
+        "leaders" | "workers" | "claims" | "members" => rules::run(asked),
         name => match measure::SCENARIOS.iter().find(|scenario| scenario.0 == name) {
             Some(scenario) => measure::run(asked, scenario),
             None => Err(format!("{name} is no scenario; see --help").into()),

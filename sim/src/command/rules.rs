@@ -1,9 +1,9 @@
-//! `--scenario leaders`, `workers` and `members`: run many seeds that check the rules of the election, of
-//! exclusive work and of groups.
+//! `--scenario leaders`, `workers`, `claims` and `members`: run many seeds that check the rules of
+//! the election, of exclusive work, of claims and of groups.
 
 use std::time::{Duration, Instant};
 
-use seafoam_sim::{parallel, swarm_groups, swarm_leaders, swarm_work};
+use seafoam_sim::{parallel, swarm_claims, swarm_groups, swarm_leaders, swarm_work};
 
 use super::{Asked, Failure};
 
@@ -36,6 +36,12 @@ fn workers(seed: u64, _: &str) -> Outcome {
     Outcome { drawn, node_hours, violations, story: Vec::new(), trace, counts }
 }
 
+fn claims(seed: u64, _: &str) -> Outcome {
+    let swarm_claims::Outcome { drawn, node_hours, counts, violations, trace } =
+        swarm_claims::run(seed);
+    Outcome { drawn, node_hours, violations, story: Vec::new(), trace, counts }
+}
+
 fn members(seed: u64, only: &str) -> Outcome {
     let outcome = swarm_groups::run(seed, only);
     let counts = vec![("messages handled", outcome.handled), ("reports of losses", outcome.lagged)];
@@ -51,6 +57,7 @@ fn listed(counts: &[(&'static str, usize)]) -> String {
 pub(super) fn run(asked: &Asked) -> Result<bool, Failure> {
     let work = match asked.scenario.as_str() {
         "workers" => workers,
+        "claims" => claims,
         "members" => members,
         _ => leaders,
     };

@@ -7,6 +7,7 @@ mod support;
 
 mod absence;
 mod broadcasts;
+mod claims;
 mod cluster;
 mod datacenters;
 mod detection;

@@ -52,6 +52,12 @@ impl Engine {
         self.claims.poll_result()
     }
 
+    /// Returns whether this node is a voter that has copied the claims that it needs to vote.
+    #[must_use]
+    pub fn votes_on_claims(&self) -> bool {
+        self.claims.votes()
+    }
+
     /// Takes the claims that the disk holds. Call this once, before any other input, if there is a
     /// disk. The node then votes only for what [`poll_claim_write`](Self::poll_claim_write) has
     /// stored.
@@ -93,7 +99,7 @@ impl Engine {
         let sender = sender.filter(|id| self.speaks_at(*id, from) && !self.name_taken);
         if let Some(sender) = sender {
             self.with_claims(now, |claims, ctx| {
-                claims.on_message(ctx, now, sender, message, piece)
+                claims.on_message(ctx, now, sender, message, piece);
             });
         }
     }

@@ -1,0 +1,113 @@
+//! Runs the winner's command, and passes signals on to it.
+
+use std::ffi::OsString;
+use std::io;
+use std::process::ExitStatus;
+
+use tokio::process::{Child, Command};
+
+use crate::outcome::{Failure, Outcome};
+use crate::signals::{self, HUP, INT, TERM};
+
+/// Exit code for an error of this command itself, as of `timeout` and `env`.
+pub const FAILED: u8 = 125;
+/// Exit codes of shells for a program that cannot run or does not exist.
+const NOT_RUNNABLE: u8 = 126;
+const NOT_FOUND: u8 = 127;
+/// Shells add the number of the signal that ended a program.
+const BY_SIGNAL: i32 = 128;
+
+const QUIT: i32 = 3;
+/// Signals that ask a program to end.
+const ENDING: [i32; 4] = [HUP, INT, QUIT, TERM];
+#[cfg(unix)]
+const OTHERS: [i32; 2] = [libc::SIGUSR1, libc::SIGUSR2];
+#[cfg(not(unix))]
+const OTHERS: [i32; 0] = [];
+
+/// The signals of this process.
+pub struct Signals {
+    received: signals::Signals,
+    has_ended: bool,
+}
+
+impl Signals {
+    pub fn open() -> Outcome<Self> {
+        let received = signals::Signals::open(&[&ENDING[..], &OTHERS].concat())?;
+        Ok(Self { received, has_ended: false })
+    }
+
+    /// Returns whether a signal has asked this process to end.
+    pub const fn has_ended(&self) -> bool {
+        self.has_ended
+    }
+
+    async fn next(&mut self) -> i32 {
+        let number = self.received.next().await;
+        self.has_ended |= ENDING.contains(&number);
+        number
+    }
+
+    /// Waits for a signal that asks this process to end, and returns the exit code for it.
+    pub async fn ending(&mut self) -> u8 {
+        loop {
+            let number = self.next().await;
+            if ENDING.contains(&number) {
+                return by_signal(number);
+            }
+        }
+    }
+}
+
+/// Runs a command to its end, and returns its exit code.
+pub async fn run(words: &[OsString], signals: &mut Signals) -> Outcome {
+    let Some((program, arguments)) = words.split_first() else {
+        return Err(Failure::usage("the command is missing"));
+    };
+    let failed = |exit, error: io::Error| {
+        Failure::new(exit, format!("cannot run {}: {error}", program.to_string_lossy()))
+    };
+    let mut child = Command::new(program).args(arguments).spawn().map_err(|error| {
+        failed(
+            if error.kind() == io::ErrorKind::NotFound { NOT_FOUND } else { NOT_RUNNABLE },
+            error,
+        )
+    })?;
+    loop {
+        tokio::select! {
+            status = child.wait() => return status.map(code).map_err(|it| failed(FAILED, it)),
+            number = signals.next() => pass_on(&child, number),
+        }
+    }
+}
+
+fn by_signal(number: i32) -> u8 {
+    u8::try_from(BY_SIGNAL + number).unwrap_or(FAILED)
+}
+
+fn code(status: ExitStatus) -> u8 {
+    #[cfg(unix)]
+    if let Some(number) = std::os::unix::process::ExitStatusExt::signal(&status) {
+        return by_signal(number);
+    }
+    status.code().and_then(|code| u8::try_from(code).ok()).unwrap_or(FAILED)
+}
+
+#[cfg(unix)]
+fn pass_on(child: &Child, number: i32) {
+    use rustix::process::{Pid, Signal, getpgrp, kill_process};
+
+    // The terminal sends these two to its whole foreground group, which includes the command.
+    let has_terminal = rustix::termios::tcgetpgrp(io::stdin()).ok() == Some(getpgrp());
+    if has_terminal && [INT, QUIT].contains(&number) {
+        return;
+    }
+    let pid = child.id().and_then(|id| Pid::from_raw(i32::try_from(id).ok()?));
+    if let (Some(pid), Some(signal)) = (pid, Signal::from_named_raw(number)) {
+        let _ = kill_process(pid, signal); // fails if the command has changed its user
+    }
+}
+
+/// The console sends its events to all of its processes.
+#[cfg(not(unix))]
+fn pass_on(_: &Child, _: i32) {}

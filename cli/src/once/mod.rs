@@ -1,0 +1,170 @@
+//! `seafoam once`: runs a command on the first host that claims a name.
+
+mod command;
+mod endpoint;
+mod folder;
+mod own_member;
+
+use std::ffi::OsString;
+use std::io::IsTerminal;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use tokio::time::Instant;
+
+use crate::client::Address;
+use crate::config::Source;
+use crate::outcome::{Failure, NO, Outcome, REFUSED, UNREACHABLE};
+use crate::query::seconds;
+use command::{FAILED, Signals};
+use own_member::OwnMember;
+
+/// Exit code if the claim is not decided in time, as of `timeout`.
+const UNDECIDED: u8 = 124;
+
+/// Shown below the help.
+pub const HELP: &str = "\
+The command runs at most once for each NAME: if it fails, or its host crashes, no other host repeats
+it. Put the date into the name, as in nightly-$(date +%F).
+
+The node at --admin claims the name, or else a node of the same cluster at the default address. If
+there is none, this command starts a member; --help lists an option for each configuration key.
+
+Exit codes: that of the command, 128 and the number of the signal that ended it, or
+  0    another caller has claimed the name
+  2    wrong usage or configuration
+  124  the claim was not decided in time (--timeout); the command did not run here
+  125  the member failed or refused; the command did not run here
+  126  the command cannot be run
+  127  the command was not found";
+
+/// Options of `seafoam once`.
+#[derive(Args, Debug)]
+pub struct Once {
+    /// Name of this run of the command, the same on all hosts
+    #[arg(value_name = "NAME", value_parser = name)]
+    claim: String,
+
+    /// Time for which the name stays claimed, such as 90s, 10m, 12h or 7d [default: 35d]
+    #[arg(long, value_name = "TIME", value_parser = span)]
+    remember: Option<Duration>,
+
+    /// End with code 124 if the claim is not decided within this time
+    #[arg(long, value_name = "SECONDS", default_value = "60", value_parser = seconds)]
+    timeout: Duration,
+
+    /// If this command is a lighthouse: maximum time for which it stays for those that are late
+    #[arg(long, value_name = "SECONDS", default_value = "60", value_parser = seconds)]
+    linger: Duration,
+
+    /// Ask the node with this endpoint, and start no member: host:port or unix:/path/of/socket
+    #[arg(long, value_name = "ADDRESS", env = "SEAFOAM_ADMIN_ADDRESS")]
+    admin: Option<Address>,
+
+    /// File with the token of the endpoint, which a node beyond loopback asks for
+    #[arg(long, value_name = "FILE", env = "SEAFOAM_ADMIN_TOKEN_FILE")]
+    token_file: Option<PathBuf>,
+
+    #[command(flatten)]
+    source: Source,
+
+    /// Command to run, and its arguments
+    #[arg(last = true, required = true, value_name = "COMMAND")]
+    command: Vec<OsString>,
+}
+
+/// What to claim, and until when.
+struct Claim<'a> {
+    name: &'a str,
+    remember: Option<Duration>,
+    deadline: Instant,
+}
+
+impl Claim<'_> {
+    fn time_left(&self) -> Duration {
+        self.deadline.saturating_duration_since(Instant::now())
+    }
+}
+
+impl Once {
+    pub async fn run(self) -> Outcome {
+        let mut signals = Signals::open()?;
+        let mut member = None;
+        let won = tokio::select! {
+            won = self.claim(&mut member) => won.map_err(not_run),
+            code = signals.ending() => Err(Failure::new(code, "")),
+        };
+        let Some(member) = member else { return self.act(won?, &mut signals).await };
+        if won.is_err() || !member.is_voter() {
+            member.stop().await;
+            return self.act(won?, &mut signals).await;
+        }
+        let linger = member.linger(self.linger);
+        let outcome = self.act(won?, &mut signals).await;
+        if !signals.has_ended() {
+            tokio::select! {
+                () = linger => {}
+                _ = signals.ending() => {}
+            }
+        }
+        member.stop().await;
+        outcome
+    }
+
+    /// Claims the name. Leaves the member in `member` if it has started one.
+    async fn claim(&self, member: &mut Option<OwnMember>) -> Outcome<bool> {
+        let deadline = Instant::now() + self.timeout;
+        let claim = Claim { name: &self.claim, remember: self.remember, deadline };
+        let token_file = self.token_file.as_deref();
+        if let Some(address) = &self.admin {
+            return endpoint::claim(&endpoint::named(address, token_file)?, &claim).await;
+        }
+        let config = self.source.load()?.config;
+        match endpoint::find(&config, token_file).await? {
+            Some(client) => endpoint::claim(&client, &claim).await,
+            None => own_member::claim(config, &claim, member).await,
+        }
+    }
+
+    async fn act(&self, has_won: bool, signals: &mut Signals) -> Outcome {
+        if has_won {
+            return command::run(&self.command, signals).await;
+        }
+        // Cron sends all output by mail.
+        if std::io::stderr().is_terminal() {
+            eprintln!(
+                "seafoam: {:?} is claimed already: the command does not run here",
+                self.claim
+            );
+        }
+        Ok(0)
+    }
+}
+
+/// Gives a failure an exit code that commands rarely use themselves.
+fn not_run(failure: Failure) -> Failure {
+    let exit = match failure.exit {
+        NO => UNDECIDED,
+        UNREACHABLE | REFUSED => FAILED,
+        _ => return failure,
+    };
+    Failure::new(exit, format!("{failure}\nthe command did not run on this host"))
+}
+
+fn name(text: &str) -> Result<String, String> {
+    let most = seafoam::limits::CLAIM_NAME_BYTES;
+    let fits = (1..=most).contains(&text.len());
+    fits.then(|| text.to_owned()).ok_or_else(|| format!("expected 1 to {most} bytes"))
+}
+
+/// Reads a duration with a unit, or in seconds.
+fn span(text: &str) -> Result<Duration, String> {
+    let units = [('s', 1.0), ('m', 60.0), ('h', 3600.0), ('d', 86_400.0)];
+    let split = units.iter().find_map(|(unit, secs)| Some((text.strip_suffix(*unit)?, *secs)));
+    let (number, unit) = split.unwrap_or((text, 1.0));
+    let span =
+        number.parse::<f64>().ok().and_then(|it| Duration::try_from_secs_f64(it * unit).ok());
+    span.filter(|span| seafoam::limits::CLAIM_REMEMBER_RANGE.contains(span))
+        .ok_or_else(|| "expected 1s to 3650d: a number with the unit s, m, h or d".to_owned())
+}

@@ -1,0 +1,198 @@
+//! Claims a name through a member that runs in this process.
+//!
+//! Another process of this host can have the configured port or `state_dir`: a second job that cron
+//! has started at the same time, or a service. Then this one joins as a *guest*, with any port and
+//! no disk, and tries the configured member again from time to time.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use seafoam::api::value::split_host;
+use seafoam::{Cluster, Config, Error, ErrorCode, LogLevel, Node, Settings};
+use tokio::time::{Instant, sleep};
+
+use super::{Claim, folder};
+use crate::client::encoded;
+use crate::member;
+use crate::outcome::{Failure, NO, Outcome};
+
+/// Tag of each member that this command starts, with one of the following values.
+const TAG: &str = "seafoam.once";
+const WAITING: &str = "waiting";
+const DECIDED: &str = "decided";
+/// Interval between two looks at the members or at the lock of the folder.
+const LOOK: Duration = Duration::from_millis(25);
+/// Time after which a guest tries the configured member again.
+const GUEST_TIME: Duration = Duration::from_secs(4);
+/// Maximum time for which a voter stays for undecided callers, after it has stayed for late voters.
+const LAST_CALLERS: Duration = Duration::from_secs(5);
+
+pub struct OwnMember {
+    cluster: Cluster,
+}
+
+/// Claims a name. The member stays in `member`, even if the call is cancelled.
+pub async fn claim(
+    config: Config,
+    claim: &Claim<'_>,
+    member: &mut Option<OwnMember>,
+) -> Outcome<bool> {
+    let has_own_folder = config.resolve()?.state_dir.is_none();
+    let (mut config, settings) = prepare(config)?;
+    let has_voters = has_voters(&settings);
+    // Without voters, only members that stay can remember a claim for other hosts.
+    let is_local = settings.listen_ip.is_loopback() && settings.initial_hosts.is_empty();
+    loop {
+        let error = match Cluster::start(config.clone()).await {
+            Ok(cluster) => {
+                let own = member.insert(OwnMember { cluster });
+                return own.claim(claim, claim.time_left(), !has_voters && !is_local).await;
+            }
+            Err(error) if !is_in_use(&error) => return Err(error.into()),
+            Err(error) if claim.time_left().is_zero() => {
+                return Err(Failure::new(NO, error.message()));
+            }
+            Err(error) => error,
+        };
+        if !has_voters && error.code() == ErrorCode::AddressInUse {
+            config = with_any_port(config, &settings)?;
+        } else if !has_voters && has_own_folder {
+            sleep(LOOK).await; // another call of this command has it until its claim is decided
+        } else {
+            let guest = with_any_port(config.clone(), &settings)?.state_dir("");
+            let guest = member.insert(OwnMember { cluster: member::start(guest).await? });
+            match guest.claim(claim, claim.time_left().min(GUEST_TIME), !has_voters).await {
+                Err(failure) if failure.exit == NO && !claim.time_left().is_zero() => {}
+                outcome => return outcome,
+            }
+            guest.stop().await;
+            *member = None;
+        }
+    }
+}
+
+fn has_voters(settings: &Settings) -> bool {
+    !settings.lighthouses.is_empty() && !settings.fallback
+}
+
+fn is_in_use(error: &Error) -> bool {
+    let text = error.message();
+    error.code() == ErrorCode::AddressInUse
+        || (text.starts_with("state_dir") && text.contains("it is in use"))
+}
+
+/// Adapts the configuration to a member that lives for one claim.
+fn prepare(mut config: Config) -> Outcome<(Config, Settings)> {
+    let settings = config.resolve()?;
+    if settings.state_dir.is_none() {
+        let node = match (has_voters(&settings), &settings.name) {
+            (true, Some(name)) => format!("node-{}", encoded(name)),
+            (true, None) => format!("port-{}", settings.listen_port),
+            (false, _) => "local".to_owned(),
+        };
+        let folder = folder::of(&settings.cluster_name).map(|folder| folder.join(node));
+        let missing =
+            || Failure::usage("this user has no home in which to remember claims: set --state-dir");
+        config
+            .set("state_dir", folder.as_deref().and_then(|it| it.to_str()).ok_or_else(missing)?)?;
+    }
+    if !config.is_given("log_level") {
+        config = config.log_level(LogLevel::Warn);
+    }
+    if !has_voters(&settings) && settings.listen_ip.is_loopback() && !config.is_given("listen_port")
+    {
+        config = config.listen_port(0_u16); // leaves the default port to programs that stay
+    }
+    let tags = settings.get("tags")?;
+    let tags = [&*tags, &format!("{TAG}={WAITING}")].join(",");
+    config.set("tags", tags.trim_start_matches(','))?;
+    Ok((config.leader_eligible(false).admin_address("").admin_token_file(""), settings))
+}
+
+/// Returns the configuration of a member that does not collide with the configured one, and joins
+/// it.
+fn with_any_port(mut config: Config, settings: &Settings) -> Outcome<Config> {
+    let name = format!("once-{}-{}", std::process::id(), seafoam::now_millis());
+    if let Some((host, _)) = settings.advertise_address.as_deref().and_then(split_host) {
+        let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
+        config.set("advertise_address", &host)?;
+    }
+    // With port 0, a seed without a port would mean the default port.
+    let with_port = |seed: &String| match split_host(seed) {
+        Some((_, None)) if settings.listen_port != 0 && !seed.contains(':') => {
+            format!("{seed}:{}", settings.listen_port)
+        }
+        _ => seed.clone(),
+    };
+    let mut seeds: Vec<_> = settings.initial_hosts.iter().map(with_port).collect();
+    if settings.listen_port != 0 && !settings.listen_ip.is_unspecified() {
+        seeds.push(std::net::SocketAddr::new(settings.listen_ip, settings.listen_port).to_string());
+    }
+    Ok(config.name(name).listen_port(0_u16).is_lighthouse(false).initial_hosts(seeds))
+}
+
+fn is_waiting(node: &Arc<Node>) -> bool {
+    node.is_healthy() && node.tags.get(TAG).is_some_and(|state| state == WAITING)
+}
+
+impl OwnMember {
+    /// Claims a name. With `needs_service`, first waits for a member that is not such a command.
+    async fn claim(&self, claim: &Claim<'_>, time: Duration, needs_service: bool) -> Outcome<bool> {
+        let deadline = Instant::now() + time;
+        let is_service = |node: &Arc<Node>| !node.tags.contains_key(TAG);
+        while needs_service && !self.cluster.healthy_nodes()?.iter().any(is_service) {
+            if Instant::now() >= deadline {
+                let text = "found no member that stays and could remember the claim: start `seafoam \
+                            agent` on the hosts, or list the hosts in lighthouses";
+                return Err(Failure::new(NO, text));
+            }
+            sleep(LOOK).await;
+        }
+        let left = deadline.saturating_duration_since(Instant::now());
+        let has_won = self.cluster.claim_with(claim.name, claim.remember, Some(left)).await?;
+        // Nothing may keep a winner from its command. With the old tag, voters only stay longer.
+        let _ = self.cluster.set_tag(TAG, DECIDED);
+        Ok(has_won)
+    }
+
+    pub fn is_voter(&self) -> bool {
+        let is_listed = self.cluster.local_node().is_ok_and(|node| node.is_lighthouse);
+        is_listed && self.cluster.settings().is_ok_and(|settings| has_voters(&settings))
+    }
+
+    /// Returns a future that completes when no caller needs this voter any more: all voters have
+    /// appeared, or `time` has passed from now, and no member waits for a decision.
+    pub fn linger(&self, time: Duration) -> impl Future<Output = ()> + use<> {
+        let cluster = self.cluster.clone();
+        // A task, because voters come and go while the command runs.
+        let voters = tokio::spawn(tokio::time::timeout(time, all_voters_decided(cluster.clone())));
+        async move {
+            let _either_way = voters.await;
+            let deadline = Instant::now() + LAST_CALLERS;
+            let is_needed = || cluster.all_nodes().is_ok_and(|all| all.iter().any(is_waiting));
+            while is_needed() && Instant::now() < deadline {
+                sleep(LOOK).await;
+            }
+        }
+    }
+
+    pub async fn stop(&self) {
+        member::stop(&self.cluster).await;
+    }
+}
+
+/// Waits until each voter has been a member that waits for no decision.
+async fn all_voters_decided(cluster: Cluster) {
+    let entries = cluster.settings().map(|settings| settings.lighthouse_entries());
+    let mut missing: BTreeSet<_> = entries.into_iter().flatten().map(|entry| entry.name).collect();
+    while let Ok(nodes) = cluster.all_nodes() {
+        for node in nodes.iter().filter(|node| node.is_lighthouse && !is_waiting(node)) {
+            missing.remove(&*node.name);
+        }
+        if missing.is_empty() {
+            return;
+        }
+        sleep(LOOK).await;
+    }
+}

@@ -1,0 +1,28 @@
+//! Checks the rules of claims, and that breaking any of them gives a claim two winners.
+
+use seafoam_model::{BrokenClaimRule, Claim};
+
+#[test]
+fn one_caller_at_most_wins() {
+    for disks in [true, false] {
+        let (states, violated) = Claim { attempts: [3, 3], disks, broken: None }.explore();
+        println!("disks {disks}: {states} states");
+        assert!(violated.is_empty(), "{violated:?}");
+    }
+}
+
+#[test]
+fn each_broken_rule_gives_a_claim_two_winners() {
+    use BrokenClaimRule::{LateRelease, NoQuiet, NoSync, OldVotes, OneSource};
+    let rules = [
+        (NoSync, true),
+        (OldVotes, true),
+        (LateRelease, true),
+        (OneSource, false),
+        (NoQuiet, false),
+    ];
+    for (broken, disks) in rules {
+        let (_, violated) = Claim { attempts: [2, 2], disks, broken: Some(broken) }.explore();
+        assert_eq!(violated, ["one caller at most wins"], "{broken:?}");
+    }
+}

@@ -1,0 +1,62 @@
+//! The file of claims on a simulated disk, and the results of calls of `claim`.
+
+use std::collections::BTreeMap;
+
+use seafoam_proto::Time;
+use seafoam_proto::claims::{ClaimWrite, Memory, StoredClaims};
+use seafoam_proto::wire::{ClaimRow, RowId};
+
+use crate::host::Arrival;
+use crate::world::World;
+
+/// A file of claims. Its rows expire by the world's clock.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ClaimFile {
+    /// `None` if the file does not exist.
+    memory: Option<Memory>,
+    rows: BTreeMap<RowId, (u32, Time)>,
+}
+
+impl ClaimFile {
+    pub(crate) fn read(&self, now: Time) -> StoredClaims {
+        let row = |(id, (attempt, until)): (&RowId, &(u32, Time))| ClaimRow {
+            id: *id,
+            attempt: *attempt,
+            remaining: until.since(now),
+        };
+        let memory = self.memory.unwrap_or(Memory::New);
+        StoredClaims { memory, rows: self.rows.iter().map(row).collect() }
+    }
+
+    pub(crate) fn write(&mut self, now: Time, write: &ClaimWrite) {
+        if write.replaces {
+            *self = Self { memory: Some(write.claims.memory), rows: BTreeMap::new() };
+        }
+        for row in &write.claims.rows {
+            self.rows.insert(row.id, (row.attempt, now + row.remaining));
+        }
+    }
+}
+
+impl World {
+    /// Collects the results of a node's claims, and starts its next write. A write is lost if the
+    /// process ends before it is complete.
+    pub(crate) fn settle_claims(&mut self, node: usize) {
+        let Some(host) = self.hosts.get_mut(node) else { return };
+        let (now, run) = (host.clock.at(self.now), host.runs);
+        let Some(engine) = &mut host.engine else { return };
+        self.claimed.extend(std::iter::from_fn(|| engine.poll_claim()));
+        if let Some(write) = engine.poll_claim_write(now) {
+            let at = self.now + self.leaders.disk_time;
+            self.post(at, node, Arrival::ClaimsWritten { run, write });
+        }
+    }
+
+    /// Removes the rows from a host's file of claims without a trace, as a disk does that has only
+    /// pretended to sync them.
+    pub fn lose_synced_claims(&mut self, node: usize) {
+        if let Some(host) = self.hosts.get_mut(node) {
+            host.disk.claims.rows.clear();
+        }
+    }
+}

@@ -1,0 +1,289 @@
+//! Runs one seed of claims: the nodes of a random cluster claim the same names under faults.
+//!
+//! No name may have a second winner while it is remembered. After the faults, each new name must
+//! have exactly one winner, and every call must be decided.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use seafoam_proto::Config;
+
+use crate::network::Delay;
+use crate::random::Random;
+use crate::world::World;
+
+/// Number of faults, or of times without one.
+const ROUNDS: usize = 120;
+const TIMEOUT: Duration = Duration::from_secs(20);
+/// Time for which most names are remembered: longer than a run.
+const LONG: Duration = Duration::from_secs(86_400);
+/// Time after the faults until every call must be decided.
+const HEALING: Duration = Duration::from_secs(45);
+/// Without voters, the minimum time between two changes of the members.
+const CALM: Duration = Duration::from_secs(8);
+
+/// Who keeps the claims. Each kind gets the faults that its promise covers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Keepers {
+    /// Voters with disks: any crashes, cuts and changes of the list.
+    Disks,
+    /// Voters without disks: any cuts, and restarts that leave a majority with its memory.
+    Memory,
+    /// No voters: joins, leaves and crashes, one at a time, and no cuts.
+    Members,
+    /// As `Disks`, but a restart loses rows that were synced. This must lead to second winners.
+    LyingDisks,
+}
+
+/// Result of one seed.
+#[derive(Debug)]
+pub struct Outcome {
+    /// The random cluster.
+    pub drawn: String,
+    /// Virtual time in hours, multiplied by the number of nodes.
+    pub node_hours: f64,
+    /// Number of calls that returned true, false and an error, and of changes of the list.
+    pub counts: Vec<(&'static str, usize)>,
+    /// What went wrong.
+    pub violations: Vec<String>,
+    /// Hash of all packets, events and changes of member tables, with their times.
+    pub trace: u64,
+}
+
+struct Call {
+    name: String,
+    began: seafoam_proto::Time,
+    remember: Duration,
+    result: Option<seafoam_proto::Result<bool>>,
+}
+
+struct Run {
+    world: World,
+    random: Random,
+    keepers: Keepers,
+    nodes: usize,
+    voters: usize,
+    /// By ticket.
+    calls: Vec<Call>,
+    /// The time until which each name that was won must not be won again.
+    taken: BTreeMap<String, seafoam_proto::Time>,
+    /// Time of the last change of the members.
+    changed: seafoam_proto::Time,
+    violations: Vec<String>,
+}
+
+/// Runs one seed. It determines the kind of keepers.
+#[must_use]
+pub fn run(seed: u64) -> Outcome {
+    let kinds = [Keepers::Disks, Keepers::Memory, Keepers::Disks, Keepers::Members];
+    run_with(seed, kinds[(seed % 4) as usize])
+}
+
+/// Runs one seed with the given keepers.
+#[must_use]
+#[allow(clippy::cast_precision_loss)] // figures for people
+pub fn run_with(seed: u64, keepers: Keepers) -> Outcome {
+    let mut run = Run::start(seed, keepers);
+    let (nodes, voters, loss) = (run.nodes, run.voters, run.world.network.loss_permille);
+    let drawn = format!("{keepers:?}, {nodes} nodes, {voters} voters, loss {loss} permille");
+    for round in 0..ROUNDS {
+        run.fault();
+        run.claim_some(round);
+        let pause = run.random.span(Duration::ZERO, Duration::from_millis(1500));
+        run.advance(pause);
+    }
+    run.heal();
+    let count = |wanted| {
+        let results = run.calls.iter().filter_map(|call| call.result.as_ref());
+        results.filter(|result| result.as_ref().ok().copied() == wanted).count()
+    };
+    let changes = (0..nodes).filter_map(|node| run.world.list_version(node)).max().unwrap_or(0);
+    let counts = vec![
+        ("won", count(Some(true))),
+        ("lost", count(Some(false))),
+        ("undecided", count(None)),
+        ("changes of the list", changes as usize),
+    ];
+    let node_hours = run.world.now.0 as f64 / 3.6e9 * nodes as f64;
+    Outcome { drawn, node_hours, counts, trace: run.world.trace(), violations: run.violations }
+}
+
+impl Run {
+    fn start(seed: u64, keepers: Keepers) -> Self {
+        let mut random = Random::new(seed);
+        let voters = match keepers {
+            Keepers::Disks | Keepers::LyingDisks => [1, 2, 3, 3, 3, 5][random.place(6)],
+            Keepers::Memory => [3, 5][random.place(2)],
+            Keepers::Members => 0,
+        };
+        let nodes = voters.max(3) + 1 + random.place(4);
+        let list: Vec<_> = (0..voters).map(|node| World::address(node).to_string()).collect();
+        let config = Config::new().insecure(true).listen_ip("10.0.0.0").lighthouses(list);
+        let mut world = World::new(seed, config.leader_lease_millis(1000_u32));
+        if matches!(keepers, Keepers::Disks | Keepers::LyingDisks) {
+            world.give_disks();
+            world.slow_disks(random.span(Duration::from_millis(1), Duration::from_millis(80)));
+        }
+        let slowest = Duration::from_millis([1, 10, 120][random.place(3)]);
+        world.network.delay = Delay::Uniform(slowest / 10, slowest);
+        world.network.loss_permille = random.below(if voters == 0 { 50 } else { 250 });
+        world.network.duplicate_permille = random.below(100);
+        world.network.reorder_permille = random.below(100);
+        world.network.reorder_by = Duration::from_millis(random.below(1500));
+        world.start_many(nodes);
+        if voters == 0 {
+            world.run(CALM);
+        }
+        let (calls, taken, violations, changed) = (vec![], BTreeMap::new(), vec![], world.now);
+        Self { world, random, keepers, nodes, voters, calls, taken, changed, violations }
+    }
+
+    fn claim(&mut self, node: usize, name: String, remember: Duration) {
+        if self.world.is_held_up(node) {
+            return;
+        }
+        let (ticket, began) = (self.calls.len() as u64, self.world.now);
+        let call = |engine: &mut seafoam_proto::Engine, now| {
+            engine.claim(now, &name, (remember, TIMEOUT), ticket)
+        };
+        if self.world.command(node, call) == Some(Ok(())) {
+            self.calls.push(Call { name, began, remember, result: None });
+        }
+    }
+
+    /// Lets several callers claim a new name, an old one, and one that expires soon.
+    fn claim_some(&mut self, round: usize) {
+        let short = self.random.below(3);
+        let names = [
+            (format!("job {round}"), LONG),
+            (format!("job {}", self.random.place(round)), LONG),
+            (format!("short {short}"), Duration::from_secs(1 + 4 * short)),
+        ];
+        for (name, remember) in names {
+            for _ in 0..self.random.below(5) {
+                let node = self.random.place(self.nodes);
+                self.claim(node, name.clone(), remember);
+            }
+        }
+    }
+
+    /// Advances the time, and checks each result at the moment at which it appears.
+    fn advance(&mut self, span: Duration) {
+        let end = self.world.now + span;
+        loop {
+            for (ticket, result) in std::mem::take(&mut self.world.claimed) {
+                let Some(call) = self.calls.get_mut(ticket as usize) else { continue };
+                // The clocks of the keepers run up to 0.1 % fast.
+                let until = call.began + call.remember.mul_f64(0.999);
+                let now = self.world.now;
+                if result == Ok(true) && self.taken.insert(call.name.clone(), until) > Some(now) {
+                    self.violations.push(format!("{now:?}: {:?} has a second winner", call.name));
+                }
+                call.result = Some(result);
+            }
+            if self.world.now >= end {
+                break;
+            }
+            self.world.step_until(end);
+        }
+        self.world.seen.clear();
+    }
+
+    fn restart(&mut self, node: usize) {
+        if self.keepers == Keepers::LyingDisks {
+            self.world.lose_synced_claims(node);
+        }
+        let seeds: Vec<_> = (0..self.nodes).collect();
+        self.world.restart(node, &seeds);
+    }
+
+    /// Returns whether the promise covers the end of a node's process at this moment.
+    fn may_end(&self, node: usize) -> bool {
+        let remembers = |voter: &usize| {
+            *voter != node && self.world.engine(*voter).is_some_and(|it| it.votes_on_claims())
+        };
+        match self.keepers {
+            Keepers::Disks | Keepers::LyingDisks => true,
+            Keepers::Memory => (0..self.voters).filter(remembers).count() > self.voters / 2,
+            Keepers::Members => (0..self.nodes).all(|other| self.world.engine(other).is_some()),
+        }
+    }
+
+    fn fault(&mut self) {
+        let (node, other) = (self.random.place(self.nodes), self.random.place(self.nodes));
+        let stopped = (0..self.nodes).find(|node| self.world.engine(*node).is_none());
+        if self.keepers == Keepers::Members {
+            return self.change_members(node, stopped);
+        }
+        match self.random.below(20) {
+            0..=2 if self.may_end(node) => self.restart(node),
+            3 if self.may_end(node) => self.world.crash(node),
+            4 | 5 => stopped.into_iter().for_each(|node| self.restart(node)),
+            6 => self.world.network.partition(&[node], &(0..self.nodes).collect::<Vec<_>>()),
+            7 => self.world.network.partition(&[node], &[other]),
+            8 => self.world.network.cut_one_way(node, other),
+            9..=11 => self.world.network.heal(),
+            12 => self.world.pause(node, Duration::from_millis(self.random.below(5000))),
+            13 => {
+                let rate = 900 - i64::try_from(self.random.below(1800)).unwrap_or_default();
+                self.world.set_clock(node, Duration::ZERO, rate);
+            }
+            14..=17 if self.keepers != Keepers::Memory => self.change_list(node),
+            _ => {}
+        }
+    }
+
+    /// Adds a node to the voters, or removes it.
+    fn change_list(&mut self, node: usize) {
+        let Some((leader, _)) = self.world.leading().next() else { return };
+        let mut list = self.world.listed(leader).unwrap_or_default();
+        match list.iter().position(|voter| *voter == node) {
+            Some(place) => drop(list.remove(place)),
+            None => list.push(node),
+        }
+        let _may_be_refused = self.world.relist(leader, &list);
+    }
+
+    fn change_members(&mut self, node: usize, stopped: Option<usize>) {
+        if self.world.now.since(self.changed) < CALM {
+            return;
+        }
+        self.changed = self.world.now;
+        let left = (0..self.nodes).find(|node| self.world.has_left(*node));
+        match (stopped.or(left), self.random.below(3)) {
+            (Some(absent), _) => self.restart(absent),
+            (None, 0) => self.restart(node),
+            (None, 1) => self.world.crash(node),
+            (None, _) => drop(self.world.command(node, |engine, now| engine.leave(now))),
+        }
+    }
+
+    /// Ends all faults. Then all nodes claim a new name, and one claims each name that was won.
+    fn heal(&mut self) {
+        self.world.network.calm();
+        self.world.wake_all();
+        self.advance(CALM);
+        for node in 0..self.nodes {
+            if self.world.engine(node).is_none() || self.world.has_left(node) {
+                self.restart(node);
+            }
+        }
+        self.advance(HEALING);
+        let first = self.calls.len();
+        (0..self.nodes).for_each(|node| self.claim(node, "last".to_owned(), LONG));
+        for name in self.taken.keys().cloned().collect::<Vec<_>>() {
+            let node = self.random.place(self.nodes);
+            self.claim(node, name, LONG);
+        }
+        self.advance(TIMEOUT + Duration::from_secs(1));
+        for call in &self.calls[first..] {
+            if !matches!(call.result, Some(Ok(_))) {
+                self.violations
+                    .push(format!("{:?} after the faults: {:?}", call.name, call.result));
+            }
+        }
+        if !self.taken.contains_key("last") {
+            self.violations.push("a new name has no winner after the faults".to_owned());
+        }
+    }
+}
