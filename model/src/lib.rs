@@ -15,6 +15,7 @@ mod election;
 mod explore;
 mod small;
 mod state;
+mod will;
 mod work;
 
 pub use bounds::{Bounds, Change};
@@ -23,4 +24,5 @@ pub use election::{Election, Fate, Step};
 pub use explore::{Found, explore};
 pub use seafoam_proto::election::rules::Flaws;
 pub use state::{Fault, State};
+pub use will::{BrokenWillRule, COMPLETE_NOTE, ONE_LEADER, WillState, WillStep, Wills};
 pub use work::{BrokenRule, Incident, Work, WorkState, WorkStep};

@@ -3,7 +3,9 @@
 
 use std::process::ExitCode;
 
-use seafoam_model::{Incident, Work, broken, broken_at_length, explore, rules, rules_at_length};
+use seafoam_model::{
+    Incident, Wills, Work, broken, broken_at_length, explore, rules, rules_at_length,
+};
 
 #[expect(clippy::print_stdout, reason = "its output is its purpose")]
 fn main() -> ExitCode {
@@ -29,6 +31,13 @@ fn main() -> ExitCode {
         let (states, violated) = Work { ticks: 4, asks: 5, incident, broken: None }.explore();
         failed += u32::from(!violated.is_empty());
         println!("model: {name}: {violated:?} of the properties fail in {states} states");
+    }
+    let wills = Wills { ticks: 4, permits: 2, witnesses: 2, broken: None };
+    if only.is_empty() || only.iter().any(|word| "last wills".contains(word.as_str())) {
+        println!("model: last wills ...");
+        let (states, violated) = wills.explore(None);
+        failed += u32::from(!violated.is_empty());
+        println!("model: last wills: {violated:?} of the properties fail in {states} states");
     }
     if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }

@@ -54,6 +54,10 @@ export interface Settings {
   preferDatacenters: number[]
   /** Duration of a leader's lease without renewal, in milliseconds. Environment: `SEAFOAM_LEADER_LEASE_MILLIS`. Default: `3000`. Takes a whole number from 500 to 600000. */
   leaderLeaseMillis: number
+  /** Let another member on this host report the end of this process, so that its leadership and exclusive work move at once, and do the same for others. Linux only. Environment: `SEAFOAM_LAST_WILL`. Default: `true`. Takes true or false. */
+  lastWill: boolean
+  /** Report the end of this process only when its child processes have ended too. They inherit a file descriptor for this. Environment: `SEAFOAM_LAST_WILL_AWAITS_CHILDREN`. Default: `false`. Takes true or false. */
+  lastWillAwaitsChildren: boolean
   /** Directory for what must survive a restart: addresses of members, learned lighthouses, and the highest term of a lighthouse. Not shared with another node. Environment: `SEAFOAM_STATE_DIR`. Default: `not set`. Takes a path. */
   stateDir: string
   /** Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown. Environment: `SEAFOAM_KEYS`. Default: `not set`. Takes 32-byte keys in base64 or hexadecimal with commas between. */

@@ -201,4 +201,10 @@ export interface Stats {
   readonly groupMembersStuck: number
   /** Messages and other events of groups that this program failed to handle. A counter. */
   readonly groupFailures: number
+  /** 1 while another member on this host keeps the last will of this node, otherwise 0. A gauge. */
+  readonly willDeposited: number
+  /** Last wills that this node sent, because a process on its host had ended. A counter. */
+  readonly willsExecuted: number
+  /** Last wills ignored: malformed, not authentic, or too many. A counter. */
+  readonly willsRefused: number
 }

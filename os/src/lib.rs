@@ -24,6 +24,7 @@ mod sleep;
 mod system;
 #[cfg(unix)]
 mod unix;
+pub mod will;
 
 pub use system::Descriptor;
 

@@ -34,6 +34,7 @@ pub mod time;
 mod timers;
 mod token_bucket;
 mod unicast;
+pub mod will;
 mod window;
 pub mod wire;
 

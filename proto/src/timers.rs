@@ -51,6 +51,10 @@ pub(crate) enum Timer {
     Election,
     /// Checks again a link that may work in one direction only.
     Link(MemberId),
+    /// Checks the witness of this node's will, or looks for one.
+    Will,
+    /// Repeats the wills of processes that have ended.
+    Ended,
     /// Asks members for their keys again.
     KeySurvey(u64),
     /// Reports a leave whose last broadcasts have not arrived in time.

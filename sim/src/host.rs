@@ -9,6 +9,7 @@ use seafoam_proto::{Engine, StreamFailure, TcpProbeResult, Time, Transmit};
 use seafoam_proto::{Node, NodeStatus};
 
 use crate::connections::AtEnd;
+use crate::wills::{Local, LocalSockets};
 use crate::world::World;
 
 /// Number of datagrams that a kernel buffers for a process that does not read. The usual buffer of
@@ -71,6 +72,11 @@ pub(crate) enum Arrival {
         number: u64,
         end: usize,
         what: AtEnd,
+    },
+    /// Something happens on the local connection with this number.
+    Local {
+        number: u64,
+        what: Local,
     },
     /// The timer for contacting the seeds has expired.
     Contact {
@@ -170,6 +176,7 @@ pub(crate) struct Host {
     pub(crate) moves: u8,
     /// Tokens of the TCP exchanges and probes that this process started and that have not ended.
     pub(crate) exchanges: BTreeSet<u64>,
+    pub(crate) local: LocalSockets,
     /// The disk. Its content survives the process.
     pub(crate) disk: Disk,
     /// Term of the lease that the engine reported last, and the end of the lease by this host's

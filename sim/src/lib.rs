@@ -37,6 +37,7 @@ pub mod swarm_options;
 #[cfg(feature = "command")]
 pub mod swarm_work;
 mod trace;
+mod wills;
 mod world;
 
 pub use cluster::{Cluster, Options};

@@ -186,6 +186,7 @@ impl World {
             | Arrival::ListPersisted { .. }
             | Arrival::Moved { .. }
             | Arrival::Connection { .. }
+            | Arrival::Local { .. }
             | Arrival::Contact { .. } => node,
         };
         let address = self.current_address(whose);
@@ -236,6 +237,7 @@ impl World {
             Arrival::Connection { number, end, what } => {
                 self.handle_at_end(node, number, end, what);
             }
+            Arrival::Local { number, what } => self.handle_local(node, number, what),
             Arrival::Contact { run, pause } => self.contact(node, run, pause),
         }
         self.settle(node);
@@ -256,6 +258,7 @@ impl World {
             }
             Arrival::Datagram { .. }
             | Arrival::Connection { .. }
+            | Arrival::Local { .. }
             | Arrival::Answer { .. }
             | Arrival::Knock { .. }
             | Arrival::KnockAccepted { .. }
@@ -318,8 +321,8 @@ impl World {
 
     /// Processes all outputs of an engine.
     pub(crate) fn settle(&mut self, node: usize) {
-        let Some(host) = self.hosts.get_mut(node) else { return };
-        let Host { engine: Some(engine), .. } = host else { return };
+        self.update_will(node);
+        let Some(Host { engine: Some(engine), .. }) = self.hosts.get_mut(node) else { return };
         let mut transmits = Vec::new();
         self.trace.begin(self.now, node);
         while let Some(transmit) = engine.poll_transmit() {

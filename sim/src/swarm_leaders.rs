@@ -163,6 +163,7 @@ impl Swarm {
         if disks {
             world.give_disks();
         }
+        world.share_machines(nodes_per_machine(seed));
         world.watch_election();
         let mut acts: Vec<_> = ACTS.iter().copied().filter(|_| r.chance(600)).collect();
         // Without disks, the wall clock keeps terms from being reused, so it must not go back.
@@ -397,4 +398,14 @@ impl Swarm {
 /// Returns the datacenter of a node.
 fn datacenter(node: usize, scopes: usize) -> u8 {
     1 + u8::try_from(node % scopes).unwrap_or_default()
+}
+
+/// Returns how many nodes share a machine. In two of three seeds, they give no wills.
+pub(crate) const fn nodes_per_machine(seed: u64) -> usize {
+    match seed % 12 {
+        2 | 5 => 2,
+        8 => 3,
+        11 => usize::MAX,
+        _ => 0,
+    }
 }

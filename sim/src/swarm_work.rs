@@ -55,6 +55,7 @@ pub fn run(seed: u64) -> Outcome {
     if has_disks {
         workers.world.give_disks();
     }
+    workers.world.share_machines(crate::swarm_leaders::nodes_per_machine(seed));
     workers.add(nodes);
     let loss = random.below(150);
     workers.world.network.loss_permille = loss;

@@ -68,6 +68,8 @@ pub struct World {
     pub(crate) slim: bool,
     /// Whether programs read the messages of their groups at once.
     pub(crate) reads_at_once: bool,
+    /// Number of nodes on each machine, or 0 if nodes give no wills.
+    pub(crate) nodes_per_machine: usize,
     running: usize,
     pub(crate) connections: Connections,
     pub(crate) settings: Settings,
@@ -105,6 +107,7 @@ impl World {
             keeps_ages: false,
             slim: false,
             reads_at_once: true,
+            nodes_per_machine: 0,
             running: 0,
             connections: Connections::default(),
             settings: resolved(config),
@@ -257,6 +260,7 @@ impl World {
         host.seeds = seeds.iter().copied().filter(|seed| *seed != node).collect();
         let run = host.runs;
         self.running += 1;
+        self.open_local_sockets(node);
         self.tell(node, started);
         self.contact(node, run, FIRST_PAUSE);
         self.settle(node);
@@ -272,6 +276,7 @@ impl World {
         let left = host.left;
         self.running -= 1;
         self.close_connections_of(node);
+        self.close_local_sockets(node);
         self.tell(node, Happening::Ended { left });
     }
 

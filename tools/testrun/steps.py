@@ -170,7 +170,7 @@ _UNIT = (
     Step(
         "models",
         "unit",
-        (*CARGO_TEST, *_tests("rules", "work")),
+        (*CARGO_TEST, *_tests("rules", "will", "work")),
         reads=cargo,
         timeout_s=5 * MINUTE,
     ),
@@ -335,7 +335,7 @@ _ON_SOCKETS = (
     Step(
         "engine on sockets",
         "network",
-        (*CARGO_TEST, *_tests("net*"), "--", "--test-threads=8"),
+        (*CARGO_TEST, *_tests("net*", "last_will"), "--", "--test-threads=8"),
         reads=cargo,
         timeout_s=_BUSY_S,
     ),

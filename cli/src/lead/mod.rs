@@ -96,7 +96,8 @@ impl Lead {
 
     /// Starts the member, and stops it at the end.
     async fn member(&self) -> Outcome<End> {
-        let config = self.source.load()?.config;
+        // The guard and the command outlive a member that is killed.
+        let config = self.source.load()?.config.last_will_awaits_children(true);
         let millis = config.resolve()?.leader_lease_millis;
         let lease = Duration::from_millis(millis.into());
         let times = Times::of(lease, self.grace)?;

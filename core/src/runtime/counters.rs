@@ -39,6 +39,7 @@ counters! {
     multicast_sent,
     multicast_ignored,
     resolve_failures,
+    wills_refused,
 }
 
 /// A counter that only rises.

@@ -21,11 +21,13 @@ use super::groups;
 use super::multicast::Multicast;
 use super::state::StateDir;
 use super::udp::CloseOnFork;
+use super::will::OwnWill;
 use super::writes::Writer;
 use crate::limits;
 use crate::log::logged;
 use crate::shared::Shared;
 use seafoam_proto::election::{ListFile, TermFile};
+use seafoam_proto::will::WillAction;
 use seafoam_proto::{Engine, StreamKind, Time, Transmit};
 
 /// Number of received datagrams after which the resulting packets are sent.
@@ -67,6 +69,9 @@ pub(super) struct Driver {
     free_buffers: Vec<Vec<u8>>,
     failing: LogLimiter,
     follower: Follower,
+    will: OwnWill,
+    /// Outputs for the will, which are completed before those in `out`.
+    will_out: Vec<WillAction>,
 }
 
 impl Driver {
@@ -77,6 +82,7 @@ impl Driver {
         multicast: Option<Arc<Multicast>>,
         state: Option<Arc<StateDir>>,
         follower: Follower,
+        will: OwnWill,
     ) -> Self {
         Self {
             shared,
@@ -101,6 +107,8 @@ impl Driver {
             free_buffers: Vec::new(),
             failing: LogLimiter::default(),
             follower,
+            will,
+            will_out: Vec::new(),
         }
     }
 
@@ -178,6 +186,9 @@ impl Driver {
             if wake.as_mut().poll(context).is_ready() {
                 return Poll::Ready(Woken::ByCommand);
             }
+            if self.will.poll(&self.shared, context).is_ready() {
+                return Poll::Ready(Woken::Otherwise);
+            }
             if self.alarm.poll(context).is_ready() {
                 self.alarm_time = Time::NEVER;
                 return Poll::Ready(Woken::Otherwise);
@@ -221,10 +232,11 @@ impl Driver {
         if bytes.len() > limits::DATAGRAM_BYTES {
             return;
         }
-        let Self { shared, out, free_buffers, .. } = self;
+        let Self { shared, out, will_out, free_buffers, .. } = self;
         shared.turn(|engine, now| {
             free_buffers.drain(..).for_each(|bytes| engine.recycle(bytes));
             engine.handle_datagram(now, from, bytes);
+            will_out.extend(std::iter::from_fn(|| engine.poll_will(now)));
             out.extend(std::iter::from_fn(|| engine.poll_transmit()));
         });
     }
@@ -241,16 +253,31 @@ impl Driver {
 
     /// Passes an input without a datagram to the engine, and sends the resulting packets.
     fn turn(&mut self, input: impl FnOnce(&mut Engine, Time)) {
-        let Self { shared, out, free_buffers, .. } = self;
+        let Self { shared, out, will_out, free_buffers, .. } = self;
         shared.turn(|engine, now| {
             free_buffers.drain(..).for_each(|bytes| engine.recycle(bytes));
             input(engine, now);
+            will_out.extend(std::iter::from_fn(|| engine.poll_will(now)));
             out.extend(std::iter::from_fn(|| engine.poll_transmit()));
         });
         self.send();
     }
 
+    /// Brings the will up to date. It must cover every permit before that leaves the process.
+    fn update_will(&mut self) {
+        let Self { shared, will, will_out, .. } = self;
+        while !will_out.is_empty() {
+            will_out.drain(..).for_each(|action| will.act(shared, action));
+            shared
+                .turn(|engine, now| will_out.extend(std::iter::from_fn(|| engine.poll_will(now))));
+        }
+        if will.forbids_packets() {
+            self.out.clear();
+        }
+    }
+
     fn send(&mut self) {
+        self.update_will();
         let mut out = std::mem::take(&mut self.out);
         for transmit in out.drain(..) {
             match transmit {

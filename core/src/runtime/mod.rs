@@ -32,6 +32,8 @@ mod stream;
 mod term;
 mod udp;
 mod unicast;
+mod will;
+mod witness;
 mod writes;
 
 use std::collections::BTreeSet;
@@ -147,9 +149,8 @@ async fn bring_up(
     let spawn_all = || {
         let udp = (sockets.udp, sockets.scope, sockets.alarm);
         let (heard, kept) = (multicast.clone(), state.clone());
-        let driver =
-            Driver::new(Arc::clone(&shared), udp, Arc::clone(&dialer), heard, kept, follower);
-        spawn(&shared, driver.run());
+        let (of, will) = (Arc::clone(&shared), will::start(&shared));
+        spawn(&shared, Driver::new(of, udp, dialer.clone(), heard, kept, follower, will).run());
         spawn(&shared, stream::listen(Arc::clone(&shared), sockets.tcp));
         spawn(&shared, expire_early_events(Arc::clone(&shared)));
         if let Some(multicast) = multicast {

@@ -202,6 +202,10 @@ config_table! {
         "Datacenters in which the leader should run, in order of preference. Does not affect safety.";
     leader_lease_millis: u32 = "3000", "SEAFOAM_LEADER_LEASE_MILLIS", Accepts::Range(500, 600_000), start, stands,
         "Duration of a leader's lease without renewal, in milliseconds.";
+    last_will: bool = "true", "SEAFOAM_LAST_WILL", Accepts::Bool, start, stands,
+        "Let another member on this host report the end of this process, so that its leadership and exclusive work move at once, and do the same for others. Linux only.";
+    last_will_awaits_children: bool = "false", "SEAFOAM_LAST_WILL_AWAITS_CHILDREN", Accepts::Bool, start, stands,
+        "Report the end of this process only when its child processes have ended too. They inherit a file descriptor for this.";
     state_dir: Option<String> = "", "SEAFOAM_STATE_DIR", Accepts::Path, start, stands,
         "Directory for what must survive a restart: addresses of members, learned lighthouses, and the highest term of a lighthouse. Not shared with another node.";
     keys: KeyList = "", "SEAFOAM_KEYS", Accepts::Keys, start, secret,

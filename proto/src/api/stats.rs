@@ -117,4 +117,7 @@ stats! {
     group_messages_missed: counter, "Messages that members of groups missed, because their programs did not read or they were cut off.";
     group_members_stuck: gauge, "Members of this node's groups whose programs have not read for a second although messages wait.";
     group_failures: counter, "Messages and other events of groups that this program failed to handle.";
+    will_deposited: gauge, "1 while another member on this host keeps the last will of this node, otherwise 0.";
+    wills_executed: counter, "Last wills that this node sent, because a process on its host had ended.";
+    wills_refused: counter, "Last wills ignored: malformed, not authentic, or too many.";
 }

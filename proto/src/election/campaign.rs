@@ -41,7 +41,7 @@ pub(super) struct Campaign {
     /// Whether a pre-vote succeeded, so that the next round needs none.
     pre_voted: bool,
     /// Whether a lighthouse reported a free lease since the last round began.
-    lease_free: bool,
+    pub(super) lease_free: bool,
     resend_at: Time,
     round_began: Time,
     /// Time of the last answer to Prepare in the open round; `round_began` if there is none.

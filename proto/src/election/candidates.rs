@@ -34,13 +34,14 @@ pub(super) fn key(ctx: &Context, member: &Member) -> Key {
 impl Election {
     /// Returns the members that may lead.
     pub(super) fn candidates<'a>(
-        &self,
+        &'a self,
         ctx: &'a Context,
     ) -> impl Iterator<Item = (MemberId, &'a Member)> + use<'a> {
         let scope = self.scope;
         ctx.members.iter().filter(move |(_, member)| {
             let in_scope = scope == NO_DATACENTER || member.datacenter == scope;
-            in_scope && member.status == Status::Alive && member.candidacy.eligible
+            let is_alive = member.status == Status::Alive && !self.ended.contains(member.short_id);
+            in_scope && is_alive && member.candidacy.eligible
         })
     }
 

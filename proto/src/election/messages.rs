@@ -25,7 +25,7 @@ pub(super) fn owner_of(ctx: &Context, id: MemberId) -> Option<Owner> {
 }
 
 /// Returns the process of this node.
-pub(super) fn own_owner(ctx: &Context) -> Owner {
+pub(crate) fn own_owner(ctx: &Context) -> Owner {
     // The local node is always in the table.
     owner_of(ctx, SELF).unwrap_or_default()
 }
@@ -134,7 +134,7 @@ impl Election {
             ElectionMessage::Prepare(prepare) if is_owner => {
                 self.on_prepare(ctx, now, local, sender, prepare);
             }
-            ElectionMessage::Accept(accept) if is_owner => {
+            ElectionMessage::Accept(accept) if is_owner && !self.has_ended(ctx, sender) => {
                 self.on_accept(ctx, now, local, sender, accept);
             }
             ElectionMessage::Release { ballot, successor } if is_owner => {

@@ -7,6 +7,7 @@
 mod announcement;
 mod campaign;
 mod candidates;
+mod ended;
 mod lighthouse_list;
 mod list_change;
 mod list_file;
@@ -27,6 +28,7 @@ use std::sync::Arc;
 
 pub(crate) use lighthouse_list::refused;
 pub use list_file::{AcceptedList, ListFile};
+pub(crate) use messages::own_owner;
 pub(crate) use succession::Inheritance;
 pub use term_file::{StoredTerm, TermFile};
 pub(crate) use transfer::not_leader;
@@ -43,6 +45,7 @@ use crate::timers::Timer;
 use crate::wire::{ElectionMessage, NO_DATACENTER};
 use announcement::LeaderAnnouncements;
 use campaign::Campaign;
+use ended::EndedProcesses;
 use lighthouse_list::LighthouseList;
 use rules::{Timing, majority};
 use voter::Voter;
@@ -66,6 +69,7 @@ pub(crate) struct Election {
     /// `None` if this node is not a lighthouse of the list.
     voter: Option<Voter>,
     announcements: LeaderAnnouncements,
+    ended: EndedProcesses,
     /// Messages from this node to itself.
     own_messages: VecDeque<(ElectionMessage, Arc<[u8]>)>,
     list: LighthouseList,
@@ -130,6 +134,7 @@ impl Election {
             voter: index_of(&voters, &me.name).map(|index| Voter::new(now, index, &timing)),
             campaign: Campaign::new(now),
             announcements: LeaderAnnouncements::default(),
+            ended: EndedProcesses::default(),
             own_messages: VecDeque::new(),
             list: LighthouseList::new(now, entries),
             configuration_warned: None,
@@ -160,6 +165,7 @@ impl Election {
     /// Does everything that is due.
     pub(crate) fn on_timer(&mut self, ctx: &mut Context, now: Time, local: LocalState) -> Effects {
         self.detect_voter_pause(ctx, now);
+        self.ended.expire(now);
         self.recovery_tick(ctx, now);
         self.campaign_tick(ctx, now, local);
         self.list_tick(ctx, now);

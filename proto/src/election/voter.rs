@@ -24,7 +24,7 @@ const PREPARES_PER_SECOND: u32 = 50;
 /// Time for which the successor of a leader is the only one that gets promises.
 const RESERVATION: Duration = Duration::from_secs(2);
 /// Number of candidates that a lighthouse informs when a leader gives up its lease.
-const INFORMED_CANDIDATES: usize = 3;
+pub(super) const INFORMED_CANDIDATES: usize = 3;
 
 /// The state of this lighthouse that the rules do not need.
 pub(super) struct Voter {

@@ -66,6 +66,7 @@ use crate::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::{Timer, Timers};
 use crate::unicast::Unicast;
+use crate::will::Wills;
 use crate::wire::{Candidacy, Identity, MemberRecord, Status};
 use absence::Absence;
 use awareness::Awareness;
@@ -121,6 +122,8 @@ pub struct Engine {
     /// `None` in an unencrypted cluster.
     channel: Option<Box<SecureChannel>>,
     key_rotation: KeyRotation,
+    /// `None` unless the driver has local sockets for wills.
+    wills: Option<Box<Wills>>,
     /// `None` if there is no election.
     election: Option<Box<Election>>,
     /// The two members that were heard last, newest first, and when. Two are enough to tell when
@@ -167,10 +170,9 @@ impl Engine {
             ..MemberRecord::bare(identity, address, Status::Alive)
         };
         let cluster_tag = hash::cluster_tag(&settings.cluster_name);
-        let ring = KeyRing::new(&settings.keys);
-        let channel = (!ring.is_empty()).then(|| {
-            Box::new(SecureChannel::new(now, ring, (cluster_tag, &settings.cluster_name), entropy))
-        });
+        let cluster = (cluster_tag, settings.cluster_name.as_str());
+        let secure = |ring| Box::new(SecureChannel::new(now, ring, cluster, entropy));
+        let channel = Some(KeyRing::new(&settings.keys)).filter(|it| !it.is_empty()).map(secure);
         let mut engine = Self {
             ctx: Context {
                 settings: with_room(settings, channel.is_some()),
@@ -211,6 +213,7 @@ impl Engine {
             quorum,
             channel,
             key_rotation: KeyRotation::default(),
+            wills: None,
             election,
             heard: [(SELF, Time::ZERO); 2],
             no_verdicts_until: Time::ZERO,
@@ -295,6 +298,8 @@ impl Engine {
                 Timer::Answer(to) => self.answer_announcement(now, to),
                 Timer::Election => self.election_tick(now),
                 Timer::Link(id) => self.link_timer(now, id),
+                Timer::Will => self.will_timer(now),
+                Timer::Ended => self.send_wills(now),
                 Timer::KeySurvey(ticket) => self.advance_key_survey(now, ticket),
                 Timer::PendingLeave => self.pending_leave_timer(now),
                 Timer::Validity => self.update_quorum(now),
@@ -369,6 +374,7 @@ impl Engine {
             broadcast_queue: self.broadcasts.waiting() as u64,
             probes_waiting: self.probing.waiting.len() as u64,
             links_one_way: self.links.one_way(),
+            will_deposited: u64::from(self.has_witness()),
             group_members_stuck: self.groups.stuck_members(),
             health: u64::from(self.awareness.score()),
             ..self.ctx.stats

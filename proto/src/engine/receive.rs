@@ -65,6 +65,7 @@ impl Engine {
     }
 
     /// Handles a message and its records. `known` is the member that has sent it.
+    #[expect(clippy::too_many_lines, reason = "one arm for each kind of message")]
     fn handle_message(
         &mut self,
         now: Time,
@@ -128,6 +129,10 @@ impl Engine {
             Message::GroupCopy { .. } | Message::GroupCopied { .. } => {
                 let payload = self.handle_records(now, from, sender, records);
                 self.on_group_datagram(now, from, known, message, &payload);
+            }
+            Message::Ended { .. } | Message::EndedAck { .. } => {
+                let payload = self.handle_records(now, from, sender, records);
+                self.on_will_message(now, from, known, message, &payload);
             }
             Message::Elect { configuration, word, .. } => {
                 let list = self.handle_records(now, from, sender, records);

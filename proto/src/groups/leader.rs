@@ -141,6 +141,8 @@ impl Leader {
         (name, ask): (&str, &Ask),
     ) -> Option<Assignment> {
         let member = ctx.members.get(ctx.members.by_short_id(id)?)?;
+        // The last note may lack this worker, if its permit had expired.
+        self.revise(now, name);
         let is_noted = !self.ended.contains(&id)
             && self.table(now, name)?.assigner.on_ask(now, id, &member.identity.name, ask);
         let answer = is_noted.then(|| {

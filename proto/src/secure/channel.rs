@@ -11,6 +11,7 @@
 //! itself.
 
 mod challenge;
+mod local;
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;

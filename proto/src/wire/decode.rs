@@ -7,7 +7,7 @@ use super::{
     SHORT_NAME_BYTES, Status, VERSION, WitnessSet,
 };
 use crate::wire::claims::ClaimMessage;
-use crate::wire::election::ElectionMessage;
+use crate::wire::election::{ElectionMessage, take_owner};
 use crate::wire::fields::Reader;
 use crate::wire::kinds::{
     ELIGIBLE, HAS_CANDIDACY, HAS_DATACENTER, HAS_SOURCE, HAS_TAGS, LIGHTHOUSE, RECEIPT_WANTED,
@@ -110,6 +110,12 @@ fn decode_message(kind: u8, mut fields: Reader<'_>) -> Result<Message, DecodeErr
         },
         kind::SYNC_REQUEST => Message::SyncRequest { from: fields.u32()?, flags: fields.u8()? },
         kind::SYNC_RESPONSE => Message::SyncResponse { from: fields.u32()?, flags: fields.u8()? },
+        kind::ENDED => Message::Ended {
+            from: fields.u32()?,
+            short_id: fields.u32()?,
+            owner: take_owner(&mut fields)?,
+        },
+        kind::ENDED_ACK => Message::EndedAck { from: fields.u32()?, short_id: fields.u32()? },
         kind::DIRECT => {
             Message::Direct { sequence: fields.u32()?, from: fields.u32()?, to: fields.u32()? }
         }

@@ -265,13 +265,13 @@ impl ElectionMessage {
     }
 }
 
-fn put_owner(out: &mut impl Sink, owner: &Owner) {
+pub(super) fn put_owner(out: &mut impl Sink, owner: &Owner) {
     for number in [owner.generation, owner.instance, owner.name] {
         out.put(&number.to_le_bytes());
     }
 }
 
-fn take_owner(fields: &mut Reader<'_>) -> Result<Owner, DecodeError> {
+pub(super) fn take_owner(fields: &mut Reader<'_>) -> Result<Owner, DecodeError> {
     Ok(Owner { generation: fields.u64()?, instance: fields.u64()?, name: fields.u64()? })
 }
 

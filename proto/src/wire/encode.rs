@@ -5,6 +5,7 @@ use super::{
     MAX_BROADCAST_BYTES, MAX_PIECE_BYTES, MAX_TAGS_BYTES, MIN_PACKET_BYTES, MemberRecord, Message,
     NO_DATACENTER, Record, SHORT_NAME_BYTES, VERSION, WitnessSet, is_valid_name,
 };
+use crate::wire::election::put_owner;
 use crate::wire::fields::{Sink, address_flags, identity_flags};
 use crate::wire::kinds::{
     ELIGIBLE, HAS_CANDIDACY, HAS_DATACENTER, HAS_SOURCE, HAS_TAGS, LIGHTHOUSE, RECEIPT_WANTED,
@@ -155,6 +156,15 @@ fn put_fields(out: &mut impl Sink, message: &Message) -> u8 {
         }
         Message::Elect { from, configuration, word } => word.put(out, *from, *configuration),
         Message::Claim { from, message } => message.put(out, *from),
+        Message::Ended { from, short_id, owner } => {
+            put_u32s(out, &[*from, *short_id]);
+            put_owner(out, owner);
+            message_kind::ENDED
+        }
+        Message::EndedAck { from, short_id } => {
+            put_u32s(out, &[*from, *short_id]);
+            message_kind::ENDED_ACK
+        }
         Message::Direct { sequence, from, to } => {
             put_u32s(out, &[*sequence, *from, *to]);
             message_kind::DIRECT

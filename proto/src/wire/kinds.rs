@@ -39,6 +39,8 @@ pub(crate) mod message {
     pub const KEYS_TELL: u8 = 43;
     pub const GROUP_COPY: u8 = 48;
     pub const GROUP_COPIED: u8 = 49;
+    pub const ENDED: u8 = 50;
+    pub const ENDED_ACK: u8 = 51;
     pub const CLAIM_ASK: u8 = 52;
     pub const CLAIM_VOTE: u8 = 53;
     pub const CLAIM_END: u8 = 54;

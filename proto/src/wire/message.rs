@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use crate::election::rules::Owner;
 use crate::wire::claims::ClaimMessage;
 use crate::wire::election::ElectionMessage;
 
@@ -149,6 +150,22 @@ pub enum Message {
         /// The message.
         message: ClaimMessage,
     },
+    /// Reports that a process has ended. If it led, its handover note may follow as a piece.
+    Ended {
+        /// Short id of the sender.
+        from: u32,
+        /// Short id of the process.
+        short_id: u32,
+        /// The process, as ballots name it.
+        owner: Owner,
+    },
+    /// Acknowledges an [`Ended`](Self::Ended).
+    EndedAck {
+        /// Short id of the sender.
+        from: u32,
+        /// Short id of the process that has ended.
+        short_id: u32,
+    },
     /// A unicast message. Its payload follows in `Piece` records.
     Direct {
         /// Number that is unique in the sender's instance. The answer repeats it.
@@ -268,6 +285,8 @@ impl Message {
             | Self::DirectAck { from, .. }
             | Self::DirectStream { from, .. }
             | Self::Elect { from, .. }
+            | Self::Ended { from, .. }
+            | Self::EndedAck { from, .. }
             | Self::DirectStreamAck { from, .. }
             | Self::GroupOpen { from, .. }
             | Self::WorkAsk { from, .. }
@@ -296,6 +315,8 @@ impl Message {
             | Self::Announce {}
             | Self::Direct { .. }
             | Self::Elect { .. }
+            | Self::Ended { .. }
+            | Self::EndedAck { .. }
             | Self::WorkAsk { .. }
             | Self::WorkTell { .. }
             | Self::GroupCopy { .. }

@@ -30,6 +30,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     ("failover", scenario::failover, &[10, 100], 10, 10),
     ("tenures", scenario::tenures, &[9], 10, 1),
     ("work", scenario::work, &[10], 100, 1),
+    ("wills", scenario::wills, &[10], 10, 10),
     ("ask", scenario::ask, &[100], 20, 1),
     ("groups", scenario::groups, &[10], 3, 1),
     ("lead", scenario::lead, &[10, 100], 1, 1),

@@ -10,6 +10,7 @@ mod scale;
 mod spread;
 mod stress;
 mod validity;
+mod wills;
 mod work;
 
 use std::time::Duration;
@@ -26,6 +27,7 @@ pub use scale::scale;
 pub use spread::{broadcast, join, partition, steady};
 pub use stress::loss;
 pub use validity::{beacons, cut, evidence};
+pub use wills::wills;
 pub use work::{ask, groups, work};
 
 use crate::world::World;

@@ -33,3 +33,4 @@ mod scenarios;
 mod sealed;
 mod swarm;
 mod validity;
+mod wills;

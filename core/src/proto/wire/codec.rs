@@ -37,6 +37,12 @@ impl<'a> Packet<'a> {
         if matches!(message, now::Message::WorkTell { .. }) {
             return Err(DecodeError::UnknownKind(39));
         }
+        if matches!(message, now::Message::Ended { .. }) {
+            return Err(DecodeError::UnknownKind(50));
+        }
+        if matches!(message, now::Message::EndedAck { .. }) {
+            return Err(DecodeError::UnknownKind(51));
+        }
         if matches!(message, now::Message::GroupCopy { .. }) {
             return Err(DecodeError::UnknownKind(48));
         }

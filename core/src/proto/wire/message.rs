@@ -70,6 +70,8 @@ renamed! {
         Now::GroupOpen { .. }
         | Now::Claim { .. }
         | Now::GroupOpened { .. }
+        | Now::Ended { .. }
+        | Now::EndedAck { .. }
         | Now::WorkAsk { .. }
         | Now::WorkTell { .. }
         | Now::GroupCopy { .. }

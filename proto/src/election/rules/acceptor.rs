@@ -243,6 +243,13 @@ impl Acceptor {
         }
         Some(cleared)
     }
+
+    /// Releases the live record of a process that has ended, whichever round it belongs to. Returns
+    /// the record, or `None` if there is none of this owner.
+    pub fn on_owner_ended(&mut self, now: Time, owner: Owner) -> Option<Record> {
+        let record = self.live_record(now).filter(|record| record.ballot.owner == owner)?;
+        self.on_release(now, record.ballot, Flaws::default())?.then_some(record)
+    }
 }
 
 /// For the model checker: time passes by moving every moment towards a fixed `now`, so that states

@@ -19,7 +19,7 @@ use crate::wire::{Candidacy, ElectionMessage, LeaderAnnouncement, PacketWriter};
 
 impl Engine {
     /// Calls the election and applies the effects. Does nothing if there is no election.
-    fn with_election(
+    pub(super) fn with_election(
         &mut self,
         now: Time,
         call: impl FnOnce(&mut Election, &mut Context, LocalState) -> Effects,
@@ -47,6 +47,7 @@ impl Engine {
     fn apply_election_effects(&mut self, now: Time, effects: Effects) {
         if let Some((term, inherited)) = effects.began {
             self.begin_work_tenure(now, term, inherited.note.as_deref(), inherited.longer_permits);
+            self.require_will(now);
         }
         if let Some(term) = effects.continued {
             let note = self.end_work_tenure(now);

@@ -10,4 +10,5 @@ mod key_rotation;
 mod links;
 mod quorum;
 mod unicast;
+mod will;
 mod work;

@@ -186,6 +186,7 @@ impl Engine {
 
     /// Sends the next question about a group or job to the leader, or answers it if this node leads.
     pub(in crate::engine) fn group_lease_timer(&mut self, now: Time, id: u64) {
+        self.require_will(now);
         let leader = self.work_leader();
         let question = self.groups.lease_timer(&mut self.ctx, now, id, leader.map(|it| it.1));
         let (Some((name, ask)), Some((leader, _))) = (question, leader) else { return };

@@ -210,6 +210,16 @@ fn messages() -> Vec<Case> {
             vec![Record::Piece(b"\x04chat\x05\0\0\0\x02\x2d\x01\0\0\0\0\0\0load?"[..].into())],
         ),
         (
+            "ended",
+            Message::Ended {
+                from,
+                short_id: to,
+                owner: Owner { generation: 1_700_000_000_000, instance: 1 << 40 | 7, name: 9 },
+            },
+            vec![Record::Piece(b"\x07\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"[..].into())],
+        ),
+        ("ended_ack", Message::EndedAck { from, short_id: to }, vec![]),
+        (
             "group_copied",
             Message::GroupCopied { from, to, epoch: 1 << 40 | 7, delivered: 301 },
             vec![Record::Piece(b"\x01\0\0\0\x04\x2d\x01\0\0\0\0\0\x007"[..].into())],

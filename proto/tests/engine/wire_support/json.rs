@@ -40,6 +40,7 @@ pub fn error(error: DecodeError) -> Value {
     }
 }
 
+#[expect(clippy::too_many_lines, reason = "one arm for each kind of message")]
 pub fn message(message: &Message) -> Value {
     match message {
         Message::Ping { sequence, from, to } => {
@@ -95,6 +96,12 @@ pub fn message(message: &Message) -> Value {
             "kind": "work_tell", "from": from, "to": to, "sent": sent.to_string(),
             "version": version.to_string(),
         }),
+        Message::Ended { from, short_id, owner: ended } => {
+            json!({ "kind": "ended", "from": from, "short_id": short_id, "owner": owner(ended) })
+        }
+        Message::EndedAck { from, short_id } => {
+            json!({ "kind": "ended_ack", "from": from, "short_id": short_id })
+        }
         Message::GroupCopy { from, to, epoch, acknowledged } => json!({
             "kind": "group_copy", "from": from, "to": to, "epoch": epoch.to_string(),
             "acknowledged": acknowledged.to_string(),

@@ -1,0 +1,36 @@
+"""The last will of `seafoam lead`: the next host waits for the command, but not for the lease."""
+
+from __future__ import annotations
+
+import re
+import socket
+import sys
+from pathlib import Path
+
+import pytest
+from hosts import hosts
+from program import until
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux has last wills")
+def test_the_will_of_a_killed_member_waits_for_all_of_its_command(tmp_path: Path) -> None:
+    # These processes ignore SIGTERM and outlive the member. `hosts` fails if two commands overlap.
+    with hosts(tmp_path, "--stubborn", "--scatter") as made:
+        first = made.after(0)
+        until("the leader has a witness", lambda: has_witness(made.endpoint(first.host)))
+        made.processes[first.host].kill()
+        made.after(first.term)
+
+        def logs() -> str:
+            return "".join(log.read_text() for log in tmp_path.glob("*.log"))
+
+        until("a witness reports it", lambda: f"the process of {first.host} has ended" in logs())
+
+
+def has_witness(endpoint: str) -> bool:
+    """Return whether the member at a Unix socket has given its will to another one."""
+    with socket.socket(socket.AF_UNIX) as admin:
+        admin.connect(endpoint.removeprefix("unix:"))
+        admin.sendall(b"GET /metrics HTTP/1.0\r\nHost: localhost\r\n\r\n")
+        with admin.makefile() as answer:
+            return any(re.fullmatch(r"seafoam_will_deposited\S* 1\n", line) for line in answer)

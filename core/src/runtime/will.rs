@@ -1,0 +1,150 @@
+//! The connection on which this node gives its last will to a witness.
+//!
+//! The witness executes the will when the connection closes, so a process that lives on must revoke
+//! the will first. This includes `close` and panics: the program may still be working then, and
+//! keeps the rest of its lease to stop.
+
+use std::io;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+
+use seafoam_os::will::{Children, Listener, Sender, place};
+use seafoam_proto::will::{DROP_NOTE, REVOKE, WillAction};
+
+use crate::api::error::{Error, ErrorCode};
+use crate::log::logged;
+use crate::shared::Shared;
+
+/// Enables wills if the configuration and the system allow them, and makes this node a witness.
+pub(super) fn start(shared: &Arc<Shared>) -> OwnWill {
+    let open = || -> io::Result<_> {
+        let name =
+            place().and_then(|place| shared.turn(|engine, _| engine.enable_wills(&place))?);
+        let Some(name) = name else { return Ok((None, None)) };
+        let awaits_children = shared.settings.read().last_will_awaits_children;
+        let children = awaits_children.then(Children::new).transpose()?;
+        Ok((children, Some(Listener::bind(&name)?)))
+    };
+    let (children, listener) = open().unwrap_or_else(|error| {
+        let name = shared.local_name();
+        logged!(Info, "{name}: gives and keeps no last wills: no local socket: {error}");
+        (None, None)
+    });
+    let is_enabled = listener.is_some();
+    if let Some(listener) = listener {
+        super::spawn(shared, super::witness::listen(Arc::clone(shared), listener));
+    }
+    OwnWill { is_enabled, children, link: None, is_wrong: false }
+}
+
+/// The will of this node.
+pub(super) struct OwnWill {
+    is_enabled: bool,
+    children: Option<Children>,
+    link: Option<Link>,
+    /// Whether a witness has a will that could neither be corrected nor revoked.
+    is_wrong: bool,
+}
+
+struct Link {
+    sender: Sender,
+    /// Whether the witness has received a will.
+    has_will: bool,
+    /// The latest frame, while the buffer has no room for it. The witness has no note meanwhile.
+    waiting: Option<Vec<u8>>,
+}
+
+impl Link {
+    fn write(&mut self, frame: Vec<u8>, children: Option<&Children>) -> io::Result<()> {
+        match self.sender.send(&frame, children.filter(|_| !self.has_will)) {
+            Ok(()) => (self.has_will, self.waiting) = (true, None),
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
+                if self.waiting.replace(frame).is_none() {
+                    self.sender.send_from_reserve(DROP_NOTE)?;
+                }
+            }
+            Err(error) => return Err(error),
+        }
+        Ok(())
+    }
+}
+
+impl OwnWill {
+    /// Completes an output of the engine. Its result can cause further outputs.
+    pub(super) fn act(&mut self, shared: &Shared, action: WillAction) {
+        match action {
+            WillAction::Connect(names) => {
+                self.revoke(shared);
+                let connect = |(index, name): (usize, &String)| {
+                    Sender::connect(name).ok().map(|sender| (index, sender))
+                };
+                let names = names.iter().filter(|_| self.is_enabled);
+                let (index, sender) = names.enumerate().find_map(connect).unzip();
+                self.link = sender.map(|sender| Link { sender, has_will: false, waiting: None });
+                shared.turn(|engine, _| engine.handle_witness(index));
+            }
+            WillAction::Write(frame) => self.write(shared, frame),
+            WillAction::Revoke => self.revoke(shared),
+        }
+    }
+
+    /// Returns whether no packet may leave the process, because the will might not cover it.
+    pub(super) const fn forbids_packets(&self) -> bool {
+        self.is_wrong
+    }
+
+    /// Returns `Ready` after the witness has closed the connection or made room for a frame.
+    pub(super) fn poll(&mut self, shared: &Shared, context: &mut Context<'_>) -> Poll<()> {
+        let Some(link) = &self.link else { return Poll::Pending };
+        if link.sender.poll_closed(context).is_ready() {
+            self.lose(shared);
+            return Poll::Ready(());
+        }
+        match link.waiting.clone() {
+            Some(frame) => link.sender.poll_room(context).map(|()| self.write(shared, frame)),
+            None => Poll::Pending,
+        }
+    }
+
+    fn write(&mut self, shared: &Shared, frame: Vec<u8>) {
+        let Some(link) = &mut self.link else { return };
+        if link.write(frame, self.children.as_ref()).is_err() {
+            self.lose(shared);
+        }
+    }
+
+    /// Gives a connection up that does not work, and lets the engine choose another witness.
+    fn lose(&mut self, shared: &Shared) {
+        self.revoke(shared);
+        shared.turn(|engine, now| engine.handle_witness_closed(now));
+    }
+
+    fn revoke(&mut self, shared: &Shared) {
+        if let Err(error) = self.close() {
+            self.is_wrong = true;
+            let text = format!("the last will of this node cannot be revoked: {error}");
+            shared.shut(Some(Error::new(ErrorCode::Internal, text)));
+        }
+    }
+
+    /// Revokes the will and closes the connection. If the revocation fails, the connection stays open
+    /// until the process ends.
+    fn close(&mut self) -> io::Result<()> {
+        use io::ErrorKind::{BrokenPipe, ConnectionRefused, ConnectionReset, NotConnected};
+        let witness_has_closed = [BrokenPipe, ConnectionRefused, ConnectionReset, NotConnected];
+        let Some(link) = self.link.take().filter(|link| link.has_will) else { return Ok(()) };
+        match link.sender.send_from_reserve(REVOKE) {
+            Err(error) if !witness_has_closed.contains(&error.kind()) => {
+                std::mem::forget((link, self.children.take()));
+                Err(error)
+            }
+            Ok(()) | Err(_) => Ok(()),
+        }
+    }
+}
+
+impl Drop for OwnWill {
+    fn drop(&mut self) {
+        let _ = self.close(); // the cluster has closed, so it grants nothing that the will lacks
+    }
+}

@@ -1,0 +1,62 @@
+//! This node as a witness: it keeps the wills of other members on its host, and executes each when
+//! its process has ended.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use seafoam_os::will::{Listener, Receiver};
+use seafoam_proto::will::{Deposit, FRAME_BYTES, Will};
+use tokio::sync::Semaphore;
+use tokio::time::{sleep, timeout};
+
+use crate::limits;
+use crate::shared::Shared;
+
+/// Time in which a new connection must bring a will.
+const FIRST_FRAME: Duration = Duration::from_secs(2);
+/// Time from the end of a connection in which its process must end. A process that lives longer has
+/// called exec, or has closed a descriptor that it does not own.
+const PROCESS_END: Duration = Duration::from_secs(2);
+/// Time for which a witness waits for the children of a process.
+const CHILDREN_END: Duration = Duration::from_secs(60);
+/// Pause after a failed `accept`, which would otherwise fail again at once.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+/// Accepts connections while the cluster runs.
+pub(super) async fn listen(shared: Arc<Shared>, listener: Listener) {
+    let places = Arc::new(Semaphore::new(limits::WILLS));
+    loop {
+        let Ok(connection) = listener.accept().await else {
+            sleep(ACCEPT_PAUSE).await;
+            continue;
+        };
+        let Ok(place) = Arc::clone(&places).try_acquire_owned() else {
+            shared.counters.wills_refused.one();
+            continue;
+        };
+        let of = Arc::clone(&shared);
+        super::spawn(&shared, async move {
+            if let Some(will) = keep(&of, connection).await {
+                of.feed(|engine, now| engine.execute_will(now, will));
+            }
+            drop(place);
+        });
+    }
+}
+
+/// Keeps the will of one connection, and returns it when its process has ended. Returns `None` in
+/// every case of doubt, and the lease decides.
+async fn keep(shared: &Shared, mut connection: Receiver) -> Option<Will> {
+    let (mut deposit, mut buffer) = (Deposit::default(), vec![0; FRAME_BYTES]);
+    let mut length = timeout(FIRST_FRAME, connection.receive(&mut buffer)).await.ok()?.ok()?;
+    while length > 0 {
+        let frame = buffer.get(..length)?;
+        deposit.apply(shared.turn(|engine, _| engine.read_will(frame))??);
+        deposit.will()?; // a revocation ends the connection
+        length = connection.receive(&mut buffer).await.ok()?;
+    }
+    let will = deposit.will()?.clone();
+    timeout(PROCESS_END, connection.process_ended()).await.ok()?.ok()?;
+    timeout(CHILDREN_END, connection.children_ended()).await.ok()?.ok()?;
+    Some(will)
+}

@@ -1,0 +1,231 @@
+//! Last wills: a member on the same machine reports the end of a leader or a worker.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use seafoam_proto::hash::cluster_tag;
+use seafoam_proto::secure::{Key, KeyList};
+use seafoam_proto::will::{REVOKE, Will, WillAction, WillFrame};
+use seafoam_proto::wire::{Carrier, Message, Packet};
+use seafoam_proto::{Config, Engine, LocalNode, Time, limits};
+use seafoam_sim::World;
+
+const NODES: usize = 6;
+const KEYS: usize = 40;
+/// Shorter than the rest of any lease or permit at the moment of a crash.
+const SOON: Duration = Duration::from_millis(900);
+const LONG: Duration = Duration::from_secs(15);
+
+fn config() -> Config {
+    let voters: Vec<_> = (0..3).map(|node| World::address(node).to_string()).collect();
+    Config::new().insecure(true).listen_ip("10.0.0.0").lighthouses(voters)
+}
+
+/// Returns a cluster at rest, and its leader.
+fn led(seed: u64, config: Config, per_machine: usize) -> (World, usize) {
+    let mut world = World::new(seed, config);
+    world.share_machines(per_machine);
+    world.start_many(NODES);
+    world.run(LONG);
+    let (leader, _) = world.leading().next().unwrap();
+    (world, leader)
+}
+
+fn is_succeeded_within(world: &mut World, leader: usize, span: Duration) -> bool {
+    world.run_until(span, |world| world.leading().any(|(node, _)| node != leader))
+}
+
+fn executed(world: &World) -> u64 {
+    world.running().map(|node| world.stats(node).unwrap().wills_executed).sum()
+}
+
+/// Lets all nodes share keys exclusively. Returns a function that lists the keys of a node.
+fn share(world: &mut World) -> impl Fn(&World, usize) -> Vec<Arc<str>> + use<> {
+    let keys: Vec<Arc<str>> = (0..KEYS).map(|number| format!("job {number}").into()).collect();
+    let join = |engine: &mut Engine, now| {
+        let group = engine.join_group(now, "jobs", false).unwrap();
+        engine.share_work_exclusively(now, group, keys.clone(), 1).unwrap();
+        group
+    };
+    let groups: Vec<_> = (0..NODES).map(|node| world.command(node, join).unwrap()).collect();
+    world.run(LONG);
+    move |world, node| {
+        let fence = |key: &str| world.engine(node)?.fence(world.now, groups[node], key);
+        keys.iter().filter(|key| fence(key).is_some()).cloned().collect()
+    }
+}
+
+#[test]
+fn a_killed_leader_is_succeeded_at_once_if_it_has_a_witness() {
+    for seed in 0..4 {
+        let (mut world, leader) = led(seed, config(), 2);
+        let with_will: Vec<_> = (0..NODES).filter(|it| world.witness_of(*it).is_some()).collect();
+        assert_eq!(with_will, [leader], "the others neither lead nor work");
+        assert_eq!(world.stats(leader).unwrap().will_deposited, 1);
+        world.crash(leader);
+        assert!(is_succeeded_within(&mut world, leader, SOON), "seed {seed}");
+        assert_eq!((executed(&world), world.leader_violations()), (1, &[][..]));
+    }
+}
+
+#[test]
+fn the_lease_decides_for_a_lone_leader_and_if_wills_are_off() {
+    for (config, per_machine) in [(config(), 1), (config().last_will(false), 2)] {
+        let (mut world, leader) = led(1, config, per_machine);
+        assert_eq!(world.stats(leader).unwrap().will_deposited, 0);
+        world.crash(leader);
+        assert!(!is_succeeded_within(&mut world, leader, SOON));
+        assert!(is_succeeded_within(&mut world, leader, LONG));
+    }
+}
+
+#[test]
+fn a_pause_executes_no_will() {
+    let (mut world, leader) = led(1, config(), 2);
+    world.pause(leader, LONG);
+    assert!(is_succeeded_within(&mut world, leader, LONG));
+    world.run(LONG);
+    assert_eq!((executed(&world), world.leader_violations()), (0, &[][..]));
+}
+
+#[test]
+fn the_checks_find_a_will_that_is_executed_too_early() {
+    let (mut world, leader) = led(1, config(), 2);
+    world.pause(leader, LONG);
+    world.feign_end(leader);
+    world.run(SOON);
+    assert!(!world.leader_violations().is_empty());
+}
+
+#[test]
+fn a_witness_that_ends_or_hangs_is_replaced() {
+    for hangs in [false, true] {
+        let (mut world, leader) = led(2, config(), NODES);
+        let first = world.witness_of(leader).unwrap();
+        if hangs {
+            world.pause(first, LONG)
+        } else {
+            world.crash(first)
+        }
+        world.run(2 * LONG);
+        assert!(world.witness_of(leader).is_some_and(|second| second != first));
+        assert_eq!((executed(&world), world.leads(leader).is_some()), (0, true));
+        if !hangs {
+            world.restart(first, &[leader]);
+            world.run(LONG);
+        }
+        world.crash(leader);
+        assert!(is_succeeded_within(&mut world, leader, SOON));
+        assert_eq!(executed(&world), 1, "the first witness has no will any more");
+    }
+}
+
+#[test]
+fn a_will_is_repeated_until_it_arrives() {
+    let (mut world, leader) = led(3, config(), 2);
+    world.network.loss_permille = 1000;
+    world.crash(leader);
+    world.run(Duration::from_millis(100));
+    world.network.loss_permille = 0;
+    assert!(is_succeeded_within(&mut world, leader, SOON));
+}
+
+#[test]
+fn a_late_will_leaves_the_lease_of_a_restarted_process_alone() {
+    let (mut world, leader) = led(1, config(), 2);
+    let witness = world.witness_of(leader).unwrap();
+    world.pause(witness, LONG);
+    world.configure(config().leader_priority(9_u8));
+    world.restart(leader, &[(leader + 2) % NODES]);
+    assert!(world.run_until(LONG, |world| world.leads(leader).is_some()));
+    let term = world.leads(leader);
+    world.run(2 * LONG);
+    assert_eq!((executed(&world), world.leads(leader)), (1, term));
+    assert!(world.leader_violations().is_empty());
+}
+
+#[test]
+fn the_keys_of_a_killed_worker_or_leader_move_at_once() {
+    for kills_leader in [false, true] {
+        let (mut world, leader) = led(4, config(), 2);
+        let keys_of = share(&mut world);
+        let victim = if kills_leader { leader } else { (leader + 1) % NODES };
+        assert!(!keys_of(&world, victim).is_empty());
+        world.crash(victim);
+        let all = |world: &World| (0..NODES).map(|it| keys_of(world, it).len()).sum::<usize>();
+        assert!(world.run_until(SOON, |world| all(world) == KEYS), "leader: {kills_leader}");
+    }
+}
+
+/// Returns an engine that has this key and instance id, and keeps wills at this place.
+fn witness(key: u8, instance: u64, place: &str) -> Engine {
+    let settings = sealed(key).without_env().resolve().unwrap();
+    let address = World::address(9);
+    let me = LocalNode { name: "witness".into(), address, generation: 1, instance, seed: 1 };
+    let mut engine = Engine::new(Time::ZERO, 0, &settings, me);
+    engine.enable_wills(place).unwrap();
+    engine
+}
+
+fn sealed(key: u8) -> Config {
+    config().insecure(false).keys(KeyList(vec![Key::new([key; 32]).unwrap()]))
+}
+
+#[test]
+fn with_keys_only_the_intended_witness_accepts_a_will() {
+    let (mut world, leader) = led(1, sealed(1), 0);
+    let given = world.command(leader, |engine, now| {
+        engine.enable_wills("here").unwrap();
+        engine.want_job(now, "mailer", true).unwrap();
+        let later = now + Duration::from_millis(50);
+        engine.handle_timeout(later);
+        let Some(WillAction::Connect(names)) = engine.poll_will(later) else { return None };
+        assert!(names.len() <= limits::WITNESSES_TRIED);
+        engine.handle_witness(Some(0));
+        let Some(WillAction::Write(frame)) = engine.poll_will(later) else { return None };
+        Some((names, frame))
+    });
+    let (names, frame) = given.flatten().unwrap();
+    let engine = world.engine(leader).unwrap();
+    let instances = (0..NODES).map(|node| engine.record_of(&World::address(node).to_string()));
+    let mut instances = instances.map(|record| record.unwrap().identity.instance);
+    let is_first = |it: &u64| witness(1, *it, "").enable_wills("here").as_ref() == names.first();
+    let instance = instances.find(is_first).unwrap();
+
+    let mut right = witness(1, instance, "here");
+    assert!(matches!(right.read_will(&frame), Some(WillFrame::Will(_))));
+    assert_eq!(right.read_will(REVOKE), Some(WillFrame::Revoke));
+    for mut wrong in [
+        witness(2, instance, "here"),
+        witness(1, instance ^ 1, "here"),
+        witness(1, instance, "far"),
+    ] {
+        assert_eq!((wrong.read_will(&frame), wrong.stats().wills_refused), (None, 1));
+    }
+    for length in 0..frame.len() {
+        let mut changed = frame.clone();
+        changed[length] ^= 0x40;
+        assert_eq!((right.read_will(&frame[..length]), right.read_will(&changed)), (None, None));
+    }
+}
+
+#[test]
+fn a_witness_repeats_a_limited_number_of_wills() {
+    let (mut world, _) = led(1, config(), 2);
+    world.network.loss_permille = 1000;
+    for short_id in 1..=2 * limits::WILLS as u32 {
+        let will = Will { owner: Default::default(), short_id, note: Vec::new() };
+        world.command(5, |engine, now| engine.execute_will(now, will));
+    }
+    world.record();
+    world.run(Duration::from_millis(100));
+    let mut repeated = BTreeSet::new();
+    for (_, _, bytes) in world.recorded() {
+        let packet = Packet::decode(bytes, cluster_tag("seafoam"), Carrier::Datagram).unwrap();
+        if let Message::Ended { short_id, .. } = packet.message {
+            repeated.insert(short_id);
+        }
+    }
+    assert_eq!(repeated.len(), limits::WILLS);
+}
