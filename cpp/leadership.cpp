@@ -160,11 +160,34 @@ static void what_cannot_be_is_refused() {
   THROWS(invalid_config, "function", plain.on_leadership(nullptr, [](std::uint64_t) {}));
 }
 
+static void a_tenure_of_a_job_ends_with_its_scope() {
+  const auto nodes = lighthouses("job", 1);
+  const seafoam::Job job = nodes[0].job(std::string("mailer")); // the name is copied
+  check::Latch elected, lost;
+  {
+    auto first = job.leadership().next(check::deadline);
+    REQUIRE(first.has_value());
+    const auto handle = job.on_leadership([&](const seafoam::Lease&) { elected.up(); },
+                                          [&](std::uint64_t) { lost.up(); });
+    CHECK(elected.wait(1));
+    {
+      const Tenure moved = std::move(*first);
+      first.reset();
+      CHECK(moved.is_held() && !moved.wait_lost(Millis(0)));
+    }
+    CHECK(lost.wait(1));
+  }
+  THROWS(invalid_config, "two words", nodes[0].job("two words"));
+  THROWS(invalid_config, "NUL", nodes[0].claim(std::string("a\0b", 3)));
+  THROWS(invalid_config, "remember", nodes[0].claim("nightly", Millis(0)));
+}
+
 int main() {
   RUN(one_leads_and_hands_over);
   RUN(the_loss_of_lighthouses_ends_a_tenure_and_validity);
   RUN(a_scope_gives_up_its_own_tenure_alone);
   RUN(functions_come_in_turns);
+  RUN(a_tenure_of_a_job_ends_with_its_scope);
   RUN(what_cannot_be_is_refused);
   return check::report();
 }

@@ -83,6 +83,7 @@ CLUSTER_EXTRA = {
     "on_leadership",
     "raw",
 }
+JOB_EXTRA = {"on_leadership"}
 PROCESS_EXTRA = {"version_number", "flush_log"}
 NODE_EXTRA = {"is_healthy", "raw"}
 EVENT_EXTRA = {"kind", "raw"}
@@ -119,6 +120,8 @@ def types() -> Iterator[str]:
         # The answer belongs to the caller.
         returns = {"bytes": "text"}.get(row["returns"], row["returns"])
         yield call({**row, "returns": returns}, "any<const Group&>().")
+    for row in MANIFEST["job_calls"]:
+        yield call(row, "any<const Job&>().")
     for row in MANIFEST["process_calls"]:
         yield call(row, "seafoam::")
     for row in MANIFEST["config_keys"]:
@@ -217,6 +220,7 @@ def check_extras() -> None:
             "class Group {",
             {row["name"] for row in MANIFEST["group_calls"]} | {"join", "events", "raw"},
         ),
+        ("job.hpp", "class Job {", {row["name"] for row in MANIFEST["job_calls"]} | JOB_EXTRA),
         ("node.hpp", "class Node {", {row["name"] for row in MANIFEST["node_fields"]} | NODE_EXTRA),
         ("event.hpp", "class Event {", event_fields | {"validity"} | EVENT_EXTRA),
     )

@@ -310,6 +310,10 @@ private:
       return streams_.at(step.stream).await(step.text);
     case DO_ANSWER:
       return answer(step);
+    case DO_STEP_DOWN:
+      return tenures_.at(step.stream).resign();
+    case DO_CLAIM:
+      return claim(step);
     default:
       return step.node == nullptr ? make(step, streams_.at(step.stream))
                                   : make(step, clusters_.at(step.node));
@@ -350,6 +354,10 @@ private:
       return group.refuse(stream.asked(), payload_of(step));
     case DO_SHARE:
       return group.share(lines_of(step.texts));
+    case DO_SHARE_EXCLUSIVELY:
+      return group.share_exclusively(lines_of(step.texts));
+    case DO_TOKEN:
+      return token(step, group);
     case DO_LEAVE_GROUP:
       return group.leave();
     default:
@@ -370,6 +378,10 @@ private:
     case DO_JOIN_GROUP:
       return static_cast<void>(
           streams_.insert_or_assign(step.stream, Stream(cluster.group(step.text, step.flag == 1))));
+    case DO_LEAD:
+      return lead(step, cluster.job(step.text));
+    case DO_LEADS:
+      return leads(step, cluster.job(step.text));
     case DO_SET_TAGS:
       return cluster.set_tags(tags_of(step));
     case DO_LEAVE:
@@ -419,6 +431,63 @@ private:
     const std::string answer = requests_.at(step.stream).get();
     if (answer != payload_of(step)) {
       throw Wrong{text_of("the answer is ", answer)};
+    }
+  }
+
+  /// Checks a token or a term, and keeps it under `name` unless that is null.
+  void check_number(const step& step, const char* name, std::uint64_t number) {
+    const std::uint64_t least = step.above == nullptr ? 0 : numbers_.at(step.above);
+    if (number <= least || number >= std::uint64_t{1} << 53) {
+      throw Wrong{text_of(number, " is not between ", least, " and 2^53")};
+    }
+    if (name != nullptr) {
+      numbers_[name] = number;
+    }
+  }
+
+  void token(const step& step, const seafoam::Group& group) {
+    const auto token = group.token(step.text);
+    const std::uint64_t fence = group.fence(step.text).value_or(0);
+    if (token.has_value() != (step.flag == 1) || token.value_or(0) != fence / 2048) {
+      throw Wrong{text_of("the token is ", token.value_or(0), ", and the fence is ", fence)};
+    }
+    if (token) {
+      check_number(step, step.value, *token);
+    }
+  }
+
+  void lead(const step& step, const seafoam::Job& job) {
+    auto tenure = job.leadership().next(limit_of(step));
+    if (!tenure && step.error == SEAFOAM_OK) {
+      throw Wrong{"the tenure did not come", true};
+    }
+    if (!tenure) {
+      throw seafoam::Error(seafoam::ErrorCode::timeout, "no tenure began");
+    }
+    check_number(step, step.stream, tenure->term());
+    tenures_.insert_or_assign(step.stream, std::move(*tenure));
+  }
+
+  static void leads(const step& step, const seafoam::Job& job) {
+    const bool is_leader = job.is_leader(), held = job.lease().has_value();
+    if (is_leader != (step.flag == 1) || held != is_leader) {
+      throw Wrong{text_of("is_leader is ", is_leader, ", and held is ", held)};
+    }
+  }
+
+  void claim(const step& step) {
+    const auto remember =
+        step.remember_millis < 0 ? std::nullopt : std::optional(Millis(step.remember_millis));
+    std::vector<std::future<bool>> claims;
+    for (const std::string& name : lines_of(step.texts)) {
+      claims.push_back(std::async(std::launch::async, [&, cluster = &clusters_.at(name)] {
+        return cluster->claim(step.text, remember, Millis(DEADLINE_MILLIS));
+      }));
+    }
+    const auto winners =
+        std::count_if(claims.begin(), claims.end(), [](auto& each) { return each.get(); });
+    if (winners != step.number) {
+      throw Wrong{text_of(winners, " claims have won")};
     }
   }
 
@@ -478,6 +547,8 @@ private:
   std::map<std::string, std::string> addresses_;
   std::map<std::string, Stream> streams_;
   std::map<std::string, std::future<std::string>> requests_; // they use the groups
+  std::map<std::string, seafoam::Tenure> tenures_;           // they use the clusters
+  std::map<std::string, std::uint64_t> numbers_;
   std::optional<Wrong> wrong_;
   std::thread thread_; // the last member: it uses the others
 };

@@ -39,7 +39,7 @@
 // once.
 //
 // These calls block a thread of the operating system while they wait: Start, Ready, Leave, Close,
-// PingNode, Send, Resign and TransferLeadership. Waiting for events does so only on Windows.
+// PingNode, Send, Resign, TransferLeadership and Claim. Waiting for events does so only on Windows.
 //
 // # Threads
 //

@@ -291,8 +291,8 @@ func (g *Group) Share(keys []string, weight uint8) error {
 //
 // A WorkEvent reports changes. Other members get the removed keys when the function Work of Serve
 // returns. If you read events yourself, call Reply(event.ID, nil) when the program has stopped. A
-// member that is lost loses its keys after 7 s (with the default leader_lease_millis). Send the number
-// of Fence with each write, so that the store can refuse late ones. When the program leaves, a last
+// member that is lost loses its keys after 7 s (with the default leader_lease_millis). Send the result
+// of Token with each write, so that the store can refuse late ones. When the program leaves, a last
 // WorkEvent removes all of its keys.
 //
 // Errors: ErrNotAvailable without lighthouses, or if each datacenter has a leader of its own;
@@ -311,17 +311,26 @@ func (g *Group) shareWith(share *function, keys []string, weight uint8) error {
 		uintptr(weight))
 }
 
-// Fence returns the number to send with writes about a key of exclusive work, or 0 if this program must
-// not work on the key at this moment. Each later worker of the key has a higher number.
+// Token returns the fencing token to send with writes about a key of exclusive work, or 0 if this program
+// must not work on the key at this moment. Each later worker of the key has a higher token. Tokens are
+// below 2^53, so a float64 holds them exactly.
 //
 // Errors: ErrClosed.
-func (g *Group) Fence(key string) (uint64, error) {
+func (g *Group) Token(key string) (uint64, error) { return g.numberOf(seafoamGroupToken, key) }
+
+// Fence returns a fencing token of 63 bits, for stores that already have such numbers. Otherwise it is
+// like Token, whose result is this number divided by 2048, rounded down. Do not mix the two in one store.
+//
+// Errors: ErrClosed.
+func (g *Group) Fence(key string) (uint64, error) { return g.numberOf(seafoamGroupFence, key) }
+
+// numberOf calls a C function that takes a key and gives a number.
+func (g *Group) numberOf(f *function, key string) (uint64, error) {
 	if err := checkText("key", key); err != nil {
 		return 0, err
 	}
 	text, number := append([]byte(key), 0), new(uint64)
-	err := g.call(seafoamGroupFence, uintptr(unsafe.Pointer(unsafe.SliceData(text))),
-		uintptr(unsafe.Pointer(number)))
+	err := g.call(f, uintptr(unsafe.Pointer(unsafe.SliceData(text))), uintptr(unsafe.Pointer(number)))
 	return *number, err
 }
 

@@ -64,6 +64,12 @@ void seafoam_cluster_transfer_leadership(void);
 void seafoam_cluster_leadership(void);
 void seafoam_cluster_leadership_lost(void);
 void seafoam_cluster_leadership_resign(void);
+void seafoam_cluster_job_leadership(void);
+void seafoam_cluster_job_leadership_lost(void);
+void seafoam_cluster_job_leadership_resign(void);
+void seafoam_cluster_job_is_leader(void);
+void seafoam_cluster_job_lease(void);
+void seafoam_cluster_claim(void);
 void seafoam_cluster_validity(void);
 void seafoam_cluster_is_valid(void);
 void seafoam_cluster_keyring_list(void);
@@ -89,6 +95,7 @@ void seafoam_group_reply(void);
 void seafoam_group_refuse(void);
 void seafoam_group_share(void);
 void seafoam_group_share_exclusively(void);
+void seafoam_group_token(void);
 void seafoam_group_fence(void);
 void seafoam_group_leave(void);
 void seafoam_group_free(void);
@@ -221,6 +228,12 @@ static const struct {
   {"seafoam_cluster_leadership", seafoam_cluster_leadership},
   {"seafoam_cluster_leadership_lost", seafoam_cluster_leadership_lost},
   {"seafoam_cluster_leadership_resign", seafoam_cluster_leadership_resign},
+  {"seafoam_cluster_job_leadership", seafoam_cluster_job_leadership},
+  {"seafoam_cluster_job_leadership_lost", seafoam_cluster_job_leadership_lost},
+  {"seafoam_cluster_job_leadership_resign", seafoam_cluster_job_leadership_resign},
+  {"seafoam_cluster_job_is_leader", seafoam_cluster_job_is_leader},
+  {"seafoam_cluster_job_lease", seafoam_cluster_job_lease},
+  {"seafoam_cluster_claim", seafoam_cluster_claim},
   {"seafoam_cluster_validity", seafoam_cluster_validity},
   {"seafoam_cluster_is_valid", seafoam_cluster_is_valid},
   {"seafoam_cluster_keyring_list", seafoam_cluster_keyring_list},
@@ -246,6 +259,7 @@ static const struct {
   {"seafoam_group_refuse", seafoam_group_refuse},
   {"seafoam_group_share", seafoam_group_share},
   {"seafoam_group_share_exclusively", seafoam_group_share_exclusively},
+  {"seafoam_group_token", seafoam_group_token},
   {"seafoam_group_fence", seafoam_group_fence},
   {"seafoam_group_leave", seafoam_group_leave},
   {"seafoam_group_free", seafoam_group_free},

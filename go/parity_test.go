@@ -289,14 +289,21 @@ func TestEveryCall(t *testing.T) {
 }
 
 func TestEveryCallOfAGroup(t *testing.T) {
-	expected := []string{"All", "Name", "Next", "Serve"} // what Go adds
-	for _, row := range table[[]named](t, "group_calls") {
+	sameCalls(t, &seafoam.Group{}, "group_calls", "All", "Name", "Next", "Serve")
+}
+
+func TestEveryCallOfAJob(t *testing.T) { sameCalls(t, &seafoam.Job{}, "job_calls", "Name") }
+
+// sameCalls compares the methods of a value with a table of calls, and those that Go adds.
+func sameCalls(t *testing.T, value any, name string, expected ...string) {
+	t.Helper()
+	for _, row := range table[[]named](t, name) {
 		expected = append(expected, pascal(row.Name))
 	}
 	var made []string
-	group := reflect.TypeOf(&seafoam.Group{})
-	for index := range group.NumMethod() {
-		made = append(made, group.Method(index).Name)
+	methods := reflect.TypeOf(value)
+	for index := range methods.NumMethod() {
+		made = append(made, methods.Method(index).Name)
 	}
 	slices.Sort(expected)
 	slices.Sort(made)

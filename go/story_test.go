@@ -42,6 +42,10 @@ type step struct {
 	Initial                                                                  bool
 	SharesState                                                              bool `json:"shares_state"`
 	Text, Hex, Error                                                         *string
+	Job, Above                                                               string
+	Held                                                                     bool
+	Winners                                                                  int
+	RememberMillis                                                           int64 `json:"remember_millis"`
 }
 
 type storyList struct {
@@ -260,6 +264,8 @@ type play struct {
 	addresses map[string]string
 	streams   map[string]*stream
 	requests  map[string]chan answer
+	tenures   map[string]*seafoam.Tenure
+	numbers   map[string]uint64
 }
 
 var plays atomic.Int64
@@ -271,6 +277,7 @@ func (s story) play(deadline time.Duration) (err error) {
 	p := &play{
 		s, fmt.Sprint(s.Name, "-", os.Getpid(), "-", plays.Add(1)), deadline,
 		map[string]*seafoam.Cluster{}, map[string]string{}, map[string]*stream{}, map[string]chan answer{},
+		map[string]*seafoam.Tenure{}, map[string]uint64{},
 	}
 	defer func() {
 		for _, cluster := range p.clusters {
@@ -406,7 +413,7 @@ func (p *play) make(step step) (wrong, err error) {
 	case "call":
 		return p.call(ctx, cluster, step.Call)
 	default:
-		wrong = fmt.Errorf("no step is called %q", step.Do)
+		return p.makeOnce(ctx, step)
 	}
 	return wrong, err
 }
@@ -463,6 +470,10 @@ func (p *play) makeInGroup(ctx context.Context, group *seafoam.Group, step step)
 		err = group.Refuse(p.streams[step.On].asked, *step.Text)
 	case "share":
 		err = group.Share(step.Keys, 1)
+	case "share_exclusively":
+		err = group.ShareExclusively(step.Keys, 1)
+	case "token":
+		return p.token(group, step)
 	case "leave_group":
 		group.Leave()
 	default:

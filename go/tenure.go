@@ -12,6 +12,16 @@ import (
 // Compare it with errors.Is. The cause also matches ErrNotLeader.
 var ErrLeadershipLost = errors.New("seafoam: the lead was lost")
 
+// role is what a tenure is about: the lead of a Cluster, or a Job.
+type role interface {
+	Lease() (*Lease, error)
+	// elected waits for a tenure with a term higher than after.
+	elected(ctx context.Context, after uint64) (*Tenure, error)
+	// deposed waits for the end of a tenure, and fails with ErrTimeout after one slice.
+	deposed(term uint64) error
+	stepDown(ctx context.Context, term uint64) error
+}
+
 // Tenure is one period of leadership of this node, with one term. Leadership returns tenures.
 type Tenure struct {
 	// Term is the fencing token. It is higher than the terms of all earlier tenures of any node. Write
@@ -21,9 +31,9 @@ type Tenure struct {
 	// TermQuality describes how reliably the term is higher than all earlier ones.
 	TermQuality TermQuality
 
-	ctx     context.Context
-	cluster *Cluster
-	kept    bool
+	ctx  context.Context
+	role role
+	kept bool
 }
 
 // Context returns a context that ends with the tenure, or with the context that was passed to
@@ -35,23 +45,16 @@ func (t *Tenure) Context() context.Context { return t.ctx }
 // still be paused right after the call, and the end of the context can be delayed in the same way,
 // so send the term with each write.
 func (t *Tenure) IsHeld() bool {
-	lease, err := t.cluster.Lease()
+	lease, err := t.role.Lease()
 	return err == nil && lease != nil && lease.Term == t.Term
 }
 
-// Resign ends this tenure, but no later one. It returns when a majority of the lighthouses has
-// confirmed it, so that another node can be elected at once. It does nothing if the tenure has
-// already ended or the cluster is closed.
+// Resign ends this tenure, but no later one, so that another node can begin at once. For the lead of
+// the cluster, it returns when a majority of the lighthouses has confirmed it. It does nothing if the
+// tenure has already ended or the cluster is closed.
 //
 // Errors: the context's error.
-func (t *Tenure) Resign(ctx context.Context) error {
-	if t.cluster.IsClosed() {
-		return nil
-	}
-	return t.cluster.wait(ctx, "resign", func() error {
-		return t.cluster.call(seafoamClusterLeadershipResign, uintptr(t.Term))
-	})
-}
+func (t *Tenure) Resign(ctx context.Context) error { return t.role.stepDown(ctx, t.Term) }
 
 // Keep keeps the lead when the loop over Leadership continues or ends. Without it, the node
 // resigns.
@@ -74,12 +77,18 @@ func (t *Tenure) Keep() { t.kept = true }
 // The iterator ends when ctx is done or the cluster is closed. It can also end with one error and a
 // nil tenure: ErrNotValid, at once, if this node can never lead, because no lighthouse votes for it
 // or fallback is set; ErrBusy if 1024 calls are waiting.
-func (c *Cluster) Leadership(ctx context.Context) iter.Seq2[*Tenure, error] {
+func (c *Cluster) Leadership(ctx context.Context) iter.Seq2[*Tenure, error] { return tenures(ctx, c) }
+
+func tenures(ctx context.Context, of role) iter.Seq2[*Tenure, error] {
 	return func(yield func(*Tenure, error) bool) {
 		var after uint64
 		for {
-			tenure, err := c.elected(ctx, after)
+			tenure, err := of.elected(ctx, after)
 			if ctx.Err() != nil || errors.Is(err, ErrClosed) {
+				if _, isJob := of.(*Job); isJob && tenure != nil {
+					// Nobody would work on the job or give it back.
+					_ = tenure.Resign(context.Background())
+				}
 				return
 			}
 			if err != nil {
@@ -113,7 +122,7 @@ func (t *Tenure) hold(ctx context.Context, yield func(*Tenure, error) bool) bool
 // after the loop body.
 func (t *Tenure) watch(ctx context.Context, cancel context.CancelCauseFunc) {
 	for ctx.Err() == nil {
-		err := t.cluster.call(seafoamClusterLeadershipLost, uintptr(t.Term), uintptr(millis(slice)))
+		err := t.role.deposed(t.Term)
 		if !errors.Is(err, ErrTimeout) {
 			message := fmt.Sprintf("the lead of term %d was lost", t.Term)
 			cancel(&Error{Code: ErrNotLeader, Message: message, cause: ErrLeadershipLost})
@@ -131,7 +140,7 @@ func (c *Cluster) elected(ctx context.Context, after uint64) (*Tenure, error) {
 			err := c.call(seafoamClusterLeadership, uintptr(after), uintptr(millis(slice)),
 				uintptr(unsafe.Pointer(&term)), 0, uintptr(unsafe.Pointer(&quality)))
 			if err == nil {
-				return &Tenure{Term: term, TermQuality: TermQuality(quality), cluster: c}, nil
+				return &Tenure{Term: term, TermQuality: TermQuality(quality), role: c}, nil
 			}
 			if !errors.Is(err, ErrTimeout) || ctx.Err() != nil {
 				return nil, err
@@ -139,4 +148,15 @@ func (c *Cluster) elected(ctx context.Context, after uint64) (*Tenure, error) {
 		}
 	}
 	return await(ctx, "leadership", wait, func(*Tenure) {})
+}
+
+func (c *Cluster) deposed(term uint64) error {
+	return c.call(seafoamClusterLeadershipLost, uintptr(term), uintptr(millis(slice)))
+}
+
+func (c *Cluster) stepDown(ctx context.Context, term uint64) error {
+	if c.IsClosed() {
+		return nil
+	}
+	return c.wait(ctx, "resign", func() error { return c.call(seafoamClusterLeadershipResign, uintptr(term)) })
 }

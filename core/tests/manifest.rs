@@ -7,10 +7,10 @@ use std::path::Path;
 use seafoam::api::value::Accepts;
 use seafoam::{
     AnyEventKind, CLUSTER_CALLS, CONFIG_KEYS, Call, ConfigKey, DATACENTER_NONE, EVENT_FIELDS,
-    ErrorCode, GROUP_CALLS, Hint, JOIN_FAILURE_FIELDS, JOINED_FIELDS, JoinReason, KEY_INFO_FIELDS,
-    KEYRING_CALLS, LeaderScope, LinkDirection, LogLevel, MEMBER_KEYS_FIELDS, NODE_FIELDS, NodeRank,
-    NodeStatus, PING_NO_DATA, PING_TIMED_OUT, PROCESS_CALLS, Profile, Stats, TermQuality,
-    VALIDITY_FIELDS, VERSION, ValidityBasis, ValidityState, WHY_FIELDS, limits,
+    ErrorCode, GROUP_CALLS, Hint, JOB_CALLS, JOIN_FAILURE_FIELDS, JOINED_FIELDS, JoinReason,
+    KEY_INFO_FIELDS, KEYRING_CALLS, LeaderScope, LinkDirection, LogLevel, MEMBER_KEYS_FIELDS,
+    NODE_FIELDS, NodeRank, NodeStatus, PING_NO_DATA, PING_TIMED_OUT, PROCESS_CALLS, Profile, Stats,
+    TermQuality, VALIDITY_FIELDS, VERSION, ValidityBasis, ValidityState, WHY_FIELDS, limits,
 };
 use serde_json::{Value, json};
 
@@ -183,6 +183,7 @@ fn manifest() -> Value {
         "cluster_calls": calls(CLUSTER_CALLS),
         "keyring_calls": calls(KEYRING_CALLS),
         "group_calls": calls(GROUP_CALLS),
+        "job_calls": calls(JOB_CALLS),
         "setters": setters(),
         "process_calls": calls(PROCESS_CALLS),
     })
@@ -228,11 +229,17 @@ fn the_tables_list_every_public_method() {
         .split_once("struct Inbox {")
         .expect("the methods of groups");
     let (to_join, of_group) = of_group.split_once("impl Group {").expect("the methods of groups");
-    // Only Rust has `settings`, a struct with all values, `group_with`, which takes options, and `log_lines`, for the
-    // bindings. `generate_key` belongs to the process. Each language has its own form of `prepare` and of the last four.
+    let (to_find, of_job) = include_str!("../src/leadership/job.rs")
+        .split_once("impl Job {")
+        .expect("the methods of jobs");
+    let of_claims = include_str!("../src/claims.rs");
+    // Only Rust has `settings`, a struct with all values, `group_with` and `claim_with`, which take options, and
+    // `log_lines`, for the bindings. `generate_key` belongs to the process.
+    // Each language has its own form of `prepare` and of the last four.
     let beside = [
         "settings",
         "group_with",
+        "claim_with",
         "log_lines",
         "generate_key",
         "prepare",
@@ -241,7 +248,9 @@ fn the_tables_list_every_public_method() {
         "step_down",
         "on_leadership",
     ];
-    compare(CLUSTER_CALLS, &[cluster, to_join, of_cluster, of_leadership], &beside);
+    let sources = [cluster, to_join, of_cluster, of_leadership, to_find, of_claims];
+    compare(CLUSTER_CALLS, &sources, &beside);
+    compare(JOB_CALLS, &[of_job], &["name", "elected", "deposed", "step_down", "on_leadership"]);
     compare(KEYRING_CALLS, &[of_keyring], &[]);
     // Other languages pass the timeout of these as an argument.
     let within = ["publish_within", "send_within"];

@@ -5,7 +5,7 @@ They share the feeds of a database that is made for it. The first process is sto
 its writes is on the way, and its feeds move. The late write must be refused. The second process
 gets SIGTERM and gives its feeds away at once. The third is killed, and its feeds are polled again
 when its permit has expired. No update may be lost. The same story with a crawler that sends no
-number must lose one, which proves that the check sees it. The last line counts: passed, failed,
+token must lose one, which proves that the check sees it. The last line counts: passed, failed,
 skipped.
 """
 
@@ -43,11 +43,11 @@ END $$;
 CREATE TRIGGER hold BEFORE UPDATE OF polls ON feed FOR EACH STATEMENT EXECUTE FUNCTION hold();
 
 CREATE TABLE history (
-  turn serial, process name DEFAULT current_user, feed text, fence bigint, polls bigint
+  turn serial, process name DEFAULT current_user, feed text, token bigint, polls bigint
 );
 CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
-  INSERT INTO history (feed, fence, polls) VALUES (NEW.name, NEW.fence, NEW.polls);
+  INSERT INTO history (feed, token, polls) VALUES (NEW.name, NEW.token, NEW.polls);
   RETURN NULL;
 END $$;
 CREATE TRIGGER keep AFTER UPDATE OF polls ON feed FOR EACH ROW EXECUTE FUNCTION keep();
@@ -169,12 +169,12 @@ def play(story: str, known: Sequence[Sequence[str]], store: Database) -> str:
     return f"{polls} polls, {late} refused; {moved}"
 
 
-def play_without_number(command: Sequence[str], store: Database) -> str:
-    """Play the pause with a crawler that sends no number; it must lose an update."""
+def play_without_token(command: Sequence[str], store: Database) -> str:
+    """Play the pause with a crawler that sends no token; it must lose an update."""
     with crawlers("control", [command] * 3, store) as it:
         it.pause(next(iter(it.processes)))
-        assert it.lost_updates() > 0, "no update is lost without the number: nothing was checked"
-    return "a crawler that sends no number loses an update, as it should here"
+        assert it.lost_updates() > 0, "no update is lost without the token: nothing was checked"
+    return "a crawler that sends no token loses an update, as it should here"
 
 
 def main(built: Path, languages: Sequence[str]) -> int:
@@ -190,11 +190,11 @@ def main(built: Path, languages: Sequence[str]) -> int:
         store.ask("CREATE DATABASE crawler TEMPLATE postgres")
         rows = ", ".join(f"('{feed}')" for feed in FEEDS)
         replace(store, name="crawler").ask(f"{HISTORY} INSERT INTO feed (name) VALUES {rows}")
-        without = commands("without_number", built)["python"]
+        without = commands("without_token", built)["python"]
         return {
             **{each: partial(play, each, [known[each]] * 3, store) for each in languages},
             "mixed": partial(play, "mixed", [known[each] for each in languages], store),
-            "control": partial(play_without_number, without, store),
+            "control": partial(play_without_token, without, store),
         }
 
     return run(stories, skipped=len(known) - len(languages))

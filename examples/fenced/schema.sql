@@ -5,10 +5,10 @@ CREATE TABLE job (
   runs bigint NOT NULL DEFAULT 0
 );
 
--- One row for each feed. `fence` is the highest number that wrote to it.
+-- One row for each feed. `token` is the highest fencing token that wrote to it.
 CREATE TABLE feed (
   name text PRIMARY KEY,
-  fence bigint NOT NULL DEFAULT 0,
+  token bigint NOT NULL DEFAULT 0,
   polls bigint NOT NULL DEFAULT 0,
   content text
 );

@@ -373,8 +373,29 @@ pub unsafe extern "C" fn seafoam_group_share_exclusively(
     })
 }
 
-/// Returns the number to send with writes about a key of exclusive work, or 0 if this program must not
-/// work on the key at this moment. Each later worker of the key has a higher number.
+/// Gets the fencing token to send with writes about a key of exclusive work, or 0 if this program
+/// must not work on the key at this moment. Each later worker of the key has a higher token. Tokens
+/// are below 2^53, so a double holds them exactly.
+///
+/// Threads: any.
+/// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_token(
+    group: *const seafoam_group,
+    key: *const c_char,
+    token: *mut u64,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out: Out<u64> = out!(token);
+        out.put(handle!(group).group.token(text!(key))?.unwrap_or(0));
+        Ok(())
+    })
+}
+
+/// Gets a fencing token of 63 bits, for stores that already have such numbers. Otherwise like
+/// `seafoam_group_token`, whose result is this number divided by 2048, rounded down. Do not mix the
+/// two in one store.
 ///
 /// Threads: any.
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.

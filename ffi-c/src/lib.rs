@@ -42,6 +42,8 @@ mod flat_nodes;
 mod flat_wait;
 
 mod callback;
+mod claim;
+mod job;
 mod tenure;
 
 mod stats;

@@ -129,22 +129,33 @@ pub unsafe extern "C" fn seafoam_cluster_on_leadership(
     callback: *mut *mut seafoam_callback,
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
-    let user_data = Arc::new(SharedData(UserData::new(user_data, drop)));
+    let user_data = UserData::new(user_data, drop);
     fallible!(error, {
         let out = maybe_out!(callback);
         let cluster = handle!(cluster).running()?;
-        let (elected, lost) = (elected.ok_or_else(no_function)?, lost.ok_or_else(no_function)?);
-        let (data, lost_data) = (Arc::clone(&user_data), user_data);
-        let elected = move |lease: &Lease| {
-            let quality = lease.term_quality.number().into();
-            // SAFETY: the caller provided the function and its data for this call.
-            unsafe { elected(data.0.pointer(), lease.term, lease.remaining_millis, quality) };
-        };
-        // SAFETY: the caller provided the function and its data for this call.
-        let lost = move |term: u64| unsafe { lost(lost_data.0.pointer(), term) };
+        let (elected, lost) = callbacks(elected, lost, user_data)?;
         installed(Installed::Leadership(cluster.on_leadership(elected, lost)?), out);
         Ok(())
     })
+}
+
+/// Converts a pair of leadership callbacks, which share their user data.
+pub(crate) fn callbacks(
+    elected: seafoam_elected_function,
+    lost: seafoam_lost_function,
+    user_data: UserData,
+) -> Result<(impl FnMut(&Lease) + Send, impl FnMut(u64) + Send)> {
+    let (elected, lost) = (elected.ok_or_else(no_function)?, lost.ok_or_else(no_function)?);
+    let data = Arc::new(SharedData(user_data));
+    let lost_data = Arc::clone(&data);
+    let elected = move |lease: &Lease| {
+        let quality = lease.term_quality.number().into();
+        // SAFETY: the caller provided the function and its data for this call.
+        unsafe { elected(data.0.pointer(), lease.term, lease.remaining_millis, quality) };
+    };
+    // SAFETY: the caller provided the function and its data for this call.
+    let lost = move |term: u64| unsafe { lost(lost_data.0.pointer(), term) };
+    Ok((elected, lost))
 }
 
 /// User data that two functions share.
@@ -153,7 +164,7 @@ struct SharedData(UserData);
 // SAFETY: both functions are called from one thread, one call at a time.
 unsafe impl Sync for SharedData {}
 
-fn wait<T>(pending: &Pending<T>, timeout: Duration, what: &str) -> Result<T> {
+pub(crate) fn wait<T>(pending: &Pending<T>, timeout: Duration, what: &str) -> Result<T> {
     pending.wait_for(timeout).unwrap_or_else(|| {
         let text = format!("{what}, after {} ms", timeout.as_millis());
         Err(Error::new(ErrorCode::Timeout, text))

@@ -267,6 +267,50 @@ static void refused_calls_drop_and_say_why(void) {
   seafoam_cluster_free(plain);
 }
 
+static void a_job_calls_its_pair_until_the_close(void) {
+  struct tenures tenures = TENURES;
+  seafoam_cluster* cluster = start_alone("job");
+  seafoam_error* error = NULL;
+  REQUIRE(cluster != NULL);
+  REQUIRE(worked(seafoam_cluster_job_on_leadership(cluster, "mailer", on_elected, on_lost, &tenures,
+                                                   tenures_dropped, NULL, &error),
+                 &error));
+  CHECK(latch_wait(&tenures.elected, 1));
+  const uint64_t term = tenures.term;
+  CHECK(failed_with(seafoam_cluster_job_leadership_lost(cluster, "mailer", term, 0, &error),
+                    SEAFOAM_TIMEOUT, &error, "mailer"));
+  CHECK(worked(seafoam_cluster_close(cluster, &error), &error));
+  CHECK(latch_count(&tenures.lost) == 1 && latch_count(&tenures.drops) == 1);
+  CHECK(worked(seafoam_cluster_job_leadership_lost(cluster, "mailer", term, -1, &error), &error));
+  CHECK(worked(seafoam_cluster_job_leadership_resign(cluster, "mailer", term, &error), &error));
+  CHECK(!seafoam_cluster_job_is_leader(cluster, "mailer"));
+  seafoam_cluster_free(cluster);
+}
+
+static void jobs_and_claims_check_their_arguments(void) {
+  struct tenures tenures = TENURES;
+  seafoam_cluster* cluster = start_alone("arguments");
+  seafoam_error* error = NULL;
+  uint64_t term = 7;
+  bool won = true;
+  REQUIRE(cluster != NULL);
+  CHECK(failed_with(seafoam_cluster_job_leadership(cluster, NULL, 0, 0, &term, NULL, NULL, &error),
+                    SEAFOAM_INVALID_CONFIG, &error, "job is NULL"));
+  CHECK(term == 0 && !seafoam_cluster_job_is_leader(cluster, NULL));
+  CHECK(failed_with(seafoam_cluster_job_leadership_resign(cluster, "two words", 7, &error),
+                    SEAFOAM_INVALID_CONFIG, &error, "two words"));
+  CHECK(failed_with(seafoam_cluster_job_on_leadership(cluster, "two words", on_elected, on_lost,
+                                                      &tenures, tenures_dropped, NULL, &error),
+                    SEAFOAM_INVALID_CONFIG, &error, "two words"));
+  CHECK(latch_count(&tenures.drops) == 1);
+  CHECK(failed_with(seafoam_cluster_claim(cluster, NULL, 0, 0, &won, &error),
+                    SEAFOAM_INVALID_CONFIG, &error, "name is NULL"));
+  CHECK(!won);
+  CHECK(failed_with(seafoam_cluster_claim(cluster, "nightly", 0, 0, NULL, &error),
+                    SEAFOAM_INVALID_CONFIG, &error, "won"));
+  seafoam_cluster_free(cluster);
+}
+
 int main(void) {
   RUN(one_leads_and_hands_over);
   RUN(the_loss_of_lighthouses_is_told);
@@ -274,5 +318,7 @@ int main(void) {
   RUN(a_pair_is_called_in_turns);
   RUN(it_may_be_removed_and_closed_from_inside);
   RUN(refused_calls_drop_and_say_why);
+  RUN(a_job_calls_its_pair_until_the_close);
+  RUN(jobs_and_claims_check_their_arguments);
   return REPORT();
 }

@@ -128,12 +128,15 @@ fn functions_equal_the_tables() {
         let call = name(row).strip_suffix("_key").unwrap_or(name(row));
         expected.insert(format!("seafoam_cluster_keyring_{call}"));
     }
+    for row in rows(&manifest, "job_calls") {
+        expected.insert(format!("seafoam_cluster_job_{}", name(row)));
+    }
     for row in rows(&manifest, "group_calls") {
         expected.insert(format!("seafoam_group_{}", name(row)));
     }
     for row in rows(&manifest, "cluster_calls").iter().chain(rows(&manifest, "setters")) {
-        // The keyring's calls are the cluster's in C.
-        if name(row) != "keyring" {
+        // The calls of the keyring and of jobs are the cluster's in C.
+        if !["keyring", "job"].contains(&name(row)) {
             expected.insert(format!("seafoam_cluster_{}", name(row)));
         }
     }

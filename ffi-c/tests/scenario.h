@@ -25,7 +25,13 @@ enum action {
   DO_REPLY,
   DO_REFUSE,
   DO_SHARE,
+  DO_SHARE_EXCLUSIVELY,
+  DO_TOKEN,
   DO_LEAVE_GROUP,
+  DO_LEAD,
+  DO_LEADS,
+  DO_STEP_DOWN,
+  DO_CLAIM,
   DO_SET_TAGS,
   DO_LEAVE,
   DO_CLOSE,
@@ -46,7 +52,7 @@ struct step {
   enum action action;
   const char* node;               /* the label of the node that makes the call */
   const char* stream;             /* `on` or `as` */
-  const char* text;               /* `line`, `target`, `address`, `call`, `key` or `group` */
+  const char* text;               /* `line`, `target`, `address`, `call`, `key`, `group` or `job` */
   const char* value;              /* `value` of a setting, `target` of add_node, `as` beside `on` */
   const char* const* texts;       /* `join`, `names`, `missing` or `keys` */
   const struct setting* settings; /* all that a start sets, in order, or tags; ends with NULL */
@@ -54,9 +60,11 @@ struct step {
   size_t payload_length;
   uint32_t kinds;
   int status;
-  int flag;       /* `initial` or `shares_state` */
-  int64_t number; /* `members` or `capacity` */
+  int flag;       /* `initial`, `shares_state` or `held` */
+  int64_t number; /* `members`, `capacity` or `winners` */
   int64_t within_millis;
+  int64_t remember_millis;
+  const char* above;
   seafoam_code error;      /* SEAFOAM_OK where the step must not fail */
   const char* const* says; /* what its message contains */
 };

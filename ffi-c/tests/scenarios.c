@@ -1,5 +1,6 @@
 /* Plays the list of scenarios (scenarios/README.md): every stream must have exactly the lines that
  * are written there. All of them run side by side. */
+#include <inttypes.h>
 #include <pthread.h>
 #include <unistd.h>
 
@@ -39,11 +40,29 @@ struct request {
   seafoam_error* error;
 };
 
+/* A token or a term that a step has kept. */
+struct number {
+  const char* name;
+  uint64_t value;
+  const struct step* step;
+};
+
+/* A claim that waits for its result on a thread of its own. */
+struct claim {
+  const struct step* step;
+  const seafoam_cluster* cluster;
+  pthread_t thread;
+  bool won;
+  seafoam_code code;
+  seafoam_error* error;
+};
+
 struct run {
   const struct scenario* scenario;
   struct node nodes[MOST];
   struct stream streams[MOST];
   struct request requests[MOST];
+  struct number numbers[MOST];
   char report[REPORT_BYTES]; /* what went wrong; empty where nothing did */
   bool line_missing;
   pthread_t thread;
@@ -320,10 +339,114 @@ static seafoam_code answer(struct run* run, const struct step* step, seafoam_err
   return request->code;
 }
 
+static struct number* find_number(struct run* run, const char* name) {
+  struct number* number = run->numbers;
+  while (number->name != NULL && strcmp(number->name, name) != 0) {
+    number++;
+  }
+  number->name = name;
+  return number;
+}
+
+/* Checks a token or a term, and keeps it under `name` unless that is NULL. */
+static void check_number(struct run* run, const struct step* step, const char* name,
+                         uint64_t value) {
+  uint64_t least = step->above == NULL ? 0 : find_number(run, step->above)->value;
+  if (value <= least || value >= UINT64_C(1) << 53) {
+    FAIL(run, "%" PRIu64 " is not between %" PRIu64 " and 2^53", value, least);
+  }
+  if (name != NULL) {
+    *find_number(run, name) = (struct number){name, value, step};
+  }
+}
+
+static seafoam_code token(struct run* run, const struct step* step, const seafoam_group* group,
+                          seafoam_error** error) {
+  uint64_t value = 0, fence = 0;
+  seafoam_code code = seafoam_group_token(group, step->text, &value, error);
+  if (code == SEAFOAM_OK) {
+    code = seafoam_group_fence(group, step->text, &fence, error);
+  }
+  if (code == SEAFOAM_OK && ((value != 0) != (step->flag == 1) || value != fence / 2048)) {
+    FAIL(run, "the token is %" PRIu64 ", and the fence is %" PRIu64, value, fence);
+  } else if (value != 0) {
+    check_number(run, step, step->value, value);
+  }
+  return code;
+}
+
+static seafoam_code lead(struct run* run, const struct step* step, const seafoam_cluster* cluster,
+                         seafoam_error** error) {
+  uint64_t term = 0;
+  seafoam_code code = seafoam_cluster_job_leadership(cluster, step->text, 0, limit_of(step), &term,
+                                                     NULL, NULL, error);
+  if (code == SEAFOAM_OK) {
+    check_number(run, step, step->stream, term);
+  }
+  run->line_missing = code == SEAFOAM_TIMEOUT && step->error != SEAFOAM_TIMEOUT;
+  return code;
+}
+
+static seafoam_code leads(struct run* run, const struct step* step, const seafoam_cluster* cluster,
+                          seafoam_error** error) {
+  bool held = false, is_leader = seafoam_cluster_job_is_leader(cluster, step->text);
+  seafoam_code code =
+      seafoam_cluster_job_lease(cluster, step->text, &held, NULL, NULL, NULL, error);
+  if (code == SEAFOAM_OK && (is_leader != (step->flag == 1) || held != is_leader)) {
+    FAIL(run, "for %s, is_leader is %d, and held is %d", step->text, is_leader, held);
+  }
+  return code;
+}
+
+static seafoam_code step_down(struct run* run, const struct step* step, seafoam_error** error) {
+  const struct number* tenure = find_number(run, step->stream);
+  return seafoam_cluster_job_leadership_resign(find_node(run, tenure->step->node)->cluster,
+                                               tenure->step->text, tenure->value, error);
+}
+
+static void* wait_for_claim(void* argument) {
+  struct claim* claim = argument;
+  const struct step* step = claim->step;
+  uint64_t remember = step->remember_millis < 0 ? 0 : (uint64_t)step->remember_millis;
+  claim->code = seafoam_cluster_claim(claim->cluster, step->text, remember, DEADLINE_MILLIS,
+                                      &claim->won, &claim->error);
+  return NULL;
+}
+
+static seafoam_code claim_at_once(struct run* run, const struct step* step, seafoam_error** error) {
+  struct claim claims[MOST];
+  size_t count = 0;
+  int64_t winners = 0;
+  seafoam_code code = SEAFOAM_OK;
+  for (; step->texts[count] != NULL; count++) {
+    const seafoam_cluster* cluster = find_node(run, step->texts[count])->cluster;
+    claims[count] = (struct claim){.step = step, .cluster = cluster};
+    if (pthread_create(&claims[count].thread, NULL, wait_for_claim, &claims[count]) != 0) {
+      abort();
+    }
+  }
+  for (size_t i = 0; i < count; i++) {
+    pthread_join(claims[i].thread, NULL);
+    winners += claims[i].won;
+    if (claims[i].code != SEAFOAM_OK) {
+      seafoam_error_free(*error);
+      *error = claims[i].error;
+      code = claims[i].code;
+    }
+  }
+  if (code == SEAFOAM_OK && winners != step->number) {
+    FAIL(run, "%" PRId64 " claims of %s have won", winners, step->text);
+  }
+  return code;
+}
+
 static seafoam_code make_in_group(struct run* run, const struct step* step, seafoam_error** error) {
   const struct stream* stream = find_stream(run, step->stream);
   const seafoam_group* group = stream->group;
   size_t count = 0;
+  while (step->texts != NULL && step->texts[count] != NULL) {
+    count++;
+  }
   switch (step->action) {
   case DO_READY:
     return seafoam_group_ready(group, (size_t)step->number, limit_of(step), error);
@@ -344,10 +467,11 @@ static seafoam_code make_in_group(struct run* run, const struct step* step, seaf
   case DO_REFUSE:
     return seafoam_group_refuse(group, stream->asked, step->payload, error);
   case DO_SHARE:
-    while (step->texts[count] != NULL) {
-      count++;
-    }
     return seafoam_group_share(group, step->texts, count, 1, error);
+  case DO_SHARE_EXCLUSIVELY:
+    return seafoam_group_share_exclusively(group, step->texts, count, 1, error);
+  case DO_TOKEN:
+    return token(run, step, group, error);
   case DO_LEAVE_GROUP:
     seafoam_group_leave(group);
     return SEAFOAM_OK;
@@ -360,7 +484,8 @@ static seafoam_code make(struct run* run, const struct step* step, seafoam_error
   const struct node* node = step->node == NULL ? NULL : find_node(run, step->node);
   seafoam_cluster* cluster = node == NULL ? NULL : node->cluster;
   const char* address;
-  if (step->node == NULL && step->action != DO_AWAIT && step->action != DO_ANSWER) {
+  if (step->node == NULL && step->action != DO_AWAIT && step->action != DO_ANSWER &&
+      step->action != DO_STEP_DOWN && step->action != DO_CLAIM) {
     return make_in_group(run, step, error);
   }
   switch (step->action) {
@@ -383,6 +508,14 @@ static seafoam_code make(struct run* run, const struct step* step, seafoam_error
     return join_group(run, step, cluster, error);
   case DO_ANSWER:
     return answer(run, step, error);
+  case DO_LEAD:
+    return lead(run, step, cluster, error);
+  case DO_LEADS:
+    return leads(run, step, cluster, error);
+  case DO_STEP_DOWN:
+    return step_down(run, step, error);
+  case DO_CLAIM:
+    return claim_at_once(run, step, error);
   case DO_SET_TAGS:
     return set_tags(step, cluster, error);
   case DO_LEAVE:

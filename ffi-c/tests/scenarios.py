@@ -12,8 +12,10 @@ from typing import Any
 
 FORMAT = 2
 # What a step says in words of its own, and where it goes.
-TEXTS = ("line", "address", "call", "key", "target", "group")
+TEXTS = ("line", "address", "call", "key", "target", "group", "job")
 LISTS = ("join", "names", "missing", "keys")
+FLAGS = ("initial", "shares_state", "held")
+NUMBERS = ("members", "capacity", "winners")
 PRINTABLE = range(0x20, 0x7F)
 
 
@@ -89,9 +91,11 @@ class Tables:
             str(step.get("fill", len(data or b""))),
             " | ".join(kinds) or "0",
             word("STATUS_", step["status"]) if "status" in step else "-1",
-            str(int(step.get("initial", step.get("shares_state", -1)))),
-            str(step.get("members", step.get("capacity", -1))),
+            str(next((int(step[key]) for key in FLAGS if key in step), -1)),
+            str(next((step[key] for key in NUMBERS if key in step), -1)),
             str(step.get("within_millis", -1)),
+            str(step.get("remember_millis", -1)),
+            quoted(step.get("above")),
             word("", step.get("error", "ok")),
             self.texts(step.get("says", [])),
         )

@@ -6,6 +6,7 @@
 #include "config.hpp"
 #include "events.hpp"
 #include "group.hpp"
+#include "job.hpp"
 #include "keyring.hpp"
 #include "leadership.hpp"
 #include "stats.hpp"
@@ -305,6 +306,32 @@ public:
         seafoam_cluster_on_leadership, raw(), both ? detail::call_elected : nullptr,
         both ? detail::call_lost : nullptr, static_cast<void*>(owned),
         &detail::drop<detail::LeadershipFunctions>));
+  }
+  /// Returns the job with this name: 1 to 64 letters, digits and `._:/@-`. The call itself changes
+  /// nothing. Throws `invalid_config` for a name that is not accepted.
+  Job job(std::string_view name) const { return Job(raw(), name); }
+  /// Claims a name of 1 to 1024 bytes. Returns true to the first caller in the cluster, and false
+  /// to all others while the claim is remembered. Two calls in one process are two callers.
+  ///
+  /// `remember` is the time for which the name stays claimed if this call wins: 1 s to 3650 days,
+  /// by default 35 days. The name also stays claimed if the winner crashes. Without lighthouses,
+  /// each side of a network partition can have a winner.
+  ///
+  /// Throws `timeout`, `invalid_config` for a name or a time that is not accepted, and `busy` if
+  /// too many claims are remembered or undecided. A call that throws has not won, and can be
+  /// repeated.
+  bool claim(std::string_view name, std::optional<Millis> remember = std::nullopt,
+             Millis timeout = Millis(30000)) const {
+    const detail::Text text("name", name);
+    if (remember && remember->count() <= 0) { // in C, 0 means the default
+      throw Error(ErrorCode::invalid_config, "remember = " + std::to_string(remember->count()) +
+                                                 " ms is refused: it takes 1 s to 3650 days");
+    }
+    const auto remember_millis = static_cast<std::uint64_t>(remember.value_or(Millis(0)).count());
+    bool won = false;
+    detail::must(seafoam_cluster_claim, raw(), text.c_str(), remember_millis,
+                 detail::millis(timeout), &won);
+    return won;
   }
   /// Returns the state of the quorum: which lighthouses (voters) this side of a partition includes,
   /// and how many are needed.

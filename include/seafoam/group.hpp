@@ -143,7 +143,7 @@ public:
   /// leader of the cluster assigns them, so this needs lighthouses.
   ///
   /// A `work` event reports changes. When the program has stopped to work on the removed keys, call
-  /// `reply(*event.id(), "")`; other members get them then. Send the number of `fence` with each
+  /// `reply(*event.id(), "")`; other members get them then. Send the result of `token` with each
   /// write, so that the store can refuse late ones. When the program leaves, a last `work` event
   /// removes all of its keys. Destroy the group only when the program has stopped to work.
   ///
@@ -153,9 +153,19 @@ public:
     share_with(seafoam_group_share_exclusively, keys, weight);
   }
 
-  /// Returns the number to send with writes about a key of exclusive work, or nothing if this
-  /// program must not work on the key at this moment. Each later worker of the key has a higher
-  /// number.
+  /// Returns the fencing token to send with writes about a key of exclusive work, or nothing if
+  /// this program must not work on the key at this moment. Each later worker of the key has a
+  /// higher token. Tokens are below 2^53, so a double holds them exactly.
+  std::optional<std::uint64_t> token(std::string_view key) const {
+    const detail::Text text("key", key);
+    std::uint64_t number = 0;
+    detail::must(seafoam_group_token, raw(), text.c_str(), &number);
+    return number == 0 ? std::nullopt : std::optional(number);
+  }
+
+  /// Returns a fencing token of 63 bits, for stores that already have such numbers. Otherwise like
+  /// `token`, whose result is this number divided by 2048, rounded down. Do not mix the two in one
+  /// store.
   std::optional<std::uint64_t> fence(std::string_view key) const {
     const detail::Text text("key", key);
     std::uint64_t number = 0;

@@ -11,24 +11,55 @@ namespace seafoam {
 using ElectedFunction = std::function<void(const Lease&)>;
 using LostFunction = std::function<void(std::uint64_t term)>;
 
+namespace detail {
+
+/// What a tenure is about: the lead of the cluster, or a job. Each function calls the C function
+/// for that case.
+struct Role {
+  const seafoam_cluster* cluster;
+  std::optional<Text> job;
+
+  static seafoam_code elected(const Role* role, std::uint64_t after, std::int64_t timeout,
+                              std::uint64_t* term, seafoam_error** error) noexcept {
+    return role->call(seafoam_cluster_leadership, seafoam_cluster_job_leadership, after, timeout,
+                      term, nullptr, nullptr, error);
+  }
+  static seafoam_code lost(const Role* role, std::uint64_t term, std::int64_t timeout,
+                           seafoam_error** error) noexcept {
+    return role->call(seafoam_cluster_leadership_lost, seafoam_cluster_job_leadership_lost, term,
+                      timeout, error);
+  }
+  static seafoam_code resign(const Role* role, std::uint64_t term, seafoam_error** error) noexcept {
+    return role->call(seafoam_cluster_leadership_resign, seafoam_cluster_job_leadership_resign,
+                      term, error);
+  }
+
+  template <class OfCluster, class OfJob, class... Arguments>
+  seafoam_code call(OfCluster of_cluster, OfJob of_job, Arguments... arguments) const noexcept {
+    return job ? of_job(cluster, job->c_str(), arguments...) : of_cluster(cluster, arguments...);
+  }
+};
+
+} // namespace detail
+
 /// One period of leadership of this node, with one term. The destructor gives up the lead, unless
-/// `keep` was called, and waits until a majority of the lighthouses (voters) has confirmed it. Do
-/// not use a tenure after its cluster is destroyed.
+/// `keep` was called. For the lead of the cluster, it waits until a majority of the lighthouses
+/// (voters) has confirmed that. Do not use a tenure after its cluster is destroyed.
 class [[nodiscard]] Tenure {
 public:
   Tenure(const seafoam_cluster* cluster, std::uint64_t term) noexcept
-      : cluster_(cluster), term_(term) {}
-  Tenure(Tenure&& other) noexcept
-      : cluster_(std::exchange(other.cluster_, nullptr)), term_(other.term_) {}
+      : role_{cluster, std::nullopt}, term_(term) {}
+  Tenure(detail::Role role, std::uint64_t term) noexcept : role_(std::move(role)), term_(term) {}
+  Tenure(Tenure&& other) noexcept : role_(std::exchange(other.role_, {})), term_(other.term_) {}
   Tenure& operator=(Tenure&& other) noexcept {
     Tenure taken(std::move(other));
-    std::swap(cluster_, taken.cluster_);
+    std::swap(role_, taken.role_);
     std::swap(term_, taken.term_);
     return *this;
   }
   ~Tenure() {
-    if (cluster_ != nullptr) {
-      seafoam_cluster_leadership_resign(cluster_, term_, nullptr);
+    if (role_.cluster != nullptr) {
+      detail::Role::resign(&role_, term_, nullptr);
     }
   }
 
@@ -41,7 +72,8 @@ public:
   bool is_held() const noexcept {
     bool held = false;
     std::uint64_t term = 0;
-    const auto code = seafoam_cluster_lease(cluster_, &held, &term, nullptr, nullptr, nullptr);
+    const auto code = role_.call(seafoam_cluster_lease, seafoam_cluster_job_lease, &held, &term,
+                                 nullptr, nullptr, nullptr);
     return code == SEAFOAM_OK && held && term == term_;
   }
 
@@ -49,8 +81,7 @@ public:
   /// Throws `busy` if 1024 calls are waiting, and `forked`.
   bool wait_lost(Millis timeout) const {
     Error error;
-    if (detail::attempt(error, seafoam_cluster_leadership_lost, cluster_, term_,
-                        detail::millis(timeout))) {
+    if (detail::attempt(error, detail::Role::lost, &role_, term_, detail::millis(timeout))) {
       return true;
     }
     if (error.code() == ErrorCode::timeout) {
@@ -59,20 +90,21 @@ public:
     throw error;
   }
 
-  /// Gives up the lead, but only if this tenure has not ended. Returns when a majority of the
-  /// lighthouses has confirmed it. This function can be called more than once.
+  /// Gives up the lead, but only if this tenure has not ended. For the lead of the cluster, returns
+  /// when a majority of the lighthouses has confirmed it. This function can be called more than
+  /// once.
   void resign() {
-    const seafoam_cluster* cluster = std::exchange(cluster_, nullptr);
-    if (cluster != nullptr) {
-      detail::must(seafoam_cluster_leadership_resign, cluster, term_);
+    const detail::Role role = std::exchange(role_, {});
+    if (role.cluster != nullptr) {
+      detail::must(detail::Role::resign, &role, term_);
     }
   }
 
   /// Releases this object without giving up the lead.
-  void keep() noexcept { cluster_ = nullptr; }
+  void keep() noexcept { role_.cluster = nullptr; }
 
 private:
-  const seafoam_cluster* cluster_;
+  detail::Role role_;
   std::uint64_t term_;
 };
 
@@ -80,7 +112,8 @@ private:
 /// destroyed.
 class Leadership {
 public:
-  explicit Leadership(const seafoam_cluster* cluster) noexcept : cluster_(cluster) {}
+  explicit Leadership(const seafoam_cluster* cluster) noexcept : role_{cluster, std::nullopt} {}
+  explicit Leadership(detail::Role role) noexcept : role_(std::move(role)) {}
 
   /// Waits until this node leads in a higher term than that of the last returned tenure. Returns
   /// `nullopt` after the timeout.
@@ -90,10 +123,11 @@ public:
   std::optional<Tenure> next(Millis timeout) {
     Error error;
     std::uint64_t term = 0;
-    if (detail::attempt(error, seafoam_cluster_leadership, cluster_, after_,
-                        detail::millis(timeout), &term, nullptr, nullptr)) {
+    detail::Role role = role_; // copied first: nothing may throw once this node has a tenure
+    if (detail::attempt(error, detail::Role::elected, &role, after_, detail::millis(timeout),
+                        &term)) {
       after_ = term;
-      return Tenure(cluster_, term);
+      return Tenure(std::move(role), term);
     }
     if (error.code() == ErrorCode::timeout) {
       return std::nullopt;
@@ -102,7 +136,7 @@ public:
   }
 
 private:
-  const seafoam_cluster* cluster_;
+  detail::Role role_;
   std::uint64_t after_ = 0;
 };
 

@@ -11,7 +11,7 @@ const { EventStream } = require('./events.js')
 const { Group } = require('./group.js')
 const { Keyring } = require('./keyring.js')
 const { CallbackHandle, Listeners } = require('./listeners.js')
-const { tenures } = require('./leadership.js')
+const { roleOf, tenures } = require('./leadership.js')
 const { LogReader, receiver } = require('./log.js')
 const { loop, settle } = require('./loop.js')
 const { passAll } = require('./outbox.js')
@@ -222,12 +222,13 @@ class Cluster {
     return decodeNode(this.#run(this.leader, (handle) => handle.leader()))
   }
 
-  isLeader() {
-    return this.#native.isLeader()
+  isLeader(options) {
+    return roleOf(this.#native, onlyJob(options), this.isLeader)?.isLeader() ?? false
   }
 
-  lease() {
-    return this.#run(this.lease, (handle) => handle.lease())
+  lease(options) {
+    const job = onlyJob(options)
+    return this.#run(this.lease, (handle) => (job === undefined ? handle : handle.job(job)).lease())
   }
 
   async resign(options) {
@@ -242,9 +243,19 @@ class Cluster {
   }
 
   leadership(options) {
-    const { signal, resign } = args.options(options, ['signal', 'resign'])
+    const { signal, resign, job } = args.options(options, ['signal', 'resign', 'job'])
     const resigns = args.flag('resign', resign ?? true)
-    return tenures(this.#native, args.signal(signal), resigns)
+    const name = jobName(job)
+    return tenures(roleOf(this.#native, name, this.leadership), name ?? null, args.signal(signal), resigns)
+  }
+
+  async claim(name, options) {
+    const text = args.text('name', name)
+    const given = args.options(options, ['rememberMillis', 'timeoutMillis', 'signal'])
+    const millis = (key) => (given[key] === undefined ? undefined : args.number(key, given[key]))
+    const [remember, timeout] = [millis('rememberMillis'), millis('timeoutMillis')]
+    const signal = args.signal(given.signal) // first: a claim that was sent cannot be taken back
+    return this.#settle(this.claim, (handle) => handle.claim(text, remember, timeout), signal)
   }
 
   group(name, options) {
@@ -468,6 +479,11 @@ function entriesOf(on) {
 
 /** Returns the signal of a call that has no other option. */
 const onlySignal = (options) => args.signal(args.options(options, ['signal']).signal)
+
+const jobName = (job) => (job === undefined ? undefined : args.text('job', job))
+
+/** Returns the job of a call that has no other option. */
+const onlyJob = (options) => jobName(args.options(options, ['job']).job)
 
 function kindOf(type) {
   const kind = typeof type === 'number' ? kinds[type] : type

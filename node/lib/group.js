@@ -107,6 +107,10 @@ class Group {
     run(this.shareExclusively, () => this.#native.shareExclusively(texts, args.number('weight', weight)))
   }
 
+  token(key) {
+    return run(this.token, () => this.#native.token(args.text('key', key)))
+  }
+
   fence(key) {
     const number = run(this.fence, () => this.#native.fence(args.text('key', key)))
     return number == null ? null : BigInt(number)

@@ -13,8 +13,9 @@ class Tenure {
   #unwatch
   #forgetAbort
 
-  constructor(native, lease, outer) {
+  constructor(native, job, lease, outer) {
     this.#native = native
+    this.job = job
     this.term = lease.term
     this.termQuality = lease.termQuality
     this.#unwatch = watch(native.deposed(this.term), () => this.#abort(lost(this.term)))
@@ -54,13 +55,28 @@ class Tenure {
 
 const lost = (term) => new SeafoamError('not_leader', `the lead of term ${term} was lost`)
 
-async function* tenures(native, signal, resigns) {
+/**
+ * Returns the addon's object for a job, or that of the cluster if `job` is undefined. Returns null
+ * for a job of a closed cluster.
+ */
+function roleOf(cluster, job, from) {
+  if (job === undefined) return cluster
+  try {
+    return run(from, () => cluster.job(job))
+  } catch (error) {
+    if (cluster.isClosed()) return null
+    throw error
+  }
+}
+
+async function* tenures(native, job, signal, resigns) {
+  if (native === null) return
   let after = 0
   for (;;) {
     const lease = await next(native, after, signal)
     if (lease === null) return
     after = lease.term
-    const tenure = new Tenure(native, lease, signal)
+    const tenure = new Tenure(native, job, lease, signal)
     try {
       yield tenure
     } finally {
@@ -85,4 +101,4 @@ async function next(native, after, signal) {
   }
 }
 
-module.exports = { Tenure, tenures }
+module.exports = { Tenure, roleOf, tenures }

@@ -10,6 +10,7 @@ use seafoam::{Cluster, Config, GroupOptions, NodeRank, NodeStatus, Prepared};
 use crate::error::{Failure, guard};
 use crate::event::{EventArguments, NativeEvents};
 use crate::group::NativeGroup;
+use crate::job::NativeJob;
 use crate::keyring::NativeKeyring;
 use crate::log::NativeClusterLogLines;
 use crate::pack::nodes;
@@ -274,6 +275,25 @@ impl NativeCluster {
     #[napi]
     pub fn step_down(&self, term: f64) -> Result<NativePending, Failure> {
         guard(|| Ok(NativePending::done(self.cluster.step_down(term as u64), &self.bell)))
+    }
+
+    #[napi]
+    pub fn job(&self, name: String) -> Result<NativeJob, Failure> {
+        guard(|| NativeJob::new(&self.cluster, &name, &self.bell))
+    }
+
+    #[napi]
+    pub fn claim(
+        &self,
+        name: String,
+        remember: Option<f64>,
+        timeout: Option<f64>,
+    ) -> Result<NativePending, Failure> {
+        guard(|| {
+            let remember = remember.map(|it| parse::millis("rememberMillis", it)).transpose()?;
+            let timeout = timeout.map(|it| parse::millis("timeoutMillis", it)).transpose()?;
+            Ok(NativePending::flag(self.cluster.claim_with(&name, remember, timeout), &self.bell))
+        })
     }
 
     #[napi]

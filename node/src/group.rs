@@ -148,6 +148,11 @@ impl NativeGroup {
         })
     }
 
+    #[napi]
+    pub fn token(&self, key: String) -> Result<Option<f64>, Failure> {
+        guard(|| Ok(self.group.token(&key)?.map(|token| token as f64)))
+    }
+
     /// Returns the number in decimal digits, because it exceeds what a number can hold.
     #[napi]
     pub fn fence(&self, key: String) -> Result<Option<String>, Failure> {

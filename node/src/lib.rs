@@ -14,6 +14,7 @@ mod cluster;
 mod error;
 mod event;
 mod group;
+mod job;
 mod keyring;
 mod log;
 mod pack;

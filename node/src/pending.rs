@@ -12,8 +12,8 @@ use crate::keyring::NativeMemberKeys;
 use crate::snapshot::{NativeJoined, NativeLease, NativeReceipt};
 use crate::wake::{Bell, Source};
 
-/// A cluster, milliseconds, true for "done", the keys of all members, a receipt, a lease, the
-/// answer of a member, or the result of `join`.
+/// A cluster, milliseconds, true for "done" or the result of a claim, the keys of all members, a
+/// receipt, a lease, the answer of a member, or the result of `join`.
 type Taken = Either8<
     NativeCluster,
     f64,
@@ -29,6 +29,7 @@ type Taken = Either8<
 enum Waiting {
     Cluster(Pending<Cluster>, Arc<Bell>),
     Done(Pending<()>),
+    Flag(Pending<bool>),
     Millis(Pending<f64>),
     Report(Pending<Vec<MemberKeys>>),
     Receipt(Pending<Receipt>),
@@ -54,6 +55,11 @@ impl NativePending {
     pub fn done(pending: Pending<()>, bell: &Arc<Bell>) -> Self {
         let source = wake_by(&pending, bell);
         Self { source, waiting: Waiting::Done(pending) }
+    }
+
+    pub fn flag(pending: Pending<bool>, bell: &Arc<Bell>) -> Self {
+        let source = wake_by(&pending, bell);
+        Self { source, waiting: Waiting::Flag(pending) }
     }
 
     pub fn millis(pending: Pending<f64>, bell: &Arc<Bell>) -> Self {
@@ -116,6 +122,7 @@ impl NativePending {
                 let taken = pending.try_take().transpose()?;
                 Ok(taken.map(|()| Either8::C(true)))
             }
+            Waiting::Flag(pending) => Ok(pending.try_take().transpose()?.map(Either8::C)),
             Waiting::Millis(pending) => {
                 let taken = pending.try_take().transpose()?;
                 Ok(taken.map(Either8::B))

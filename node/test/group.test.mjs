@@ -152,6 +152,8 @@ test('a member gets a number for each key of exclusive work', async (t) => {
   const work = await first(group, 'the work', (event) => event.type === 'work')
   assert.deepEqual(work.added, ['a', 'b'])
   assert.equal(typeof group.fence('a'), 'bigint')
+  assert.equal(typeof group.token('a'), 'number')
+  assert.equal(group.token('c'), null)
   assert.equal(group.fence('c'), null)
 })
 

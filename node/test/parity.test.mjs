@@ -52,6 +52,7 @@ test('every list of the manifest is checked here', () => {
     'config_keys',
     'constants',
     'group_calls',
+    'job_calls',
     'join_failure_fields',
     'joined_fields',
     'key_info_fields',
@@ -146,7 +147,8 @@ test('a setter for each key that can be changed', () => {
 
 test('every call, here and in the declarations', () => {
   const { prototype } = seafoam.Cluster
-  for (const { name, waits } of manifest.cluster_calls) {
+  // A job is an option here.
+  for (const { name, waits } of manifest.cluster_calls.filter((row) => row.name !== 'job')) {
     const call = camel(name)
     const where = call === 'start' ? seafoam.Cluster : prototype
     assert.equal(typeof where[call], 'function', `Cluster has ${call}`)
@@ -193,6 +195,15 @@ test('every call of a group, here and in the declarations', async (t) => {
     )
     assert.ok(declared, `Group.${name} is declared`)
     assert.equal(declared[1].startsWith('Promise<'), waits, `${name} waits or does not`)
+  }
+})
+
+test('every call of a job takes the option job', async (t) => {
+  const [one] = await cluster(t)
+  for (const { name } of manifest.job_calls) {
+    const refused = { code: 'invalid_config', message: /two words/ }
+    assert.throws(() => one[camel(name)]({ job: 'two words' }), refused, name)
+    assert.match(declarations, new RegExp(`^  ${camel(name)}\\(options\\?: (Job|Leadership)Options\\)`, 'm'))
   }
 })
 

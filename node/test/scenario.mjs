@@ -168,6 +168,8 @@ export class Run {
   #streams = new Map()
   #groups = new Map()
   #requests = new Map()
+  #tenures = new Map()
+  #numbers = new Map()
 
   constructor(scenario) {
     this.scenario = scenario
@@ -258,6 +260,15 @@ export class Run {
       reply: () => group.reply(this.#streams.get(step.on).asked, payload(step)),
       refuse: () => group.refuse(this.#streams.get(step.on).asked, step.text),
       share: () => group.share(step.keys),
+      share_exclusively: () => group.shareExclusively(step.keys),
+      token: () => this.#token(group, step),
+      lead: () => this.#lead(node, step, limit),
+      leads: () => {
+        assert.equal(node.isLeader({ job: step.job }), step.held)
+        assert.equal(node.lease({ job: step.job }) !== null, step.held)
+      },
+      step_down: () => this.#tenures.get(step.on).resign(),
+      claim: () => this.#claim(step, limit),
       leave_group: () => group.leave(),
       set_tags: () => node.setTags(step.tags),
       leave: () => node.leave({ timeoutMillis: deadlineMillis }),
@@ -271,6 +282,42 @@ export class Run {
     }
     assert.ok(step.do in steps, `there is no step ${step.do}`)
     return steps[step.do]()
+  }
+
+  #token(group, step) {
+    const token = group.token(step.key)
+    assert.equal(token !== null, step.held, `the token is ${token}`)
+    if (token === null) return
+    assert.equal(BigInt(token), group.fence(step.key) / 2048n)
+    this.#checkNumber(step, token)
+  }
+
+  async #lead(node, step, { timeoutMillis }) {
+    const late = new AbortController()
+    const abort = () => late.abort(new SeafoamError('timeout', 'the tenure did not come'))
+    const timer = setTimeout(abort, timeoutMillis)
+    try {
+      for await (const tenure of node.leadership({ job: step.job, resign: false, signal: late.signal })) {
+        this.#tenures.set(step.as, tenure)
+        return this.#checkNumber(step, tenure.term)
+      }
+      assert.fail('the cluster was closed')
+    } finally {
+      clearTimeout(timer)
+    }
+  }
+
+  async #claim(step, limit) {
+    const options = { ...limit, rememberMillis: step.remember_millis }
+    const won = await Promise.all(step.names.map((name) => this.#clusters.get(name).claim(step.key, options)))
+    assert.equal(won.filter(Boolean).length, step.winners, `the results are ${won}`)
+  }
+
+  /** Checks a token or a term, and keeps it for later steps. */
+  #checkNumber(step, number) {
+    const least = step.above === undefined ? 0 : this.#numbers.get(step.above)
+    assert.ok(Number.isSafeInteger(number) && number > least, `${number} is not between ${least} and 2^53`)
+    this.#numbers.set(step.as, number)
   }
 
   async #start({ node, join = [], config }) {

@@ -14,7 +14,7 @@ import type {
 } from './events.js'
 import type { Group, GroupOptions } from './group.js'
 import type { Keyring } from './keyring.js'
-import type { LeadershipOptions, Tenure } from './leadership.js'
+import type { JobOptions, LeadershipOptions, Tenure } from './leadership.js'
 import type { Joined, Lease, Node, NodeArgument, Receipt, Validity, Why } from './snapshots.js'
 import type { Stats } from './stats.js'
 import type { EventKindWord, LogLevelWord, NodeRankWord, NodeStatusWord } from './words.js'
@@ -27,6 +27,14 @@ export interface WaitOptions {
    * cluster that was starting is closed.
    */
   signal?: AbortSignal | undefined
+}
+
+/** Options of `claim`. */
+export interface ClaimOptions extends WaitOptions {
+  /** Time for which the name stays claimed if the call wins: 1 s to 3650 days. Default: 35 days. */
+  rememberMillis?: number | undefined
+  /** Maximum time to wait for a decision. Default: 30 000. */
+  timeoutMillis?: number | undefined
 }
 
 /**
@@ -304,12 +312,19 @@ export declare class Cluster {
    */
   leader(): Node | null
   /**
-   * Returns whether this node leads at this instant. Each call reads the clock. Returns false after
-   * `close()`.
+   * Returns whether this node leads the cluster, or a job, at this instant. Each call reads the clock.
+   * Returns false after `close()`.
+   *
+   * @throws {SeafoamError} `invalid_config` if the name of the job is not accepted.
    */
-  isLeader(): boolean
-  /** Returns this node's lease at this instant, or null if this node does not lead. */
-  lease(): Lease | null
+  isLeader(options?: JobOptions): boolean
+  /**
+   * Returns this node's lease for the cluster, or for a job, at this instant. Returns null if this node
+   * does not lead it.
+   *
+   * @throws {SeafoamError} `invalid_config` if the name of the job is not accepted.
+   */
+  lease(options?: JobOptions): Lease | null
   /**
    * Gives up the lead. This node does not lead from the moment of the call.
    *
@@ -339,10 +354,29 @@ export declare class Cluster {
    * for await (const tenure of cluster.leadership()) await work(tenure.term, tenure.signal)
    * ```
    *
-   * @throws {SeafoamError} `not_valid` in the first iteration if this node can never lead; `busy`
-   * if 1024 calls are waiting. Also throws the reason of an aborted signal.
+   * With `job`, the tenures are those of that job. The node asks for the job while the loop waits.
+   * Another node can begin as soon as the loop continues or ends, so the work must have stopped by then.
+   *
+   * @throws {SeafoamError} `invalid_config` if the name of the job is not accepted; `not_valid` in the
+   * first iteration if this node can never lead; `busy` if 1024 calls are waiting or this node has too
+   * many jobs. Also throws the reason of an aborted signal.
    */
   leadership(options?: LeadershipOptions): AsyncGenerator<Tenure, void, undefined>
+
+  /**
+   * Claims a name of 1 to 1024 bytes. Resolves to true for the first caller in the cluster, and to false
+   * for all others while the claim is remembered. Two calls in one process are two callers.
+   *
+   * With lighthouses, a majority of them decides. Without them, the healthy members decide, and each side
+   * of a network partition can have a winner.
+   *
+   * The name stays claimed if the winner crashes. If the signal is aborted during the call, the claim can
+   * still win, although no caller gets true.
+   *
+   * @throws {SeafoamError} `timeout`; `invalid_config` for a name or a time that is not accepted; `busy` if
+   * too many claims are remembered or undecided. The call has not won then, and can be repeated.
+   */
+  claim(name: string, options?: ClaimOptions): Promise<boolean>
 
   /**
    * Joins the group with this name: 1 to 64 letters, digits and `._:/@-`. The names of all groups of

@@ -64,6 +64,8 @@ export interface Settings {
   keys: string[]
   /** File with one key a line, instead of `keys`. Only its owner may be able to read it (mode 0600). Environment: `SEAFOAM_KEYS_FILE`. Default: `not set`. Takes a path. */
   keysFile: string
+  /** Time after which a program that hangs loses its keys of exclusive work, in milliseconds: it does not look for events, or does not finish stopping its work on a key. 0 waits for ever. Environment: `SEAFOAM_WORK_TIMEOUT_MILLIS`. Default: `20000`. Takes a whole number from 0 to 86400000. */
+  workTimeoutMillis: number
   /** Allow listening on non-loopback addresses without a key. Environment: `SEAFOAM_INSECURE`. Default: `false`. Takes true or false. */
   insecure: boolean
   /** Key and value pairs that all members see. Environment: `SEAFOAM_TAGS`. Default: `not set`. Takes key=value pairs with commas between, 512 bytes at most. */

@@ -170,7 +170,7 @@ export interface Group {
    * A `work` event reports changes. Other members get the removed keys when the function `work` of
    * `serve` is done. If you read events yourself, call `reply(event.id, '')` when the program has
    * stopped. A member that is lost loses its keys after 7 s (with the default `leaderLeaseMillis`). Send
-   * the number of `fence` with each write, so that the store can refuse late ones. When the program leaves,
+   * the result of `token` with each write, so that the store can refuse late ones. When the program leaves,
    * a last `work` event removes all of its keys.
    *
    * @throws {SeafoamError} `not_available` without lighthouses, or if each datacenter has a leader of its
@@ -178,8 +178,13 @@ export interface Group {
    */
   shareExclusively(keys: Iterable<string>, weight?: number): void
   /**
-   * Returns the number to send with writes about a key of exclusive work, or null if this program must
-   * not work on the key now. Each later worker of the key has a higher number.
+   * Returns the fencing token to send with writes about a key of exclusive work, or null if this program
+   * must not work on the key now. Each later worker of the key has a higher token. Tokens are safe integers.
+   */
+  token(key: string): number | null
+  /**
+   * Returns a fencing token of 63 bits, for stores that already have such numbers. Otherwise like `token`,
+   * whose result is this number divided by 2048, rounded down. Do not mix the two in one store.
    */
   fence(key: string): bigint | null
   /**

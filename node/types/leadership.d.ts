@@ -1,8 +1,17 @@
 import type { Lease } from './snapshots.js'
 import type { TermQualityWord } from './words.js'
 
+/** Options of `isLeader` and `lease`. */
+export interface JobOptions {
+  /**
+   * Name of a job: 1 to 64 letters, digits and `._:/@-`. At most one node leads each job,
+   * independently of other jobs and of the lead of the cluster. Default: the lead of the cluster.
+   */
+  job?: string | undefined
+}
+
 /** Options of `leadership`. */
-export interface LeadershipOptions {
+export interface LeadershipOptions extends JobOptions {
   /**
    * Ends the loop when it is aborted: the loop throws the signal's reason. The signals of the
    * tenures are aborted as well.
@@ -14,10 +23,12 @@ export interface LeadershipOptions {
 
 /** One period of leadership of this node, with one term. */
 export interface Tenure {
+  /** Name of the job, or null for the lead of the cluster. */
+  readonly job: string | null
   /**
    * Fencing token. It is higher than the terms of all earlier tenures of any node. Write it to the
    * store before you read from the store, send it with each write, and let the store reject lower
-   * terms.
+   * terms. The terms of different jobs are not comparable.
    */
   readonly term: number
   /** How reliably the term is higher than all earlier ones. */
@@ -36,8 +47,8 @@ export interface Tenure {
   /**
    * Ends this tenure, but no later one. Does nothing if the tenure has already ended.
    *
-   * Resolves when a majority of the lighthouses has confirmed it, so that another node can be
-   * elected at once.
+   * Another node can then begin at once. For the lead of the cluster, the promise resolves when a
+   * majority of the lighthouses has confirmed it.
    */
   resign(): Promise<void>
 }

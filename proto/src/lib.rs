@@ -38,7 +38,7 @@ pub mod will;
 mod window;
 pub mod wire;
 
-pub use api::calls::{CLUSTER_CALLS, Call, GROUP_CALLS, KEYRING_CALLS, PROCESS_CALLS};
+pub use api::calls::{CLUSTER_CALLS, Call, GROUP_CALLS, JOB_CALLS, KEYRING_CALLS, PROCESS_CALLS};
 pub use api::config::{CONFIG_KEYS, Config, ConfigKey, Settings};
 pub use api::error::{Error, ErrorCode, Result};
 pub use api::event::{

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyTuple, PyType};
 use seafoam::{
@@ -14,10 +15,11 @@ use seafoam::{
 use crate::config::{Tags, bytes_of, text};
 use crate::error::raise;
 use crate::group::NativeGroup;
+use crate::job::NativeJob;
 use crate::keyring::NativeKeyring;
 use crate::log::LogReader;
 use crate::node::{Joined, Lease, Node, Receipt, Validity, Why, name_of};
-use crate::pending::{Pending, seconds};
+use crate::pending::{Pending, seconds, span};
 use crate::process;
 use crate::setup::Setup;
 use crate::subscription::{BlockingEvents, Subscription, limit};
@@ -212,6 +214,22 @@ impl ClusterBase {
 
     fn _step_down(&self, py: Python<'_>, term: u64) -> PyResult<Pending> {
         Ok(Pending::nothing(self.cluster(py)?.step_down(term)))
+    }
+
+    fn _job(&self, py: Python<'_>, name: &str) -> PyResult<NativeJob> {
+        self.call(py, |cluster| NativeJob::new(cluster, name))
+    }
+
+    fn _claim(
+        &self,
+        py: Python<'_>,
+        name: &str,
+        remember: Option<f64>,
+        timeout: Option<f64>,
+    ) -> PyResult<Pending> {
+        let remember = remember.map(|given| span(py, "remember", given)).transpose()?;
+        let pending = self.cluster(py)?.claim_with(name, remember, Some(seconds(py, timeout)?));
+        Ok(Pending::new(pending, |py, won: bool| won.into_py_any(py)))
     }
 
     fn _keyring(&self, py: Python<'_>) -> PyResult<NativeKeyring> {
@@ -416,18 +434,34 @@ impl ClusterBase {
         Ok(leader.map(Node))
     }
 
-    /// Return whether this node leads at this instant.
+    /// Return whether this node leads the cluster, or the job with this name, at this instant.
     ///
     /// Each call reads the clock. The thread can still be paused right after the call, so send the
     /// term of the lease with each write. Returns false before the start, after `close` and in a
     /// forked child process.
-    fn is_leader(&self) -> bool {
-        self.running.get().is_some_and(Cluster::is_leader)
+    ///
+    /// Raises `invalid_config` if the name of the job is not accepted.
+    #[pyo3(signature = (*, job = None))]
+    fn is_leader(&self, py: Python<'_>, job: Option<&str>) -> PyResult<bool> {
+        let Some(cluster) = self.running.get() else { return Ok(false) };
+        match job.map(|name| cluster.job(name)) {
+            None => Ok(cluster.is_leader()),
+            Some(Ok(job)) => Ok(job.is_leader()),
+            Some(Err(_)) if cluster.is_closed() => Ok(false),
+            Some(Err(error)) => Err(raise(py, error)),
+        }
     }
 
-    /// Return the lease of this node at this instant, or None if this node does not lead.
-    fn lease(&self, py: Python<'_>) -> PyResult<Option<Lease>> {
-        let lease = self.call(py, Cluster::lease)?;
+    /// Return the lease of this node for the cluster, or for the job with this name, at this
+    /// instant. Returns None if this node does not lead it.
+    ///
+    /// Raises `invalid_config` if the name of the job is not accepted.
+    #[pyo3(signature = (*, job = None))]
+    fn lease(&self, py: Python<'_>, job: Option<&str>) -> PyResult<Option<Lease>> {
+        let lease = self.call(py, |cluster| match job {
+            None => cluster.lease(),
+            Some(name) => cluster.job(name)?.lease(),
+        })?;
         Ok(lease.map(Lease))
     }
 

@@ -134,6 +134,10 @@ impl NativeGroup {
         self.group.share_exclusively(&keys, weight).map_err(|error| raise(py, error))
     }
 
+    fn token(&self, py: Python<'_>, key: &str) -> PyResult<Option<u64>> {
+        self.group.token(key).map_err(|error| raise(py, error))
+    }
+
     fn fence(&self, py: Python<'_>, key: &str) -> PyResult<Option<u64>> {
         self.group.fence(key).map_err(|error| raise(py, error))
     }

@@ -20,6 +20,7 @@ mod event;
 mod green;
 mod group;
 mod held;
+mod job;
 mod keyring;
 mod log;
 mod node;
@@ -90,6 +91,7 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<cluster::ClusterBase>()?;
     module.add_class::<config::ConfigKey>()?;
     module.add_class::<group::NativeGroup>()?;
+    module.add_class::<job::NativeJob>()?;
     module.add_class::<keyring::NativeKeyring>()?;
     module.add_class::<log::LogReader>()?;
     module.add_class::<node::JoinFailure>()?;

@@ -178,3 +178,12 @@ pub(crate) fn seconds(py: Python<'_>, given: Option<f64>) -> PyResult<Duration> 
     }
     Ok(Duration::try_from_secs_f64(seconds).unwrap_or(limits::WAIT))
 }
+
+/// Converts an argument in seconds that is not a timeout. The engine checks its range.
+pub(crate) fn span(py: Python<'_>, name: &str, seconds: f64) -> PyResult<Duration> {
+    if seconds.is_nan() || seconds < 0.0 {
+        let text = format!("{name} = {seconds} is refused: it takes a positive number of seconds");
+        return Err(refused(py, text));
+    }
+    Ok(Duration::try_from_secs_f64(seconds).unwrap_or(limits::WAIT))
+}

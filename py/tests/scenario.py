@@ -29,6 +29,7 @@ DEADLINE = LIST["deadline_millis"] / 1000
 
 Step = dict[str, Any]
 LONGEST = 1024  # bytes of a payload that are written in full
+EXACT = 2**53  # a double holds all lower numbers exactly
 
 
 def digits(payload: bytes) -> str:
@@ -142,6 +143,10 @@ class Driver(ABC):
         """Return the next event; None where none came in time or none will come."""
 
     @abstractmethod
+    def lead(self, cluster: Any, job: str, seconds: float) -> Any:
+        """Wait for a tenure of a job, and keep it."""
+
+    @abstractmethod
     def end(self) -> None:
         """Release what the driver itself holds."""
 
@@ -164,6 +169,10 @@ class Blocking(Driver):
 
     def next(self, events: blocking.Events, seconds: float) -> seafoam.Event | None:
         return events.next(seconds)
+
+    def lead(self, cluster: blocking.Cluster, job: str, seconds: float) -> blocking.Tenure:
+        with cluster.leadership(job=job, timeout=seconds, resign=False) as tenure:
+            return tenure
 
     def end(self) -> None:
         self._threads.shutdown()
@@ -204,6 +213,19 @@ class Asyncio(Driver):
 
         event: seafoam.Event | None = self.call(one)
         return event
+
+    def lead(self, cluster: seafoam.Cluster, job: str, seconds: float) -> Any:
+        async def enter() -> seafoam.Tenure:
+            async with cluster.leadership(job=job, resign=False) as tenure:
+                return tenure
+
+        async def limited() -> seafoam.Tenure:
+            try:
+                return await asyncio.wait_for(enter(), seconds)
+            except asyncio.TimeoutError:
+                raise seafoam.SeafoamTimeoutError("the tenure did not come") from None
+
+        return self.call(limited)
 
     def end(self) -> None:
         self._loop.call_soon_threadsafe(self._loop.stop)
@@ -278,6 +300,8 @@ class Run:
         self.streams: dict[str, Stream] = {}
         self.groups: dict[str, Any] = {}
         self.requests: dict[str, Future[bytes]] = {}
+        self.tenures: dict[str, Any] = {}
+        self.numbers: dict[str, int] = {}
 
     def all(self) -> None:
         """Make every step, then compare."""
@@ -398,6 +422,44 @@ class Run:
 
     def do_share(self, step: Step) -> None:
         self.made(step, "share", step["keys"])
+
+    def do_share_exclusively(self, step: Step) -> None:
+        self.made(step, "share_exclusively", step["keys"])
+
+    def do_token(self, step: Step) -> None:
+        token = self.made(step, "token", step["key"])
+        assert (token is not None) == step["held"], f"the token is {token}"
+        if token is not None:
+            assert token == self.made(step, "fence", step["key"]) // 2048
+            self.check_number(step, token)
+
+    def do_lead(self, step: Step) -> None:
+        tenure = self.driver.lead(self.clusters[step["node"]], step["job"], seconds_of(step))
+        self.tenures[step["as"]] = tenure
+        self.check_number(step, tenure.term)
+
+    def do_leads(self, step: Step) -> None:
+        assert self.made(step, "is_leader", job=step["job"]) == step["held"]
+        assert (self.made(step, "lease", job=step["job"]) is not None) == step["held"]
+
+    def do_step_down(self, step: Step) -> None:
+        self.driver.call(self.tenures[step["on"]].resign)
+
+    def do_claim(self, step: Step) -> None:
+        options = {"timeout": DEADLINE}
+        if "remember_millis" in step:
+            options["remember"] = step["remember_millis"] / 1000
+        calls = [self.clusters[name].claim for name in step["names"]]
+        claims = [self.driver.begin(call, step["key"], **options) for call in calls]
+        won = [claim.result(2 * DEADLINE) for claim in claims]
+        assert sum(won) == step["winners"], f"the results are {won}"
+
+    def check_number(self, step: Step, number: int) -> None:
+        """Check a token or a term, and keep it for later steps."""
+        least = self.numbers[step["above"]] if "above" in step else 0
+        assert least < number < EXACT, f"{number} is not between {least} and 2**53"
+        if "as" in step:
+            self.numbers[step["as"]] = number
 
     def do_leave_group(self, step: Step) -> None:
         self.made(step, "leave")

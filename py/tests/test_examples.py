@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import select
 import signal
 import socket
 import subprocess
@@ -187,6 +188,29 @@ def test_each_job_runs_on_one_process() -> None:
         assert ada.stdout is not None
         lost = next(job for job, names in owners.items() if names == {b"grace"})
         assert b"ada runs " + lost + b"\n" in iter(ada.stdout.readline, b"")
+
+
+def test_each_scheduled_run_has_one_process() -> None:
+    config = own()
+    config["listen_port"] = free_port()
+    lighthouse = f"127.0.0.1:{config['listen_port']}"
+    words = [str(EXAMPLES / "once.py"), "0.1"]
+    more = {"SEAFOAM_LIGHTHOUSES": lighthouse, "SEAFOAM_LEADER_LEASE_MILLIS": "500"}
+    with (
+        blocking.Cluster(**config, lighthouses=lighthouse, leader_lease_millis=500) as peer,
+        program("ada", words, peer, **more) as ada,
+        program("grace", words, peer, **more) as grace,
+    ):
+        peer.ready(3)
+        pipes = [child.stdout.fileno() for child in (ada, grace) if child.stdout is not None]
+        output = dict.fromkeys(pipes, b"")
+        while sum(text.count(b"\n") for text in output.values()) < 15:
+            readable, _, _ = select.select(pipes, [], [], SECONDS)
+            more_text = {pipe: os.read(pipe, 4096) for pipe in readable}
+            assert any(more_text.values()), f"the runs have ended: {output}"
+            output = {pipe: text + more_text.get(pipe, b"") for pipe, text in output.items()}
+    runs = [line.split()[-1] for text in output.values() for line in text.split(b"\n")[:-1]]
+    assert len(runs) == len(set(runs)), output
 
 
 def test_each_cluster_has_its_logger() -> None:

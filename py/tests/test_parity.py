@@ -39,6 +39,9 @@ RECORDS: dict[str, Any] = {
     "join_failure_fields": seafoam.JoinFailure,
 }
 CLASSES = [seafoam.Cluster, blocking.Cluster]
+# A job is an argument of its calls here.
+CLUSTER_CALLS = [row for row in MANIFEST["cluster_calls"] if row["name"] != "job"]
+JOB_CALLS = {row["name"] for row in MANIFEST["job_calls"]}
 # What Python adds to the calls of every language.
 OWN_CALLS = {"settings"}
 # Names of arguments that Python has in another way.
@@ -116,14 +119,14 @@ def test_every_setter() -> None:
 
 @pytest.mark.parametrize("cls", CLASSES)
 def test_every_call(cls: type[Any]) -> None:
-    expected = {row["name"] for row in MANIFEST["cluster_calls"]}
+    expected = {row["name"] for row in CLUSTER_CALLS}
     setters = {row["name"] for row in MANIFEST["setters"]}
     made = {name for name in dir(cls) if not name.startswith("_")}
     assert made - OWN_CALLS == expected | setters
 
 
 @pytest.mark.parametrize("cls", CLASSES)
-@pytest.mark.parametrize("row", MANIFEST["cluster_calls"], ids=lambda row: str(row["name"]))
+@pytest.mark.parametrize("row", CLUSTER_CALLS, ids=lambda row: str(row["name"]))
 def test_every_argument(cls: type[Any], row: dict[str, Any]) -> None:
     expected = {argument["name"] for argument in row["arguments"]}
     if row["name"] in OWN_ARGUMENTS:
@@ -132,10 +135,12 @@ def test_every_argument(cls: type[Any], row: dict[str, Any]) -> None:
     made = set(inspect.signature(getattr(cls, row["name"])).parameters) - {"self"}
     if cls is blocking.Cluster and row["name"] in ("events", "leadership"):
         made.remove("timeout")  # which asyncio limits by itself
+    if row["name"] in JOB_CALLS:
+        expected.add("job")
     assert made == expected | MORE_ARGUMENTS.get(row["name"], set())
 
 
-@pytest.mark.parametrize("row", MANIFEST["cluster_calls"], ids=lambda row: str(row["name"]))
+@pytest.mark.parametrize("row", CLUSTER_CALLS, ids=lambda row: str(row["name"]))
 def test_what_waits_is_a_coroutine(row: dict[str, Any]) -> None:
     if row["name"] == "start":
         return

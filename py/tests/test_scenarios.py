@@ -84,6 +84,6 @@ def test_every_name_in_a_scenario_is_declared() -> None:
         for step in scenario["steps"]:
             assert {step.get("node"), *step.get("join", [])} <= {None, *scenario["nodes"]}, step
             streams |= {step["as"]} if "as" in step else set()
-            assert step.get("on") in {None, *streams}, step
+            assert {step.get("on"), step.get("above")} <= {None, *streams}, step
         assert set(scenario["expect"]) <= streams, scenario["name"]
         assert {name for names in scenario.get("same", []) for name in names} <= streams

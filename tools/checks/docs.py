@@ -118,6 +118,7 @@ TABLES: dict[str, Table] = {
     "node": _node,
     "calls": _calls,
     "group-calls": lambda api: _calls(api, "group_calls"),
+    "job-calls": lambda api: _calls(api, "job_calls"),
     "process-calls": lambda api: _calls(api, "process_calls"),
     "errors": _words("error_codes"),
     "statuses": _words("node_statuses"),

@@ -11,9 +11,9 @@
 #include <seafoam.h>
 
 enum { MILLIS = 200 /* between two polls of a feed */, MOST_BYTES = 4096 /* of a feed */ };
-/* This writes the number before it reads. From then on, the row refuses earlier processes. */
-#define TAKE "UPDATE feed SET fence = $1 WHERE name = $2 AND fence <= $1 RETURNING polls + 1"
-#define WRITE "UPDATE feed SET polls = $3, content = $4 WHERE name = $2 AND fence = $1"
+/* This writes the token before it reads. From then on, the row refuses earlier processes. */
+#define TAKE "UPDATE feed SET token = $1 WHERE name = $2 AND token <= $1 RETURNING polls + 1"
+#define WRITE "UPDATE feed SET polls = $3, content = $4 WHERE name = $2 AND token = $1"
 
 static volatile sig_atomic_t is_ending = 0;
 
@@ -50,12 +50,12 @@ static void fetch(const char* feed, char content[MOST_BYTES]) {
   fclose(file);
 }
 
-/* Polls a feed once. The number is that of this process for writes about the feed. */
+/* Polls a feed once. Each write carries the fencing token of this process. */
 static void poll_feed(PGconn* database, const char* feed, uint64_t number) {
-  char fence[24];
+  char token[24];
   char content[MOST_BYTES];
-  snprintf(fence, sizeof fence, "%" PRIu64, number);
-  const char* values[] = {fence, feed, NULL, content};
+  snprintf(token, sizeof token, "%" PRIu64, number);
+  const char* values[] = {token, feed, NULL, content};
   PGresult* row = run(database, TAKE, 2, values);
   if (PQntuples(row) == 1) {
     values[2] = PQgetvalue(row, 0, 0);
@@ -83,7 +83,7 @@ static void crawl(const seafoam_group* group, seafoam_events* events, PGconn* da
       seafoam_error_free(error);
       for (int at = 0; at < count; at++) {
         uint64_t number = 0; /* remains 0 for the feeds of other processes */
-        must(seafoam_group_fence(group, feeds[at], &number, &error), error);
+        must(seafoam_group_token(group, feeds[at], &number, &error), error);
         if (number != 0) {
           poll_feed(database, feeds[at], number);
         }

@@ -16,11 +16,11 @@ using Database = std::unique_ptr<PGconn, decltype(&PQfinish)>;
 using Result = std::unique_ptr<PGresult, decltype(&PQclear)>;
 
 static const seafoam::Millis interval{200}; // between two polls of a feed
-// This writes the number before it reads. From then on, the row refuses earlier processes.
+// This writes the token before it reads. From then on, the row refuses earlier processes.
 static const char* const take =
-    "UPDATE feed SET fence = $1 WHERE name = $2 AND fence <= $1 RETURNING polls + 1";
+    "UPDATE feed SET token = $1 WHERE name = $2 AND token <= $1 RETURNING polls + 1";
 static const char* const write_fenced =
-    "UPDATE feed SET polls = $3, content = $4 WHERE name = $2 AND fence = $1";
+    "UPDATE feed SET polls = $3, content = $4 WHERE name = $2 AND token = $1";
 
 static volatile std::sig_atomic_t is_ending = 0;
 
@@ -48,13 +48,13 @@ static std::string fetch(const std::string& feed) {
   return content.str();
 }
 
-/// Polls a feed once. The number is that of this process for writes about the feed.
+/// Polls a feed once. Each write carries the fencing token of this process.
 static void poll(const Database& database, const std::string& feed, std::uint64_t number) {
-  const std::string fence = std::to_string(number);
-  const auto row = run(database, take, {fence, feed});
+  const std::string token = std::to_string(number);
+  const auto row = run(database, take, {token, feed});
   if (PQntuples(row.get()) == 1) {
     const std::string polls = PQgetvalue(row.get(), 0, 0);
-    const auto done = run(database, write_fenced, {fence, feed, polls, fetch(feed)});
+    const auto done = run(database, write_fenced, {token, feed, polls, fetch(feed)});
     const bool is_written = std::string(PQcmdTuples(done.get())) == "1";
     std::cout << feed << ": " << (is_written ? "poll " + polls : "too late") << std::endl;
   }
@@ -72,7 +72,7 @@ static void crawl(seafoam::Group& group, const Database& database,
       continue;
     }
     for (const auto& feed : feeds) {
-      if (const auto number = group.fence(feed)) { // nothing for the feeds of other processes
+      if (const auto number = group.token(feed)) { // nothing for the feeds of other processes
         poll(database, feed, *number);
       }
     }

@@ -9,9 +9,9 @@ import pg from 'pg'
 import { Cluster } from '../../../node/index.mjs'
 
 const MILLIS = 200 // between two polls of a feed
-// This writes the number before it reads. From then on, the row refuses earlier processes.
-const TAKE = 'UPDATE feed SET fence = $1 WHERE name = $2 AND fence <= $1 RETURNING polls + 1 AS polls'
-const WRITE = 'UPDATE feed SET polls = $3, content = $4 WHERE name = $2 AND fence = $1'
+// This writes the token before it reads. From then on, the row refuses earlier processes.
+const TAKE = 'UPDATE feed SET token = $1 WHERE name = $2 AND token <= $1 RETURNING polls + 1 AS polls'
+const WRITE = 'UPDATE feed SET polls = $3, content = $4 WHERE name = $2 AND token = $1'
 
 /** Returns what a feed contains, or why that is unknown. A real crawler sends an HTTP request. */
 const load = (feed) => readFile(feed, 'utf8').catch(String)
@@ -25,10 +25,10 @@ const end = new AbortController()
 /** Polls a feed until the signal is aborted. */
 async function poll(feed, signal) {
   while (!signal.aborted) {
-    const fence = group.fence(feed)
-    const { rows } = await database.query(TAKE, [fence, feed])
+    const token = group.token(feed)
+    const { rows } = await database.query(TAKE, [token, feed])
     for (const { polls } of rows) {
-      const { rowCount } = await database.query(WRITE, [fence, feed, polls, await load(feed)])
+      const { rowCount } = await database.query(WRITE, [token, feed, polls, await load(feed)])
       console.log(`${feed}: ${rowCount === 1 ? `poll ${polls}` : 'too late'}`)
     }
     await pause(MILLIS, null, { signal }).catch(() => {})

@@ -26,11 +26,11 @@ def fetch(feed: str) -> str:
 
 
 # snippet
-# This writes the number before it reads. From then on, the row refuses earlier processes.
-TAKE = """UPDATE feed SET fence = %(fence)s WHERE name = %(feed)s AND fence <= %(fence)s
+# This writes the token before it reads. From then on, the row refuses earlier processes.
+TAKE = """UPDATE feed SET token = %(token)s WHERE name = %(feed)s AND token <= %(token)s
           RETURNING polls + 1"""
 WRITE = """UPDATE feed SET polls = %(polls)s, content = %(content)s
-           WHERE name = %(feed)s AND fence = %(fence)s"""
+           WHERE name = %(feed)s AND token = %(token)s"""
 
 
 class Crawler:
@@ -65,10 +65,10 @@ class Crawler:
 
     async def poll(self, feed: str) -> None:
         """Fetch a feed, and write what it contains into its row."""
-        values = {"feed": feed, "fence": self.group.fence(feed)}
+        values = {"feed": feed, "token": self.group.token(feed)}
         row = await (await self.database.execute(TAKE, values)).fetchone()
         if row is None:
-            return  # no number, or a later process was here first
+            return  # no token, or a later process was here first
         content = await asyncio.to_thread(fetch, feed)
         done = await self.database.execute(WRITE, {**values, "polls": row[0], "content": content})
         print(f"{feed}: poll {row[0]}" if done.rowcount else f"{feed}: too late", flush=True)

@@ -17,21 +17,21 @@ type Outcome<T = ()> = Result<T, Box<dyn Error>>;
 
 /// Time between two polls of a feed.
 const INTERVAL: Duration = Duration::from_millis(200);
-/// Writes the number before it reads. From then on, the row refuses earlier processes.
-const TAKE: &str = "UPDATE feed SET fence = $1 WHERE name = $2 AND fence <= $1 RETURNING polls + 1";
-const WRITE: &str = "UPDATE feed SET polls = $3, content = $4 WHERE name = $2 AND fence = $1";
+/// Writes the token before it reads. From then on, the row refuses earlier processes.
+const TAKE: &str = "UPDATE feed SET token = $1 WHERE name = $2 AND token <= $1 RETURNING polls + 1";
+const WRITE: &str = "UPDATE feed SET polls = $3, content = $4 WHERE name = $2 AND token = $1";
 
 /// Returns what a feed contains, or why that is unknown. A real crawler sends an HTTP request.
 fn fetch(feed: &str) -> String {
     fs::read_to_string(feed).unwrap_or_else(|error| error.to_string())
 }
 
-/// Polls a feed once. The number is that of this process for writes about the feed.
+/// Polls a feed once. Each write carries the fencing token of this process.
 fn poll(database: &mut Client, feed: &str, number: u64) -> Outcome {
-    let fence = i64::try_from(number)?;
-    if let Some(row) = database.query_opt(TAKE, &[&fence, &feed])? {
+    let token = i64::try_from(number)?;
+    if let Some(row) = database.query_opt(TAKE, &[&token, &feed])? {
         let polls: i64 = row.get(0);
-        let written = database.execute(WRITE, &[&fence, &feed, &polls, &fetch(feed)])?;
+        let written = database.execute(WRITE, &[&token, &feed, &polls, &fetch(feed)])?;
         match written {
             0 => println!("{feed}: too late"),
             _ => println!("{feed}: poll {polls}"),
@@ -51,7 +51,7 @@ fn crawl(group: &Group, database: &mut Client, feeds: &[String], ending: &Atomic
             continue;
         }
         for feed in feeds {
-            if let Some(number) = group.fence(feed)? {
+            if let Some(number) = group.token(feed)? {
                 poll(database, feed, number)?; // the others are polled by other processes
             }
         }

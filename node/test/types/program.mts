@@ -47,7 +47,10 @@ async function unset(cluster: Cluster): Promise<void> {
   cluster.updateNodeStatus('a', 'dead', { rank: undefined, datacenter: undefined })
   cluster.events({ kinds: undefined, capacity: undefined, initial: undefined, signal: undefined })
   cluster.onEvent(() => {}, { kinds: undefined })
-  cluster.leadership({ signal: undefined, resign: undefined })
+  cluster.leadership({ signal: undefined, resign: undefined, job: undefined })
+  cluster.isLeader({ job: undefined })
+  const won: boolean = await cluster.claim('nightly', { rememberMillis: undefined, timeoutMillis })
+  if (won) cluster.group('feeds').token('x') satisfies number | null
 }
 
 function describe(event: ClusterEvent): string {

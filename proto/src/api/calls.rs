@@ -126,6 +126,21 @@ pub const CLUSTER_CALLS: &[Call] = calls! {
         "Returns the keys that encrypt this cluster's traffic.";
     leadership() -> "idiom of the language", now,
         "Waits until this node leads, and ends when it no longer does.";
+    job(name: "text") -> "Job", now,
+        "Returns a job: a named leadership, independent of other jobs and of the lead of the cluster.";
+    claim(name: "text", remember: "duration or none", timeout: "duration") -> "bool", waits,
+        "Returns true to the first caller in the cluster that claims this name, and false to all later ones.";
+};
+
+/// Lists the methods of a job. Their names in C are `seafoam_cluster_job_<name>`. Python and Node
+/// have no call `job`: their cluster's methods of these names take the argument `job`.
+pub const JOB_CALLS: &[Call] = calls! {
+    leadership() -> "idiom of the language", now,
+        "Waits until this node leads the job, and ends when it no longer does.";
+    is_leader() -> "bool", now,
+        "Returns whether this node leads the job at this instant.";
+    lease() -> "Lease or none", now,
+        "Returns this node's permit for the job with its term, if this node leads the job.";
 };
 
 /// Lists the methods of a cluster's keyring. Their names in C are `seafoam_cluster_keyring_<name>`.
@@ -174,8 +189,10 @@ pub const GROUP_CALLS: &[Call] = calls! {
         "Shares keys to work on with the other members. An event reports those of this program.";
     share_exclusively(keys: "list of text", weight: "u8") -> "nothing", now,
         "Shares keys so that one member at most works on each. Needs lighthouses.";
+    token(key: "text") -> "u64 or none", now,
+        "Returns the fencing token of a key of exclusive work, a number below 2^53, or none if this program must not work on it now.";
     fence(key: "text") -> "u64 or none", now,
-        "Returns the number to send with writes about a key of exclusive work, or none if this program must not work on it now.";
+        "Returns a fencing token of 63 bits, for stores that already have such numbers. `token` is this number divided by 2048, rounded down.";
     leave() -> "nothing", now,
         "Leaves the group.";
 };

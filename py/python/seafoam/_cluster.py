@@ -294,7 +294,7 @@ class Cluster(OwnLogger, LiveSetters):
         """
         await result(self._transfer_leadership(node))
 
-    def leadership(self, *, resign: bool = True) -> Leadership:
+    def leadership(self, *, job: str | None = None, resign: bool = True) -> Leadership:
         """Run a block while this node leads: `async with cluster.leadership() as tenure:`.
 
         The block is entered when this node leads, at once if it leads already. A tenure is one
@@ -305,10 +305,34 @@ class Cluster(OwnLogger, LiveSetters):
         Code that does not await is not interrupted. It can check `tenure.held()`. To be safe from
         former leaders, send `tenure.term` with each write and let the store reject lower terms.
 
-        Entering the block raises `not_valid` at once if this node can never lead, `busy` if 1024
-        calls are waiting, and `closed`.
+        With `job`, the block runs while this node leads the job with that name: 1 to 64 letters,
+        digits and `._:/@-`. At most one node leads each job, independently of other jobs and of the
+        lead of the cluster. Another node can begin as soon as the block has ended.
+
+        Entering the block raises `not_valid` at once if this node can never lead, `invalid_config`
+        if the name of the job is not accepted, `busy` if 1024 calls are waiting or this node has
+        too many jobs, and `closed`.
         """
-        return Leadership(self, resign)
+        return Leadership(self, resign, job)
+
+    async def claim(
+        self, name: str, *, remember: float | None = None, timeout: float | None = 30.0
+    ) -> bool:
+        """Claim a name of 1 to 1024 bytes. Return True to the first caller in the cluster only.
+
+        If this call wins, the name stays claimed for `remember` seconds: 1 s to 3650 days, by
+        default 35 days. Two calls in one process are two callers. `timeout` is in seconds; None
+        waits without a limit.
+
+        With lighthouses, a majority of them decides. Without them, the healthy members decide, and
+        each side of a network partition can have a winner. The name stays claimed if the winner
+        crashes. A call that is cancelled can still win, although no caller gets True.
+
+        Raises `timeout`, `invalid_config` for a name or a time that is not accepted, and `busy` if
+        too many claims are remembered or undecided. The call has not won then, and can be repeated.
+        """
+        won: bool = await result(self._claim(name, remember, timeout))
+        return won
 
     def events(
         self, kinds: Kinds | None = None, capacity: int | None = None, initial: bool = False

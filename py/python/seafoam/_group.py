@@ -92,7 +92,7 @@ class GroupCalls:
         you read events yourself, call `reply(event.id, b"")` when the program has stopped.
 
         A member that is lost loses its keys after 7 s (with the default `leader_lease_millis`).
-        Send the number of `fence` with each write, so that the store can refuse late ones. When
+        Send the result of `token` with each write, so that the store can refuse late ones. When
         the program leaves, a last WorkEvent removes all of its keys.
 
         Raises `not_available` without lighthouses, or if each datacenter has a leader of its own,
@@ -100,10 +100,18 @@ class GroupCalls:
         """
         self._native.share_exclusively(list(keys), weight)
 
-    def fence(self, key: str) -> int | None:
-        """Return the number to send with writes about a key of exclusive work.
+    def token(self, key: str) -> int | None:
+        """Return the fencing token to send with writes about a key of exclusive work.
 
-        None: this program must not work on the key now. Later workers have higher numbers.
+        Returns None if this program must not work on the key now. Each later worker of the key has
+        a higher token. Tokens are below 2**53, so they stay exact in JSON and in Redis scripts.
+        """
+        return self._native.token(key)
+
+    def fence(self, key: str) -> int | None:
+        """Return a fencing token of 63 bits, for stores that already have such numbers.
+
+        Otherwise like `token`, which equals `fence(key) // 2048`. Do not mix the two in one store.
         """
         return self._native.fence(key)
 

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from seafoam._errors import LeadershipLost
 from seafoam._forked import left_to_parent
 from seafoam._loop import LoopHub, result, running_hub
-from seafoam._tenure import Standing
+from seafoam._tenure import Standing, role_of
 
 if TYPE_CHECKING:
     from seafoam._native import ClusterBase, Pending
@@ -20,15 +20,15 @@ class Tenure(Standing):
 
     async def wait_lost(self) -> None:
         """Wait until this tenure ends, for any reason. Return at once if it has ended."""
-        await result(self._cluster._deposed(self.term))
+        await result(self._role._deposed(self.term))
 
     async def resign(self) -> None:
         """Give up the lead if this tenure has not ended. Later tenures are not affected.
 
-        Completes when a majority of the lighthouses has confirmed it, so that another node can be
-        elected at once.
+        Another node can then begin at once. For the lead of the cluster, the call completes when a
+        majority of the lighthouses has confirmed it.
         """
-        await result(self._cluster._step_down(self.term))
+        await result(self._role._step_down(self.term))
 
 
 class Leadership:
@@ -37,19 +37,20 @@ class Leadership:
     It can be entered again after the block has ended.
     """
 
-    def __init__(self, cluster: ClusterBase, resign: bool) -> None:
+    def __init__(self, cluster: ClusterBase, resign: bool, job: str | None = None) -> None:
         """Store the arguments. Nothing happens before the block is entered."""
         self._cluster = cluster
         self._resign = resign
+        self._job = job
         self._inside: _Inside | None = None
 
     async def __aenter__(self) -> Tenure:
         """Wait until this node leads, and return the tenure."""
         if self._inside is not None:
             raise RuntimeError("this block is entered already: call leadership() for another")
-        lease = await result(self._cluster._elected(0))
-        tenure = Tenure(self._cluster, lease)
-        self._inside = _Inside(tenure, self._cluster._deposed(tenure.term))
+        role = role_of(self._cluster, self._job)
+        tenure = Tenure(role, await result(role._elected(0)), self._job)
+        self._inside = _Inside(tenure, role._deposed(tenure.term))
         return tenure
 
     async def __aexit__(
@@ -63,11 +64,13 @@ class Leadership:
         if inside is None:
             return
         was_lost = inside.leave(error)
-        if was_lost:
-            raise LeadershipLost(inside.tenure.term) from error
-        if self._resign:
+        # A job that was lost moves sooner if the node reports that its work has stopped.
+        resigns = self._job is not None if was_lost else self._resign
+        if resigns:
             with left_to_parent():
                 await inside.tenure.resign()
+        if was_lost:
+            raise LeadershipLost(inside.tenure.term) from error
 
 
 class _Inside:

@@ -5,25 +5,37 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from seafoam._native import ClusterBase, Lease
+    from seafoam._native import ClusterBase, Lease, NativeJob
     from seafoam._words import TermQuality
+
+
+def role_of(cluster: ClusterBase, job: str | None) -> ClusterBase | NativeJob:
+    """Return what a tenure is about: the lead of the cluster, or a job."""
+    return cluster if job is None else cluster._job(job)
 
 
 class Standing:
     """A tenure: one period of leadership of this node, with one term."""
 
-    def __init__(self, cluster: ClusterBase, lease: Lease) -> None:
+    def __init__(self, role: ClusterBase | NativeJob, lease: Lease, job: str | None = None) -> None:
         """Create a tenure. Programs get tenures from `Cluster.leadership`."""
-        self._cluster = cluster
+        self._role = role
+        self._job = job
         self._term = lease.term
         self._term_quality = lease.term_quality
+
+    @property
+    def job(self) -> str | None:
+        """The name of the job, or None for the lead of the cluster."""
+        return self._job
 
     @property
     def term(self) -> int:
         """The fencing token: it is higher than the terms of all earlier tenures of all nodes.
 
         Write the term to the store before you read anything from it, send the term with each write,
-        and let the store reject writes with a lower term.
+        and let the store reject writes with a lower term. The terms of different jobs are not
+        comparable.
         """
         return self._term
 
@@ -34,7 +46,7 @@ class Standing:
 
     def lease(self) -> Lease | None:
         """Return the lease at this instant, or None if this tenure has ended."""
-        lease = None if self._cluster.is_closed() else self._cluster.lease()
+        lease = None if self._role.is_closed() else self._role.lease()
         return lease if lease is not None and lease.term == self._term else None
 
     def held(self) -> bool:
@@ -43,4 +55,5 @@ class Standing:
 
     def __repr__(self) -> str:
         """Return a text with the term that shows whether the tenure has ended."""
-        return f"<tenure of term {self._term}, {'held' if self.held() else 'over'}>"
+        job = "" if self._job is None else f"job {self._job}, "
+        return f"<tenure of {job}term {self._term}, {'held' if self.held() else 'over'}>"

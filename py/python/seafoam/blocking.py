@@ -21,7 +21,7 @@ from seafoam._keyring import BlockingKeyring as Keyring
 from seafoam._log import OwnLogger, records
 from seafoam._native import ClusterBase, Events, Joined, Node, Receipt, Subscription, WakeHub
 from seafoam._options import LiveSetters
-from seafoam._tenure import Standing
+from seafoam._tenure import Standing, role_of
 from seafoam._words import EventKind, NodeStatus
 
 if TYPE_CHECKING:
@@ -295,7 +295,9 @@ class Cluster(OwnLogger, LiveSetters):
         """
         self._transfer_leadership(node).wait()
 
-    def leadership(self, *, timeout: float | None = None, resign: bool = True) -> Leadership:
+    def leadership(
+        self, *, job: str | None = None, timeout: float | None = None, resign: bool = True
+    ) -> Leadership:
         """Run a block while this node leads: `with cluster.leadership() as tenure:`.
 
         The block is entered when this node leads, at once if it leads already. A tenure is one
@@ -306,11 +308,35 @@ class Cluster(OwnLogger, LiveSetters):
         `tenure.wait_lost(seconds)` instead of sleeping. To be safe from former leaders, send
         `tenure.term` with each write and let the store reject lower terms.
 
+        With `job`, the block runs while this node leads the job with that name: 1 to 64 letters,
+        digits and `._:/@-`. At most one node leads each job, independently of other jobs and of the
+        lead of the cluster. Another node can begin as soon as the block has ended.
+
         Entering the block raises `timeout` if this node does not lead within `timeout` seconds
         (None waits without a limit). It raises `not_valid` at once if this node can never lead,
-        `busy` if 1024 calls are waiting, and `closed`.
+        `invalid_config` if the name of the job is not accepted, `busy` if 1024 calls are waiting or
+        this node has too many jobs, and `closed`.
         """
-        return Leadership(self, timeout, resign)
+        return Leadership(self, timeout, resign, job)
+
+    def claim(
+        self, name: str, *, remember: float | None = None, timeout: float | None = 30.0
+    ) -> bool:
+        """Claim a name of 1 to 1024 bytes. Return True to the first caller in the cluster only.
+
+        If this call wins, the name stays claimed for `remember` seconds: 1 s to 3650 days, by
+        default 35 days. Two calls in one process are two callers. `timeout` is in seconds; None
+        waits without a limit.
+
+        With lighthouses, a majority of them decides. Without them, the healthy members decide, and
+        each side of a network partition can have a winner. The name stays claimed if the winner
+        crashes. A call that is interrupted can still win, although no caller gets True.
+
+        Raises `timeout`, `invalid_config` for a name or a time that is not accepted, and `busy` if
+        too many claims are remembered or undecided. The call has not won then, and can be repeated.
+        """
+        won: bool = self._claim(name, remember, timeout).wait()
+        return won
 
     def events(
         self,
@@ -389,15 +415,15 @@ class Tenure(Standing):
 
         None waits without a limit.
         """
-        return self._cluster._deposed(self.term).wait_for(timeout) is not None
+        return self._role._deposed(self.term).wait_for(timeout) is not None
 
     def resign(self) -> None:
         """Give up the lead if this tenure has not ended. Later tenures are not affected.
 
-        Completes when a majority of the lighthouses has confirmed it, so that another node can be
-        elected at once.
+        Another node can then begin at once. For the lead of the cluster, the call completes when a
+        majority of the lighthouses has confirmed it.
         """
-        self._cluster._step_down(self.term).wait()
+        self._role._step_down(self.term).wait()
 
 
 class Leadership:
@@ -406,21 +432,26 @@ class Leadership:
     It can be entered again after the block has ended.
     """
 
-    def __init__(self, cluster: ClusterBase, timeout: float | None, resign: bool) -> None:
+    def __init__(
+        self, cluster: ClusterBase, timeout: float | None, resign: bool, job: str | None = None
+    ) -> None:
         """Store the arguments. Nothing happens before the block is entered."""
         self._cluster = cluster
         self._timeout = timeout
         self._resign = resign
+        self._job = job
         self._tenure: Tenure | None = None
 
     def __enter__(self) -> Tenure:
         """Wait until this node leads, and return the tenure."""
         if self._tenure is not None:
             raise RuntimeError("this block is entered already: call leadership() for another")
-        done = self._cluster._elected(0).wait_for(self._timeout)
+        role = role_of(self._cluster, self._job)
+        done = role._elected(0).wait_for(self._timeout)
         if done is None:
-            raise SeafoamTimeoutError(f"this node did not come to lead within {self._timeout} s")
-        self._tenure = Tenure(self._cluster, done[0])
+            what = "come to lead" if self._job is None else f"get the job {self._job}"
+            raise SeafoamTimeoutError(f"this node did not {what} within {self._timeout} s")
+        self._tenure = Tenure(role, done[0], self._job)
         return self._tenure
 
     def __exit__(

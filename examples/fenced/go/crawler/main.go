@@ -20,9 +20,9 @@ import (
 
 const (
 	interval = 200 * time.Millisecond // between two polls of a feed
-	// This writes the number before it reads. From then on, the row refuses earlier processes.
-	take  = "UPDATE feed SET fence = $1 WHERE name = $2 AND fence <= $1 RETURNING polls + 1"
-	write = "UPDATE feed SET polls = $3, content = $4 WHERE name = $2 AND fence = $1"
+	// This writes the token before it reads. From then on, the row refuses earlier processes.
+	take  = "UPDATE feed SET token = $1 WHERE name = $2 AND token <= $1 RETURNING polls + 1"
+	write = "UPDATE feed SET polls = $3, content = $4 WHERE name = $2 AND token = $1"
 )
 
 type crawler struct {
@@ -42,18 +42,18 @@ func fetch(feed string) string {
 
 // poll polls a feed once.
 func (c *crawler) poll(feed string) error {
-	fence, err := c.group.Fence(feed)
-	if err != nil || fence == 0 { // 0: this process must not work on the feed any more
+	token, err := c.group.Token(feed)
+	if err != nil || token == 0 { // 0: this process must not work on the feed any more
 		return err
 	}
 	var polls int64
-	err = c.database.QueryRow(take, int64(fence), feed).Scan(&polls)
+	err = c.database.QueryRow(take, int64(token), feed).Scan(&polls)
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil // a later process was here first
 	} else if err != nil {
 		return err
 	}
-	done, err := c.database.Exec(write, int64(fence), feed, polls, fetch(feed))
+	done, err := c.database.Exec(write, int64(token), feed, polls, fetch(feed))
 	if err != nil {
 		return err
 	}

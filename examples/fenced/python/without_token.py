@@ -1,4 +1,4 @@
-"""The crawler with a mistake: its writes do not carry the number.
+"""The crawler with a mistake: its writes do not carry the token.
 
 The check needs to see that this loses an update. Do not copy it.
 """

@@ -1,0 +1,181 @@
+//! Jobs: named leaders. C has no handle for a job, so each function takes its name.
+
+use std::ffi::{c_char, c_void};
+
+use seafoam_core::{Cluster, ErrorCode, Job, Result};
+
+use crate::abi::{UserData, fallible, handle, maybe_out, out, plain, seafoam_drop, text, timeout};
+use crate::callback::{Installed, installed, seafoam_callback};
+use crate::cluster::seafoam_cluster;
+use crate::error::{seafoam_code, seafoam_error};
+use crate::tenure::{callbacks, seafoam_elected_function, seafoam_lost_function, wait};
+use crate::words::seafoam_quality;
+
+/// Waits until this node leads a job in a term higher than `after_term`, and gets its permit.
+/// Otherwise like `seafoam_cluster_leadership`.
+///
+/// A job is a named leadership: at most one node leads each job, independently of other jobs and of
+/// the lead of the cluster. `job` has 1 to 64 letters, digits and `._:/@-`. The node asks for the
+/// job while this call waits, and keeps it until `seafoam_cluster_job_leadership_resign`. The terms
+/// of a job are below 2^53, and are not comparable with those of other jobs.
+///
+/// Ownership: `remaining_millis` and `quality` can be NULL.
+/// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
+/// Errors: `SEAFOAM_TIMEOUT` after `timeout_millis` (a negative value waits without limit).
+/// `SEAFOAM_INVALID_CONFIG` for a name that is not accepted. `SEAFOAM_NOT_VALID`, at once, if the
+/// cluster can never elect a leader. `SEAFOAM_BUSY` if this node has too many jobs or 1024 calls
+/// wait for this one, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_cluster_job_leadership(
+    cluster: *const seafoam_cluster,
+    job: *const c_char,
+    after_term: u64,
+    timeout_millis: i64,
+    term: *mut u64,
+    remaining_millis: *mut u64,
+    quality: *mut seafoam_quality,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let (remaining, quality) = (maybe_out!(remaining_millis), maybe_out!(quality));
+        let term = out!(term);
+        let job = handle!(cluster).running()?.job(text!(job))?;
+        let what = format!("this node does not lead the job {:?} yet", job.name());
+        let lease = wait(&job.elected(after_term), timeout(timeout_millis), &what)?;
+        term.put(lease.term);
+        remaining.inspect(|out| out.put(lease.remaining_millis));
+        quality.inspect(|out| out.put(lease.term_quality.number().into()));
+        Ok(())
+    })
+}
+
+/// Waits until this node no longer leads a job in `term`. Returns at once if it does not lead the
+/// job in that term now, and returns `SEAFOAM_OK` also when the cluster closes.
+///
+/// Threads: any.
+/// Errors: `SEAFOAM_TIMEOUT` if this node still leads the job after `timeout_millis` (a negative
+/// value waits without limit), `SEAFOAM_INVALID_CONFIG` for a name that is not accepted,
+/// `SEAFOAM_BUSY` if 1024 calls wait for this job, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_cluster_job_leadership_lost(
+    cluster: *const seafoam_cluster,
+    job: *const c_char,
+    term: u64,
+    timeout_millis: i64,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let Some(job) = unless_closed(handle!(cluster).running()?, text!(job))? else {
+            return Ok(());
+        };
+        let what = format!("this node still leads the job {:?}", job.name());
+        wait(&job.deposed(term), timeout(timeout_millis), &what)
+    })
+}
+
+/// Gives a job back if this node leads it in `term`, or has just lost that tenure. Call it when the
+/// work has stopped, because another node can begin at once. Does not wait.
+///
+/// Threads: any.
+/// Errors: `SEAFOAM_INVALID_CONFIG` for a name that is not accepted, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_cluster_job_leadership_resign(
+    cluster: *const seafoam_cluster,
+    job: *const c_char,
+    term: u64,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let job = unless_closed(handle!(cluster).running()?, text!(job))?;
+        job.map_or(Ok(()), |job| job.step_down(term).wait())
+    })
+}
+
+/// Calls `elected` when this node gets a job, and `lost` with the term when that tenure ends.
+/// Otherwise like `seafoam_cluster_on_leadership`.
+///
+/// Removal of the callbacks does not end a tenure: call `seafoam_cluster_job_leadership_resign`
+/// when the work has stopped.
+///
+/// Ownership: as for `seafoam_cluster_on_leadership`.
+/// Threads: any.
+/// Errors: those of `seafoam_cluster_on_leadership`, and `SEAFOAM_INVALID_CONFIG` for a name that
+/// is not accepted.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_cluster_job_on_leadership(
+    cluster: *const seafoam_cluster,
+    job: *const c_char,
+    elected: seafoam_elected_function,
+    lost: seafoam_lost_function,
+    user_data: *mut c_void,
+    drop: seafoam_drop,
+    callback: *mut *mut seafoam_callback,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    let user_data = UserData::new(user_data, drop);
+    fallible!(error, {
+        let out = maybe_out!(callback);
+        let job = handle!(cluster).running()?.job(text!(job))?;
+        let (elected, lost) = callbacks(elected, lost, user_data)?;
+        installed(Installed::Leadership(job.on_leadership(elected, lost)?), out);
+        Ok(())
+    })
+}
+
+/// Returns whether this node leads a job at this instant. Each call reads the clock. Returns false
+/// for NULL, for a name that is not accepted, after `seafoam_cluster_close`, and in a forked child
+/// process.
+///
+/// Threads: any.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_cluster_job_is_leader(
+    cluster: *const seafoam_cluster,
+    job: *const c_char,
+) -> bool {
+    plain!({
+        let find = || -> Result<Job> { handle!(cluster).running()?.job(text!(job)) };
+        find().is_ok_and(|job| job.is_leader())
+    })
+}
+
+/// Gets this node's permit for a job at this instant. Otherwise like `seafoam_cluster_lease`.
+///
+/// Ownership: `term`, `remaining_millis` and `quality` can be NULL.
+/// Threads: any.
+/// Errors: `SEAFOAM_INVALID_CONFIG` for a name that is not accepted, `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_cluster_job_lease(
+    cluster: *const seafoam_cluster,
+    job: *const c_char,
+    held: *mut bool,
+    term: *mut u64,
+    remaining_millis: *mut u64,
+    quality: *mut seafoam_quality,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let (term, remaining) = (maybe_out!(term), maybe_out!(remaining_millis));
+        let quality = maybe_out!(quality);
+        let held = out!(held);
+        let Some(lease) = handle!(cluster).running()?.job(text!(job))?.lease()? else {
+            return Ok(());
+        };
+        held.put(true);
+        term.inspect(|out| out.put(lease.term));
+        remaining.inspect(|out| out.put(lease.remaining_millis));
+        quality.inspect(|out| out.put(lease.term_quality.number().into()));
+        Ok(())
+    })
+}
+
+/// Returns the job, or `None` if the cluster is closed, which has ended all tenures.
+fn unless_closed(cluster: &Cluster, name: &str) -> Result<Option<Job>> {
+    match cluster.job(name) {
+        Ok(job) => Ok(Some(job)),
+        Err(error) if matches!(error.code(), ErrorCode::InvalidConfig | ErrorCode::Forked) => {
+            Err(error)
+        }
+        Err(_) => Ok(None),
+    }
+}

@@ -1,0 +1,106 @@
+package seafoam
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"time"
+	"unsafe"
+)
+
+// jobSlice is how long a wait for a job continues after its context was cancelled.
+const jobSlice = 100 * time.Millisecond
+
+// Job is a named leadership. At most one node leads each job, independently of other jobs and of the
+// lead of the cluster. The terms of a job are below 2^53, and are not comparable with those of other
+// jobs. All values with the same name, of one Cluster, refer to the same job and share its tenures.
+type Job struct {
+	cluster *Cluster
+	name    string
+}
+
+// Job returns the job with this name: 1 to 64 letters, digits and ._:/@-. The call itself changes
+// nothing. For any other name, the methods of the job fail with ErrInvalidConfig.
+func (c *Cluster) Job(name string) *Job { return &Job{cluster: c, name: name} }
+
+// Name returns the name of the job.
+func (j *Job) Name() string { return j.name }
+
+// Leadership returns an iterator over this node's tenures of the job, as Cluster.Leadership does:
+//
+//	for tenure, err := range cluster.Job("mailer").Leadership(ctx) {
+//		if err != nil {
+//			return err
+//		}
+//		sendMails(tenure.Context(), tenure.Term)
+//	}
+//
+// The node asks for the job while the iterator waits. Another node can begin as soon as the loop
+// continues or ends, so the work must have stopped by then. If ctx is cancelled, the wait ends within
+// 100 ms.
+//
+// The iterator can end with one error and a nil tenure: ErrInvalidConfig for a name that is not
+// accepted; ErrNotValid, at once, if the cluster can never elect a leader; ErrBusy if this node has too
+// many jobs, or if 1024 calls wait for this one.
+func (j *Job) Leadership(ctx context.Context) iter.Seq2[*Tenure, error] { return tenures(ctx, j) }
+
+// IsLeader reports whether this node leads the job at this instant. Each call reads the clock. IsLeader
+// returns false for a name that is not accepted, and after Close.
+func (j *Job) IsLeader() bool {
+	name, err := terminated("job", j.name)
+	if err != nil || !j.cluster.uses.acquire() {
+		return false
+	}
+	defer j.cluster.release()
+	return isTrue(seafoamClusterJobIsLeader.callWithMemory(j.cluster.raw, uintptr(unsafe.Pointer(name))))
+}
+
+// Lease returns this node's permit for the job at this instant.
+//
+// Errors: ErrNotFound if this node does not lead the job, ErrInvalidConfig for a name that is not
+// accepted, ErrClosed.
+func (j *Job) Lease() (*Lease, error) {
+	var lease Lease
+	var quality int32
+	var held bool
+	err := j.cluster.callWithText(seafoamClusterJobLease, "job", j.name, uintptr(unsafe.Pointer(&held)),
+		uintptr(unsafe.Pointer(&lease.Term)), uintptr(unsafe.Pointer(&lease.RemainingMillis)),
+		uintptr(unsafe.Pointer(&quality)))
+	if err != nil || !held {
+		return orNotFound[Lease](nil, err, "this node does not lead the job "+j.name)
+	}
+	lease.TermQuality = TermQuality(quality)
+	return &lease, nil
+}
+
+// elected waits on the caller's goroutine. A wait that continued in the background could get the job
+// after the loop has ended, and could not give it back without ending the tenure of a later loop.
+func (j *Job) elected(ctx context.Context, after uint64) (*Tenure, error) {
+	for ctx.Err() == nil {
+		var term uint64
+		var quality int32
+		timeout := millis(min(jobSlice, remaining(ctx, jobSlice)))
+		err := j.cluster.callWithText(seafoamClusterJobLeadership, "job", j.name, uintptr(after), uintptr(timeout),
+			uintptr(unsafe.Pointer(&term)), 0, uintptr(unsafe.Pointer(&quality)))
+		if err == nil {
+			return &Tenure{Term: term, TermQuality: TermQuality(quality), role: j}, nil
+		}
+		if !errors.Is(err, ErrTimeout) {
+			return nil, err
+		}
+	}
+	return nil, contextError(ctx, "leadership")
+}
+
+func (j *Job) deposed(term uint64) error {
+	return j.cluster.callWithText(seafoamClusterJobLeadershipLost, "job", j.name, uintptr(term), uintptr(millis(slice)))
+}
+
+// stepDown does not wait, so it needs no context.
+func (j *Job) stepDown(_ context.Context, term uint64) error {
+	err := j.cluster.callWithText(seafoamClusterJobLeadershipResign, "job", j.name, uintptr(term))
+	if errors.Is(err, ErrClosed) {
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,104 @@
+package seafoam_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"seafoam.internal/seafoam"
+)
+
+// The steps of scenarios about work that runs once: jobs, claims and tokens.
+
+// makeOnce makes a step about a job or a claim, as make does.
+func (p *play) makeOnce(ctx context.Context, step step) (wrong, err error) {
+	switch step.Do {
+	case "lead":
+		return p.lead(ctx, step)
+	case "leads":
+		job := p.clusters[step.Node].Job(step.Job)
+		lease, err := job.Lease()
+		if err != nil && !errors.Is(err, seafoam.ErrNotFound) {
+			return nil, err
+		}
+		if leads := job.IsLeader(); leads != step.Held || (lease != nil) != step.Held {
+			wrong = fmt.Errorf("IsLeader is %v, and the lease is %v", leads, lease)
+		}
+		return wrong, nil
+	case "step_down":
+		return nil, p.tenures[step.On].Resign(ctx)
+	case "claim":
+		return p.claim(ctx, step)
+	default:
+		return fmt.Errorf("no step is called %q", step.Do), nil
+	}
+}
+
+func (p *play) lead(ctx context.Context, step step) (wrong, err error) {
+	for tenure, err := range p.clusters[step.Node].Job(step.Job).Leadership(ctx) {
+		if err != nil {
+			return nil, err
+		}
+		tenure.Keep()
+		p.tenures[step.As] = tenure
+		return p.checkNumber(step, tenure.Term), nil
+	}
+	if step.Error == nil {
+		return fmt.Errorf("the tenure %w", errVain), nil
+	}
+	return nil, &seafoam.Error{Code: seafoam.ErrTimeout, Message: "no tenure began"}
+}
+
+func (p *play) claim(ctx context.Context, step step) (wrong, err error) {
+	var options []seafoam.ClaimOption
+	if step.RememberMillis > 0 {
+		options = append(options, seafoam.RememberFor(time.Duration(step.RememberMillis)*time.Millisecond))
+	}
+	var callers sync.WaitGroup
+	var winners atomic.Int64
+	failures := make([]error, len(step.Names))
+	for index, name := range step.Names {
+		callers.Add(1)
+		go func() {
+			defer callers.Done()
+			var won bool
+			if won, failures[index] = p.clusters[name].Claim(ctx, step.Key, options...); won {
+				winners.Add(1)
+			}
+		}()
+	}
+	callers.Wait()
+	if err = errors.Join(failures...); err == nil && winners.Load() != int64(step.Winners) {
+		wrong = fmt.Errorf("%d claims have won", winners.Load())
+	}
+	return wrong, err
+}
+
+func (p *play) token(group *seafoam.Group, step step) (wrong, err error) {
+	token, err := group.Token(step.Key)
+	if err != nil {
+		return nil, err
+	}
+	fence, err := group.Fence(step.Key)
+	switch {
+	case (token != 0) != step.Held || token != fence/2048:
+		wrong = fmt.Errorf("Token is %d, and Fence is %d", token, fence)
+	case step.Held:
+		wrong = p.checkNumber(step, token)
+	}
+	return wrong, err
+}
+
+// checkNumber checks a token or a term, and keeps it for later steps.
+func (p *play) checkNumber(step step, number uint64) error {
+	if least := p.numbers[step.Above]; number <= least || number >= 1<<53 {
+		return fmt.Errorf("%d is not between %d and 2^53", number, least)
+	}
+	if step.As != "" {
+		p.numbers[step.As] = number
+	}
+	return nil
+}

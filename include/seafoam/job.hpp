@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+#ifndef SEAFOAM_JOB_HPP
+#define SEAFOAM_JOB_HPP
+
+#include "leadership.hpp"
+
+namespace seafoam {
+
+/// A named leadership, as `Cluster::job` returns it. At most one node leads each job, independently
+/// of other jobs and of the lead of the cluster. The terms of a job are below 2^53, and are not
+/// comparable with those of other jobs. Do not use this object after its cluster is destroyed.
+class Job {
+public:
+  Job(const seafoam_cluster* cluster, std::string_view name)
+      : cluster_(cluster), name_("name", name) {
+    static_cast<void>(lease()); // the library checks the name
+  }
+
+  /// Returns this node's tenures of the job, one after the other. The node asks for the job while
+  /// `next` waits. End a tenure only when its work has stopped, because another node can begin at
+  /// once.
+  Leadership leadership() const { return Leadership(detail::Role{cluster_, name_}); }
+
+  /// Calls `elected` when this node gets the job, and `lost` with the term when that tenure ends.
+  /// Otherwise like `Cluster::on_leadership`.
+  CallbackHandle on_leadership(ElectedFunction elected, LostFunction lost) const {
+    const bool both = elected && lost;
+    auto* owned = new detail::LeadershipFunctions{std::move(elected), std::move(lost)};
+    return CallbackHandle(detail::obtain<CallbackHandle::Owned>(
+        seafoam_cluster_job_on_leadership, cluster_, name_.c_str(),
+        both ? detail::call_elected : nullptr, both ? detail::call_lost : nullptr,
+        static_cast<void*>(owned), &detail::drop<detail::LeadershipFunctions>));
+  }
+
+  /// Returns whether this node leads the job at this instant. Each call reads the clock. Returns
+  /// false after `Cluster::close` and in a forked child process.
+  bool is_leader() const noexcept { return seafoam_cluster_job_is_leader(cluster_, name_.c_str()); }
+
+  /// Returns this node's permit for the job at this instant, or `nullopt` if this node does not
+  /// lead the job.
+  std::optional<Lease> lease() const {
+    bool held = false;
+    Lease lease{};
+    seafoam_quality quality = -1;
+    detail::must(seafoam_cluster_job_lease, cluster_, name_.c_str(), &held, &lease.term,
+                 &lease.remaining_millis, &quality);
+    lease.term_quality = static_cast<TermQuality>(quality);
+    return held ? std::optional<Lease>(lease) : std::nullopt;
+  }
+
+private:
+  const seafoam_cluster* cluster_;
+  detail::Text name_;
+};
+
+} // namespace seafoam
+
+#endif

@@ -1,0 +1,45 @@
+//! Jobs: named leaders.
+
+use pyo3::prelude::*;
+use seafoam::{Cluster, Job};
+
+use crate::error::raise;
+use crate::node::Lease;
+use crate::pending::Pending;
+
+/// A job. Its methods have the names of the cluster's, so that a tenure can use either.
+#[pyclass(frozen, module = "seafoam._native")]
+pub(crate) struct NativeJob {
+    cluster: Cluster,
+    job: Job,
+}
+
+impl NativeJob {
+    pub(crate) fn new(cluster: &Cluster, name: &str) -> seafoam::Result<Self> {
+        Ok(Self { job: cluster.job(name)?, cluster: cluster.clone() })
+    }
+}
+
+#[pymethods]
+impl NativeJob {
+    fn _elected(&self, after_term: u64) -> Pending {
+        let pending = self.job.elected(after_term);
+        Pending::new(pending, |py, lease| Ok(Py::new(py, Lease(lease))?.into_any()))
+    }
+
+    fn _deposed(&self, term: u64) -> Pending {
+        Pending::nothing(self.job.deposed(term))
+    }
+
+    fn _step_down(&self, term: u64) -> Pending {
+        Pending::nothing(self.job.step_down(term))
+    }
+
+    fn is_closed(&self) -> bool {
+        self.cluster.is_closed()
+    }
+
+    fn lease(&self, py: Python<'_>) -> PyResult<Option<Lease>> {
+        Ok(self.job.lease().map_err(|error| raise(py, error))?.map(Lease))
+    }
+}

@@ -1,0 +1,53 @@
+"""What the package adds to jobs and claims: arguments, cancellation and the end of a block."""
+
+from __future__ import annotations
+
+import asyncio
+import math
+from typing import Any
+
+import pytest
+import seafoam
+from seafoam import blocking
+from support import SECONDS, joined, own, retried, run
+
+# Nobody listens at this port: the node is its own lighthouse.
+ALONE: dict[str, Any] = {"lighthouses": "n0=127.0.0.1:1", "leader_lease_millis": 500}
+
+
+@retried
+def test_the_block_of_a_job_gives_it_back_and_is_cancelled_with_its_tenure() -> None:
+    async def until_closed(cluster: seafoam.Cluster) -> None:
+        async with cluster.leadership(job="mailer"):
+            await cluster.close()
+            await asyncio.sleep(SECONDS)
+
+    async def main() -> None:
+        async with joined(1, **ALONE) as (cluster,):
+            with pytest.raises(asyncio.TimeoutError):  # long before the first election
+                await asyncio.wait_for(until_closed(cluster), 0.01)
+            async with cluster.leadership(job="mailer") as tenure:
+                assert tenure.job == "mailer"
+                assert repr(tenure) == f"<tenure of job mailer, term {tenure.term}, held>"
+            assert not tenure.held()
+            assert not cluster.is_leader(job="mailer")
+            with pytest.raises(seafoam.LeadershipLost):
+                await until_closed(cluster)
+            assert not cluster.is_leader(job="mailer")
+
+    run(main())
+
+
+def test_jobs_and_claims_check_their_arguments() -> None:
+    with blocking.Cluster(name="n0", **own(**ALONE)) as cluster:
+        with pytest.raises(TimeoutError, match="get the job mailer"):
+            cluster.leadership(job="mailer", timeout=0).__enter__()
+        for call in (cluster.is_leader, cluster.lease):
+            with pytest.raises(ValueError, match="two words"):
+                call(job="two words")
+        for remember in (-1, math.nan):
+            with pytest.raises(ValueError, match="remember"):
+                cluster.claim("nightly", remember=remember)
+        with pytest.raises(TypeError):
+            cluster.claim(b"nightly")  # type: ignore[arg-type]
+        assert cluster.claim("nightly") is True
