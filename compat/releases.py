@@ -106,6 +106,42 @@ class Release:
         )
 
 
+_NO_LEADER = "a node on loopback could not lead without lighthouses"
+
+
+def _start_leaderless(variable: str, group: str) -> tuple[str, str]:
+    """Return a line of a test in C that starts a node, and one that starts it with `fallback`."""
+    return (
+        f'{variable} = start_node("{group}", "a", "");',
+        f'{variable} = NULL; seafoam_config* leaderless = test_config("{group}", "a", "");'
+        'CHECK(seafoam_config_set(leaderless, "fallback", "true", NULL) == SEAFOAM_OK);'
+        f"CHECK(seafoam_cluster_start(leaderless, &{variable}, NULL) == SEAFOAM_OK);"
+        "seafoam_config_free(leaderless);",
+    )
+
+
+# These tests need a node that can have no leader. On loopback, that takes `fallback` now.
+_LEADERLESS = {
+    "cpp/leadership.cpp": (
+        'plain = start("plain", "a")',
+        'plain(config("plain", "a").fallback(true))',
+    ),
+    "ffi-c/tests/leadership.c": _start_leaderless("plain", "plain"),
+    "go/tenure_test.go": (
+        "start(t).Leadership(soon(t))",
+        "start(t, seafoam.WithFallback(true)).Leadership(soon(t))",
+    ),
+    "node/test/leadership.test.mjs": (
+        "[plain] = await cluster(t)",
+        "[plain] = await cluster(t, 1, { fallback: true })",
+    ),
+    "py/tests/test_leadership.py": ("own()) as plain", "own(fallback=True)) as plain"),
+    "core/tests/net/leadership.rs": (
+        "plain = start(config(&cluster_name()))",
+        "plain = start(config(&cluster_name()).fallback(true))",
+    ),
+}
+
 RELEASES = (
     Release(
         "0.1.0",
@@ -135,6 +171,7 @@ RELEASES = (
             "node/test/process.test.mjs::workers that are terminated amid busy events harm nobody": (  # noqa: E501
                 "the first subscription missed what had arrived before it"
             ),
+            "py/tests/test_leadership.py::test_whoever_can_never_lead_is_told_at_once": _NO_LEADER,
             "py/tests/test_refused.py::test_nothing_works_before_the_start": (
                 "a program could not subscribe before the start"
             ),
@@ -164,6 +201,7 @@ RELEASES = (
             ),
         },
         adapted={
+            **_LEADERLESS,
             # No version promises that a longer name is refused for ever.
             "core/tests/engine/config.rs": ('"n".repeat(65)', '"n".repeat(254)'),
             "core/tests/engine/wire_hostile.rs": ('"x".repeat(65)', '"x".repeat(254)'),
@@ -180,7 +218,26 @@ RELEASES = (
             "scenarios/scenarios.json": "a newcomer took the name of a running node",
         },
     ),
-    Release("0.1.0", "4a7dfba0e35f586b102c390d77de4e7a58501d10"),
+    Release(
+        "0.1.0",
+        "4a7dfba0e35f586b102c390d77de4e7a58501d10",
+        corrected={
+            "cli/tests/test_lead.py::test_without_voters_it_says_so": _NO_LEADER,
+            "go/groups_test.go::TestExclusiveWorkNeedsLighthouses": _NO_LEADER,
+            "node/test/group.test.mjs::exclusive work needs lighthouses": _NO_LEADER,
+            "py/tests/test_group.py::test_exclusive_work_needs_lighthouses": _NO_LEADER,
+            "py/tests/test_leadership.py::test_whoever_can_never_lead_is_told_at_once": _NO_LEADER,
+        },
+        adapted={
+            **_LEADERLESS,
+            "cpp/groups.cpp": (
+                "[&] { b.share_exclusively(keys); }",
+                '[&] { Cluster plain(config("plain", "a").fallback(true));'
+                'plain.group("feeds").share_exclusively(keys); }',
+            ),
+            "ffi-c/tests/groups.c": _start_leaderless("cluster", "group-names"),
+        },
+    ),
 )
 # The releases that have groups, the admin endpoint and the command `seafoam`.
 WITH_GROUPS = RELEASES[1:]

@@ -75,9 +75,11 @@ static void members_divide_the_work() {
   CHECK(shared == std::multiset<std::string>(keys.begin(), keys.end()));
   CHECK(
       check::throws(seafoam::ErrorCode::invalid_config, "weight 101", [&] { a.share(keys, 101); }));
+  Cluster plain(config("group-plain", "a").fallback(true));
+  Group leaderless = plain.group("feeds");
   CHECK(check::throws(seafoam::ErrorCode::not_available, "lighthouses",
-                      [&] { b.share_exclusively(keys); }));
-  CHECK(!b.fence("feed-1"));
+                      [&] { leaderless.share_exclusively(keys); }));
+  CHECK(!leaderless.fence("feed-1"));
 }
 
 int main() {

@@ -153,7 +153,7 @@ static void functions_come_in_turns() {
 }
 
 static void what_cannot_be_is_refused() {
-  const Cluster plain = start("plain", "a");
+  const Cluster plain(config("plain", "a").fallback(true));
   THROWS(not_valid, "can never lead", plain.leadership().next(check::deadline));
   THROWS(not_valid, "can never lead",
          plain.on_leadership([](const seafoam::Lease&) {}, [](std::uint64_t) {}));

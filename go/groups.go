@@ -287,7 +287,7 @@ func (g *Group) Share(keys []string, weight uint8) error {
 }
 
 // ShareExclusively shares keys so that one member at most works on each, also while the network is
-// cut. The leader of the cluster assigns them, so this needs lighthouses.
+// cut. The leader of the cluster assigns them, so this needs lighthouses, except on one Linux machine.
 //
 // A WorkEvent reports changes. Other members get the removed keys when the function Work of Serve
 // returns. If you read events yourself, call Reply(event.ID, nil) when the program has stopped. A
@@ -295,7 +295,7 @@ func (g *Group) Share(keys []string, weight uint8) error {
 // of Token with each write, so that the store can refuse late ones. When the program leaves, a last
 // WorkEvent removes all of its keys.
 //
-// Errors: ErrNotAvailable without lighthouses, or if each datacenter has a leader of its own;
+// Errors: ErrNotAvailable if no node can lead, or if each datacenter has a leader of its own;
 // ErrConflict if this program shares keys with Share; those of Share.
 func (g *Group) ShareExclusively(keys []string, weight uint8) error {
 	return g.shareWith(seafoamGroupShareExclusively, keys, weight)

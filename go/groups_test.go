@@ -138,8 +138,8 @@ func TestGroupsShareStateAndWork(t *testing.T) {
 	}
 }
 
-func TestExclusiveWorkNeedsLighthouses(t *testing.T) {
-	groups := join(t, startAll(t, "a"), "jobs")
+func TestExclusiveWorkNeedsALeader(t *testing.T) {
+	groups := join(t, []*seafoam.Cluster{start(t, seafoam.WithFallback(true))}, "jobs")
 	if err := groups[0].ShareExclusively([]string{"a"}, 1); !errors.Is(err, seafoam.ErrNotAvailable) {
 		t.Errorf("%v", err)
 	}

@@ -75,7 +75,7 @@ func (t *Tenure) Keep() { t.kept = true }
 // waits until a majority of the lighthouses has confirmed that, for the length of a lease at most.
 //
 // The iterator ends when ctx is done or the cluster is closed. It can also end with one error and a
-// nil tenure: ErrNotValid, at once, if this node can never lead, because no lighthouse votes for it
+// nil tenure: ErrNotValid, at once, if this node can never lead, because it lacks lighthouses
 // or fallback is set; ErrBusy if 1024 calls are waiting.
 func (c *Cluster) Leadership(ctx context.Context) iter.Seq2[*Tenure, error] { return tenures(ctx, c) }
 

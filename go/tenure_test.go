@@ -171,7 +171,7 @@ func TestNeverTwoAreInside(t *testing.T) {
 
 func TestWhoeverCanNeverLeadIsToldAtOnce(t *testing.T) {
 	turns := 0
-	for tenure, err := range start(t).Leadership(soon(t)) {
+	for tenure, err := range start(t, seafoam.WithFallback(true)).Leadership(soon(t)) {
 		turns++
 		if tenure != nil || !errors.Is(err, seafoam.ErrNotValid) {
 			t.Errorf("%v, %v", tenure, err)

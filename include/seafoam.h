@@ -2202,7 +2202,7 @@ seafoam_code seafoam_group_share(const seafoam_group *group,
 
 /**
  * Shares keys so that one member at most works on each, also while the network is cut. The leader of
- * the cluster assigns them, so this needs lighthouses.
+ * the cluster assigns them, so this needs lighthouses, except on one Linux machine.
  *
  * A `SEAFOAM_EVENT_WORK` reports changes. When the program has stopped to work on the removed keys,
  * call `seafoam_group_reply` with the event's `seafoam_event_id` and no bytes; other members get them
@@ -2215,7 +2215,7 @@ seafoam_code seafoam_group_share(const seafoam_group *group,
  *
  * Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
  * Threads: any.
- * Errors: `SEAFOAM_NOT_AVAILABLE` without lighthouses, or if each datacenter has a leader of its own;
+ * Errors: `SEAFOAM_NOT_AVAILABLE` if no node can lead, or if each datacenter has a leader of its own;
  * `SEAFOAM_CONFLICT` if this program shares keys in the group with `seafoam_group_share`; those of that
  * function.
  */
@@ -3242,7 +3242,7 @@ void seafoam_callback_remove(seafoam_callback *callback);
  * Ownership: `remaining_millis` and `quality` can be NULL.
  * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
  * Errors: `SEAFOAM_TIMEOUT` after `timeout_millis` (a negative value waits without limit).
- * `SEAFOAM_NOT_VALID`, at once, if this node can never lead, because no lighthouse votes for it or
+ * `SEAFOAM_NOT_VALID`, at once, if this node can never lead, because it lacks lighthouses or
  * `fallback` is set. `SEAFOAM_BUSY` if 1024 calls are waiting, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_leadership(const seafoam_cluster *cluster,

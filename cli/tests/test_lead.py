@@ -90,5 +90,6 @@ def test_it_gives_up_in_time() -> None:
 
 
 def test_without_voters_it_says_so() -> None:
-    code, _, errors = run("lead", "--listen-port=0", "--", "true")
-    assert (code, "no lighthouses are set" in errors) == (2, True)
+    reachable = ("--listen-port=0", "--listen-ip=0.0.0.0", "--insecure=true")
+    code, _, errors = run("lead", *reachable, "--", "true")
+    assert (code, "  SEAFOAM_LIGHTHOUSES=" in errors) == (2, True), errors

@@ -334,7 +334,7 @@ impl Group {
     }
 
     /// Shares keys so that one member at most works on each, also while the network is cut. The leader
-    /// of the cluster assigns them, so this needs lighthouses.
+    /// of the cluster assigns them, so this needs lighthouses, except on one Linux machine.
     ///
     /// [`GroupEvent::Work`] reports changes. When the program has stopped to work on the removed keys, call
     /// [`reply`](Self::reply) with the event's `id` and no bytes; other members get them then. A member
@@ -345,7 +345,7 @@ impl Group {
     /// or the cluster only when the program has stopped to work.
     ///
     /// # Errors
-    /// `not_available` without lighthouses, or if each datacenter has a leader of its own; `conflict` if
+    /// `not_available` if no node can lead, or if each datacenter has a leader of its own; `conflict` if
     /// this program [`share`](Self::share)s keys in the group; those of `share`.
     pub fn share_exclusively<Key: AsRef<str>>(
         &self,

@@ -31,7 +31,7 @@ use crate::leadership::{LeadershipCallbacks, LeaseTracker};
 use crate::limits;
 use crate::log::{ClusterLog, is_logged, logged};
 use crate::pending::{Pending, pending};
-use crate::runtime::{Counters, GroupConnections, PeerAddresses, Tasks};
+use crate::runtime::{Counters, GroupConnections, MachineSockets, PeerAddresses, Tasks};
 use crate::sync::{Mutex, RwLock};
 use crate::view::View;
 use crate::waiters::{Deliveries, Readiness, Report, Waiters, Wanted};
@@ -75,6 +75,7 @@ pub(crate) struct Shared {
     pub(crate) claims: ClaimCalls,
     pub(crate) leases: LeaseTracker,
     pub(crate) leadership_callbacks: LeadershipCallbacks,
+    pub(crate) machine: MachineSockets,
     pub(crate) counters: Counters,
     pub(crate) tasks: Tasks,
     /// Wakes the driver, because there is something to send or an earlier deadline.
@@ -180,6 +181,7 @@ impl Shared {
             log: attempt.log(),
             waiters: Waiters::default(),
             claims: ClaimCalls::default(),
+            machine: MachineSockets::default(),
             counters: Counters::default(),
             tasks,
             wake: Notify::new(),
@@ -320,6 +322,9 @@ impl Shared {
             output.claims.extend(std::iter::from_fn(|| engine.poll_claim()));
             if engine.has_claim_write() {
                 self.claims.changed.notify_one();
+            }
+            if engine.take_machine_change() {
+                self.machine.wake.notify_one();
             }
             let sleeps_until = Time(self.sleeps_until.load(Ordering::Relaxed));
             output.concerns_driver =

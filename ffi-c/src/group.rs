@@ -343,7 +343,7 @@ pub unsafe extern "C" fn seafoam_group_share(
 }
 
 /// Shares keys so that one member at most works on each, also while the network is cut. The leader of
-/// the cluster assigns them, so this needs lighthouses.
+/// the cluster assigns them, so this needs lighthouses, except on one Linux machine.
 ///
 /// A `SEAFOAM_EVENT_WORK` reports changes. When the program has stopped to work on the removed keys,
 /// call `seafoam_group_reply` with the event's `seafoam_event_id` and no bytes; other members get them
@@ -356,7 +356,7 @@ pub unsafe extern "C" fn seafoam_group_share(
 ///
 /// Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
 /// Threads: any.
-/// Errors: `SEAFOAM_NOT_AVAILABLE` without lighthouses, or if each datacenter has a leader of its own;
+/// Errors: `SEAFOAM_NOT_AVAILABLE` if no node can lead, or if each datacenter has a leader of its own;
 /// `SEAFOAM_CONFLICT` if this program shares keys in the group with `seafoam_group_share`; those of that
 /// function.
 #[unsafe(no_mangle)]

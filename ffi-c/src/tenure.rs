@@ -41,7 +41,7 @@ pub type seafoam_lost_function = Option<unsafe extern "C" fn(user_data: *mut c_v
 /// Ownership: `remaining_millis` and `quality` can be NULL.
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 /// Errors: `SEAFOAM_TIMEOUT` after `timeout_millis` (a negative value waits without limit).
-/// `SEAFOAM_NOT_VALID`, at once, if this node can never lead, because no lighthouse votes for it or
+/// `SEAFOAM_NOT_VALID`, at once, if this node can never lead, because it lacks lighthouses or
 /// `fallback` is set. `SEAFOAM_BUSY` if 1024 calls are waiting, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_leadership(

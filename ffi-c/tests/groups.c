@@ -211,7 +211,7 @@ static void members_divide_the_work(void) {
 }
 
 static void wrong_input_is_refused(void) {
-  seafoam_cluster* cluster = start_node("group-names", "a", "");
+  seafoam_cluster* cluster = start_leaderless("group-names");
   struct member a = join(cluster, "chat", false);
   seafoam_group* group = NULL;
   seafoam_events* events = NULL;

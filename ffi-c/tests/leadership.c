@@ -241,7 +241,7 @@ static void it_may_be_removed_and_closed_from_inside(void) {
 
 static void refused_calls_drop_and_say_why(void) {
   struct tenures tenures = TENURES;
-  seafoam_cluster* plain = start_node("plain", "a", "");
+  seafoam_cluster* plain = start_leaderless("plain");
   seafoam_error* error = NULL;
   uint64_t term = 7;
   REQUIRE(plain != NULL);

@@ -41,6 +41,17 @@ static inline seafoam_cluster* start_node(const char* group, const char* name, c
   return cluster;
 }
 
+/* Starts a node that can have no leader. Returns NULL if that fails, which fails the test. */
+static inline seafoam_cluster* start_leaderless(const char* group) {
+  seafoam_config* config = test_config(group, "a", "");
+  seafoam_cluster* cluster = NULL;
+  seafoam_error* error = NULL;
+  CHECK(worked(seafoam_config_set(config, SEAFOAM_KEY_FALLBACK, "true", &error), &error));
+  CHECK(worked(seafoam_cluster_start(config, &cluster, &error), &error));
+  seafoam_config_free(config);
+  return cluster;
+}
+
 /* Copies the address of a cluster's own node. */
 static inline const char* address_of(seafoam_cluster* cluster, char* into, size_t size) {
   seafoam_node* node = NULL;

@@ -140,14 +140,14 @@ public:
   }
 
   /// Shares keys so that one member at most works on each, also while the network is cut. The
-  /// leader of the cluster assigns them, so this needs lighthouses.
+  /// leader of the cluster assigns them, so this needs lighthouses, except on one Linux machine.
   ///
   /// A `work` event reports changes. When the program has stopped to work on the removed keys, call
   /// `reply(*event.id(), "")`; other members get them then. Send the result of `token` with each
   /// write, so that the store can refuse late ones. When the program leaves, a last `work` event
   /// removes all of its keys. Destroy the group only when the program has stopped to work.
   ///
-  /// Throws `not_available` without lighthouses, or if each datacenter has a leader of its own,
+  /// Throws `not_available` if no node can lead, or if each datacenter has a leader of its own,
   /// `conflict` if this program shares keys with `share`, and what that function throws.
   void share_exclusively(const std::vector<std::string>& keys, std::uint8_t weight = 1) const {
     share_with(seafoam_group_share_exclusively, keys, weight);

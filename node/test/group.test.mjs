@@ -135,8 +135,8 @@ test('a newcomer has the state when it is ready, and work is divided', async (t)
   await within('the end of both', Promise.all(servers))
 })
 
-test('exclusive work needs lighthouses', async (t) => {
-  const [one] = await cluster(t)
+test('exclusive work needs a leader', async (t) => {
+  const [one] = await cluster(t, 1, { fallback: true })
   const group = one.group('jobs')
   assert.throws(() => group.shareExclusively(['a']), { code: 'not_available' })
   assert.equal(group.fence('a'), null)

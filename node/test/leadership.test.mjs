@@ -146,7 +146,7 @@ retried('never two are inside', async (t) => {
 })
 
 test('whoever can never lead is told at once', async (t) => {
-  const [plain] = await cluster(t)
+  const [plain] = await cluster(t, 1, { fallback: true })
   await assert.rejects(plain.leadership().next(), { code: 'not_valid' })
   assert.throws(() => plain.leadership({ resign: 'no' }), { code: 'invalid_config' })
 })

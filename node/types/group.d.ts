@@ -165,7 +165,7 @@ export interface Group {
   share(keys: Iterable<string>, weight?: number): void
   /**
    * Shares keys so that one member at most works on each, also while the network is cut. The leader of
-   * the cluster assigns them, so this needs lighthouses.
+   * the cluster assigns them, so this needs lighthouses, except on one Linux machine.
    *
    * A `work` event reports changes. Other members get the removed keys when the function `work` of
    * `serve` is done. If you read events yourself, call `reply(event.id, '')` when the program has
@@ -173,7 +173,7 @@ export interface Group {
    * the result of `token` with each write, so that the store can refuse late ones. When the program leaves,
    * a last `work` event removes all of its keys.
    *
-   * @throws {SeafoamError} `not_available` without lighthouses, or if each datacenter has a leader of its
+   * @throws {SeafoamError} `not_available` if no node can lead, or if each datacenter has a leader of its
    * own; `conflict` if this program shares keys with `share`; what `share` throws.
    */
   shareExclusively(keys: Iterable<string>, weight?: number): void

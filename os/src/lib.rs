@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use socket2::Socket;
 
+mod named;
 #[cfg(not(target_os = "linux"))]
 mod sleep;
 #[cfg_attr(target_os = "linux", path = "linux.rs")]
@@ -26,6 +27,7 @@ mod system;
 mod unix;
 pub mod will;
 
+pub use named::{HAS_NAMED_SOCKETS, InheritableSocket, NamedSocket, PeerProcess};
 pub use system::Descriptor;
 
 // Clocks and threads

@@ -49,6 +49,8 @@ pub(crate) enum Timer {
     /// Continues the election: a lease ends, a message is repeated, or this node's turn to campaign
     /// has come.
     Election,
+    /// Continues leadership without voters: the lease is renewed, or this node's turn has come.
+    MachineLock,
     /// Checks again a link that may work in one direction only.
     Link(MemberId),
     /// Checks the witness of this node's will, or looks for one.

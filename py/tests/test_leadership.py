@@ -218,7 +218,7 @@ def test_never_two_are_inside() -> None:
 
 def test_whoever_can_never_lead_is_told_at_once() -> None:
     async def main() -> None:
-        async with seafoam.Cluster(**own()) as cluster:
+        async with seafoam.Cluster(**own(fallback=True)) as cluster:
             with pytest.raises(seafoam.SeafoamError) as caught:
                 async with cluster.leadership():
                     pass
@@ -271,7 +271,7 @@ def test_threads_see_the_end_by_the_clock_and_by_close() -> None:
         with pytest.raises(seafoam.SeafoamError) as closed, leader.leadership():
             pass
         assert closed.value.code is ErrorCode.CLOSED
-    with blocking.Cluster(**own()) as plain:
+    with blocking.Cluster(**own(fallback=True)) as plain:
         with pytest.raises(seafoam.SeafoamError) as never, plain.leadership():
             pass
         assert never.value.code is ErrorCode.NOT_VALID

@@ -9,6 +9,7 @@ mod clock;
 mod family;
 mod guard;
 mod link;
+mod machine;
 mod run;
 mod terminal;
 mod times;
@@ -98,6 +99,7 @@ impl Lead {
     async fn member(&self) -> Outcome<End> {
         // The guard and the command outlive a member that is killed.
         let config = self.source.load()?.config.last_will_awaits_children(true);
+        let config = machine::with_free_port(config)?;
         let millis = config.resolve()?.leader_lease_millis;
         let lease = Duration::from_millis(millis.into());
         let times = Times::of(lease, self.grace)?;
@@ -122,13 +124,15 @@ impl Lead {
         let deadline = self.timeout.map(|time| tokio::time::Instant::now() + time);
         loop {
             let term = tokio::select! {
-                term = next_term(cluster, after, times.pause()) => term?,
+                term = next_term(cluster, after, machine::pause(cluster, times)) => term?,
                 end = ending(signals) => return Ok(end),
                 () = until(deadline) => return Ok(End::Code(NOT_LED)),
             };
             after = term;
             log(LogLevel::Info, &format!("leads in term {term}: starts {}", self.program()));
-            let run = Run::start(cluster, term, times, &self.command)?;
+            let run = machine::sharing(cluster, true, || {
+                Run::start(cluster, term, times, &self.command)
+            })?;
             let ended = run.supervise(lease, signals).await;
             // Another node can lead at once: nothing of the command runs here.
             cluster.step_down(term).await?;

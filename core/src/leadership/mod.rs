@@ -2,6 +2,7 @@
 
 mod callbacks;
 mod lease;
+mod machine;
 
 use std::fmt;
 use std::future::Future;
@@ -23,10 +24,12 @@ pub(crate) use lease::LeaseTracker;
 
 /// **Leadership**
 ///
-/// A cluster with `lighthouses` (voters) elects one leader. The leader holds a lease, which it
-/// renews. A *tenure* is one period of leadership of one node. Each tenure has a *term*, a number
-/// that is higher than the terms of all tenures before it. A store that rejects writes with a
-/// lower term than the highest one that it has seen is safe from former leaders (a fencing token).
+/// A cluster with `lighthouses` (voters) elects one leader. On Linux, nodes that listen on loopback
+/// need none: a lock of the kernel decides among those whose programs wait for a tenure or share
+/// work exclusively. The leader holds a lease, which it renews. A *tenure* is one period of
+/// leadership of one node. Each tenure has a *term*, a number that is higher than the terms of all
+/// tenures before it. A store that rejects writes with a lower term than the highest one that it
+/// has seen is safe from former leaders (a fencing token).
 ///
 /// ```no_run
 /// # async fn example(cluster: seafoam::Cluster) -> Result<(), seafoam::Error> {
@@ -128,7 +131,7 @@ impl Cluster {
     /// 0 for any term, or the last term to wait for the next tenure.
     ///
     /// # Errors
-    /// `not_valid`, at once, if this node can never lead, because no lighthouse votes for it or
+    /// `not_valid`, at once, if this node can never lead, because it lacks lighthouses or
     /// `fallback` is set; `busy` if 1024 calls are waiting; `closed`, `forked`.
     pub fn elected(&self, after_term: u64) -> Pending<Lease> {
         self.shared.elected(after_term)
@@ -166,14 +169,15 @@ impl Shared {
     /// Fails with `not_valid` if this node can never lead with its configuration.
     pub(crate) fn can_lead(&self) -> Result<()> {
         self.check()?;
-        if self.engine.lock().election_configuration().is_some() {
+        let engine = self.engine.lock();
+        if engine.election_configuration().is_some() || engine.has_machine_lock() {
             return Ok(());
         }
         let settings = self.settings.read();
         let why = match (settings.fallback, settings.lighthouses.is_empty()) {
-            (true, _) => "fallback is set",
-            (false, true) => "no lighthouses are set; give all nodes the same list",
-            (false, false) => "none of the lighthouses votes in its datacenter",
+            (true, _) => "fallback is set".to_owned(),
+            (false, true) => engine.lacks_lighthouses(),
+            (false, false) => "none of the lighthouses votes in its datacenter".to_owned(),
         };
         let text = format!("this node can never lead: {why}");
         Err(Error::new(ErrorCode::NotValid, text))

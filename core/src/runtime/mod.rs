@@ -19,6 +19,7 @@ mod join;
 mod keys;
 mod learned;
 mod list;
+mod machine;
 mod multicast;
 mod peers;
 mod ports;
@@ -49,6 +50,7 @@ pub(crate) use connections::GroupConnections;
 pub(crate) use counters::Counters;
 pub(crate) use executor::Tasks;
 pub(crate) use keys::{System, generate_key, read as read_keys, read_secret};
+pub(crate) use machine::MachineSockets;
 pub(crate) use peers::PeerAddresses;
 pub(crate) use seeds::Seeds;
 pub(crate) use term::Disk;
@@ -152,6 +154,7 @@ async fn bring_up(
         let (of, will) = (Arc::clone(&shared), will::start(&shared));
         spawn(&shared, Driver::new(of, udp, dialer.clone(), heard, kept, follower, will).run());
         spawn(&shared, stream::listen(Arc::clone(&shared), sockets.tcp));
+        machine::start(&shared);
         spawn(&shared, expire_early_events(Arc::clone(&shared)));
         if let Some(multicast) = multicast {
             spawn(&shared, multicast.listen(Arc::clone(&shared)));
@@ -270,6 +273,7 @@ async fn supervise(
         let _in_time = tokio::time::timeout(limits::FAREWELL, shared.left.notified()).await;
     }
     shared.tasks.end().await;
+    machine::release_slot(&shared);
     if let Some(dir) = state {
         // The last reference to the folder must be dropped, which unlocks it, before `close`
         // completes.

@@ -271,7 +271,7 @@ fn a_callback_can_close_its_cluster_and_can_panic() {
 
 #[test]
 fn waiting_for_a_tenure_fails_at_once_if_the_node_can_never_lead() {
-    let plain = start(config(&cluster_name()));
+    let plain = start(config(&cluster_name()).fallback(true));
     let refused = plain.leadership().next_timeout(LONG).map(drop);
     assert_eq!(refused.map_err(|error| error.code()), Err(ErrorCode::NotValid));
     let refused = plain.on_leadership(|_| {}, |_| {}).map(drop);

@@ -22,6 +22,8 @@ mod leader;
 mod leadership;
 mod lifecycle;
 mod long_messages;
+#[cfg(target_os = "linux")]
+mod machine;
 mod membership;
 mod messages;
 mod sealed;

@@ -188,7 +188,7 @@ pub const GROUP_CALLS: &[Call] = calls! {
     share(keys: "list of text", weight: "u8") -> "nothing", now,
         "Shares keys to work on with the other members. An event reports those of this program.";
     share_exclusively(keys: "list of text", weight: "u8") -> "nothing", now,
-        "Shares keys so that one member at most works on each. Needs lighthouses.";
+        "Shares keys so that one member at most works on each. Needs lighthouses, except on one Linux machine.";
     token(key: "text") -> "u64 or none", now,
         "Returns the fencing token of a key of exclusive work, a number below 2^53, or none if this program must not work on it now.";
     fence(key: "text") -> "u64 or none", now,

@@ -56,6 +56,7 @@ use crate::groups::Groups;
 use crate::hash;
 use crate::key_rotation::KeyRotation;
 use crate::links::LinkMonitor;
+use crate::machine::MachineLock;
 use crate::members::tags::Tags;
 use crate::members::{Member, MemberId, Members, SELF};
 use crate::output::{Change, Notice};
@@ -124,6 +125,8 @@ pub struct Engine {
     key_rotation: KeyRotation,
     /// `None` unless the driver has local sockets for wills.
     wills: Option<Box<Wills>>,
+    /// `None` unless a lock of the kernel decides who leads.
+    machine: Option<Box<MachineLock>>,
     /// `None` if there is no election.
     election: Option<Box<Election>>,
     /// The two members that were heard last, newest first, and when. Two are enough to tell when
@@ -214,6 +217,7 @@ impl Engine {
             channel,
             key_rotation: KeyRotation::default(),
             wills: None,
+            machine: None,
             election,
             heard: [(SELF, Time::ZERO); 2],
             no_verdicts_until: Time::ZERO,
@@ -297,6 +301,7 @@ impl Engine {
                 Timer::Announce => self.announce(now),
                 Timer::Answer(to) => self.answer_announcement(now, to),
                 Timer::Election => self.election_tick(now),
+                Timer::MachineLock => self.update_machine(now),
                 Timer::Link(id) => self.link_timer(now, id),
                 Timer::Will => self.will_timer(now),
                 Timer::Ended => self.send_wills(now),

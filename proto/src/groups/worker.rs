@@ -177,7 +177,7 @@ impl Groups {
         !self.jobs.is_empty() || self.joined.values().any(|group| group.exclusive.is_some())
     }
 
-    fn permits(&mut self) -> impl Iterator<Item = (&str, &mut Permit)> {
+    pub(super) fn permits(&mut self) -> impl Iterator<Item = (&str, &mut Permit)> {
         let groups = self.joined.values_mut();
         let groups = groups.filter_map(|it| Some((&*it.name, &mut it.exclusive.as_mut()?.permit)));
         let jobs = self.jobs.values_mut().map(|job| (&*job.name, &mut job.permit));

@@ -87,7 +87,7 @@ class GroupCalls:
     def share_exclusively(self, keys: Iterable[str], weight: int = 1) -> None:
         """Share keys so that one member at most works on each, also while the network is cut.
 
-        The leader of the cluster assigns them, so this needs lighthouses. A WorkEvent reports
+        The leader assigns them, so several machines need lighthouses. A WorkEvent reports
         changes. Other members get the removed keys when the function `work` of `serve` returns. If
         you read events yourself, call `reply(event.id, b"")` when the program has stopped.
 
@@ -95,7 +95,7 @@ class GroupCalls:
         Send the result of `token` with each write, so that the store can refuse late ones. When
         the program leaves, a last WorkEvent removes all of its keys.
 
-        Raises `not_available` without lighthouses, or if each datacenter has a leader of its own,
+        Raises `not_available` if no node can lead, or if each datacenter has a leader of its own,
         `conflict` if this program shares keys with `share`, and what `share` raises.
         """
         self._native.share_exclusively(list(keys), weight)

@@ -9,8 +9,7 @@ use crate::api::error::Result;
 use crate::api::lighthouses::LighthouseEntry;
 use crate::context::Context;
 use crate::election::{
-    Effects, Election, ElectionView, ListFile, LocalState, StoredTerm, TermFile, not_leader,
-    refused,
+    Effects, Election, ElectionView, ListFile, LocalState, StoredTerm, TermFile, refused,
 };
 use crate::engine::Engine;
 use crate::members::MemberId;
@@ -67,6 +66,7 @@ impl Engine {
     /// Ends the tenure of this node, because exclusive work has used most of its numbers.
     pub(super) fn renew_term(&mut self, now: Time) {
         self.with_election(now, |election, ctx, local| election.renew_term(ctx, now, local));
+        self.renew_machine_term(now);
     }
 
     fn local_state(&self) -> LocalState {
@@ -80,7 +80,10 @@ impl Engine {
     /// Returns the name of the leader that this node knows, and its term.
     #[must_use]
     pub fn leader(&self) -> Option<(Arc<str>, u64)> {
-        self.election.as_ref()?.leader(&self.ctx)
+        match &self.machine {
+            Some(machine) => machine.leader(&self.ctx),
+            None => self.election.as_ref()?.leader(&self.ctx),
+        }
     }
 
     /// Returns the digest of everything that must be equal on all nodes for their votes to count
@@ -141,7 +144,7 @@ impl Engine {
         let call = |election: &mut Election, ctx: &mut Context, local| {
             election.resign(ctx, now, local, ticket)
         };
-        self.ask_election(now, call).unwrap_or_else(|| Err(not_leader()))
+        self.ask_election(now, call).unwrap_or_else(|| self.resign_machine(now, None, ticket))
     }
 
     /// Gives the leadership up in favour of a member. [`Notice::Resigned`](crate::Notice::Resigned)
@@ -153,7 +156,7 @@ impl Engine {
         let call = |election: &mut Election, ctx: &mut Context, local| {
             election.transfer_leadership(ctx, now, local, node, ticket)
         };
-        self.ask_election(now, call).unwrap_or_else(|| Err(not_leader()))
+        self.ask_election(now, call).unwrap_or_else(|| self.resign_machine(now, Some(node), ticket))
     }
 
     /// Adds one lighthouse to the list, or removes one, in the whole cluster. Only the leader can
@@ -185,6 +188,9 @@ impl Engine {
         if before.seeks != wants {
             self.set_candidacy(now, Candidacy { seeks: wants, ..before });
         }
+        if wants {
+            self.join_machine(now);
+        }
     }
 
     /// Changes the candidacy in the record of this node.
@@ -198,6 +204,7 @@ impl Engine {
         self.with_election(now, |election, ctx, local| {
             election.on_candidacy_changed(ctx, now, local)
         });
+        self.update_machine(now);
     }
 
     pub(in crate::engine) fn election_tick(&mut self, now: Time) {

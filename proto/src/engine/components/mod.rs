@@ -8,6 +8,7 @@ pub(super) mod encryption;
 mod groups;
 mod key_rotation;
 mod links;
+mod machine;
 mod quorum;
 mod unicast;
 mod will;

@@ -35,6 +35,7 @@ impl Engine {
     ) -> Result<()> {
         self.check_work_leader(ErrorCode::NotAvailable, "exclusive work")?;
         self.groups.share_exclusively(&mut self.ctx, now, group, (keys, weight))?;
+        self.join_machine(now);
         self.publish_groups(now);
         Ok(())
     }
@@ -76,7 +77,9 @@ impl Engine {
             return Ok(());
         }
         self.check_work_leader(ErrorCode::NotValid, "a job")?;
-        self.groups.want_job(&mut self.ctx, now, name)
+        self.groups.want_job(&mut self.ctx, now, name)?;
+        self.join_machine(now);
+        Ok(())
     }
 
     /// Gives a job back if this node holds it in this term. The program has stopped. The node remains a
@@ -156,12 +159,18 @@ impl Engine {
 
     /// Returns the member that assigns work, as far as this node knows, and its term.
     pub(in crate::engine) fn work_leader(&self) -> Option<(MemberId, u64)> {
-        self.election.as_ref()?.cluster_leader(&self.ctx)
+        match &self.machine {
+            Some(machine) => machine.assigner(&self.ctx),
+            None => self.election.as_ref()?.cluster_leader(&self.ctx),
+        }
     }
 
     /// Returns the term if this node may assign work at this moment.
     fn work_tenure(&self, now: Time) -> Option<u64> {
-        self.election.as_ref()?.leads_cluster(now)
+        match &self.machine {
+            Some(machine) => machine.work_tenure(now),
+            None => self.election.as_ref()?.leads_cluster(now),
+        }
     }
 
     /// Returns whether a leader can be elected on this side of the network.
@@ -174,14 +183,18 @@ impl Engine {
     }
 
     fn check_work_leader(&self, code: ErrorCode, what: &str) -> Result<()> {
-        if self.election.as_ref().is_some_and(|election| election.is_for_cluster()) {
+        let is_elected = self.election.as_ref().is_some_and(|election| election.is_for_cluster());
+        if is_elected || self.has_machine_lock() {
             return Ok(());
         }
-        let text = format!(
-            "{what} needs a leader of the whole cluster: configure lighthouses, and leave \
-             leader_scope at its default"
-        );
-        Err(Error::new(code, text))
+        let settings = &self.ctx.settings;
+        let why = if settings.lighthouses.is_empty() && !settings.fallback {
+            self.lacks_lighthouses()
+        } else {
+            "configure lighthouses, and leave fallback and leader_scope at their defaults"
+                .to_owned()
+        };
+        Err(Error::new(code, format!("{what} needs a leader of the whole cluster: {why}")))
     }
 
     /// Sends the next question about a group or job to the leader, or answers it if this node leads.

@@ -1,0 +1,96 @@
+"""A program of the tests of leadership on one machine, configured by SEAFOAM_...
+
+    contender.py BOOK lead|work [--resign] [--fork] [--close]
+
+It leads, or works on KEYS exclusively. Whenever it finds that it may act, it appends a line to
+BOOK: subject, process, number, and the times before and after the check.
+
+--resign ends each tenure after a moment. --fork starts a child that does nothing and outlives the
+program. With --close, SIGTERM closes the node, but the program goes on with its keys for a moment.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import signal
+import sys
+import time
+from collections.abc import Callable
+from functools import partial
+
+import seafoam
+
+KEYS = tuple(f"key-{number}" for number in range(24))
+TICK_S = 0.01
+SHORT_TENURE_S = 0.03
+LATE_S = 0.3
+
+
+def note(book: int, subject: str, check: Callable[[], int | None]) -> int | None:
+    """Write a line if `check` returns a number, and return that."""
+    before = time.time_ns()
+    if number := check():
+        os.write(book, f"{subject} {os.getpid()} {number} {before} {time.time_ns()}\n".encode())
+    return number
+
+
+def fork() -> None:
+    """Start a child that ends with the input of this program."""
+    if os.fork() == 0:
+        os.read(0, 1)
+        os._exit(0)
+
+
+async def lead(cluster: seafoam.Cluster, book: int, options: tuple[str, ...]) -> None:
+    """Lead whenever possible."""
+
+    def term() -> int | None:
+        lease = cluster.lease()
+        return None if lease is None else lease.term
+
+    while True:
+        try:
+            async with cluster.leadership():
+                if "--fork" in options:
+                    fork()
+                end = time.monotonic() + SHORT_TENURE_S
+                while "--resign" not in options or time.monotonic() < end:
+                    note(book, "lead", term)
+                    await asyncio.sleep(TICK_S)
+        except seafoam.LeadershipLost:
+            pass
+
+
+async def work(cluster: seafoam.Cluster, book: int, options: tuple[str, ...]) -> None:
+    """Work on the keys that this process gets."""
+    group = cluster.group("keys")
+    numbers: dict[str, int | None] = {}
+
+    def tick(*_changes: object) -> None:
+        numbers.update({key: note(book, key, partial(group.fence, key)) for key in KEYS})
+
+    closing = asyncio.Event()
+    if "--close" in options:
+        asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, closing.set)
+    group.share_exclusively(KEYS)
+    serving = asyncio.create_task(group.serve(work=tick))
+    while not closing.is_set():
+        await asyncio.sleep(TICK_S)
+        tick()
+    await cluster.close()
+    await asyncio.sleep(LATE_S)
+    for key in KEYS:
+        note(book, key, partial(numbers.get, key))
+    serving.cancel()
+
+
+async def main(path: str, kind: str, *options: str) -> None:
+    """Start the node, and lead or work."""
+    book = os.open(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
+    async with seafoam.Cluster() as cluster:
+        await {"lead": lead, "work": work}[kind](cluster, book, options)
+
+
+if __name__ == "__main__":
+    asyncio.run(main(*sys.argv[1:]))

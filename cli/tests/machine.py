@@ -1,0 +1,192 @@
+#!/usr/bin/env python3
+"""Processes that lead and work on one machine without voters, and the check that no two do at once.
+
+    python3 cli/tests/machine.py [TRIALS]
+
+kills the leader, a worker and the member of `seafoam lead` again and again, and prints the time
+until another process acts in its place.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import itertools
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+import uuid
+from collections import defaultdict
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from contender import KEYS
+from program import PROGRAM, environment, until
+from seafoam import blocking
+
+CONTENDER = Path(__file__).with_name("contender.py")
+# The command for `seafoam lead`. It writes the same lines as the contender.
+SCRIPT = """
+while now=$(date +%s%N); do echo lead $OWNER $SEAFOAM_TERM $now $now >>"$BOOK"; sleep 0.01; done
+"""
+
+
+@dataclass
+class Span:
+    """One process has acted with one number at least from `begin` to `end`, in ns."""
+
+    process: int
+    number: int
+    begin: int
+    end: int
+
+
+@dataclass
+class Machine:
+    """The processes of one cluster."""
+
+    folder: Path
+    variables: dict[str, str]
+    processes: dict[int, subprocess.Popen[bytes]] = field(default_factory=dict)
+
+    @property
+    def book(self) -> Path:
+        """Where the processes write."""
+        return self.folder / "book"
+
+    @property
+    def log(self) -> Path:
+        """The output of all processes."""
+        return self.folder / "log"
+
+    def _start(self, command: list[str | Path], variables: dict[str, str]) -> int:
+        with self.log.open("ab") as log:
+            env = environment(**{"BOOK": str(self.book), **self.variables, **variables})
+            process = subprocess.Popen(
+                command, stdin=subprocess.PIPE, stdout=log, stderr=log, env=env
+            )
+        self.processes[process.pid] = process
+        return process.pid
+
+    def program(self, *arguments: str, **variables: str) -> int:
+        """Start a contender, and return its process id."""
+        return self._start([sys.executable, CONTENDER, self.book, *arguments], variables)
+
+    def command(self, *options: str, first: str = "", **variables: str) -> int:
+        """Start `seafoam lead` with a script that begins with `first`. Return the member's id."""
+        lead: list[str | Path] = [PROGRAM, "lead", *options, "--", "sh", "-c", first + SCRIPT]
+        return self._start(["sh", "-c", 'export OWNER=$$; exec "$@"', "sh", *lead], variables)
+
+    def spans(self) -> dict[str, list[Span]]:
+        """Return the spans of each subject, ordered by number."""
+        spans: dict[tuple[int, int, str], Span] = {}
+        for line in self.book.read_text().split("\n")[:-1]:
+            subject, *numbers = line.split()
+            process, number, before, after = map(int, numbers)
+            span = Span(process, number, after, before)
+            spans.setdefault((number, process, subject), span).end = before
+        subjects = defaultdict(list)
+        for (_, _, subject), span in sorted(spans.items(), key=lambda item: item[0]):
+            subjects[subject].append(span)
+        return subjects
+
+    def latest(self, subject: str = "lead", after: Span | None = None) -> Span:
+        """Wait for a span with a higher number than `after`, and return the latest one."""
+        number = after.number if after else 0
+        spans = until(subject, lambda: [it for it in self.spans()[subject] if it.number > number])
+        return spans[-1]
+
+    def workers(self, count: int) -> dict[str, Span]:
+        """Wait until `count` running processes work on all keys, and return the span of each."""
+
+        def spread() -> dict[str, Span]:
+            begin = time.time_ns()
+            time.sleep(0.05)
+            last = {key: spans[-1] for key, spans in self.spans().items()}
+            active = {key: span for key, span in last.items() if span.end > begin}
+            processes = {span.process for span in active.values()}
+            return active if (len(active), len(processes)) == (len(KEYS), count) else {}
+
+        return until(f"{count} workers", spread)
+
+    def kill(self, process: int) -> int:
+        """Send SIGKILL, and return the time before that."""
+        before = time.time_ns()
+        self.processes[process].kill()
+        self.processes[process].wait()
+        return before
+
+    def overlaps(self) -> list[str]:
+        """Describe the spans of one subject that overlap, or whose numbers do not rise."""
+        return [
+            f"{subject}: {one} and {other}"
+            for subject, spans in self.spans().items()
+            for one, other in itertools.pairwise(spans)
+            if one.end >= other.begin or one.number == other.number
+        ]
+
+
+@contextlib.contextmanager
+def machine(folder: Path, **variables: str) -> Iterator[Machine]:
+    """Yield a new cluster. Its seed is a node of this process, which takes no part."""
+    name = f"machine-{uuid.uuid4()}"
+    with blocking.Cluster(
+        cluster_name=name, listen_port=0, multicast_enabled=False, log_level="error"
+    ) as seed:
+        own = {
+            "SEAFOAM_CLUSTER_NAME": name,
+            "SEAFOAM_LISTEN_PORT": "0",
+            "SEAFOAM_INITIAL_HOSTS": seed.local_node().address,
+        }
+        made = Machine(folder, {**own, **variables})
+        made.book.write_text("")
+        try:
+            yield made
+        finally:
+            for process in made.processes.values():
+                process.kill()
+                process.communicate()
+
+
+def succession(made: Machine, spans: dict[str, Span], victim: int) -> float:
+    """Kill a process, and return the milliseconds until others act on all of its subjects."""
+    lost = {subject: span for subject, span in spans.items() if span.process == victim}
+    killed = made.kill(victim)
+    time.sleep(0.2)  # reading the book would compete with the successor for a processor
+    for subject, span in lost.items():
+        made.latest(subject, span)
+    now = made.spans()
+    begins = (min(it.begin for it in now[key] if it.number > lost[key].number) for key in lost)
+    return (max(begins) - killed) / 1e6
+
+
+def trials(kind: str, count: int) -> Iterable[float]:
+    """Yield the time to the successor, with three processes of which one is killed each time."""
+    for _ in range(count):
+        with tempfile.TemporaryDirectory() as folder, machine(Path(folder)) as made:
+            role = "lead" if kind == "leader" else "work"
+            first = made.command() if kind == "seafoam lead" else made.program(role)
+            made.latest(KEYS[0] if "worker" in kind else "lead")
+            for _ in range(2):
+                _ = made.command() if kind == "seafoam lead" else made.program(role)
+            time.sleep(1.5)
+            spans = {subject: it[-1] for subject, it in made.spans().items()}
+            others = [span.process for span in spans.values() if span.process != first]
+            victim = others[0] if kind == "worker" else first
+            if any(span.process == victim for span in spans.values()):
+                yield succession(made, spans, victim)
+            assert not made.overlaps(), made.overlaps()
+
+
+def main(count: str = "20") -> None:
+    """Print a table."""
+    print("| killed | trials | median ms | max ms |\n| --- | --- | --- | --- |")
+    for kind in ("leader", "worker", "worker that leads", "seafoam lead"):
+        times = list(trials(kind, int(count)))
+        print(f"| {kind} | {len(times)} | {statistics.median(times):.0f} | {max(times):.0f} |")
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

@@ -1,0 +1,139 @@
+//! This node while it does not have the lock: when it tries to take it, and what it logs if it cannot.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::status::Status;
+use crate::api::level::LogLevel;
+use crate::context::Context;
+use crate::members::Member;
+use crate::time::Time;
+use crate::wire;
+
+/// Head start of a better candidate.
+const RANK_DELAY: Duration = Duration::from_millis(20);
+/// Maximum number of head starts. Members that do not take part must not delay the others for long.
+const MAX_RANK: usize = 3;
+/// Time for which a node leaves the free lock to others, after it has resigned or the holder has
+/// named another node as its successor.
+const HOLD_BACK: Duration = Duration::from_millis(500);
+/// Interval between two warnings of a node that has no leader.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+
+/// What this node knows of the lock and its holder.
+#[derive(Default)]
+pub(super) struct Waiting {
+    /// When this node learned that the lock is free.
+    free_since: Option<Time>,
+    /// The process that has taken the lock.
+    taken_by: Option<String>,
+    /// The last status of a holder, and whether its connection is open.
+    holder: Option<(Status, bool)>,
+    held_back_until: Time,
+    /// When a holder named this node as its successor.
+    named_at: Option<Time>,
+    /// Time of the next warning, while this node knows no leader.
+    warn_at: Option<Time>,
+}
+
+impl Waiting {
+    pub(super) fn on_free(&mut self, now: Time) {
+        self.free_since.get_or_insert(now);
+    }
+
+    pub(super) fn on_taken(&mut self, now: Time, by: String) {
+        (self.free_since, self.taken_by) = (None, Some(by));
+        self.named_at.take_if(|at| now.since(*at) > HOLD_BACK);
+    }
+
+    /// Forgets the previous holder. Returns whether it named this node as its successor.
+    pub(super) fn on_locked(&mut self, now: Time) -> bool {
+        let named_at = std::mem::take(self).named_at;
+        named_at.is_some_and(|at| now.since(at) <= HOLD_BACK)
+    }
+
+    pub(super) fn on_holder(&mut self, ctx: &Context, now: Time, status: Status) {
+        self.named_at = (status.successor == ctx.short_id()).then_some(now);
+        self.held_back_until = Time::ZERO;
+        if status.successor != 0 && self.named_at.is_none() {
+            self.hold_back(now);
+        }
+        self.holder = Some((status, true));
+    }
+
+    pub(super) const fn on_holder_closed(&mut self) {
+        if let Some((_, is_open)) = &mut self.holder {
+            *is_open = false;
+        }
+    }
+
+    /// Leaves the lock to others for a moment, or until one of them has taken it.
+    pub(super) fn hold_back(&mut self, now: Time) {
+        self.held_back_until = now + HOLD_BACK;
+    }
+
+    /// Returns the status of the node that holds the lock.
+    pub(super) fn holder(&self) -> Option<&Status> {
+        self.holder.as_ref().and_then(|(status, is_open)| is_open.then_some(status))
+    }
+
+    /// Returns the time from which this node tries to take the lock. Members whose programs wait
+    /// for leadership come first, and then those with a higher priority.
+    pub(super) fn turn(&self, ctx: &Context) -> Time {
+        let Some(free_since) = self.free_since else { return Time::NEVER };
+        if self.named_at.is_some() {
+            return free_since;
+        }
+        let last = self.holder.as_ref().map(|(status, _)| status.short_id);
+        let own = ctx.me().candidacy;
+        let others = ctx.members.healthy_others().map(|(_, member)| member);
+        let others = others.filter(|it| it.candidacy.eligible && Some(it.short_id) != last);
+        let classes = others.map(|it| (it.candidacy.seeks, it.candidacy.priority));
+        let better: BTreeSet<_> = classes.filter(|it| *it > (own.seeks, own.priority)).collect();
+        let rank = u32::try_from(better.len().min(MAX_RANK)).unwrap_or(0);
+        (free_since + RANK_DELAY * rank).max(self.held_back_until)
+    }
+
+    /// Logs why this node knows no leader, after one lease and then once a minute.
+    pub(super) fn explain(&mut self, ctx: &mut Context, now: Time, lighthouse: Option<&str>) {
+        if now < *self.warn_at.get_or_insert(now + ctx.settings.leader_lease()) {
+            return;
+        }
+        self.warn_at = Some(now + WARNING_INTERVAL);
+        let by = self.taken_by.as_deref().unwrap_or("another process");
+        let cluster = &ctx.settings.cluster_name;
+        let is_member = |status: &Status| ctx.members.by_short_id(status.short_id).is_some();
+        let why = match (lighthouse, self.holder()) {
+            (Some(name), _) => format!(
+                "the member {name} is a lighthouse, but this node has no list of lighthouses: give \
+                 all nodes the same list"
+            ),
+            _ if self.free_since.is_some() && !ctx.settings.leader_eligible => {
+                "leader_eligible is off on all nodes that use leadership or exclusive work".into()
+            }
+            (None, Some(holder)) if !is_member(holder) => format!(
+                "{by} leads a cluster {cluster:?} on this machine, but is not a member of this \
+                 node's: join the two, or give them different values of cluster_name"
+            ),
+            (None, _) => format!(
+                "{by} holds the lock of the cluster {cluster:?} on this machine and does not \
+                 answer: it is paused, or a process that it has started keeps the lock"
+            ),
+        };
+        let name = ctx.me().identity.name;
+        ctx.log(LogLevel::Warn, format!("{name}: has no leader: {why}"));
+    }
+
+    /// Notes that this node knows a leader.
+    pub(super) const fn end_wait(&mut self) {
+        self.warn_at = None;
+    }
+}
+
+/// Returns the name of a member that is a lighthouse and has not left.
+pub(super) fn lighthouse(ctx: &Context) -> Option<Arc<str>> {
+    let counts = |member: &&Member| member.is_lighthouse && member.status != wire::Status::Left;
+    let member = ctx.members.iter().map(|(_, member)| member).find(counts);
+    member.map(|member| Arc::clone(&member.identity.name))
+}
