@@ -135,8 +135,8 @@ test('a newcomer has the state when it is ready, and work is divided', async (t)
   await within('the end of both', Promise.all(servers))
 })
 
-test('exclusive work needs lighthouses', async (t) => {
-  const [one] = await cluster(t)
+test('exclusive work needs a leader', async (t) => {
+  const [one] = await cluster(t, 1, { fallback: true })
   const group = one.group('jobs')
   assert.throws(() => group.shareExclusively(['a']), { code: 'not_available' })
   assert.equal(group.fence('a'), null)
@@ -152,6 +152,8 @@ test('a member gets a number for each key of exclusive work', async (t) => {
   const work = await first(group, 'the work', (event) => event.type === 'work')
   assert.deepEqual(work.added, ['a', 'b'])
   assert.equal(typeof group.fence('a'), 'bigint')
+  assert.equal(typeof group.token('a'), 'number')
+  assert.equal(group.token('c'), null)
   assert.equal(group.fence('c'), null)
 })
 

@@ -54,12 +54,18 @@ export interface Settings {
   preferDatacenters: number[]
   /** Duration of a leader's lease without renewal, in milliseconds. Environment: `SEAFOAM_LEADER_LEASE_MILLIS`. Default: `3000`. Takes a whole number from 500 to 600000. */
   leaderLeaseMillis: number
+  /** Let another member on this host report the end of this process, so that its leadership and exclusive work move at once, and do the same for others. Linux only. Environment: `SEAFOAM_LAST_WILL`. Default: `true`. Takes true or false. */
+  lastWill: boolean
+  /** Report the end of this process only when its child processes have ended too. They inherit a file descriptor for this. Environment: `SEAFOAM_LAST_WILL_AWAITS_CHILDREN`. Default: `false`. Takes true or false. */
+  lastWillAwaitsChildren: boolean
   /** Directory for what must survive a restart: addresses of members, learned lighthouses, and the highest term of a lighthouse. Not shared with another node. Environment: `SEAFOAM_STATE_DIR`. Default: `not set`. Takes a path. */
   stateDir: string
   /** Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown. Environment: `SEAFOAM_KEYS`. Default: `not set`. Takes 32-byte keys in base64 or hexadecimal with commas between. */
   keys: string[]
   /** File with one key a line, instead of `keys`. Only its owner may be able to read it (mode 0600). Environment: `SEAFOAM_KEYS_FILE`. Default: `not set`. Takes a path. */
   keysFile: string
+  /** Time after which a program that hangs loses its keys of exclusive work, in milliseconds: it does not look for events, or does not finish stopping its work on a key. 0 waits for ever. Environment: `SEAFOAM_WORK_TIMEOUT_MILLIS`. Default: `20000`. Takes a whole number from 0 to 86400000. */
+  workTimeoutMillis: number
   /** Allow listening on non-loopback addresses without a key. Environment: `SEAFOAM_INSECURE`. Default: `false`. Takes true or false. */
   insecure: boolean
   /** Key and value pairs that all members see. Environment: `SEAFOAM_TAGS`. Default: `not set`. Takes key=value pairs with commas between, 512 bytes at most. */

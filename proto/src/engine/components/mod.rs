@@ -8,6 +8,8 @@ pub(super) mod encryption;
 mod groups;
 mod key_rotation;
 mod links;
+mod machine;
 mod quorum;
 mod unicast;
+mod will;
 mod work;
