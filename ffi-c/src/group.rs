@@ -343,7 +343,7 @@ pub unsafe extern "C" fn seafoam_group_share(
 }
 
 /// Shares keys so that one member at most works on each, also while the network is cut. The leader of
-/// the cluster assigns them, so this needs lighthouses.
+/// the cluster assigns them, so this needs lighthouses, except on one Linux machine.
 ///
 /// A `SEAFOAM_EVENT_WORK` reports changes. When the program has stopped to work on the removed keys,
 /// call `seafoam_group_reply` with the event's `seafoam_event_id` and no bytes; other members get them
@@ -356,7 +356,7 @@ pub unsafe extern "C" fn seafoam_group_share(
 ///
 /// Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
 /// Threads: any.
-/// Errors: `SEAFOAM_NOT_AVAILABLE` without lighthouses, or if each datacenter has a leader of its own;
+/// Errors: `SEAFOAM_NOT_AVAILABLE` if no node can lead, or if each datacenter has a leader of its own;
 /// `SEAFOAM_CONFLICT` if this program shares keys in the group with `seafoam_group_share`; those of that
 /// function.
 #[unsafe(no_mangle)]
@@ -373,8 +373,29 @@ pub unsafe extern "C" fn seafoam_group_share_exclusively(
     })
 }
 
-/// Returns the number to send with writes about a key of exclusive work, or 0 if this program must not
-/// work on the key at this moment. Each later worker of the key has a higher number.
+/// Gets the fencing token to send with writes about a key of exclusive work, or 0 if this program
+/// must not work on the key at this moment. Each later worker of the key has a higher token. Tokens
+/// are below 2^53, so a double holds them exactly.
+///
+/// Threads: any.
+/// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_token(
+    group: *const seafoam_group,
+    key: *const c_char,
+    token: *mut u64,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out: Out<u64> = out!(token);
+        out.put(handle!(group).group.token(text!(key))?.unwrap_or(0));
+        Ok(())
+    })
+}
+
+/// Gets a fencing token of 63 bits, for stores that already have such numbers. Otherwise like
+/// `seafoam_group_token`, whose result is this number divided by 2048, rounded down. Do not mix the
+/// two in one store.
 ///
 /// Threads: any.
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.

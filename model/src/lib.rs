@@ -11,16 +11,20 @@
 mod bounds;
 mod catalogue;
 mod change;
+mod claims;
 mod election;
 mod explore;
 mod small;
 mod state;
+mod will;
 mod work;
 
 pub use bounds::{Bounds, Change};
 pub use catalogue::{Case, broken, broken_at_length, rules, rules_at_length};
+pub use claims::{BrokenClaimRule, Claim, ClaimState, ClaimStep};
 pub use election::{Election, Fate, Step};
 pub use explore::{Found, explore};
 pub use seafoam_proto::election::rules::Flaws;
 pub use state::{Fault, State};
+pub use will::{BrokenWillRule, COMPLETE_NOTE, ONE_LEADER, WillState, WillStep, Wills};
 pub use work::{BrokenRule, Incident, Work, WorkState, WorkStep};

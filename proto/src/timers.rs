@@ -49,8 +49,14 @@ pub(crate) enum Timer {
     /// Continues the election: a lease ends, a message is repeated, or this node's turn to campaign
     /// has come.
     Election,
+    /// Continues leadership without voters: the lease is renewed, or this node's turn has come.
+    MachineLock,
     /// Checks again a link that may work in one direction only.
     Link(MemberId),
+    /// Checks the witness of this node's will, or looks for one.
+    Will,
+    /// Repeats the wills of processes that have ended.
+    Ended,
     /// Asks members for their keys again.
     KeySurvey(u64),
     /// Reports a leave whose last broadcasts have not arrived in time.

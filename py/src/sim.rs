@@ -263,6 +263,30 @@ impl SimCluster {
         self.call(py, |cluster| cluster.resign_job(node, job))
     }
 
+    // Claims
+
+    fn claim(
+        &self,
+        py: Python<'_>,
+        node: &str,
+        name: &str,
+        remember: Option<f64>,
+        timeout: f64,
+    ) -> PyResult<SimTicket> {
+        // Unlike other times of a simulation, this one can be years.
+        let remember = remember.map(|seconds| {
+            Duration::try_from_secs_f64(seconds).map_err(|_| {
+                PyValueError::new_err(format!("remember = {seconds} is refused: it takes seconds"))
+            })
+        });
+        let (remember, timeout) = (remember.transpose()?, Some(span("timeout", timeout)?));
+        self.call(py, |cluster| cluster.claim_with(node, name, remember, timeout)).map(SimTicket)
+    }
+
+    fn claimed(&self, py: Python<'_>, ticket: &SimTicket) -> PyResult<Option<bool>> {
+        self.call(py, |cluster| cluster.claimed(ticket.0).transpose())
+    }
+
     // Faults
 
     #[allow(clippy::needless_pass_by_value)] // PyO3 creates owned lists

@@ -389,6 +389,18 @@ def test_the_report_shows_keys_and_jobs() -> None:
         assert cluster.work("mailer").groups == {}
 
 
+def test_one_node_wins_a_claim() -> None:
+    with sim.Cluster(nodes=4, lighthouses=3) as cluster:
+        claims = [member.claim("invoices", remember=86400 * 400) for member in cluster]
+        cluster.run_until(lambda: all(claim.done() for claim in claims))
+        assert [claim.has_won() for claim in claims].count(False) == 3
+        cluster.cut("n3")
+        lost = cluster["n3"].claim("reminders", timeout=1)
+        assert lost.has_won() is None
+        with pytest.raises(SeafoamTimeoutError, match="reminders"):
+            cluster.run_until(lost.has_won, timeout=10)
+
+
 def test_a_node_has_a_log() -> None:
     with sim.Cluster(nodes=4, lighthouses=3) as cluster:
         cluster["n0"].group("feeds").share(["a"])

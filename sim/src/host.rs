@@ -4,11 +4,14 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use seafoam_proto::claims::ClaimWrite;
 use seafoam_proto::election::{ListFile, StoredTerm, TermFile};
 use seafoam_proto::{Engine, StreamFailure, TcpProbeResult, Time, Transmit};
 use seafoam_proto::{Node, NodeStatus};
 
+use crate::claims::ClaimFile;
 use crate::connections::AtEnd;
+use crate::wills::{Local, LocalSockets};
 use crate::world::World;
 
 /// Number of datagrams that a kernel buffers for a process that does not read. The usual buffer of
@@ -62,6 +65,11 @@ pub(crate) enum Arrival {
         run: u64,
         file: ListFile,
     },
+    /// Claims have been written to disk.
+    ClaimsWritten {
+        run: u64,
+        write: ClaimWrite,
+    },
     /// The process learns that its host has a new address.
     Moved {
         run: u64,
@@ -71,6 +79,11 @@ pub(crate) enum Arrival {
         number: u64,
         end: usize,
         what: AtEnd,
+    },
+    /// Something happens on the local connection with this number.
+    Local {
+        number: u64,
+        what: Local,
     },
     /// The timer for contacting the seeds has expired.
     Contact {
@@ -125,11 +138,12 @@ impl Clock {
 pub(crate) struct Disk {
     pub(crate) kept: StoredTerm,
     pub(crate) list: Option<ListFile>,
+    pub(crate) claims: ClaimFile,
 }
 
 impl Default for Disk {
     fn default() -> Self {
-        Self { kept: StoredTerm::NoDisk, list: None }
+        Self { kept: StoredTerm::NoDisk, list: None, claims: ClaimFile::default() }
     }
 }
 
@@ -170,6 +184,7 @@ pub(crate) struct Host {
     pub(crate) moves: u8,
     /// Tokens of the TCP exchanges and probes that this process started and that have not ended.
     pub(crate) exchanges: BTreeSet<u64>,
+    pub(crate) local: LocalSockets,
     /// The disk. Its content survives the process.
     pub(crate) disk: Disk,
     /// Term of the lease that the engine reported last, and the end of the lease by this host's

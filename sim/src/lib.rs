@@ -6,6 +6,7 @@
 mod check;
 #[cfg(feature = "command")]
 pub mod checkers;
+mod claims;
 pub mod cluster;
 mod connections;
 mod exchange;
@@ -29,6 +30,8 @@ pub mod swarm;
 #[cfg(feature = "command")]
 mod swarm_actions;
 #[cfg(feature = "command")]
+pub mod swarm_claims;
+#[cfg(feature = "command")]
 pub mod swarm_groups;
 #[cfg(feature = "command")]
 pub mod swarm_leaders;
@@ -37,6 +40,7 @@ pub mod swarm_options;
 #[cfg(feature = "command")]
 pub mod swarm_work;
 mod trace;
+mod wills;
 mod world;
 
 pub use cluster::{Cluster, Options};

@@ -185,8 +185,10 @@ impl World {
             | Arrival::Unreachable
             | Arrival::Persisted { .. }
             | Arrival::ListPersisted { .. }
+            | Arrival::ClaimsWritten { .. }
             | Arrival::Moved { .. }
             | Arrival::Connection { .. }
+            | Arrival::Local { .. }
             | Arrival::Contact { .. } => node,
         };
         let address = self.current_address(whose);
@@ -228,6 +230,11 @@ impl World {
                     engine.handle_list_persisted(now, &file, true);
                 }
             }
+            Arrival::ClaimsWritten { run, write } if run == runs => {
+                host.disk.claims.write(self.now, &write);
+                engine.handle_claims_written(now, true);
+            }
+            Arrival::ClaimsWritten { .. } => {}
             Arrival::Knock { .. } | Arrival::Unreachable => {} // handled by the kernel
             Arrival::Moved { run } => {
                 if run == runs {
@@ -237,6 +244,7 @@ impl World {
             Arrival::Connection { number, end, what } => {
                 self.handle_at_end(node, number, end, what);
             }
+            Arrival::Local { number, what } => self.handle_local(node, number, what),
             Arrival::Contact { run, pause } => self.contact(node, run, pause),
         }
         self.settle(node);
@@ -257,6 +265,7 @@ impl World {
             }
             Arrival::Datagram { .. }
             | Arrival::Connection { .. }
+            | Arrival::Local { .. }
             | Arrival::Answer { .. }
             | Arrival::Knock { .. }
             | Arrival::KnockAccepted { .. }
@@ -264,6 +273,7 @@ impl World {
             | Arrival::Unreachable
             | Arrival::Persisted { .. }
             | Arrival::ListPersisted { .. }
+            | Arrival::ClaimsWritten { .. }
             | Arrival::Moved { .. }
             | Arrival::Contact { .. } => {}
         }
@@ -319,8 +329,8 @@ impl World {
 
     /// Processes all outputs of an engine.
     pub(crate) fn settle(&mut self, node: usize) {
-        let Some(host) = self.hosts.get_mut(node) else { return };
-        let Host { engine: Some(engine), .. } = host else { return };
+        self.update_will(node);
+        let Some(Host { engine: Some(engine), .. }) = self.hosts.get_mut(node) else { return };
         let mut transmits = Vec::new();
         self.trace.begin(self.now, node);
         while let Some(transmit) = engine.poll_transmit() {
@@ -389,6 +399,11 @@ impl World {
         if self.reads_at_once {
             self.act_for_program(node, &read, &stopped);
         }
+        self.finish_turn(node);
+    }
+
+    fn finish_turn(&mut self, node: usize) {
+        self.settle_claims(node);
         self.act_on_connections(node);
         self.enter(node);
     }

@@ -37,6 +37,9 @@ pub struct World {
     /// Results that the engines have reported, for example of messages and pings, with the node's
     /// number. The vector grows until the caller clears it.
     pub notices: Vec<(usize, Notice)>,
+    /// Results of calls of [`Engine::claim`], with their tickets. The vector grows until the caller
+    /// clears it.
+    pub claimed: Vec<(u64, seafoam_proto::Result<bool>)>,
     /// Number of datagrams sent so far.
     pub datagrams: u64,
     /// Bytes of all datagrams, without IP and UDP headers.
@@ -70,6 +73,8 @@ pub struct World {
     pub(crate) slim: bool,
     /// Whether programs read the messages of their groups at once.
     pub(crate) reads_at_once: bool,
+    /// Number of nodes on each machine, or 0 if nodes give no wills.
+    pub(crate) nodes_per_machine: usize,
     running: usize,
     pub(crate) connections: Connections,
     pub(crate) settings: Settings,
@@ -88,6 +93,7 @@ impl World {
             seen: Vec::new(),
             seen_in_groups: Vec::new(),
             notices: Vec::new(),
+            claimed: Vec::new(),
             datagrams: 0,
             bytes: 0,
             streams: 0,
@@ -108,6 +114,7 @@ impl World {
             log: None,
             slim: false,
             reads_at_once: true,
+            nodes_per_machine: 0,
             running: 0,
             connections: Connections::default(),
             settings: resolved(config),
@@ -254,12 +261,16 @@ impl World {
         }
         let mut engine = Engine::new(host.clock.at(now), wall, &settings, me);
         let has_disk = host.disk.kept != StoredTerm::NoDisk;
+        if has_disk {
+            engine.restore_claims(host.clock.at(now), &host.disk.claims.read(now));
+        }
         engine.restore_list(has_disk, host.disk.list.as_ref());
         engine.restore_terms(host.clock.at(now), host.disk.kept);
         host.engine = Some(engine);
         host.seeds = seeds.iter().copied().filter(|seed| *seed != node).collect();
         let run = host.runs;
         self.running += 1;
+        self.open_local_sockets(node);
         self.tell(node, started);
         self.contact(node, run, FIRST_PAUSE);
         self.settle(node);
@@ -275,6 +286,7 @@ impl World {
         let left = host.left;
         self.running -= 1;
         self.close_connections_of(node);
+        self.close_local_sockets(node);
         self.tell(node, Happening::Ended { left });
     }
 

@@ -151,6 +151,10 @@ routes! {
         "limit": "Maximum number of keys to list for each group, up to 100000. Default: 1000.",
         "timeout": "Time for the answers, in seconds. Default: 5.",
     } -> "WorkReport" = work_report;
+    POST "/claims", "Claims a name. `claimed` is true for the first caller in the cluster only." {
+        "remember": "Time for which the name stays claimed, in seconds. Default: 35 days.",
+        "timeout": "Time for the decision, in seconds. Default: 30.",
+    } body "The name, 1 to 1024 bytes of UTF-8." -> "Claim" = claim;
     GET "/leader", "Returns the leader that was last announced, and the lease if this node leads." {} -> "Leader" = leader;
     POST "/leader/resign", "Gives up the lead of this node." {} -> "nothing" = resign;
     POST "/leader/transfer", "Hands the lead of this node over to another one." {
@@ -302,6 +306,15 @@ async fn work_report(asked: Asked) -> Outcome {
     let timeout = asked.query.seconds("timeout")?.unwrap_or(USUAL);
     let report = asked.member.cluster()?.shared.survey_work(query, timeout).await?;
     Ok(Answer::Json(work::report(&report)))
+}
+
+async fn claim(asked: Asked) -> Outcome {
+    let remember = asked.query.value("remember", "a number of seconds", |text| {
+        Duration::try_from_secs_f64(text.parse().ok()?).ok()
+    })?;
+    let timeout = asked.query.seconds("timeout")?;
+    let claimed = asked.member.cluster()?.claim_with(text(&asked.body)?, remember, timeout).await?;
+    Ok(Answer::Json(object!({"claimed": claimed})))
 }
 
 async fn leader(asked: Asked) -> Outcome {

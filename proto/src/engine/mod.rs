@@ -56,6 +56,7 @@ use crate::groups::Groups;
 use crate::hash;
 use crate::key_rotation::KeyRotation;
 use crate::links::LinkMonitor;
+use crate::machine::MachineLock;
 use crate::members::tags::Tags;
 use crate::members::{Member, MemberId, Members, SELF};
 use crate::output::{Change, Notice};
@@ -66,6 +67,7 @@ use crate::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::{Timer, Timers};
 use crate::unicast::Unicast;
+use crate::will::Wills;
 use crate::wire::{Candidacy, Identity, MemberRecord, Status};
 use crate::work_report::WorkReports;
 use absence::Absence;
@@ -123,6 +125,10 @@ pub struct Engine {
     channel: Option<Box<SecureChannel>>,
     key_rotation: KeyRotation,
     work_reports: WorkReports,
+    /// `None` unless the driver has local sockets for wills.
+    wills: Option<Box<Wills>>,
+    /// `None` unless a lock of the kernel decides who leads.
+    machine: Option<Box<MachineLock>>,
     /// `None` if there is no election.
     election: Option<Box<Election>>,
     /// The two members that were heard last, newest first, and when. Two are enough to tell when
@@ -169,10 +175,9 @@ impl Engine {
             ..MemberRecord::bare(identity, address, Status::Alive)
         };
         let cluster_tag = hash::cluster_tag(&settings.cluster_name);
-        let ring = KeyRing::new(&settings.keys);
-        let channel = (!ring.is_empty()).then(|| {
-            Box::new(SecureChannel::new(now, ring, (cluster_tag, &settings.cluster_name), entropy))
-        });
+        let cluster = (cluster_tag, settings.cluster_name.as_str());
+        let secure = |ring| Box::new(SecureChannel::new(now, ring, cluster, entropy));
+        let channel = Some(KeyRing::new(&settings.keys)).filter(|it| !it.is_empty()).map(secure);
         let mut engine = Self {
             ctx: Context {
                 settings: with_room(settings, channel.is_some()),
@@ -214,6 +219,8 @@ impl Engine {
             channel,
             key_rotation: KeyRotation::default(),
             work_reports: WorkReports::default(),
+            wills: None,
+            machine: None,
             election,
             heard: [(SELF, Time::ZERO); 2],
             no_verdicts_until: Time::ZERO,
@@ -298,7 +305,10 @@ impl Engine {
                 Timer::Announce => self.announce(now),
                 Timer::Answer(to) => self.answer_announcement(now, to),
                 Timer::Election => self.election_tick(now),
+                Timer::MachineLock => self.update_machine(now),
                 Timer::Link(id) => self.link_timer(now, id),
+                Timer::Will => self.will_timer(now),
+                Timer::Ended => self.send_wills(now),
                 Timer::KeySurvey(ticket) => self.advance_key_survey(now, ticket),
                 Timer::PendingLeave => self.pending_leave_timer(now),
                 Timer::Validity => self.update_quorum(now),
@@ -373,6 +383,7 @@ impl Engine {
             broadcast_queue: self.broadcasts.waiting() as u64,
             probes_waiting: self.probing.waiting.len() as u64,
             links_one_way: self.links.one_way(),
+            will_deposited: u64::from(self.has_witness()),
             group_members_stuck: self.groups.stuck_members(),
             health: u64::from(self.awareness.score()),
             ..self.ctx.stats

@@ -45,6 +45,7 @@ if TYPE_CHECKING:
 
 __all__ = [
     "Answers",
+    "Claim",
     "Cluster",
     "Group",
     "GroupWork",
@@ -111,6 +112,19 @@ class Answers(Pending):
     def answers(self) -> list[AnswerEvent]:
         """Return the answers so far. That of a member that has died or refused has an error."""
         return self._group.answers(self._ticket)
+
+
+class Claim(Pending):
+    """A claim of a name. `Member.claim` begins one."""
+
+    __slots__ = ()
+
+    def has_won(self) -> bool | None:
+        """Return whether this call has won, or None while it is undecided.
+
+        Raises what `done` raises.
+        """
+        return self._native.claimed(self._ticket)
 
 
 class Survey(Pending):
@@ -411,6 +425,14 @@ class Member:
         the group.
         """
         return Group(self._native, self.name, name, shares_state)
+
+    def claim(self, name: str, *, remember: float | None = None, timeout: float = 30.0) -> Claim:
+        """Claim a name, which only the first caller in the cluster wins.
+
+        The name stays claimed for `remember` seconds, by default for 35 days. Raises
+        `invalid_config` for a name or a time that is not accepted, and `busy`.
+        """
+        return Claim(self._native, self._native.claim(self.name, name, remember, timeout))
 
     def job(self, name: str) -> Job:
         """Make this node a candidate for a job. Needs lighthouses.

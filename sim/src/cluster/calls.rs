@@ -33,6 +33,8 @@ struct Asked {
     /// Answers of the members of a group.
     answers: Vec<GroupEvent>,
     report: Option<WorkReport>,
+    /// Whether the call is a claim that has won.
+    has_won: bool,
 }
 
 #[derive(Debug, Default)]
@@ -49,7 +51,14 @@ impl Tickets {
         }
         self.asked.insert(
             self.last,
-            Asked { by, outcome: None, needs_receiver: false, answers: Vec::new(), report: None },
+            Asked {
+                by,
+                outcome: None,
+                needs_receiver: false,
+                answers: Vec::new(),
+                report: None,
+                has_won: false,
+            },
         );
         self.last
     }
@@ -101,6 +110,17 @@ impl Tickets {
 
     pub(super) fn report(&self, ticket: Ticket) -> Option<&WorkReport> {
         self.asked.get(&ticket.0)?.report.as_ref()
+    }
+
+    pub(super) fn claimed(&mut self, ticket: u64, result: Result<bool>) {
+        if let Some(asked) = self.asked.get_mut(&ticket) {
+            asked.has_won = result == Ok(true);
+        }
+        self.done(ticket, result.map(drop));
+    }
+
+    pub(super) fn has_won(&self, ticket: Ticket) -> bool {
+        self.asked.get(&ticket.0).is_some_and(|asked| asked.has_won)
     }
 
     pub(super) fn resigned(&mut self, ticket: u64, done: bool) {

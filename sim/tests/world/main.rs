@@ -7,6 +7,7 @@ mod support;
 
 mod absence;
 mod broadcasts;
+mod claims;
 mod cluster;
 mod datacenters;
 mod detection;
@@ -33,4 +34,5 @@ mod scenarios;
 mod sealed;
 mod swarm;
 mod validity;
+mod wills;
 mod work_report;

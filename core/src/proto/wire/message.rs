@@ -72,6 +72,8 @@ renamed! {
         | Now::GroupOpened { .. }
         | Now::ReportAsk { .. }
         | Now::ReportTell { .. }
+        | Now::Ended { .. }
+        | Now::EndedAck { .. }
         | Now::WorkAsk { .. }
         | Now::WorkTell { .. }
         | Now::GroupCopy { .. }
