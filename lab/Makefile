@@ -1,8 +1,8 @@
 # make demo     leadership on loopback: an election, a crash, a cut, the heal; VERBOSE=1 shows what each node tells
 # make lab      real processes in network namespaces (root); ONLY=words, LONG=1
 # make soak     hours of work and trouble for one cluster (root); MINUTES=10, LONG=1, SEED=
-# make lead     `seafoam lead` on three hosts, whose leader is harmed again and again; MINUTES=10, SEED=, LOAD=
-# make exclusive  processes that share work exclusively, under random faults (root); MINUTES=5, SEED=
+# make lead     `seafoam lead` on three hosts, whose leader is harmed again and again; MINUTES=10, SEED=, LOAD=, JOB=
+# make exclusive  processes that share work exclusively, under random faults (root); MINUTES=5, SEED=, ARGS=
 # make agents   the programs of the nodes, and what they need
 
 SHELL := /bin/bash
@@ -39,11 +39,11 @@ soak: agents
 
 lead:
 	@cd $(TOP) && cargo build --locked -p seafoam-cli
-	@$(PYTHON) $(TOP)/cli/tests/soak.py $(if $(MINUTES),--minutes $(MINUTES)) $(if $(SEED),--seed $(SEED)) $(if $(LOAD),--load $(LOAD))
+	@$(PYTHON) $(TOP)/cli/tests/soak.py $(if $(MINUTES),--minutes $(MINUTES)) $(if $(SEED),--seed $(SEED)) $(if $(LOAD),--load $(LOAD)) $(if $(JOB),--job $(JOB))
 
 exclusive:
 	@$(MAKE) --no-print-directory -C $(TOP)/examples module-python
-	@$(PYTHON) sharing.py $(if $(MINUTES),--minutes $(MINUTES)) $(if $(SEED),--seed $(SEED))
+	@$(PYTHON) sharing.py $(if $(MINUTES),--minutes $(MINUTES)) $(if $(SEED),--seed $(SEED)) $(ARGS)
 
 # What `make build` has built is not built again.
 agents: rust-agent c-agent $(CPP) $(GO)

@@ -2,151 +2,197 @@
 
     make -C lab exclusive MINUTES=5 SEED=1
 
-The run fails if two processes have worked on a key at once, or if the numbers for fencing do not
-rise. It prints how long it took after each kind of fault until a process worked on every key again.
+The run fails if two programs have worked on a key at once, or if the numbers for fencing do not
+rise. For each kind of fault, it prints the longest time for which a key had no worker.
 """
 
 from __future__ import annotations
 
 import argparse
 import random
+import shutil
 import statistics
 import sys
+import tempfile
 import time
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 
 from rich.console import Console
-
-from lab import install
-from rig.netns import PORT, Network, missing
-
-sys.path.append(str(Path(__file__).resolve().parents[1] / "py/tests"))
-
-from exclusive import KEYS, Worker, check
 from seafoam import generate_key
 
-NAMES = ("a", "b", "c", "d", "e")
-LEASE_S = 1.0
-"""A process may work for two leases without hearing from the leader."""
-BOUND_S = 60.0
+from lab import install
+from rig.netns import Network, missing
+from rig.periods import longest_idle, violations
+from rig.workers import KEYS, LIGHTHOUSES, NAMES, Site, StuckError
 
-
-class Site:
-    """The processes and their network."""
-
-    def __init__(self, network: Network) -> None:
-        """Start a process on each host."""
-        self.network = network
-        lighthouses = [f"{name}={network.ip(name)}:{PORT}" for name in NAMES[:3]]
-        self.config: dict[str, object] = {
-            "cluster_name": "exclusive",
-            "keys": [generate_key()],
-            "listen_port": PORT,
-            "lighthouses": lighthouses,
-            "initial_hosts": [f"{network.ip(name)}:{PORT}" for name in NAMES],
-            "leader_lease_millis": int(LEASE_S * 1000),
-            "multicast_enabled": False,
-        }
-        self.all: list[Worker] = []
-        self.running = {name: self.start(name) for name in NAMES}
-
-    def start(self, name: str) -> Worker:
-        """Start the process of a host."""
-        config = {"name": name, "listen_ip": self.network.ip(name), **self.config}
-        worker = Worker(config, self.network.inside(name))
-        self.all.append(worker)
-        return worker
-
-    def idle(self) -> int:
-        """Return the number of keys on which nobody works."""
-        return len(KEYS) - sum(len(worker.current()) for worker in self.running.values())
+Fault = Callable[[Site, str, random.Random], None]
+SHOWN = 5
+"""Number of violations that are printed."""
 
 
 def killed(site: Site, name: str, chance: random.Random) -> None:
     """The process is killed, and started again."""
     site.running[name].kill()
-    time.sleep(chance.uniform(0, 4 * LEASE_S))
-    site.running[name] = site.start(name)
+    time.sleep(chance.uniform(0, 4 * site.lease_s))
+    site.start(name)
+
+
+def leader_killed(site: Site, _name: str, chance: random.Random) -> None:
+    """The process that leads is killed, and started again."""
+    killed(site, site.leader(), chance)
 
 
 def stopped(site: Site, name: str, chance: random.Random) -> None:
     """The process is stopped."""
-    site.running[name].stop(chance.uniform(LEASE_S, 5 * LEASE_S))
+    site.running[name].pause(chance.uniform(1, 5) * site.lease_s)
 
 
 def cut_off(site: Site, name: str, chance: random.Random) -> None:
     """The host and another one are cut off from the rest."""
     side = {name, chance.choice(NAMES)}
     site.network.split(side, set(NAMES) - side)
-    time.sleep(chance.uniform(LEASE_S, 6 * LEASE_S))
+    time.sleep(chance.uniform(1, 6) * site.lease_s)
 
 
 def one_way(site: Site, name: str, chance: random.Random) -> None:
     """The host receives nothing, or nothing that it sends arrives."""
     chance.choice([site.network.deafen, site.network.mute])(name)
-    time.sleep(chance.uniform(LEASE_S, 6 * LEASE_S))
+    time.sleep(chance.uniform(1, 6) * site.lease_s)
 
 
 def lossy(site: Site, _name: str, chance: random.Random) -> None:
     """A fifth of all packets is lost."""
     site.network.lose(20)
-    time.sleep(chance.uniform(LEASE_S, 6 * LEASE_S))
+    time.sleep(chance.uniform(1, 6) * site.lease_s)
 
 
-FAULTS: tuple[Callable[[Site, str, random.Random], None], ...] = (
+def dropped_keys(site: Site, name: str, chance: random.Random) -> None:
+    """The program drops keys from its list and is slow to stop them, while weights change."""
+    stop_s = chance.uniform(1, 3) * site.lease_s
+    kept = chance.sample(KEYS, chance.randrange(len(KEYS) // 2))
+    site.running[name].share(kept, stop_s=stop_s)
+    for other in NAMES:
+        if other != name:
+            site.running[other].share(weight=chance.randint(1, 10))
+    time.sleep(2 * stop_s + site.lease_s)
+    for worker in site.running.values():
+        worker.share()
+    time.sleep(stop_s)  # a cut during a slow stop is beyond the promise
+
+
+def _restart(site: Site, name: str, lease_s: float) -> None:
+    site.running[name].leave()
+    site.start(name, lease_s)
+    site.settle()
+    if name in LIGHTHOUSES:
+        time.sleep(max(lease_s, site.lease_s))  # it does not vote before
+
+
+def rolling_restart(site: Site, _name: str, chance: random.Random) -> None:
+    """All processes leave and start again, one after the other."""
+    for name in chance.sample(NAMES, len(NAMES)):
+        _restart(site, name, site.lease_s)
+
+
+def other_lease(site: Site, _name: str, chance: random.Random) -> None:
+    """Nodes restart one by one with a longer lease and back, while hosts are cut off."""
+    longer_s = chance.uniform(2, 3) * site.lease_s
+    changed = chance.sample(NAMES, chance.randint(1, len(NAMES)))
+    for lease_s in (longer_s, site.lease_s):
+        for name in changed:
+            _restart(site, name, lease_s)
+            cut_off(site, name, chance)
+            site.network.heal()
+            site.settle()
+
+
+FAULTS: tuple[Fault, ...] = (
     killed,
+    leader_killed,
     stopped,
     cut_off,
     one_way,
     lossy,
+    dropped_keys,
+    rolling_restart,
+    other_lease,
 )
 
 
-def _settle(site: Site) -> float:
-    begin = time.monotonic()
-    while site.idle():
-        assert time.monotonic() - begin < BOUND_S, f"{site.idle()} keys are idle"
-        time.sleep(0.02)
-    return time.monotonic() - begin
+def _in_rounds(faults: Sequence[Fault], chance: random.Random) -> Iterator[Fault]:
+    """Yield the faults for ever, each once in a round, so that a short run has all of them."""
+    while True:
+        yield from chance.sample(faults, len(faults))
+
+
+def _run(site: Site, options: argparse.Namespace, idle: dict[str, list[float]]) -> list[str]:
+    """Cause faults until the time is over or a promise is broken. Return what was broken."""
+    chance = random.Random(options.seed)
+    faults = [fault for fault in FAULTS if not options.only or fault.__name__ in options.only]
+    for name in NAMES:
+        site.start(name)
+        if options.neighbours:
+            site.start_neighbour(name)
+    site.settle()
+    deadline = time.monotonic() + options.minutes * 60
+    for fault in _in_rounds(faults, chance):
+        time.sleep(chance.uniform(1, 3) * site.lease_s)
+        name, begin = chance.choice(NAMES), time.monotonic()
+        fault(site, name, chance)
+        site.network.heal()
+        site.settle()
+        periods = site.periods()
+        idle_s = longest_idle(periods, KEYS, begin, time.monotonic())
+        idle[fault.__name__].append(idle_s)
+        print(f"{fault.__name__}: a key was idle for {idle_s:.2f} s", flush=True)
+        if found := violations(periods):
+            return [f"{fault.__name__}, after {at - begin:.1f} s: {text}" for at, text in found]
+        if time.monotonic() > deadline:
+            break
+    return []
+
+
+def _options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=(__doc__ or "").partition("\n")[0])
+    parser.add_argument("--minutes", type=float, default=5)
+    parser.add_argument("--seed", type=int, default=0)
+    parser.add_argument("--lease", type=float, default=1, help="seconds")
+    parser.add_argument("--only", nargs="+", choices=[fault.__name__ for fault in FAULTS])
+    parser.add_argument("--neighbours", action="store_true", help="a second member on each host")
+    return parser.parse_args()
 
 
 def main() -> None:
     """Read the options, and run."""
-    parser = argparse.ArgumentParser(description=(__doc__ or "").partition("\n")[0])
-    parser.add_argument("--minutes", type=float, default=5)
-    parser.add_argument("--seed", type=int, default=0)
-    options = parser.parse_args()
+    options = _options()
     install(Console(highlight=False))
     if lack := missing():
         sys.exit(f"exclusive: {lack}")
-    chance, waits = random.Random(options.seed), defaultdict[str, list[float]](list)
-    network = Network()
+    folder = Path(tempfile.mkdtemp(prefix="seafoam-exclusive-"))
+    network, idle = Network(), defaultdict[str, list[float]](list)
     try:
         network.up(NAMES)
-        site = Site(network)
+        site = Site(network, folder, generate_key(), options.lease)
         try:
-            print(f"everybody works after {_settle(site):.1f} s", flush=True)
-            deadline = time.monotonic() + options.minutes * 60
-            while time.monotonic() < deadline:
-                fault, name = chance.choice(FAULTS), chance.choice(NAMES)
-                fault(site, name, chance)
-                network.heal()
-                waits[fault.__name__].append(_settle(site))
-                time.sleep(chance.uniform(0, 3 * LEASE_S))
+            broken = _run(site, options, idle)
+        except StuckError as error:
+            broken = [str(error), *(text for _, text in violations(site.periods()))]
         finally:
-            for worker in site.running.values():
-                worker.kill()
+            site.close()
     finally:
         network.down()
-    print(f"{check(site.all)} periods of work on {len(KEYS)} keys, no two at once")
-    print("| fault | times | median until all keys have a worker, s | most |")
+    print("| fault | times | longest idle time of a key, s: median | most |")
     print("| --- | --- | --- | --- |")
-    for kind, seconds in sorted(waits.items()):
-        print(
-            f"| {kind} | {len(seconds)} | {statistics.median(seconds):.2f} | {max(seconds):.2f} |"
-        )
+    for kind, seconds in sorted(idle.items()):
+        median = statistics.median(seconds)
+        print(f"| {kind} | {len(seconds)} | {median:.2f} | {max(seconds):.2f} |")
+    if broken:
+        print(*broken[:SHOWN], sep="\n")
+        sys.exit(f"exclusive: {len(broken)} violations; the logs are in {folder}")
+    print(f"{len(site.periods())} periods of work on {len(KEYS)} keys, no two at once")
+    shutil.rmtree(folder)
 
 
 if __name__ == "__main__":
