@@ -76,6 +76,8 @@ pub(crate) struct Broadcasts {
     received: BTreeMap<Identity, Received>,
     /// Whether a timer waits for missing broadcasts.
     awaits_missing: bool,
+    /// Whether the log has reported a broadcast that is too long for the datagrams of this node.
+    logged_too_long: bool,
     recent: RepairBuffer,
     receipts: Receipts,
 }
@@ -196,6 +198,16 @@ impl Broadcasts {
         let fits = broadcast_record_len(&record).is_some_and(|length| length <= room);
         if !fits {
             ctx.stats.broadcasts_refused += 1;
+            if !std::mem::replace(&mut self.logged_too_long, true) {
+                let text = format!(
+                    "{} has broadcast {} bytes, which do not fit into a datagram of this node: it \
+                     does not pass such broadcasts on, so other members can miss them; give all \
+                     nodes the same max_datagram_bytes",
+                    record.origin.name,
+                    record.bytes.len()
+                );
+                ctx.log(crate::api::level::LogLevel::Warn, text);
+            }
             return false;
         }
         ctx.stats.broadcasts_refused += self.queue.make_room(record.bytes.len());

@@ -12,7 +12,7 @@ use crate::context::Context;
 use crate::election::{Effects, Election, LocalState, TERMS_PER_MILLI, wall_term};
 use crate::members::{MemberId, SELF};
 use crate::time::Time;
-use crate::wire::{LeaderAnnouncement, NO_DATACENTER, PacketWriter, Record};
+use crate::wire::{ANNOUNCED_LEASES, LeaderAnnouncement, NO_DATACENTER, PacketWriter, Record};
 
 /// Number of datagrams in which each node repeats an announcement.
 const TRANSMITS: u8 = 2;
@@ -33,6 +33,8 @@ const MAX_TERM_JUMP: u64 = TERMS_PER_MILLI << 42;
 pub(super) struct LeaderAnnouncements {
     /// The announcement, and the time at which it arrived.
     latest: Option<(LeaderAnnouncement, Time)>,
+    /// The lease of its leader in seconds, if that is long. Released versions do not pass it on.
+    lease_seconds: Option<u32>,
     /// Number of datagrams that still carry it.
     transmits_left: u8,
     /// Whether it names another leader than the one before. If so, this node sends gossip for it.
@@ -51,6 +53,9 @@ impl LeaderAnnouncements {
 
     fn store(&mut self, now: Time, announcement: LeaderAnnouncement) {
         let before = self.latest.map(|(latest, _)| (latest.term, latest.leader));
+        if before.is_some_and(|(term, _)| term != announcement.term) {
+            self.lease_seconds = None;
+        }
         self.is_new_leader |= before != Some((announcement.term, announcement.leader));
         self.transmits_left = if self.is_new_leader { TRANSMITS_OF_NEW_LEADER } else { TRANSMITS };
         self.latest = Some((announcement, now));
@@ -80,7 +85,7 @@ impl Election {
     /// healthy.
     fn announced_leader(&self, ctx: &Context, now: Time) -> Option<(MemberId, LeaderAnnouncement)> {
         let (announcement, received) = self.announcements.latest?;
-        if announcement.leader == 0 || now.since(received) > self.timing.lease + GOSSIP_DELAY {
+        if announcement.leader == 0 || now.since(received) > self.announcement_lifetime() {
             return None;
         }
         let id = ctx.members.by_short_id(announcement.leader)?;
@@ -89,9 +94,25 @@ impl Election {
         (is_healthy && (id != SELF || self.is_leading())).then_some((id, announcement))
     }
 
+    /// Returns the time for which the latest announcement counts. The leader sends the next one with
+    /// the renewal of its own lease.
+    fn announcement_lifetime(&self) -> Duration {
+        let announced = Duration::from_secs(self.announcements.lease_seconds.unwrap_or(0).into());
+        self.timing.lease.max(announced) + GOSSIP_DELAY
+    }
+
+    /// Stores the lease that came with an announcement, if that is of the latest tenure.
+    pub(crate) fn note_announced_lease(&mut self, announcement: LeaderAnnouncement, seconds: u32) {
+        if announcement.scope == self.scope && announcement.term == self.announcements.term() {
+            self.announcements.lease_seconds = Some(seconds);
+        }
+    }
+
     /// Announces that this node leads.
     pub(super) fn announce_self(&mut self, ctx: &mut Context, now: Time, term: u64) {
         self.announce(ctx, now, term, ctx.short_id());
+        let seconds = ctx.settings.leader_lease_millis.div_ceil(1000);
+        self.announcements.lease_seconds = ANNOUNCED_LEASES.contains(&seconds).then_some(seconds);
     }
 
     /// Announces that this node does not lead any more.
@@ -189,12 +210,16 @@ impl Election {
     ) {
         let Some((announcement, received)) = self.announcements.latest else { return };
         let age = now.since(received);
-        let is_stale = age > STALE && age <= self.timing.lease + GOSSIP_DELAY;
+        let is_stale = age > STALE && age <= self.announcement_lifetime();
         let asks = announcement.leader != 0 && is_stale;
         let concerns = self.scope == NO_DATACENTER || self.scope == datacenter;
         let announcements = &mut self.announcements;
         let is_due = concerns && (announcements.transmits_left > 0 || asks);
-        if is_due && packet.push(&Record::LeaderAnnouncement(announcement)) {
+        let record = match announcements.lease_seconds {
+            Some(lease) => Record::TimedAnnouncement { announcement, lease },
+            None => Record::LeaderAnnouncement(announcement),
+        };
+        if is_due && packet.push(&record) {
             announcements.transmits_left = announcements.transmits_left.saturating_sub(1);
             announcements.is_new_leader &= announcements.transmits_left > 0;
         }

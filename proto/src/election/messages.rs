@@ -219,7 +219,10 @@ impl Election {
             matches!(message, ElectionMessage::Release { .. } | ElectionMessage::Promise { .. });
         let (from, configuration) = (ctx.short_id(), self.configuration);
         let message = Message::Elect { from, configuration, word: message };
-        let max_bytes = ctx.settings.max_datagram_bytes as usize;
+        // The leader that proposed the list may send larger datagrams than this node. Without the
+        // list the election would stall, so it is sent even if the network must fragment it.
+        let needed = if is_note { 0 } else { attached.len() + crate::limits::LIST_OVERHEAD };
+        let max_bytes = needed.max(ctx.settings.max_datagram_bytes as usize);
         let mut bytes = Vec::with_capacity(128);
         let mut packet = PacketWriter::new(&mut bytes, ctx.cluster_tag, &message, max_bytes);
         // `change_lighthouses` refuses lists that do not fit. Without a note, the next leader waits longer.

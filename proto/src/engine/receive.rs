@@ -11,9 +11,12 @@ use crate::api::level::LogLevel;
 use crate::groups::work_wire::work_details;
 use crate::links::LinkRecord;
 use crate::members::{MemberId, SELF};
+use crate::quorum::Beacon;
 use crate::time::Time;
 use crate::unicast::Header;
-use crate::wire::{Carrier, DecodeError, Message, Packet, Record, RecordIter, Status};
+use crate::wire::{
+    BEACON_INTERVAL_UNIT, Carrier, DecodeError, Message, Packet, Record, RecordIter, Status,
+};
 
 /// Interval between two warnings about packets of other clusters.
 const FOREIGN_PAUSE: Duration = Duration::from_secs(60);
@@ -187,7 +190,14 @@ impl Engine {
                 }
                 Ok(Record::Repeat { millis, times }) => self.heartbeats.on_record(millis, times),
                 Ok(Record::Beacon { lighthouse, sequence, age }) => {
-                    self.on_beacon(now, lighthouse, sequence, age);
+                    self.on_beacon(now, Beacon { lighthouse, sequence, age, interval: None });
+                }
+                Ok(Record::TimedBeacon { lighthouse, sequence, age, interval }) => {
+                    let interval = Some(BEACON_INTERVAL_UNIT * interval);
+                    self.on_beacon(now, Beacon { lighthouse, sequence, age, interval });
+                }
+                Ok(Record::TimedAnnouncement { announcement, lease }) => {
+                    self.on_timed_announcement(now, announcement, lease);
                 }
                 Ok(Record::LeaderAnnouncement(herald)) => self.on_announcement(now, herald),
                 Ok(Record::Datacenter(word)) => self.apply_datacenter_record(now, &word),

@@ -6,16 +6,17 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::pace::{QUESTION, record};
 use super::{Quorum, QuorumChange};
 use crate::api::config::Settings;
 use crate::api::validity::ValidityBasis;
 use crate::context::Context;
 use crate::members::{Member, MemberId, SELF};
 use crate::time::Time;
-use crate::wire::{PacketWriter, Record, Status};
+use crate::wire::{PacketWriter, Status};
 
 /// Minimum time between two beacons of a lighthouse.
-const MIN_INTERVAL: Duration = Duration::from_secs(1);
+pub(super) const MIN_INTERVAL: Duration = Duration::from_secs(1);
 /// Minimum number of probe intervals between two beacons, because beacons travel on PINGs.
 const MIN_PROBE_INTERVALS: u32 = 2;
 /// Number of times that a member passes on one beacon. The next beacon follows soon.
@@ -35,12 +36,22 @@ const SEARCHERS: u64 = 32;
 /// unknown, because its datagram may have waited in the socket.
 const MAX_TICK_DELAY: Duration = Duration::from_millis(500);
 
+/// A received beacon.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Beacon {
+    pub(crate) lighthouse: u32,
+    pub(crate) sequence: u32,
+    /// Age in units of [`AGE_UNIT`].
+    pub(crate) age: u32,
+    pub(crate) interval: Option<Duration>,
+}
+
 /// The newest beacon of one lighthouse.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct BeaconState {
     /// Short id of the instance that sent the beacon, or 0 if none was received. Each instance
     /// counts its beacons from 1.
-    short_id: u32,
+    pub(super) short_id: u32,
     /// The highest sequence number received. A beacon that is not higher is a copy.
     sequence: u32,
     /// Time at which the lighthouse counted the beacon, derived from the age in the record. `None`
@@ -48,12 +59,20 @@ pub(super) struct BeaconState {
     counted: Option<Time>,
     /// Number of times that this node still passes on the beacon.
     copies_left: u16,
+    /// The last interval that came with a beacon of this instance.
+    pub(super) interval: Option<Duration>,
+    /// Number of probes with which this node has asked the instance for its interval.
+    pub(super) questions: u8,
 }
 
 impl BeaconState {
     /// Time of the newest beacon, if it was sent by this instance.
     pub(super) fn newest_of(&self, short_id: u32) -> Option<Time> {
         self.counted.filter(|_| self.short_id == short_id)
+    }
+
+    pub(super) fn is_silent(&self, ctx: &Context, now: Time) -> bool {
+        self.counted.is_none_or(|at| now.since(at) > self.span(ctx, SILENT_INTERVALS))
     }
 }
 
@@ -73,8 +92,11 @@ pub(super) fn ticks_per_beacon(settings: &Settings) -> u32 {
 /// Time that a beacon takes to reach all members: half a probe interval for each doubling of the
 /// cluster.
 pub(super) fn propagation_time(ctx: &Context) -> Duration {
-    let doublings = usize::BITS - ctx.members.healthy().saturating_sub(1).leading_zeros();
-    probe_interval(&ctx.settings) / 2 * doublings
+    probe_interval(&ctx.settings) / 2 * doublings(ctx)
+}
+
+pub(super) fn doublings(ctx: &Context) -> u32 {
+    usize::BITS - ctx.members.healthy().saturating_sub(1).leading_zeros()
 }
 
 fn probe_interval(settings: &Settings) -> Duration {
@@ -102,9 +124,12 @@ impl Quorum {
         // The setting `heartbeat_millis` can have changed.
         let ticks = ticks_per_beacon(&ctx.settings);
         self.ticks_left = self.ticks_left.min(ticks).saturating_sub(1);
-        if self.ticks_left > 0 {
+        let interval = beacon_interval(&ctx.settings);
+        if self.ticks_left > 0 && interval == self.interval {
             return None;
         }
+        self.interval = interval;
+        self.sends_interval |= interval > MIN_INTERVAL;
         self.ticks_left = ticks;
         self.interval_start = now;
         if leaving {
@@ -138,10 +163,7 @@ impl Quorum {
     /// because the answer to a probe carries a beacon. In a large cluster, each member selects a
     /// lighthouse only with a certain probability.
     pub(crate) fn silent_lighthouses(&self, ctx: &mut Context, now: Time) -> Vec<MemberId> {
-        let silence = beacon_interval(&ctx.settings) * SILENT_INTERVALS + propagation_time(ctx);
-        let is_silent =
-            |beacon: &BeaconState| beacon.counted.is_none_or(|at| now.since(at) > silence);
-        let silent = self.lighthouses.iter().filter(|(_, beacon)| is_silent(beacon));
+        let silent = self.lighthouses.iter().filter(|(_, beacon)| beacon.is_silent(ctx, now));
         let mut ids: Vec<_> = silent
             .filter_map(|(name, _)| ctx.members.by_name(name))
             .filter(|id| *id != SELF)
@@ -167,34 +189,37 @@ impl Quorum {
         if self.is_lighthouse {
             let (lighthouse, sequence) = (ctx.short_id(), self.sequence);
             let age = encode_age(now.since(self.counted));
-            packet.push(&Record::Beacon { lighthouse, sequence, age });
+            let interval = self.sends_interval.then_some(self.interval);
+            packet.push(&record(lighthouse, sequence, age, interval));
         }
+        self.write_question(ctx, to, packet);
         // A copy to a DEAD member does not count, because nobody may receive it.
         let is_healthy = |id| ctx.members.get(id).is_some_and(Member::is_healthy);
         let copies = u16::from(ctx.members.by_address(to).is_some_and(is_healthy));
-        let max_age = beacon_interval(&ctx.settings) * PASS_ON_INTERVALS + propagation_time(ctx);
         for beacon in self.lighthouses.values_mut().filter(|beacon| beacon.copies_left > 0) {
-            let BeaconState { short_id: lighthouse, sequence, .. } = *beacon;
+            let BeaconState { short_id: lighthouse, sequence, interval, .. } = *beacon;
+            let max_age = beacon.span(ctx, PASS_ON_INTERVALS);
             let age = beacon.counted.map(|at| now.since(at)).filter(|age| *age <= max_age);
-            let record =
-                age.map(|age| Record::Beacon { lighthouse, sequence, age: encode_age(age) });
-            if record.is_some_and(|record| packet.push(&record)) {
+            let copy = age.map(|age| record(lighthouse, sequence, encode_age(age), interval));
+            if copy.is_some_and(|copy| packet.push(&copy)) {
                 beacon.copies_left -= copies;
             }
         }
     }
 
-    /// Handles a beacon from the lighthouse with this short id, or from a member that passed it on.
+    /// Handles a beacon from its lighthouse, or from a member that passed it on.
     pub(crate) fn on_beacon(
         &mut self,
         ctx: &mut Context,
         now: Time,
         leaving: bool,
-        short_id: u32,
-        sequence: u32,
-        age: u32,
+        Beacon { lighthouse: short_id, sequence, age, interval }: Beacon,
     ) -> QuorumChange {
         if !self.enabled {
+            return QuorumChange::None;
+        }
+        if sequence == QUESTION {
+            self.sends_interval |= short_id == ctx.short_id();
             return QuorumChange::None;
         }
         // A short id belongs to one instance, so beacons of earlier instances match no member.
@@ -207,17 +232,24 @@ impl Quorum {
             self.learn(ctx, &name);
         }
         let next_start = self.interval_start + beacon_interval(&ctx.settings);
-        let is_paused = now.since(next_start) > MAX_TICK_DELAY;
+        let is_paused = now.since(self.next_watch.unwrap_or(next_start)) > MAX_TICK_DELAY;
         let Some(beacon) = self.lighthouses.get_mut(&name) else { return QuorumChange::None };
-        if beacon.short_id == short_id && sequence <= beacon.sequence {
-            return QuorumChange::None;
+        if beacon.short_id != short_id {
+            *beacon = BeaconState::default();
+        } else if sequence <= beacon.sequence {
+            if beacon.interval.is_some() || interval.is_none() {
+                return QuorumChange::None;
+            }
+            beacon.interval = interval;
+            return self.update(ctx, now, leaving);
         }
         let before = beacon.newest_of(short_id);
         let (counted, copies_left) = match is_paused {
             true => (before, 0),
             false => (before.max(Some(now - AGE_UNIT * age)), COPIES),
         };
-        *beacon = BeaconState { short_id, sequence, counted, copies_left };
+        let interval = interval.or(beacon.interval);
+        *beacon = BeaconState { short_id, sequence, counted, copies_left, interval, ..*beacon };
         self.update(ctx, now, leaving)
     }
 }

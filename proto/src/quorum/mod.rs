@@ -5,9 +5,11 @@
 //! for several seconds.
 
 mod beacon;
+mod pace;
 
 use std::cmp::Reverse;
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::api::config::Settings;
 use crate::api::level::LogLevel;
@@ -19,7 +21,8 @@ use crate::members::SELF;
 use crate::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::Timer;
-use beacon::{BeaconState, beacon_interval, propagation_time, ticks_per_beacon};
+pub(crate) use beacon::Beacon;
+use beacon::{BeaconState, MIN_INTERVAL, beacon_interval, ticks_per_beacon};
 
 /// Beacon intervals for which a lighthouse is included after its newest beacon. The propagation
 /// time is added.
@@ -51,6 +54,12 @@ pub(crate) struct Quorum {
     sequence: u32,
     /// Time of the local node's newest beacon.
     counted: Time,
+    /// Interval with which the local node counted its newest beacon.
+    interval: Duration,
+    /// Whether its beacons carry the interval. This never ends, because receivers keep the last one.
+    sends_interval: bool,
+    /// Time of the next check of lighthouses that are faster than this node, if there are any.
+    next_watch: Option<Time>,
     /// Start of the current beacon interval.
     interval_start: Time,
     /// Probe ticks until the next beacon interval starts.
@@ -74,6 +83,8 @@ struct Count {
     missing: Vec<Arc<str>>,
     /// The time at which each included lighthouse expires, latest first.
     expiries: Vec<Time>,
+    /// Whether the probe ticks of this node are too rare for an included lighthouse.
+    needs_watch: bool,
 }
 
 impl Quorum {
@@ -98,6 +109,9 @@ impl Quorum {
             is_lighthouse,
             sequence: 1,
             counted: Time::ZERO,
+            interval: beacon_interval(settings),
+            sends_interval: beacon_interval(settings) > MIN_INTERVAL,
+            next_watch: None,
             interval_start: Time::ZERO,
             ticks_left: 1,
             lighthouses,
@@ -192,7 +206,7 @@ impl Quorum {
         let is_enough = count.included.len() >= needed;
         let hold_end = if is_enough {
             let since = *self.enough_since.get_or_insert(now);
-            since + beacon_interval(&ctx.settings) * HOLD_INTERVALS
+            since + self.shortest_interval(ctx) * HOLD_INTERVALS
         } else {
             self.enough_since = None;
             Time::NEVER
@@ -209,6 +223,7 @@ impl Quorum {
         let next_expiry = count.expiries.last().copied().unwrap_or(Time::NEVER);
         let is_held = state == ValidityState::Invalid && is_enough;
         let next = if is_held { next_expiry.min(hold_end) } else { next_expiry };
+        let next = next.min(self.plan_watch(now, count.needs_watch));
         if next == Time::NEVER {
             ctx.timers.disarm(Timer::Validity);
         } else {
@@ -224,22 +239,22 @@ impl Quorum {
 
     /// Checks which lighthouses are healthy members with a fresh beacon. The local node always is.
     fn count(&self, ctx: &Context, now: Time, leaving: bool) -> Count {
-        let lifetime = beacon_interval(&ctx.settings) * FRESH_INTERVALS + propagation_time(ctx);
         let mut count = Count::default();
         for (name, beacon) in self.lighthouses.iter() {
             let id = ctx.members.by_name(name);
             let expiry = match id.and_then(|id| ctx.members.get(id)) {
                 _ if leaving => None,
                 Some(_) if id == Some(SELF) => Some(Time::NEVER),
-                Some(member) if member.is_healthy() => {
-                    beacon.newest_of(member.short_id).map(|at| at + lifetime)
-                }
+                Some(member) if member.is_healthy() => beacon
+                    .newest_of(member.short_id)
+                    .map(|at| at + beacon.span(ctx, FRESH_INTERVALS)),
                 Some(_) | None => None,
             };
             match expiry.filter(|expiry| *expiry > now) {
                 Some(expiry) => {
                     count.included.push(Arc::clone(name));
                     count.expiries.push(expiry);
+                    count.needs_watch |= id != Some(SELF) && beacon.needs_watch(ctx);
                 }
                 None => count.missing.push(Arc::clone(name)),
             }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Quorum, QuorumChange};
+use super::{Beacon, Quorum, QuorumChange};
 use crate::api::config::Config;
 use crate::api::validity::ValidityState;
 use crate::context::Context;
@@ -16,6 +16,10 @@ const B: MemberId = 2;
 
 fn at(seconds: u64) -> Time {
     Time::ZERO + Duration::from_secs(seconds)
+}
+
+const fn fresh(lighthouse: u32, sequence: u32) -> Beacon {
+    Beacon { lighthouse, sequence, age: 0, interval: None }
 }
 
 struct Fixture {
@@ -46,7 +50,7 @@ impl Fixture {
     fn beacon(&mut self, now: Time, from: MemberId, sequence: u32) -> QuorumChange {
         let short_id = self.ctx.members.get(from).unwrap().short_id;
         self.tick(now);
-        self.quorum.on_beacon(&mut self.ctx, now, false, short_id, sequence, 0)
+        self.quorum.on_beacon(&mut self.ctx, now, false, fresh(short_id, sequence))
     }
 
     fn update(&mut self, now: Time) -> ValidityState {
@@ -104,7 +108,7 @@ fn a_beacon_after_a_process_pause_does_not_count() {
     let mut fixture = Fixture::listed();
     fixture.tick(at(1));
     let short_id = fixture.ctx.members.get(A).unwrap().short_id;
-    let change = fixture.quorum.on_beacon(&mut fixture.ctx, at(9), false, short_id, 1, 0);
+    let change = fixture.quorum.on_beacon(&mut fixture.ctx, at(9), false, fresh(short_id, 1));
     assert_eq!(change, QuorumChange::None, "it may have waited in the socket since second 1");
     assert_eq!(fixture.beacon(at(9), A, 2), QuorumChange::State);
 }
@@ -154,4 +158,19 @@ fn a_new_list_keeps_the_beacons_of_common_lighthouses() {
     assert_eq!(fixture.quorum.set_lighthouses(&fixture.ctx, &entries), Some(false));
     assert_eq!(fixture.update(at(1)), ValidityState::Valid);
     assert_eq!(fixture.quorum.set_lighthouses(&fixture.ctx, &entries), None);
+}
+
+/// Released versions send no interval, and drop it from the beacons that they pass on.
+#[test]
+fn a_beacon_without_an_interval_has_the_last_one_of_its_instance_or_that_of_this_node() {
+    let entries = ["me=127.0.0.1:1000", "a=127.0.0.1:1001", "b=127.0.0.1:1002"];
+    let mut fixture = Fixture::new(Config::new().lighthouses(entries).heartbeat_millis(1000_u32));
+    let _ = fixture.beacon(at(1), A, 1);
+    assert_eq!(fixture.quorum.valid_until(), at(12), "five intervals of 2 s, and two doublings");
+    let short_id = fixture.ctx.members.get(A).unwrap().short_id;
+    let timed = Beacon { interval: Some(Duration::from_secs(4)), ..fresh(short_id, 1) };
+    let _ = fixture.quorum.on_beacon(&mut fixture.ctx, at(1), false, timed);
+    assert_eq!(fixture.quorum.valid_until(), at(23));
+    let _ = fixture.beacon(at(5), A, 2);
+    assert_eq!(fixture.quorum.valid_until(), at(27));
 }

@@ -92,7 +92,9 @@ impl<'a> StreamReader<'a> {
                 | Record::Digest(_)
                 | Record::Receipt { .. }
                 | Record::Beacon { .. }
+                | Record::TimedBeacon { .. }
                 | Record::LeaderAnnouncement(_)
+                | Record::TimedAnnouncement { .. }
                 | Record::Ask { .. }
                 | Record::Heard { .. }
                 | Record::Repeat { .. }

@@ -1,5 +1,6 @@
 //! Decoder of packets and records.
 
+use super::record::{ANNOUNCED_LEASES, BEACON_INTERVALS};
 use super::{
     BroadcastRecord, Candidacy, Carrier, DatacenterRecord, DecodeError, Evidence, Header, IndexSet,
     KeyIds, LeaderAnnouncement, MAX_BROADCAST_BYTES, MAX_DATAGRAM_BYTES, MAX_FRAME_BYTES,
@@ -232,17 +233,8 @@ fn decode_record(reader: &mut Reader<'_>) -> Result<Option<Record>, DecodeError>
         record::BROADCAST => Record::Broadcast(decode_broadcast(&mut body, SHORT_NAME_BYTES)?),
         record::LONG_BROADCAST => Record::Broadcast(decode_broadcast(&mut body, MAX_NAME_BYTES)?),
         record::DIGEST => Record::Digest(body.array()?),
-        record::BEACON => Record::Beacon {
-            lighthouse: body.u32()?,
-            sequence: body.varint_u32()?,
-            age: body.varint_u32()?,
-        },
-        record::LEADER => Record::LeaderAnnouncement(LeaderAnnouncement {
-            scope: body.u8()?,
-            term: body.u64()?,
-            sequence: body.u32()?,
-            leader: body.u32()?,
-        }),
+        record::BEACON => decode_beacon(&mut body)?,
+        record::LEADER => decode_announcement(&mut body)?,
         record::RECEIPT => Record::Receipt { origin: body.u32()?, index: body.u32()? },
         record::HAVE => Record::Have(decode_indexes(&mut body)?),
         record::WANT => Record::Want(decode_indexes(&mut body)?),
@@ -256,6 +248,23 @@ fn decode_record(reader: &mut Reader<'_>) -> Result<Option<Record>, DecodeError>
         record::REPEAT => Record::Repeat { millis: body.varint_u32()?, times: body.u8()? },
         _ => return Ok(None),
     }))
+}
+
+fn decode_beacon(body: &mut Reader<'_>) -> Result<Record, DecodeError> {
+    let (lighthouse, sequence, age) = (body.u32()?, body.varint_u32()?, body.varint_u32()?);
+    Ok(match body.varint_u32().ok().filter(|interval| BEACON_INTERVALS.contains(interval)) {
+        Some(interval) => Record::TimedBeacon { lighthouse, sequence, age, interval },
+        None => Record::Beacon { lighthouse, sequence, age },
+    })
+}
+
+fn decode_announcement(body: &mut Reader<'_>) -> Result<Record, DecodeError> {
+    let (scope, term, sequence, leader) = (body.u8()?, body.u64()?, body.u32()?, body.u32()?);
+    let announcement = LeaderAnnouncement { scope, term, sequence, leader };
+    Ok(match body.varint_u32().ok().filter(|lease| ANNOUNCED_LEASES.contains(lease)) {
+        Some(lease) => Record::TimedAnnouncement { announcement, lease },
+        None => Record::LeaderAnnouncement(announcement),
+    })
 }
 
 fn decode_indexes(body: &mut Reader<'_>) -> Result<IndexSet, DecodeError> {

@@ -1,5 +1,6 @@
 //! Encoder of packets and records.
 
+use super::record::{ANNOUNCED_LEASES, BEACON_INTERVALS};
 use super::{
     BroadcastRecord, Candidacy, DatacenterRecord, Identity, IndexSet, LeaderAnnouncement,
     MAX_BROADCAST_BYTES, MAX_PIECE_BYTES, MAX_TAGS_BYTES, MIN_PACKET_BYTES, MemberRecord, Message,
@@ -235,9 +236,9 @@ enum Content<'a> {
     Member(&'a MemberRecord),
     Broadcast(&'a BroadcastRecord),
     Digest(&'a [u8; 16]),
-    Beacon(u32, u32, u32),
+    Beacon(u32, u32, u32, Option<u32>),
     Receipt(u32, u32),
-    LeaderAnnouncement(LeaderAnnouncement),
+    LeaderAnnouncement(LeaderAnnouncement, Option<u32>),
     Have(IndexSet),
     Want(IndexSet),
     Piece(&'a [u8]),
@@ -258,10 +259,18 @@ pub(super) fn body_of(record: &Record) -> Option<Body<'_>> {
         Record::Broadcast(broadcast) => Body::broadcast(broadcast),
         Record::Digest(digest) => simple(Content::Digest(digest)),
         Record::Beacon { lighthouse, sequence, age } => {
-            simple(Content::Beacon(*lighthouse, *sequence, *age))
+            simple(Content::Beacon(*lighthouse, *sequence, *age, None))
+        }
+        Record::TimedBeacon { interval, .. } if !BEACON_INTERVALS.contains(interval) => None,
+        Record::TimedBeacon { lighthouse, sequence, age, interval } => {
+            simple(Content::Beacon(*lighthouse, *sequence, *age, Some(*interval)))
         }
         Record::LeaderAnnouncement(announcement) => {
-            simple(Content::LeaderAnnouncement(*announcement))
+            simple(Content::LeaderAnnouncement(*announcement, None))
+        }
+        Record::TimedAnnouncement { lease, .. } if !ANNOUNCED_LEASES.contains(lease) => None,
+        Record::TimedAnnouncement { announcement, lease } => {
+            simple(Content::LeaderAnnouncement(*announcement, Some(*lease)))
         }
         Record::Receipt { origin, index } => simple(Content::Receipt(*origin, *index)),
         Record::Have(set) => simple(Content::Have(*set)),
@@ -326,7 +335,7 @@ impl<'a> Body<'a> {
             Content::Digest(_) => record_kind::DIGEST,
             Content::Beacon(..) => record_kind::BEACON,
             Content::Receipt(..) => record_kind::RECEIPT,
-            Content::LeaderAnnouncement(_) => record_kind::LEADER,
+            Content::LeaderAnnouncement(..) => record_kind::LEADER,
             Content::Have(_) => record_kind::HAVE,
             Content::Want(_) => record_kind::WANT,
             Content::Piece(_) => record_kind::PIECE,
@@ -350,15 +359,21 @@ impl<'a> Body<'a> {
             Content::Broadcast(broadcast) => put_broadcast(out, self.identity_flags, broadcast),
             Content::Digest(digest) => out.put(digest),
             Content::Piece(bytes) | Content::WorkDetails(bytes) => out.put_prefixed(bytes),
-            Content::Beacon(lighthouse, sequence, age) => {
+            Content::Beacon(lighthouse, sequence, age, interval) => {
                 put_u32s(out, &[lighthouse]);
                 out.put_varint(u64::from(sequence));
                 out.put_varint(u64::from(age));
+                if let Some(interval) = interval {
+                    out.put_varint(u64::from(interval));
+                }
             }
-            Content::LeaderAnnouncement(announcement) => {
+            Content::LeaderAnnouncement(announcement, lease) => {
                 out.put(&[announcement.scope]);
                 out.put(&announcement.term.to_le_bytes());
                 put_u32s(out, &[announcement.sequence, announcement.leader]);
+                if let Some(lease) = lease {
+                    out.put_varint(u64::from(lease));
+                }
             }
             Content::Receipt(origin, index) => put_u32s(out, &[origin, index]),
             Content::Datacenter(record) => {

@@ -25,8 +25,9 @@ pub use frame::{FrameReader, FrameStep, FrameWriter, SequenceEnd};
 pub(crate) use kinds::message as kind;
 pub use message::{Carrier, Header, KeyIds, Message};
 pub use record::{
-    BroadcastRecord, Candidacy, DatacenterRecord, Identity, IndexSet, LeaderAnnouncement,
-    MemberRecord, Record, Status, StatusClass, is_valid_name,
+    ANNOUNCED_LEASES, BEACON_INTERVAL_UNIT, BEACON_INTERVALS, BroadcastRecord, Candidacy,
+    DatacenterRecord, Identity, IndexSet, LeaderAnnouncement, MemberRecord, Record, Status,
+    StatusClass, is_valid_name,
 };
 pub use witness::{Evidence, Witness, WitnessSet};
 

@@ -5,6 +5,13 @@ use crate::hash;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+/// Unit of the interval in a beacon.
+pub const BEACON_INTERVAL_UNIT: std::time::Duration = std::time::Duration::from_millis(100);
+/// Intervals that a beacon can carry. Any other value counts as absent.
+pub const BEACON_INTERVALS: std::ops::RangeInclusive<u32> = 10..=1200;
+/// Leases that an announcement can carry, in seconds. Any other value counts as absent.
+pub const ANNOUNCED_LEASES: std::ops::RangeInclusive<u32> = 4..=600;
+
 /// Whether `name` is a valid member name: `[A-Za-z0-9._:%\[\]-]{1,253}`.
 #[must_use]
 pub fn is_valid_name(name: &str) -> bool {
@@ -254,8 +261,26 @@ pub enum Record {
         /// the beacon, without the transmission times.
         age: u32,
     },
+    /// A [`Beacon`](Self::Beacon) with its interval. Released versions read it without.
+    TimedBeacon {
+        /// Short id of the lighthouse.
+        lighthouse: u32,
+        /// Number of the beacon.
+        sequence: u32,
+        /// Age in hundredths of a second.
+        age: u32,
+        /// Time until the next beacon in tenths of a second, within [`BEACON_INTERVALS`].
+        interval: u32,
+    },
     /// Announcement of a leader.
     LeaderAnnouncement(LeaderAnnouncement),
+    /// Announcement of a leader with a long lease. Released versions read it without the lease.
+    TimedAnnouncement {
+        /// The announcement.
+        announcement: LeaderAnnouncement,
+        /// The leader's lease in seconds, rounded up, within [`ANNOUNCED_LEASES`].
+        lease: u32,
+    },
     /// Confirms that the sender has received a broadcast of the receiver.
     Receipt {
         /// Short id of the origin.

@@ -76,7 +76,9 @@ fn drain(bytes: &[u8], carrier: Carrier) -> Option<Vec<Record>> {
             | Record::Repeat { .. } => 0,
             Record::Digest(_)
             | Record::Beacon { .. }
+            | Record::TimedBeacon { .. }
             | Record::LeaderAnnouncement(_)
+            | Record::TimedAnnouncement { .. }
             | Record::Have(_)
             | Record::Want(_) => 0,
         };

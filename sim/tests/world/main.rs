@@ -25,6 +25,7 @@ mod leaving;
 mod links;
 mod members;
 mod messages;
+mod mixed_settings;
 mod moving;
 mod ordering;
 mod relist;

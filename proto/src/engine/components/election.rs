@@ -239,6 +239,20 @@ impl Engine {
         });
     }
 
+    /// Handles the announcement of a leader whose lease lasts this number of seconds.
+    pub(in crate::engine) fn on_timed_announcement(
+        &mut self,
+        now: Time,
+        announcement: LeaderAnnouncement,
+        lease_seconds: u32,
+    ) {
+        self.with_election(now, |election, ctx, local| {
+            let effects = election.on_announcement(ctx, now, local, announcement);
+            election.note_announced_lease(announcement, lease_seconds);
+            effects
+        });
+    }
+
     /// Sends the list of lighthouses to a member after a table exchange, in case one of the two
     /// missed a change.
     pub(in crate::engine) fn compare_lists(&mut self, now: Time, short_id: u32) {

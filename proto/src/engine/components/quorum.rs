@@ -8,7 +8,7 @@ use crate::api::lighthouses::LighthouseEntry;
 use crate::api::validity::Validity;
 use crate::engine::Engine;
 use crate::engine::probe::ProbeKind;
-use crate::quorum::QuorumChange;
+use crate::quorum::{Beacon, QuorumChange};
 use crate::time::Time;
 
 impl Engine {
@@ -52,20 +52,17 @@ impl Engine {
     }
 
     pub(in crate::engine) fn update_quorum(&mut self, now: Time) {
+        for id in self.quorum.watched_lighthouses(&self.ctx, now) {
+            self.probe(now, id, ProbeKind::Reconnect);
+        }
         let change = self.quorum.update(&mut self.ctx, now, self.leaving.is_some());
         self.on_quorum_change(now, change);
     }
 
     /// Handles a beacon record.
-    pub(in crate::engine) fn on_beacon(
-        &mut self,
-        now: Time,
-        lighthouse: u32,
-        sequence: u32,
-        age: u32,
-    ) {
+    pub(in crate::engine) fn on_beacon(&mut self, now: Time, beacon: Beacon) {
         let leaving = self.leaving.is_some();
-        let change = self.quorum.on_beacon(&mut self.ctx, now, leaving, lighthouse, sequence, age);
+        let change = self.quorum.on_beacon(&mut self.ctx, now, leaving, beacon);
         self.on_quorum_change(now, change);
     }
 

@@ -291,6 +291,17 @@ fn other_records() -> Vec<Case> {
         case("ask", Record::Ask { peer: 7 }),
         case("heard", Record::Heard { peer: 7, millis: 1500 }),
         case("work_details", Record::WorkDetails([0x70, 0x17, 0, 0, 0, 0].into())),
+        case(
+            "beacon with its interval",
+            Record::TimedBeacon { lighthouse: 7, sequence: 2, age: 3, interval: 1200 },
+        ),
+        case(
+            "announcement with the lease",
+            Record::TimedAnnouncement {
+                announcement: LeaderAnnouncement { scope: 255, term: 9, sequence: 2, leader: 7 },
+                lease: 30,
+            },
+        ),
         case("repeat", Record::Repeat { millis: 700, times: 32 }),
         case("newcomer", Record::Newcomer(full())),
         case("member with a long name", Record::Member(host())),

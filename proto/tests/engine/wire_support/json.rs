@@ -196,6 +196,14 @@ pub fn record(record: &Record) -> Value {
             "kind": "herald", "scope": herald.scope, "term": herald.term.to_string(),
             "sequence": herald.sequence, "leader": herald.leader,
         }),
+        Record::TimedBeacon { lighthouse, sequence, age, interval } => json!({
+            "kind": "beacon", "lighthouse": lighthouse, "sequence": sequence, "age": age,
+            "interval": interval,
+        }),
+        Record::TimedAnnouncement { announcement, lease } => json!({
+            "kind": "herald", "scope": announcement.scope, "term": announcement.term.to_string(),
+            "sequence": announcement.sequence, "leader": announcement.leader, "lease": lease,
+        }),
         Record::Receipt { origin, index } => {
             json!({ "kind": "receipt", "origin": origin, "index": index })
         }

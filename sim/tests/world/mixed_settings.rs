@@ -1,0 +1,134 @@
+//! Clusters whose nodes have different settings: each node relies on what the other one has sent,
+//! not on its own configuration.
+
+use std::time::Duration;
+
+use crate::support::{millis, plain, seconds};
+use seafoam_proto::{Config, Event, NodeRank, NodeStatus, ValidityState};
+use seafoam_sim::World;
+
+const LIGHTHOUSES: usize = 3;
+/// The node with other settings.
+const ODD: usize = 7;
+
+fn listed() -> Config {
+    plain()
+        .lighthouses((0..LIGHTHOUSES).map(|it| World::address(it).to_string()).collect::<Vec<_>>())
+}
+
+/// Starts seven nodes with `usual` and one with `odd`, waits until they are at rest, and clears the
+/// events.
+fn mixed(seed: u64, usual: Config, odd: Config) -> World {
+    let mut world = World::new(seed, usual);
+    world.start_many(ODD);
+    world.configure(odd);
+    world.start(&[0]);
+    world.run(seconds(60));
+    assert!(world.is_whole(), "seed {seed}");
+    world.seen.clear();
+    world
+}
+
+fn is_valid(world: &World, node: usize) -> bool {
+    world.engine(node).unwrap().is_valid()
+}
+
+fn times_invalid(world: &World) -> usize {
+    let is_invalid = |event: &Event| match event {
+        Event::Validity { validity } => validity.state == ValidityState::Invalid,
+        _ => false,
+    };
+    world.seen.iter().filter(|seen| is_invalid(&seen.event)).count()
+}
+
+#[test]
+fn a_node_stays_valid_whatever_its_probe_interval_is() {
+    for (usual, odd) in [(5000_u32, 500_u32), (3000, 100), (500, 5000), (500, 60_000), (1000, 4000)]
+    {
+        let config = |millis| listed().heartbeat_millis(millis);
+        let mut world = mixed(1, config(usual), config(odd));
+        world.network.loss_permille = 50;
+        world.run(seconds(200));
+        assert!(is_valid(&world, ODD), "{usual} and {odd} ms");
+        assert_eq!(times_invalid(&world), 0, "{usual} and {odd} ms");
+    }
+}
+
+#[test]
+fn a_slow_node_notices_a_cut_as_soon_as_the_others() {
+    for seed in 0..4 {
+        let mut world = mixed(seed, listed(), listed().heartbeat_millis(10_000_u32));
+        assert!(is_valid(&world, ODD), "seed {seed}");
+        world.network.partition(&[ODD], &(0..ODD).collect::<Vec<_>>());
+        assert!(world.run_until(millis(5800), |world| !is_valid(world, ODD)), "seed {seed}");
+    }
+}
+
+#[test]
+fn lighthouses_can_slow_down_while_they_run() {
+    let mut world = mixed(2, listed(), listed());
+    let slow = listed().heartbeat_millis(20_000_u32).without_env().resolve().unwrap();
+    for node in 0..LIGHTHOUSES {
+        world.command(node, |engine, now| engine.apply_settings(now, &slow));
+    }
+    world.run(seconds(200));
+    assert_eq!(times_invalid(&world), 0);
+}
+
+#[test]
+fn a_node_with_a_short_lease_remembers_a_leader_with_a_long_one() {
+    let lease = |millis: u32| listed().leader_lease_millis(millis);
+    let mut world = mixed(3, lease(30_000), lease(1000).leader_eligible(false));
+    world.run(seconds(120));
+    assert_eq!(world.leading().count(), 1);
+    let changes = world.seen.iter().filter(|seen| matches!(seen.event, Event::Leader { .. }));
+    assert_eq!(changes.count(), 0);
+    assert!(world.table(ODD).any(|node| node.rank == NodeRank::Leader));
+}
+
+#[test]
+fn a_dead_member_stays_forgotten_although_others_keep_it() {
+    let mut world = mixed(4, plain(), plain().forget_dead_after_seconds(5_u32));
+    world.crash(3);
+    world.run(seconds(60));
+    world.seen.clear();
+    world.restart(4, &[ODD]); // exchanges tables with the others
+    for _ in 0..120 {
+        world.run(seconds(1));
+        assert_eq!((world.status(3, ODD), world.status(3, 0)), (None, Some(NodeStatus::Dead)));
+    }
+}
+
+#[test]
+fn a_broadcast_reaches_a_node_that_could_not_send_it() {
+    let mut world =
+        mixed(5, plain().max_broadcast_bytes(1000_u32), plain().max_datagram_bytes(508_u32));
+    for _ in 0..2 {
+        world.command(0, |engine, now| engine.broadcast(now, &[7; 1000])).unwrap().unwrap();
+    }
+    world.run(Duration::from_secs(5));
+    let received = world.seen.iter().filter(|seen| matches!(seen.event, Event::Broadcast { .. }));
+    assert_eq!(received.count(), 2 * ODD);
+    assert_eq!(world.stats(ODD).unwrap().broadcasts_refused, 2);
+}
+
+#[test]
+fn lighthouses_with_small_datagrams_take_part_in_a_change_of_a_long_list() {
+    let name = |node: usize| format!("{}{node}", "n".repeat(120));
+    let list = |count: usize| -> Vec<String> {
+        (0..count).map(|node| format!("{}={}", name(node), World::address(node))).collect()
+    };
+    let mut world = World::new(6, plain().lighthouses(list(3)));
+    world.give_disks();
+    for node in 0..4 {
+        let config = plain().lighthouses(list(3)).leader_eligible(node == 0);
+        world.configure(config.max_datagram_bytes(if node == 0 { 1200_u32 } else { 508 }));
+        world.start(&[]);
+        world.start_as(node, &name(node), &[0]);
+    }
+    world.run(seconds(20));
+    world.command(0, |engine, now| engine.change_lighthouses(now, &list(4))).unwrap().unwrap();
+    world.run(seconds(20));
+    assert!((0..4).all(|node| world.list_version(node) == Some(1)));
+    assert_eq!(world.leading().count(), 1);
+}
