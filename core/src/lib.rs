@@ -55,6 +55,7 @@
 //! | send to all members or to one | [`Cluster::broadcast`], [`Cluster::send`] |
 //! | distribute work by key | [`Cluster::owner`] |
 //! | let one node at a time do something | [`Cluster::leadership`] and [`Tenure`] |
+//! | let one node at a time do each of several jobs | [`Cluster::job`] |
 //! | encrypt the traffic and rotate keys | [`Cluster::keyring`] |
 //! | find out why a node was declared dead | [`Cluster::why`], [`Cluster::stats`] |
 //!
@@ -185,7 +186,7 @@ pub use group::{Group, GroupOptions};
 #[cfg(feature = "runtime")]
 pub use keyring::{Keyring, generate_key};
 #[cfg(feature = "runtime")]
-pub use leadership::{Leadership, LeadershipHandle, Tenure};
+pub use leadership::{Job, Leadership, LeadershipHandle, Tenure};
 #[cfg(feature = "runtime")]
 pub use log::{
     ClusterLogger, LogLine, LogLines, LogRecord, Logger, flush_log, log, log_level, set_log_level,

@@ -27,6 +27,7 @@ pub type WakeOnce = Box<dyn FnOnce() + Send>;
 pub struct Pending<T> {
     shared: Arc<Shared<T>>,
     before_timeout: Option<Check>,
+    on_drop: Option<Check>,
 }
 
 /// Function that delivers results that are due. It runs on the waiting thread.
@@ -34,6 +35,11 @@ type Check = Box<dyn Fn() + Send + Sync>;
 
 /// The sending side of a [`Pending`]. Dropping it without a result delivers `closed`.
 pub(crate) struct Promise<T> {
+    shared: Arc<Shared<T>>,
+}
+
+/// Lets the sender of a result find out whether the receiver takes it.
+pub(crate) struct Delivery<T> {
     shared: Arc<Shared<T>>,
 }
 
@@ -67,7 +73,10 @@ pub(crate) fn pending<T>() -> (Promise<T>, Pending<T>) {
         }),
         arrived: Condvar::new(),
     });
-    (Promise { shared: Arc::clone(&shared) }, Pending { shared, before_timeout: None })
+    (
+        Promise { shared: Arc::clone(&shared) },
+        Pending { shared, before_timeout: None, on_drop: None },
+    )
 }
 
 impl<T> Promise<T> {
@@ -78,6 +87,10 @@ impl<T> Promise<T> {
     /// Returns whether the [`Pending`] was dropped.
     pub(crate) fn is_abandoned(&self) -> bool {
         self.shared.state.lock().abandoned
+    }
+
+    pub(crate) fn delivery(&self) -> Delivery<T> {
+        Delivery { shared: Arc::clone(&self.shared) }
     }
 
     fn put(&self, result: Result<T>) {
@@ -105,6 +118,15 @@ impl<T> Promise<T> {
     }
 }
 
+impl<T> Delivery<T> {
+    /// Returns whether the receiver took the result, or `None` while it still can.
+    pub(crate) fn was_taken(&self) -> Option<bool> {
+        let state = self.shared.state.lock();
+        let is_taken = state.delivered && state.result.is_none();
+        (is_taken || state.abandoned).then_some(is_taken)
+    }
+}
+
 impl<T> Drop for Promise<T> {
     fn drop(&mut self) {
         self.put(Err(Error::closed()));
@@ -123,6 +145,12 @@ impl<T> Pending<T> {
     /// resumes, the timeout and the awaited result can both be due.
     pub(crate) fn check_before_timeout(mut self, check: impl Fn() + Send + Sync + 'static) -> Self {
         self.before_timeout = Some(Box::new(check));
+        self
+    }
+
+    /// Sets a function that runs when this value is dropped, after the sender can see that.
+    pub(crate) fn notify_on_drop(mut self, notify: impl Fn() + Send + Sync + 'static) -> Self {
+        self.on_drop = Some(Box::new(notify));
         self
     }
 
@@ -217,6 +245,9 @@ impl<T> Drop for Pending<T> {
         let hooks = (state.waker.take(), state.wake.take());
         drop(state);
         drop(hooks); // without the lock, because they are code of the program
+        if let Some(notify) = &self.on_drop {
+            notify();
+        }
     }
 }
 

@@ -27,7 +27,7 @@ use crate::events::{EventOptions, Events};
 use crate::fork::Home;
 use crate::group::Inboxes;
 use crate::hub::Hub;
-use crate::leadership::{LeadershipCallbacks, LeaseTracker};
+use crate::leadership::{JobTracker, LeadershipCallbacks, LeaseTracker};
 use crate::limits;
 use crate::log::{ClusterLog, is_logged, logged};
 use crate::pending::{Pending, pending};
@@ -74,6 +74,7 @@ pub(crate) struct Shared {
     pub(crate) waiters: Waiters,
     pub(crate) claims: ClaimCalls,
     pub(crate) leases: LeaseTracker,
+    pub(crate) jobs: JobTracker,
     pub(crate) leadership_callbacks: LeadershipCallbacks,
     pub(crate) counters: Counters,
     pub(crate) tasks: Tasks,
@@ -167,6 +168,7 @@ impl Shared {
             home: Home::here(),
             clock: Clock::start(),
             leases: LeaseTracker::default(),
+            jobs: JobTracker::default(),
             leadership_callbacks: LeadershipCallbacks::default(),
             name: me.name,
             address: Mutex::new(me.address),
@@ -380,7 +382,10 @@ impl Shared {
                     self.inboxes.publish(group, event);
                 }
                 Notice::GroupProbe { group } => self.inboxes.probe(group),
-                Notice::JobLease { .. } => {}
+                Notice::JobLease { job, lease } => {
+                    self.jobs.update(self.now(), &job, lease);
+                    output.changed = true;
+                }
                 Notice::GroupCurrent { group } => {
                     self.inboxes.note_current(group);
                     output.changed = true;
@@ -528,6 +533,7 @@ impl Shared {
         let reason = error.clone().unwrap_or_else(Error::closed);
         self.leases.fail(&reason);
         self.claims.fail(&reason);
+        self.jobs.fail(&reason);
         self.waiters.fail(&reason).deliver();
         self.inboxes.end(error.as_ref());
         self.hub.close(error);

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::thread::ThreadId;
 use std::time::{Duration, Instant};
 
+use super::Role;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::validity::Lease;
 use crate::callbacks::spawn_for_callbacks;
@@ -34,6 +35,7 @@ pub(crate) struct LeadershipCallbacks {
 
 /// State that the thread of one pair shares with the handle of the pair.
 struct Pair {
+    role: Role,
     home: Home,
     state: Mutex<State>,
     changed: Condvar,
@@ -64,6 +66,7 @@ impl LeadershipCallbacks {
     pub(crate) fn add(
         &self,
         shared: &Arc<Shared>,
+        role: Role,
         elected: Elected,
         lost: Lost,
     ) -> Result<LeadershipHandle> {
@@ -75,8 +78,12 @@ impl LeadershipCallbacks {
                 format!("{most} pairs of leadership callbacks are installed, which is the limit");
             return Err(Error::new(ErrorCode::Busy, text));
         }
-        let pair =
-            Arc::new(Pair { home: Home::here(), state: Mutex::default(), changed: Condvar::new() });
+        let pair = Arc::new(Pair {
+            role,
+            home: Home::here(),
+            state: Mutex::default(),
+            changed: Condvar::new(),
+        });
         let (own, shared) = (Arc::clone(&pair), Arc::clone(shared));
         spawn_for_callbacks("seafoam-leads", move || own.run(&shared, elected, lost))?;
         all.push(Arc::clone(&pair));
@@ -102,14 +109,14 @@ impl LeadershipCallbacks {
 }
 
 impl Pair {
-    fn run(self: Arc<Self>, shared: &Shared, elected: Elected, lost: Lost) {
+    fn run(self: Arc<Self>, shared: &Arc<Shared>, elected: Elected, lost: Lost) {
         shared.log.mark(|| self.call_in_turn(shared, elected, lost));
     }
 
-    fn call_in_turn(self: Arc<Self>, shared: &Shared, mut elected: Elected, mut lost: Lost) {
+    fn call_in_turn(self: Arc<Self>, shared: &Arc<Shared>, mut elected: Elected, mut lost: Lost) {
         self.state.lock().thread = Some(std::thread::current().id());
         let mut after = 0;
-        while let Some(next) = self.wait(|| shared.elected(after)) {
+        while let Some(next) = self.wait(|| self.role.elected(shared, after)) {
             let lease = match next {
                 Ok(lease) => lease,
                 Err(error) if error.code() == ErrorCode::Closed => break,
@@ -119,8 +126,11 @@ impl Pair {
                 }
             };
             after = lease.term;
-            self.call("elected", || elected(&lease));
-            if self.wait(|| shared.deposed(after)).is_none() {
+            let is_called = self.call("elected", || elected(&lease));
+            if !is_called && matches!(self.role, Role::Job(_)) {
+                drop(self.role.step_down(shared, after)); // the program does not know that it leads
+            }
+            if self.wait(|| self.role.deposed(shared, after)).is_none() {
                 break;
             }
             self.call("lost", || lost(after));
@@ -170,13 +180,15 @@ impl Pair {
         }
     }
 
-    fn call(&self, name: &str, call: impl FnOnce()) {
+    /// Runs a callback. Returns false, without running it, if the pair was removed.
+    fn call(&self, name: &str, call: impl FnOnce()) -> bool {
         if self.state.lock().stopped {
-            return;
+            return false;
         }
         if catch_unwind(AssertUnwindSafe(call)).is_err() {
             logged!(Error, "the leadership callback `{name}` panicked; it stays installed");
         }
+        true
     }
 
     fn stop(&self) {

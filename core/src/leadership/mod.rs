@@ -1,7 +1,10 @@
 //! Leadership for programs: waits until this node leads, and until that period of leadership ends.
 
 mod callbacks;
+mod job;
 mod lease;
+mod permits;
+mod role;
 
 use std::fmt;
 use std::future::Future;
@@ -19,7 +22,10 @@ use crate::shared::Shared;
 
 pub(crate) use callbacks::LeadershipCallbacks;
 pub use callbacks::LeadershipHandle;
+pub use job::Job;
 pub(crate) use lease::LeaseTracker;
+pub(crate) use permits::JobTracker;
+use role::Role;
 
 /// **Leadership**
 ///
@@ -48,7 +54,7 @@ impl Cluster {
     /// Nodes whose programs wait for a tenure are preferred in elections.
     #[must_use]
     pub fn leadership(&self) -> Leadership {
-        Leadership { cluster: self.clone(), after: 0 }
+        Leadership { cluster: self.clone(), role: Role::Leader, after: 0 }
     }
 
     /// Calls `elected` when this node becomes the leader, or at once if it already is, and `lost`
@@ -67,7 +73,8 @@ impl Cluster {
         lost: impl FnMut(u64) + Send + 'static,
     ) -> Result<LeadershipHandle> {
         self.shared.can_lead()?;
-        self.shared.leadership_callbacks.add(&self.shared, Box::new(elected), Box::new(lost))
+        let callbacks = &self.shared.leadership_callbacks;
+        callbacks.add(&self.shared, Role::Leader, Box::new(elected), Box::new(lost))
     }
 
     /// Returns whether this node leads at this instant.
@@ -144,12 +151,7 @@ impl Cluster {
     /// # Errors
     /// `busy` if 1024 calls are waiting; `forked`.
     pub fn deposed(&self, term: u64) -> Pending<()> {
-        let shared = Arc::downgrade(&self.shared);
-        self.shared.deposed(term).check_before_timeout(move || {
-            if let Some(shared) = shared.upgrade() {
-                shared.check_tenures();
-            }
-        })
+        Role::Leader.deposed(&self.shared, term)
     }
 
     /// Gives up the lead, as [`resign`](Self::resign) does, but only if this node leads in `term`.
@@ -188,6 +190,7 @@ impl Shared {
                 engine.set_wants_leadership(now, self.leases.wants_leadership());
             });
         }
+        self.check_jobs();
     }
 
     fn elected(&self, after: u64) -> Pending<Lease> {
@@ -234,37 +237,48 @@ impl Shared {
     }
 }
 
-/// The tenures of this node, one after the other, as [`Cluster::leadership`] returns them. Keeps
-/// the cluster open.
+/// The tenures of this node, one after the other, as [`Cluster::leadership`] and
+/// [`Job::leadership`] return them. Keeps the cluster open.
 #[derive(Clone)]
 pub struct Leadership {
     cluster: Cluster,
+    role: Role,
     after: u64,
 }
 
 impl Leadership {
     /// Waits until this node leads in a higher term than that of the last returned tenure. The
-    /// future can be dropped at any time without losing a tenure.
+    /// future can be dropped at any time: the node keeps the lead of the cluster, and gives back a job
+    /// that nobody has received.
     ///
     /// # Errors
-    /// Those of [`Cluster::elected`].
+    /// Those of [`Cluster::elected`] or [`Job::elected`].
     pub async fn next(&mut self) -> Result<Tenure> {
-        let lease = self.cluster.elected(self.after).await?;
+        let lease = self.elected().await?;
         Ok(self.begin(lease))
     }
 
     /// Blocks this thread until the next tenure begins. Returns `None` after the timeout.
     ///
     /// # Errors
-    /// Those of [`Cluster::elected`].
+    /// Those of [`Cluster::elected`] or [`Job::elected`].
     pub fn next_timeout(&mut self, timeout: Duration) -> Result<Option<Tenure>> {
-        let lease = self.cluster.elected(self.after).wait_for(timeout).transpose()?;
+        let lease = self.elected().wait_for(timeout).transpose()?;
         Ok(lease.map(|lease| self.begin(lease)))
+    }
+
+    fn elected(&self) -> Pending<Lease> {
+        self.role.elected(&self.cluster.shared, self.after)
     }
 
     fn begin(&mut self, lease: Lease) -> Tenure {
         self.after = lease.term;
-        Tenure { cluster: self.cluster.clone(), term: lease.term, resigns: true }
+        Tenure {
+            cluster: self.cluster.clone(),
+            role: self.role.clone(),
+            term: lease.term,
+            resigns: true,
+        }
     }
 }
 
@@ -274,13 +288,14 @@ impl fmt::Debug for Leadership {
     }
 }
 
-/// One period of leadership of this node. Keeps the cluster open.
+/// One period in which this node leads the cluster or a [`Job`]. Keeps the cluster open.
 ///
 /// Dropping a tenure gives up the lead without waiting for the confirmation, unless
 /// [`keep`](Self::keep) was called.
 #[must_use = "dropping it gives up the lead"]
 pub struct Tenure {
     cluster: Cluster,
+    role: Role,
     term: u64,
     resigns: bool,
 }
@@ -299,7 +314,7 @@ impl Tenure {
     /// Returns the lease at this instant, or `None` if this tenure has ended.
     #[must_use]
     pub fn lease(&self) -> Option<Lease> {
-        self.cluster.shared.lease().filter(|lease| lease.term == self.term)
+        self.role.lease(&self.cluster.shared).filter(|lease| lease.term == self.term)
     }
 
     /// Returns whether this node still leads in this tenure. Each call reads the clock.
@@ -313,7 +328,7 @@ impl Tenure {
     /// # Errors
     /// Those of [`Cluster::deposed`].
     pub fn lost(&self) -> Pending<()> {
-        self.cluster.deposed(self.term)
+        self.role.deposed(&self.cluster.shared, self.term)
     }
 
     /// Runs `work` until it completes or this tenure ends. In the second case, `work` is dropped at
@@ -340,13 +355,13 @@ impl Tenure {
     }
 
     /// Gives up the lead. Completes when a majority of the lighthouses has confirmed it, so that
-    /// another node can be elected at once.
+    /// another node can be elected at once. For a job, it completes at once.
     ///
     /// # Errors
     /// Those of [`Cluster::step_down`].
     pub fn resign(mut self) -> Pending<()> {
         self.resigns = false;
-        self.cluster.step_down(self.term)
+        self.role.step_down(&self.cluster.shared, self.term)
     }
 
     /// Drops this value without giving up the lead.
@@ -355,7 +370,10 @@ impl Tenure {
     }
 
     fn error(&self) -> Error {
-        let text = format!("the lead of term {} was lost", self.term);
+        let text = match &self.role {
+            Role::Leader => format!("the lead of term {} was lost", self.term),
+            Role::Job(name) => format!("the job {name:?} of term {} was lost", self.term),
+        };
         Error::new(ErrorCode::NotLeader, text)
     }
 }
@@ -363,7 +381,7 @@ impl Tenure {
 impl Drop for Tenure {
     fn drop(&mut self) {
         if self.resigns {
-            drop(self.cluster.step_down(self.term));
+            drop(self.role.step_down(&self.cluster.shared, self.term));
         }
     }
 }

@@ -165,7 +165,7 @@ impl Driver {
             deadline
         };
         let waiters = self.shared.waiters.next_deadline().min(self.shared.leases.next_deadline());
-        let deadline = engine.min(waiters);
+        let deadline = engine.min(waiters).min(self.shared.jobs.next_deadline());
         if deadline != self.alarm_time {
             self.alarm_time = deadline;
             let delay = deadline.since(self.shared.now());

@@ -17,6 +17,7 @@ mod discovery;
 mod group_memory;
 mod groups;
 mod identity;
+mod jobs;
 mod joining;
 mod leader;
 mod leadership;

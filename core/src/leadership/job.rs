@@ -1,0 +1,197 @@
+//! Jobs: named leaders, of which a cluster can have several.
+
+use std::fmt;
+use std::sync::Arc;
+
+use super::{Leadership, LeadershipHandle, Role};
+use crate::api::error::Result;
+use crate::api::validity::Lease;
+use crate::cluster::Cluster;
+use crate::pending::{Pending, pending};
+use crate::shared::Shared;
+
+impl Cluster {
+    /// Returns the job with this name. At most one node leads each job, independently of other jobs
+    /// and of the lead of the cluster.
+    ///
+    /// The call itself changes nothing: a node can get a job only while its program waits for it.
+    ///
+    /// # Errors
+    /// `invalid_config` unless the name has 1 to 64 letters, digits and `._:/@-`; `closed`,
+    /// `forked`.
+    pub fn job(&self, name: &str) -> Result<Job> {
+        self.shared.check()?;
+        seafoam_proto::check_job_name(name)?;
+        Ok(Job { cluster: self.clone(), name: name.into() })
+    }
+}
+
+/// A named leadership, as [`Cluster::job`] returns it. Keeps the cluster open.
+///
+/// The leader of the cluster assigns each job to one of the nodes whose programs wait for it. That
+/// node keeps the job while its permit is renewed, even if the cluster elects another leader. The
+/// terms of one job rise from tenure to tenure. They are not comparable with those of other jobs.
+///
+/// All values with the same name, of one cluster, refer to the same job and share its tenures.
+///
+/// ```no_run
+/// # async fn example(cluster: seafoam::Cluster) -> Result<(), seafoam::Error> {
+/// let mut leadership = cluster.job("mailer")?.leadership();
+/// loop {
+///     let tenure = leadership.next().await?; // waits until this node has the job
+///     let work = async { /* send the mails, and `tenure.term()` with each write */ };
+///     if let Err(lost) = tenure.run(work).await {
+///         eprintln!("{lost}");
+///     }
+/// }
+/// # }
+/// ```
+#[derive(Clone)]
+pub struct Job {
+    cluster: Cluster,
+    name: Arc<str>,
+}
+
+impl Job {
+    /// Returns the name of the job.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Returns this node's tenures of the job, one after the other.
+    #[must_use]
+    pub fn leadership(&self) -> Leadership {
+        Leadership { cluster: self.cluster.clone(), role: self.role(), after: 0 }
+    }
+
+    /// Calls `elected` when this node gets the job, and `lost` with the term when that tenure ends,
+    /// as [`Cluster::on_leadership`] does.
+    ///
+    /// Removing the callbacks does not end a tenure. Call [`step_down`](Self::step_down) when the
+    /// work has stopped.
+    ///
+    /// # Errors
+    /// Those of [`Cluster::on_leadership`].
+    pub fn on_leadership(
+        &self,
+        elected: impl FnMut(&Lease) + Send + 'static,
+        lost: impl FnMut(u64) + Send + 'static,
+    ) -> Result<LeadershipHandle> {
+        let shared = &self.cluster.shared;
+        shared.can_lead()?;
+        shared.leadership_callbacks.add(shared, self.role(), Box::new(elected), Box::new(lost))
+    }
+
+    /// Returns whether this node leads the job at this instant. Each call reads the clock. Returns
+    /// false after [`Cluster::close`] and in a forked child process.
+    #[must_use]
+    pub fn is_leader(&self) -> bool {
+        self.cluster.shared.job_lease(&self.name).is_some()
+    }
+
+    /// Returns this node's permit for the job at this instant, or `None` if it does not lead the job.
+    ///
+    /// Its `term_quality` is always `clock_floor`, because the permit does not say whether the
+    /// lighthouses have disks. The terms are as reliable as those of the cluster's leaders.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn lease(&self) -> Result<Option<Lease>> {
+        let shared = &self.cluster.shared;
+        shared.check().map(|()| shared.job_lease(&self.name))
+    }
+
+    /// Waits until this node leads the job in a term higher than `after_term`, and returns its
+    /// permit. Pass 0 for any term, or the last term to wait for the next tenure.
+    ///
+    /// The node asks for the job until the result is taken or dropped. After it was taken, the node
+    /// keeps the job until [`step_down`](Self::step_down). If it is dropped instead, the node gives
+    /// the job back.
+    ///
+    /// # Errors
+    /// `not_valid`, at once, if the cluster can never elect a leader; `busy` if this node waits for
+    /// or holds too many jobs, or if 1024 calls wait for this one; `closed`, `forked`.
+    pub fn elected(&self, after_term: u64) -> Pending<Lease> {
+        self.role().elected(&self.cluster.shared, after_term)
+    }
+
+    /// Waits until this node no longer leads the job in `term`. Completes at once if it does not
+    /// lead in that term now. A tenure that was reported as ended never continues.
+    ///
+    /// # Errors
+    /// `busy` if 1024 calls wait for this job; `forked`.
+    pub fn deposed(&self, term: u64) -> Pending<()> {
+        self.role().deposed(&self.cluster.shared, term)
+    }
+
+    /// Gives the job back if this node leads it in `term`, or has just lost that tenure. Call it
+    /// when the work has stopped: another node can begin at once. Completes at once.
+    ///
+    /// # Errors
+    /// `forked`.
+    pub fn step_down(&self, term: u64) -> Pending<()> {
+        self.role().step_down(&self.cluster.shared, term)
+    }
+
+    fn role(&self) -> Role {
+        Role::Job(Arc::clone(&self.name))
+    }
+}
+
+impl fmt::Debug for Job {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Job").field("name", &self.name).finish_non_exhaustive()
+    }
+}
+
+impl Shared {
+    pub(super) fn job_lease(&self, name: &str) -> Option<Lease> {
+        self.check().ok().and_then(|()| self.jobs.current(name, self.now()))
+    }
+
+    /// Wakes the calls whose tenure of a job has begun or ended, and gives back the jobs that the
+    /// program no longer needs.
+    pub(super) fn check_jobs(&self) {
+        if self.jobs.check(self.now()) {
+            self.feed(|engine, now| self.jobs.inform(engine, now));
+        }
+    }
+
+    pub(super) fn job_elected(self: &Arc<Self>, name: &Arc<str>, after: u64) -> Pending<Lease> {
+        let (promise, pending) = pending();
+        let waits = self.with_engine(|engine, now| {
+            self.jobs.wait_elected(name, after, promise, || engine.want_job(now, name, true))
+        });
+        if let Err(error) = waits {
+            return Pending::ready(Err(error));
+        }
+        self.check_jobs();
+        let shared = Arc::downgrade(self);
+        pending.notify_on_drop(move || {
+            if let Some(shared) = shared.upgrade() {
+                shared.wake.notify_one(); // the driver checks whether any call still waits
+            }
+        })
+    }
+
+    pub(super) fn job_deposed(&self, name: &str, term: u64) -> Pending<()> {
+        if let Err(error) = self.check_home() {
+            return Pending::ready(Err(error));
+        }
+        let pending = self.jobs.wait_deposed(name, term);
+        self.check_jobs();
+        pending
+    }
+
+    pub(super) fn job_step_down(&self, name: &str, term: u64) -> Pending<()> {
+        if let Err(error) = self.check_home() {
+            return Pending::ready(Err(error));
+        }
+        if self.check().is_ok() {
+            self.jobs.step_down(name, term);
+            self.check_jobs();
+        }
+        Pending::ready(Ok(()))
+    }
+}

@@ -1,0 +1,49 @@
+//! What a tenure is about: the lead of the cluster, or a job.
+
+use std::sync::Arc;
+
+use crate::api::validity::Lease;
+use crate::pending::Pending;
+use crate::shared::Shared;
+
+#[derive(Clone, Debug)]
+pub(crate) enum Role {
+    Leader,
+    Job(Arc<str>),
+}
+
+impl Role {
+    pub(super) fn lease(&self, shared: &Shared) -> Option<Lease> {
+        match self {
+            Self::Leader => shared.lease(),
+            Self::Job(name) => shared.job_lease(name),
+        }
+    }
+
+    pub(super) fn elected(&self, shared: &Arc<Shared>, after: u64) -> Pending<Lease> {
+        match self {
+            Self::Leader => shared.elected(after),
+            Self::Job(name) => shared.job_elected(name, after),
+        }
+    }
+
+    pub(super) fn deposed(&self, shared: &Arc<Shared>, term: u64) -> Pending<()> {
+        let pending = match self {
+            Self::Leader => shared.deposed(term),
+            Self::Job(name) => shared.job_deposed(name, term),
+        };
+        let shared = Arc::downgrade(shared);
+        pending.check_before_timeout(move || {
+            if let Some(shared) = shared.upgrade() {
+                shared.check_tenures();
+            }
+        })
+    }
+
+    pub(super) fn step_down(&self, shared: &Shared, term: u64) -> Pending<()> {
+        match self {
+            Self::Leader => shared.step_down(term),
+            Self::Job(name) => shared.job_step_down(name, term),
+        }
+    }
+}

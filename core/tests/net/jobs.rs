@@ -1,0 +1,102 @@
+//! Jobs over real sockets: each has one leader, and only a program that waits gets one.
+
+use std::sync::mpsc::channel;
+use std::time::Duration;
+
+use crate::net_support::{
+    LONG, address, cluster_name, config, eventually, free_ports, ready, retry_if_paused, start,
+};
+use seafoam::{Cluster, ErrorCode, Job, Tenure, limits};
+
+/// Starts a lighthouse and another node.
+fn pair() -> (Cluster, Cluster) {
+    let (cluster, port) = (cluster_name(), free_ports(1)[0]);
+    let list = [format!("127.0.0.1:{port}")];
+    let config = || config(&cluster).lighthouses(list.to_vec()).leader_lease_millis(600_u32);
+    let (first, second) = (start(config().listen_port(port)), start(config()));
+    ready(&[&first, &second], 2);
+    (first, second)
+}
+
+fn tenure(job: &Job) -> Tenure {
+    job.leadership().next_timeout(LONG).unwrap().expect("a tenure")
+}
+
+#[test]
+fn jobs_have_their_own_leaders_and_move_when_a_tenure_ends() {
+    retry_if_paused(|| {
+        let (first, second) = pair();
+        let (here, there) = (first.job("mailer").unwrap(), second.job("mailer").unwrap());
+        let (mailer, reports) = (tenure(&here), tenure(&second.job("reports").unwrap()));
+        let (term, lost, next) = (mailer.term(), mailer.lost(), there.elected(0));
+        assert!(term < 1 << 53 && here.lease().unwrap().is_some_and(|lease| lease.term == term));
+        assert!(next.wait_for(Duration::from_millis(300)).is_none() && !there.is_leader());
+
+        drop(mailer);
+        assert!(!here.is_leader());
+        assert_eq!(lost.wait_for(LONG), Some(Ok(())));
+        let later = next.wait_for(LONG).expect("a tenure").unwrap().term;
+        assert!(later > term && there.is_leader() && reports.is_held());
+
+        let back = here.elected(term);
+        second.leave(LONG).wait().unwrap();
+        assert!(!there.is_leader() && !reports.is_held());
+        assert_eq!(reports.lost().wait_for(LONG), Some(Ok(())));
+        assert!(back.wait_for(LONG).expect("a tenure").unwrap().term > later);
+    });
+}
+
+#[test]
+fn a_job_goes_on_to_the_next_node_if_nobody_takes_the_result() {
+    retry_if_paused(|| {
+        let (first, second) = pair();
+        let here = first.job("mailer").unwrap();
+        let ignored = here.elected(0);
+        eventually("a grant", || here.is_leader());
+        drop(ignored);
+        assert!(!here.is_leader());
+        let taken = tenure(&second.job("mailer").unwrap());
+
+        // Another leader of the cluster does not end the tenure.
+        let (leader, other) = if first.is_leader() { (first, second) } else { (second, first) };
+        leader.transfer_leadership(&address(&other)).wait().unwrap();
+        let end = taken.lease().expect("it is held").remaining_millis;
+        assert_eq!(taken.lost().wait_for(Duration::from_millis(end + 100)), None);
+    });
+}
+
+#[test]
+fn callbacks_report_the_end_of_a_permit_that_is_not_renewed() {
+    retry_if_paused(|| {
+        let (lighthouse, worker) = pair();
+        let job = worker.job("mailer").unwrap();
+        let (begins, calls) = channel();
+        let ends = begins.clone();
+        let elected = move |lease: &seafoam::Lease| begins.send((true, lease.term)).unwrap();
+        let _handle = job.on_leadership(elected, move |term| ends.send((false, term)).unwrap());
+        let (is_elected, term) = calls.recv_timeout(LONG).unwrap();
+        assert!(is_elected && job.is_leader());
+        lighthouse.close().wait().unwrap();
+        assert_eq!(calls.recv_timeout(LONG), Ok((false, term)));
+        assert!(!job.is_leader());
+    });
+}
+
+#[test]
+fn wrong_names_and_too_many_jobs_are_refused() {
+    let (node, _other) = pair();
+    let refused = node.job("two words").unwrap_err();
+    assert_eq!(refused.code(), ErrorCode::InvalidConfig);
+    assert!(refused.message().contains("\"two words\""), "{refused}");
+
+    let wait = |number: usize| node.job(&format!("job-{number}")).unwrap().elected(0);
+    let code = |number| wait(number).try_take().and_then(Result::err).map(|error| error.code());
+    let all: Vec<_> = (0..limits::JOBS).map(wait).collect();
+    assert_eq!(code(limits::JOBS), Some(ErrorCode::Busy));
+    drop(all);
+    eventually("room for another job", || code(limits::JOBS).is_none());
+
+    let fallback = start(config(&cluster_name()).fallback(true));
+    let never = fallback.job("mailer").unwrap().elected(0).wait().unwrap_err();
+    assert_eq!(never.code(), ErrorCode::NotValid);
+}
