@@ -24,6 +24,8 @@ from rig.relay import PORT, Relay
 
 HOSTS = ("a", "b", "c")
 LEASE_MILLIS = 1500
+# A permit lasts two leases.
+JOB_LEASE_MILLIS = LEASE_MILLIS // 2
 SECOND = 1_000_000_000
 WORKER = Path(__file__).with_name("worker.py")
 
@@ -45,6 +47,7 @@ class Hosts:
     folder: Path
     relay: Relay
     options: tuple[str, ...]
+    job: str | None = None
     processes: dict[str, subprocess.Popen[bytes]] = field(default_factory=dict)
     _open: contextlib.ExitStack = field(default_factory=contextlib.ExitStack)
 
@@ -71,9 +74,10 @@ class Hosts:
             f"--listen-port={PORT}",
             f"--advertise-address={self.relay.advertised(host)}",
             f"--lighthouses={voters}",
-            f"--leader-lease-millis={LEASE_MILLIS}",
+            f"--leader-lease-millis={JOB_LEASE_MILLIS if self.job else LEASE_MILLIS}",
             f"--state-dir={self.folder / host}",
             f"--admin-address={self.endpoint(host)}",
+            *([f"--job={self.job}"] if self.job else []),
             "--",
             *(sys.executable, str(WORKER), str(self.book), host, *self.options),
         ]
@@ -187,10 +191,10 @@ def repair(hosts: Hosts, leader: str) -> None:
 
 
 @contextlib.contextmanager
-def hosts(folder: Path, *options: str) -> Iterator[Hosts]:
+def hosts(folder: Path, *options: str, job: str | None = None) -> Iterator[Hosts]:
     """Run three hosts, and check at the end that no two commands ran at once."""
     with _relay() as network:
-        made = Hosts(folder, network, options)
+        made = Hosts(folder, network, options, job)
         try:
             for host in HOSTS:
                 made.start(host)

@@ -25,7 +25,7 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "lab"))  # as pytest.ini does
 
-from hosts import HARMS, SECOND, hosts, repair
+from hosts import HARMS, SECOND, hosts, repair, resigned
 
 
 def _burn() -> None:
@@ -45,13 +45,14 @@ def _busy(count: int) -> Iterator[None]:
             burner.kill()
 
 
-def _soak(folder: Path, minutes: float, chance: random.Random) -> None:
+def _soak(folder: Path, minutes: float, chance: random.Random, job: str | None) -> None:
+    harms = [harm for harm in HARMS if not job or harm is not resigned]
     waits, gaps = defaultdict[str, list[float]](list), defaultdict[str, list[float]](list)
     deadline = time.monotonic() + minutes * 60
-    with hosts(folder, "--stubborn", "--scatter") as made:
+    with hosts(folder, "--stubborn", "--scatter", job=job) as made:
         span = made.after(0)
         while time.monotonic() < deadline:
-            harm, harmed, at = chance.choice(HARMS), span, time.monotonic_ns()
+            harm, harmed, at = chance.choice(harms), span, time.monotonic_ns()
             print(f"{harmed.host} leads: {harm.__doc__}", flush=True)
             harm(made, harmed.host)
             span = made.after(harmed.term)
@@ -73,11 +74,12 @@ def main() -> None:
     parser.add_argument("--minutes", type=float, default=10)
     parser.add_argument("--seed", type=int, default=0)
     parser.add_argument("--load", type=int, default=0)
+    parser.add_argument("--job", help="run the command as this job")
     options = parser.parse_args()
     folder = Path(tempfile.mkdtemp(prefix="seafoam-lead-"))
     print(f"the logs of the hosts are in {folder}")
     with _busy(options.load):
-        _soak(folder, options.minutes, random.Random(options.seed))
+        _soak(folder, options.minutes, random.Random(options.seed), options.job)
     shutil.rmtree(folder)
 
 

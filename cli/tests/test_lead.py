@@ -8,11 +8,12 @@ import os
 import re
 import signal
 import subprocess
+import time
 from pathlib import Path
 
 import pytest
-from hosts import HARMS, hosts, repair, resigned
-from program import PROGRAM, environment, run
+from hosts import HARMS, cut_off, hosts, repair, resigned
+from program import PROGRAM, environment, run, running, until
 
 
 def test_the_command_runs_again_whatever_happens_to_the_leader(tmp_path: Path) -> None:
@@ -40,6 +41,13 @@ def test_a_command_may_finish_when_its_host_is_told_to_stop(tmp_path: Path) -> N
         guard = made.guard(second.host)
         made.processes[second.host].kill()
         os.kill(guard, signal.SIGKILL)
+
+
+def test_the_command_of_a_job_ends_before_its_permit(tmp_path: Path) -> None:
+    with hosts(tmp_path, "--stubborn", "--scatter", job="mailer") as made:
+        first = made.after(0)
+        cut_off(made, first.host)
+        assert made.after(first.term).host != first.host
 
 
 def only_voter() -> tuple[str, ...]:
@@ -87,6 +95,35 @@ def test_it_gives_up_in_time() -> None:
     assert alone("--timeout=0.1", "--", "true")[0] == 124
     code, _, errors = alone("--grace=9", "--", "true")
     assert (code, "set leader_lease_millis to 22500" in errors) == (2, True)
+
+
+def test_the_timeout_counts_again_after_a_loss_of_the_lead(tmp_path: Path) -> None:
+    admin, log = f"unix:/tmp/seafoam-timeout-{os.getpid()}", tmp_path / "log"
+    words = (
+        "--timeout=2",
+        f"--admin-address={admin}",
+        "--",
+        "sh",
+        "-c",
+        "echo runs; exec sleep 60",
+    )
+    with running(*only_voter(), *words, log=log) as process:
+        until("the first run", lambda: "runs\n" in log.read_text() or process.poll() is not None)
+        first = time.monotonic()
+        until("the first timeout is over", lambda: time.monotonic() > first + 1.5)
+        assert run("resign", "--admin", admin)[0] == 0, log.read_text()
+        until("an end", lambda: log.read_text().count("runs\n") == 2 or process.poll() is not None)
+        assert process.poll() is None, log.read_text()
+
+
+def test_jobs_run_beside_the_leader_and_follow_its_shorter_lease(tmp_path: Path) -> None:
+    _, _, voters, _ = only_voter()
+    other = ("lead", "--listen-port=0", voters, "--leader-lease-millis=60000")
+    with running(*only_voter(), "--", "sleep", "60", log=tmp_path / "log"):
+        code, out, errors = run(*other, "--job=mailer", "--", "sh", "-c", "sleep 0.5; echo done")
+    assert (code, out, "instead of 15000 ms" in errors) == (0, "done\n", True), errors
+    code, _, errors = alone("--job=two words", "--", "true")
+    assert (code, '"two words"' in errors) == (2, True)
 
 
 def test_without_voters_it_says_so() -> None:

@@ -1,4 +1,4 @@
-//! `seafoam lead`: runs a command on the one host that leads.
+//! `seafoam lead`: runs a command on the one host that leads the cluster or a job.
 //!
 //! Two processes make sure that the command ends before the lease. The member (this process) knows the
 //! lease and renews it. The [guard] starts the command, learns from the member how long the lease
@@ -9,6 +9,7 @@ mod clock;
 mod family;
 mod guard;
 mod link;
+mod role;
 mod run;
 mod terminal;
 mod times;
@@ -19,13 +20,14 @@ use std::ffi::OsString;
 use std::time::Duration;
 
 use clap::Args;
-use seafoam::{Cluster, Error, ErrorCode, LogLevel, log};
+use seafoam::{Error, ErrorCode, Lease, LogLevel, log};
 
 use crate::config::Source;
 use crate::member;
 use crate::outcome::{Failure, NO, Outcome, REFUSED, UNREACHABLE};
 use crate::query::seconds;
 use crate::signals::{HUP, INT, Signals, TERM};
+use role::Role;
 use run::{Ended, Run};
 use times::Times;
 
@@ -42,12 +44,19 @@ const NOT_FOUND: u8 = 127;
 /// Shells add the number of the signal that ended a program.
 const BY_SIGNAL: i32 = 128;
 
+/// Twice the lowest `leader_lease_millis`. Less remains only of a permit that arrived late.
+const MIN_PERMIT: Duration = Duration::from_secs(1);
+
 /// Signals that reach the command.
 const PASSED_ON: [i32; 6] = [HUP, INT, libc::SIGQUIT, TERM, libc::SIGUSR1, libc::SIGUSR2];
 
 /// Options of `seafoam lead`.
 #[derive(Args, Debug)]
 pub struct Lead {
+    /// Compete only with commands of the same job [default: compete for the lead of the cluster]
+    #[arg(long, value_name = "NAME")]
+    job: Option<String>,
+
     /// Time between SIGTERM and SIGKILL when the lead is lost [default: a quarter of the lease]
     #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     grace: Option<Duration>,
@@ -56,7 +65,7 @@ pub struct Lead {
     #[arg(long)]
     once: bool,
 
-    /// End with code 124 if this host does not lead within this time
+    /// End with code 124 if this host does not lead within this time after the start or a loss
     #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     timeout: Option<Duration>,
 
@@ -105,32 +114,40 @@ impl Lead {
         rustix::process::set_child_subreaper(Some(rustix::process::getpid()))
             .map_err(|error| Failure::new(FAILED, format!("prctl: {error}")))?;
         let cluster = member::start(config).await?;
-        let end = self.lead(&cluster, lease, times, &mut signals).await;
+        let end = match Role::of(&cluster, self.job.as_deref()) {
+            Ok(role) => self.lead(&role, lease, times, &mut signals).await,
+            Err(error) => Err(error.into()),
+        };
         member::stop(&cluster).await;
         end
     }
 
     async fn lead(
         &self,
-        cluster: &Cluster,
+        role: &Role,
         lease: Duration,
         times: Times,
         signals: &mut Signals,
     ) -> Outcome<End> {
         let mut after = 0;
-        let deadline = self.timeout.map(|time| tokio::time::Instant::now() + time);
         loop {
-            let term = tokio::select! {
-                term = next_term(cluster, after, times.pause()) => term?,
+            let deadline = self.timeout.map(|time| tokio::time::Instant::now() + time);
+            let Lease { term, remaining_millis, .. } = tokio::select! {
+                granted = next_tenure(role, after, times.pause()) => granted?,
                 end = ending(signals) => return Ok(end),
                 () = until(deadline) => return Ok(End::Code(NOT_LED)),
             };
             after = term;
-            log(LogLevel::Info, &format!("leads in term {term}: starts {}", self.program()));
-            let run = Run::start(cluster, term, times, &self.command)?;
+            let (lease, times) = match role {
+                Role::Leader(_) => (lease, times),
+                Role::Job(_) => fit(lease, times, Duration::from_millis(remaining_millis)),
+            };
+            let job = self.job.as_ref().map(|job| format!(" the job {job}")).unwrap_or_default();
+            log(LogLevel::Info, &format!("leads{job} in term {term}: starts {}", self.program()));
+            let run = Run::start(role, term, times, &self.command)?;
             let ended = run.supervise(lease, signals).await;
             // Another node can lead at once: nothing of the command runs here.
-            cluster.step_down(term).await?;
+            role.step_down(term).await?;
             match ended {
                 Ended::Exited(code) => return Ok(End::Code(u8::try_from(code).unwrap_or(FAILED))),
                 Ended::Killed(signal) => return Ok(End::Signal(signal)),
@@ -156,14 +173,33 @@ impl Lead {
     }
 }
 
-/// Waits until this node leads in a higher term than `after`, and has led for `pause`.
-async fn next_term(cluster: &Cluster, mut after: u64, pause: Duration) -> Outcome<u64> {
+/// Waits until this node leads in a higher term than `after`, and has led for `pause`. Returns the
+/// lease as it was granted.
+async fn next_tenure(role: &Role, mut after: u64, pause: Duration) -> Outcome<Lease> {
     loop {
-        after = cluster.elected(after).await.map_err(never)?.term;
-        if tokio::time::timeout(pause, cluster.deposed(after)).await.is_err() {
-            return Ok(after);
+        let granted = role.elected(after).await.map_err(never)?;
+        after = granted.term;
+        if tokio::time::timeout(pause, role.deposed(after)).await.is_err() {
+            return Ok(granted);
         }
     }
+}
+
+/// Adapts this node's lease and times to the permit of a job, which lasts two leases of the leader.
+fn fit(lease: Duration, times: Times, permit: Duration) -> (Duration, Times) {
+    let permit = permit.max(MIN_PERMIT);
+    let fitted = times.within(permit);
+    if fitted.grace < times.grace {
+        let text = format!(
+            "the permit for the job lasts only {} ms, so the command has {} ms instead of {} ms \
+             between SIGTERM and SIGKILL; give all nodes the same leader_lease_millis",
+            permit.as_millis(),
+            fitted.grace.as_millis(),
+            times.grace.as_millis(),
+        );
+        log(LogLevel::Warn, &text);
+    }
+    (lease.min(permit / 2), fitted)
 }
 
 /// An error of the configuration if this node can never lead.

@@ -11,7 +11,7 @@ use std::process::{Child, Command};
 use std::time::Duration;
 
 use rustix::process::{Pid, Signal};
-use seafoam::{Cluster, LogLevel, log};
+use seafoam::{LogLevel, log};
 use tokio::io::AsyncReadExt;
 use tokio::net::UnixStream;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
@@ -20,6 +20,7 @@ use tokio::time::MissedTickBehavior;
 use super::clock::{Moment, now};
 use super::guard::Guard;
 use super::link::{BYTES, Order, Report};
+use super::role::Role;
 use super::terminal::Lent;
 use super::times::Times;
 use super::{GUARD, family};
@@ -44,7 +45,7 @@ pub enum Ended {
 
 /// A run of the command.
 pub struct Run<'lead> {
-    cluster: &'lead Cluster,
+    role: &'lead Role,
     term: u64,
     times: Times,
     guard: Child,
@@ -63,7 +64,7 @@ pub struct Run<'lead> {
 impl<'lead> Run<'lead> {
     /// Starts the guard, which waits for the first message before it starts the command.
     pub fn start(
-        cluster: &'lead Cluster,
+        role: &'lead Role,
         term: u64,
         times: Times,
         command: &[OsString],
@@ -74,7 +75,7 @@ impl<'lead> Run<'lead> {
         let (reported, reports) = unbounded_channel();
         tokio::spawn(read_reports(reader, reported));
         Ok(Self {
-            cluster,
+            role,
             term,
             times,
             guard,
@@ -93,14 +94,14 @@ impl<'lead> Run<'lead> {
         let mut ticks = tokio::time::interval(lease / REPORTS_PER_LEASE);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         self.renew(); // before any other order
-        let mut lost = std::pin::pin!(self.cluster.deposed(self.term));
+        let mut lost = std::pin::pin!(self.role.deposed(self.term));
         let mut is_lost = false;
         loop {
             tokio::select! {
                 biased;
                 _ = &mut lost, if !is_lost => {
                     is_lost = true;
-                    self.overdue = self.overdue.min(now() + self.times.margin / 2);
+                    self.overdue = self.overdue.min(now() + self.times.patience());
                     self.order(Order::Kill);
                 }
                 report = self.reports.recv() => match report {
@@ -123,7 +124,7 @@ impl<'lead> Run<'lead> {
     /// Tells the guard when the lease ends.
     fn renew(&mut self) {
         let before = now();
-        let lease = self.cluster.lease().ok().flatten().filter(|lease| lease.term == self.term);
+        let lease = self.role.lease().filter(|lease| lease.term == self.term);
         let Some(lease) = lease else { return }; // `deposed` completes as well
         let until = before + Duration::from_millis(lease.remaining_millis);
         if until > self.until {

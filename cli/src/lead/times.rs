@@ -45,6 +45,23 @@ impl Times {
         Ok(Self { grace, margin })
     }
 
+    /// Returns the times for a job whose permit lasts this long. The permit follows from the lease of
+    /// the cluster's leader, which can be shorter than the one of this node.
+    pub fn within(self, permit: Duration) -> Self {
+        let needed = self.grace + self.margin;
+        if needed <= permit / 3 {
+            return self;
+        }
+        let margin = self.margin.min(permit / 20);
+        Self { grace: self.grace.min(permit / 4 - margin), margin }
+    }
+
+    /// Returns how long the member waits for the guard after a lead has ended early. It is shorter
+    /// than the [`pause`](Self::pause) of every host, whatever lease that has.
+    pub fn patience(&self) -> Duration {
+        self.margin.min(MIN_PAUSE) / 2
+    }
+
     /// Returns how long a new leader waits before it starts its command. A leader that resigns, or may
     /// not lead any more, ends at once, and its command is killed in this time.
     pub fn pause(&self) -> Duration {
@@ -74,6 +91,20 @@ mod tests {
             // The engine stops leading 50 ms before the end of the lease.
             let remaining_at_renewal = lease * 2 / 3 - Duration::from_millis(50);
             assert!(times.terminate_at(remaining_at_renewal) > Duration::ZERO, "{millis}");
+        }
+    }
+
+    #[test]
+    fn a_job_outlasts_an_election_with_any_lease_of_the_leader() {
+        let leases = [500, 1000, 3000, 60_000, 600_000].map(Duration::from_millis);
+        for (own, leader) in leases.iter().flat_map(|own| leases.map(|leader| (*own, leader))) {
+            let configured = Times::of(own, None).expect("the default suits every lease");
+            let times = configured.within(leader * 2);
+            // The last renewal is a quarter of a lease old when the leader fails.
+            let remaining_after_election = leader * 2 - leader / 4 - leader;
+            assert!(times.terminate_at(remaining_after_election) > Duration::ZERO, "{own:?}");
+            assert!(times == configured || own > leader, "{own:?} and {leader:?}");
+            assert!(configured.patience() < Times::of(leader, None).expect("as above").pause());
         }
     }
 
