@@ -127,5 +127,6 @@ def test_jobs_run_beside_the_leader_and_follow_its_shorter_lease(tmp_path: Path)
 
 
 def test_without_voters_it_says_so() -> None:
-    code, _, errors = run("lead", "--listen-port=0", "--", "true")
-    assert (code, "no lighthouses are set" in errors) == (2, True)
+    reachable = ("--listen-port=0", "--listen-ip=0.0.0.0", "--insecure=true")
+    code, _, errors = run("lead", *reachable, "--", "true")
+    assert (code, "  SEAFOAM_LIGHTHOUSES=" in errors) == (2, True), errors

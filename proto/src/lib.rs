@@ -23,6 +23,7 @@ pub mod hash;
 mod key_rotation;
 pub mod limits;
 mod links;
+mod machine;
 mod members;
 mod ordered;
 pub mod output;
@@ -34,10 +35,11 @@ pub mod time;
 mod timers;
 mod token_bucket;
 mod unicast;
+pub mod will;
 mod window;
 pub mod wire;
 
-pub use api::calls::{CLUSTER_CALLS, Call, GROUP_CALLS, KEYRING_CALLS, PROCESS_CALLS};
+pub use api::calls::{CLUSTER_CALLS, Call, GROUP_CALLS, JOB_CALLS, KEYRING_CALLS, PROCESS_CALLS};
 pub use api::config::{CONFIG_KEYS, Config, ConfigKey, Settings};
 pub use api::error::{Error, ErrorCode, Result};
 pub use api::event::{
@@ -62,6 +64,7 @@ pub use groups::work_view::{AssignedWork, LocalKey, LocalWork};
 pub use groups::{GroupAction, GroupFlow, GroupFrame, GroupFrameHead, GroupFrameKind};
 pub use groups::{assignment, check_job_name};
 pub use key_rotation::Goal;
+pub use machine::{MachineInput, MachinePlan};
 pub use output::{Change, Notice, StreamFailure, StreamKind, TcpProbeResult, Transmit};
 pub use sorted::SortedMap;
 pub use time::Time;

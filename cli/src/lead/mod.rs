@@ -9,6 +9,7 @@ mod clock;
 mod family;
 mod guard;
 mod link;
+mod machine;
 mod role;
 mod run;
 mod terminal;
@@ -20,7 +21,7 @@ use std::ffi::OsString;
 use std::time::Duration;
 
 use clap::Args;
-use seafoam::{Error, ErrorCode, Lease, LogLevel, log};
+use seafoam::{Cluster, Error, ErrorCode, Lease, LogLevel, log};
 
 use crate::config::Source;
 use crate::member;
@@ -105,7 +106,9 @@ impl Lead {
 
     /// Starts the member, and stops it at the end.
     async fn member(&self) -> Outcome<End> {
-        let config = self.source.load()?.config;
+        // The guard and the command outlive a member that is killed.
+        let config = self.source.load()?.config.last_will_awaits_children(true);
+        let config = machine::with_free_port(config)?;
         let millis = config.resolve()?.leader_lease_millis;
         let lease = Duration::from_millis(millis.into());
         let times = Times::of(lease, self.grace)?;
@@ -115,7 +118,7 @@ impl Lead {
             .map_err(|error| Failure::new(FAILED, format!("prctl: {error}")))?;
         let cluster = member::start(config).await?;
         let end = match Role::of(&cluster, self.job.as_deref()) {
-            Ok(role) => self.lead(&role, lease, times, &mut signals).await,
+            Ok(role) => self.lead(&cluster, &role, lease, times, &mut signals).await,
             Err(error) => Err(error.into()),
         };
         member::stop(&cluster).await;
@@ -124,16 +127,20 @@ impl Lead {
 
     async fn lead(
         &self,
+        cluster: &Cluster,
         role: &Role,
         lease: Duration,
         times: Times,
         signals: &mut Signals,
     ) -> Outcome<End> {
+        let is_job = self.job.is_some();
+        // The lock of one machine does not hold back a job whose node has left the cluster.
+        let pause = || if is_job { times.pause() } else { machine::pause(cluster, times) };
         let mut after = 0;
         loop {
             let deadline = self.timeout.map(|time| tokio::time::Instant::now() + time);
             let Lease { term, remaining_millis, .. } = tokio::select! {
-                granted = next_tenure(role, after, times.pause()) => granted?,
+                granted = next_tenure(role, after, pause()) => granted?,
                 end = ending(signals) => return Ok(end),
                 () = until(deadline) => return Ok(End::Code(NOT_LED)),
             };
@@ -144,7 +151,8 @@ impl Lead {
             };
             let job = self.job.as_ref().map(|job| format!(" the job {job}")).unwrap_or_default();
             log(LogLevel::Info, &format!("leads{job} in term {term}: starts {}", self.program()));
-            let run = Run::start(role, term, times, &self.command)?;
+            let start = || Run::start(role, term, times, &self.command);
+            let run = machine::sharing(cluster, !is_job, start)?;
             let ended = run.supervise(lease, signals).await;
             // Another node can lead at once: nothing of the command runs here.
             role.step_down(term).await?;

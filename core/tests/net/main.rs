@@ -23,6 +23,8 @@ mod leader;
 mod leadership;
 mod lifecycle;
 mod long_messages;
+#[cfg(target_os = "linux")]
+mod machine;
 mod membership;
 mod messages;
 mod sealed;

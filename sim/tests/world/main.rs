@@ -34,3 +34,4 @@ mod scenarios;
 mod sealed;
 mod swarm;
 mod validity;
+mod wills;
