@@ -62,7 +62,7 @@ pub use api::validity::{
 pub use api::value::{LeaderScope, Profile};
 pub use api::work::WorkReport;
 pub use engine::{Engine, LocalNode, Others, Size};
-pub use groups::work_view::{AssignedWork, LocalKey, LocalWork};
+pub use groups::work_view::{LocalKey, LocalWork};
 pub use groups::{GroupAction, GroupFlow, GroupFrame, GroupFrameHead, GroupFrameKind};
 pub use groups::{assignment, check_job_name};
 pub use key_rotation::Goal;

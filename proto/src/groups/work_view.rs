@@ -1,8 +1,8 @@
-//! Snapshots of exclusive work and jobs: what this node works on, and what it knows as the leader.
+//! A snapshot of the exclusive work and the jobs of this node, for checkers in simulations.
 
 use std::sync::Arc;
 
-use crate::groups::assignment::{Record, token_of};
+use crate::groups::assignment::token_of;
 use crate::groups::jobs::job_of;
 use crate::groups::{Group, Groups};
 use crate::time::Time;
@@ -31,19 +31,6 @@ pub struct LocalKey {
     pub held: Option<(u64, Time)>,
 }
 
-/// What the leader knows of one group or job.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct AssignedWork {
-    /// Name of the group or job.
-    pub name: Arc<str>,
-    /// Whether this is a job. Its only key has the hash 0.
-    pub is_job: bool,
-    /// Until when the leader waits for permits of its predecessors, or `None` if it does not.
-    pub waits_until: Option<Time>,
-    /// The workers whose permits can be valid, by their short ids.
-    pub workers: Vec<(u32, Record)>,
-}
-
 impl Groups {
     pub(crate) fn local_work(&self, now: Time) -> Vec<LocalWork> {
         let jobs = self.jobs.values().map(|job| {
@@ -53,19 +40,6 @@ impl Groups {
             LocalWork { name, is_job: true, keys, is_paused: false, hangs: false }
         });
         self.joined.values().filter_map(|group| work_of(group, now)).chain(jobs).collect()
-    }
-
-    pub(crate) fn assigned_work(&self, now: Time) -> Vec<AssignedWork> {
-        let work = self.leader.assigners().map(|(name, assigner)| {
-            let workers = assigner.workers().filter(|(_, record)| now < record.until);
-            AssignedWork {
-                name: job_of(name).unwrap_or(name).into(),
-                is_job: job_of(name).is_some(),
-                waits_until: assigner.waits_until(now),
-                workers: workers.map(|(id, record)| (id, record.clone())).collect(),
-            }
-        });
-        work.filter(|work| !work.workers.is_empty()).collect()
     }
 }
 

@@ -26,6 +26,7 @@ mod leaving;
 mod links;
 mod members;
 mod messages;
+mod mixed_settings;
 mod moving;
 mod ordering;
 mod relist;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::engine::Engine;
 use crate::groups::assignment::{Ask, Assignment, KeySet, token_of};
-use crate::groups::work_view::{AssignedWork, LocalWork};
+use crate::groups::work_view::LocalWork;
 use crate::groups::{Leader, permit_of, work_wire};
 use crate::members::{MemberId, SELF};
 use crate::time::Time;
@@ -98,12 +98,6 @@ impl Engine {
     #[must_use]
     pub fn local_work(&self, now: Time) -> Vec<LocalWork> {
         self.groups.local_work(now)
-    }
-
-    /// Returns what this node knows of the work of all members, if it leads.
-    #[must_use]
-    pub fn assigned_work(&self, now: Time) -> Vec<AssignedWork> {
-        self.groups.assigned_work(now)
     }
 
     /// Returns the note for the next leader in case this process ends, or `None` if this node does not
