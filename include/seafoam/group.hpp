@@ -17,7 +17,7 @@ namespace seafoam {
 /// were sent, and none twice. A program that does not read for too long misses messages, and gets
 /// a `lagged` event.
 ///
-/// The destructor leaves the group. Every function throws `closed` after `leave` and after the
+/// The destructor leaves the group. Functions throw `closed` once the group has been left or the
 /// cluster was closed, and `forked` in a forked child process.
 ///
 /// Threads: all functions can be called from any thread. No other thread may use the object while
@@ -119,7 +119,7 @@ public:
 
   /// Refuses to answer a request. The member that sent it gets the error `not_available` with this
   /// reason. With the `id` of a `state` event, reports that the exchange has failed, so that it is
-  /// repeated later. With that of a `work` event, gives the keys of `share_exclusively` to others.
+  /// repeated later. With that of a `work` event, gives the keys of this program to others.
   void refuse(std::uint64_t id, std::string_view reason) const {
     const detail::Text text("reason", reason);
     detail::must(seafoam_group_refuse, raw(), id, text.c_str());
@@ -174,8 +174,8 @@ public:
 private:
   template <class Publish, class... Arguments>
   Receipt receipt(Publish call, Arguments... arguments) const {
-    using Owned = detail::Handle<seafoam_receipt, seafoam_receipt_free>;
-    return detail::receipt_of(detail::obtain<Owned>(call, raw(), arguments...).get());
+    using Result = detail::Handle<seafoam_receipt, seafoam_receipt_free>;
+    return detail::receipt_of(detail::obtain<Result>(call, raw(), arguments...).get());
   }
 
   template <class Share>
