@@ -176,8 +176,10 @@ func (c *Cluster) readyInSlices(ctx context.Context, least int, valid bool, tota
 // other member is reachable. Without a deadline in ctx, it waits for up to 5 s. Leave can be called
 // more than once. Methods that read the state of the cluster work until Close.
 //
-// The context limits only the wait. If it is done, even before the call, Leave returns its error,
-// but the node leaves nevertheless. Close then waits up to 500 ms for the acknowledgements. If a
+// The node leaves its groups first, and delivers what it has sent there as far as this time allows.
+//
+// Otherwise the context limits only the wait. If it is done, even before the call, Leave returns its
+// error, but the node leaves nevertheless. Close then waits up to 500 ms for the acknowledgements. If a
 // program ends because its context was cancelled, pass a context without the cancellation:
 //
 //	defer cluster.Close()
@@ -187,12 +189,17 @@ func (c *Cluster) readyInSlices(ctx context.Context, least int, valid bool, tota
 // takes part in the cluster in this case either. ErrClosed. The context's error: the node leaves
 // nevertheless.
 func (c *Cluster) Leave(ctx context.Context) error {
-	// Start to leave, even if the context is done already.
-	if err := c.call(seafoamClusterLeave, 0); !errors.Is(err, ErrTimeout) {
+	// The timeout of the first call decides how long the groups can finish.
+	timeout := millis(remaining(ctx, leaveTimeout))
+	err := c.wait(ctx, "leave", func() error { return c.call(seafoamClusterLeave, uintptr(timeout)) })
+	if err == nil || ctx.Err() == nil {
 		return err
 	}
-	timeout := millis(remaining(ctx, leaveTimeout))
-	return c.wait(ctx, "leave", func() error { return c.call(seafoamClusterLeave, uintptr(timeout)) })
+	// The context may have ended before that call began.
+	if last := c.call(seafoamClusterLeave, 0); !errors.Is(last, ErrTimeout) {
+		return last
+	}
+	return err
 }
 
 // wait is await for a call without a result.

@@ -40,6 +40,7 @@ func TestAllProcessesHaveEveryValue(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		go values.serve(ctx)
 		caches = append(caches, values)
 	}
 	if err := caches[2].group.Ready(ctx, 3); err != nil {
