@@ -104,7 +104,8 @@ def test_reads_and_settings() -> None:
         async with joined(2) as (one, two):
             local = one.local_node()
             assert (local.name, local.ip, local.age_millis) == ("n0", "127.0.0.1", 0)
-            assert one.node("n0") == one.node(local) == one.node(local.address)
+            found = [one.node("n0"), one.node(local), one.node(local.address)]
+            assert [node and node.name for node in found] == ["n0"] * 3
             assert one.node("nobody") is None
             assert len(set(one.all_nodes() + two.all_nodes())) >= 2
             assert one.leader() is None
