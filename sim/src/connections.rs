@@ -59,8 +59,10 @@ impl Connections {
     fn remove(&mut self, number: u64) -> Option<[End; 2]> {
         let ends = self.all.remove(&number)?;
         for end in &ends {
-            if let Some(token) = end.token {
-                self.numbers.remove(&(end.node, token));
+            // A later process on this node can have the same token for another connection.
+            let is_own = |key: &_| self.numbers.get(key).is_some_and(|(it, _)| *it == number);
+            if let Some(key) = end.token.map(|token| (end.node, token)).filter(is_own) {
+                self.numbers.remove(&key);
             }
         }
         Some(ends)
