@@ -8,11 +8,12 @@ use std::hash::Hasher;
 use std::net::SocketAddr;
 
 use seafoam_proto::Node;
-use seafoam_proto::{Change, Notice, Time, Transmit};
+use seafoam_proto::{Change, GroupEvent, Notice, Time, Transmit};
 use siphasher::sip::SipHasher24;
 
-/// Length from which the bytes of a payload are hashed without being formatted.
-const LONG_PAYLOAD: usize = 1000;
+/// Number of bytes of a group's payload that are hashed. The engine does not read payloads, and hashing
+/// all of them would take a third of the time of a run.
+const HASHED_BYTES: usize = 256;
 
 /// The hash so far.
 #[derive(Default)]
@@ -94,6 +95,17 @@ impl Trace {
         self.0.write_usize(node.tags.len());
     }
 
+    fn group_event(&mut self, event: &GroupEvent) {
+        let payload = event.payload().unwrap_or_default();
+        if let GroupEvent::Message { sender, .. } = event {
+            self.node(sender);
+        } else if payload.len() <= HASHED_BYTES {
+            return self.text(format_args!("{event:?}"));
+        }
+        self.0.write_usize(payload.len());
+        self.0.write(payload.get(..HASHED_BYTES).unwrap_or(payload));
+    }
+
     pub(crate) fn notice(&mut self, notice: &Notice) {
         match notice {
             Notice::Event(event) => self.text(format_args!("{event:?}")),
@@ -110,15 +122,8 @@ impl Trace {
                 self.text(format_args!("receipt {ticket} {index} {confirmed} {missing}"));
             }
             Notice::Group { group, event } => {
-                let long = event.payload().filter(|payload| payload.len() > LONG_PAYLOAD);
-                match long {
-                    // To format each byte would take most of the time of a run.
-                    Some(payload) => {
-                        self.text(format_args!("group {group}, long"));
-                        self.0.write(payload);
-                    }
-                    None => self.text(format_args!("group {group} {event:?}")),
-                }
+                self.0.write_u64(*group);
+                self.group_event(event);
             }
             Notice::GroupCurrent { group } => self.text(format_args!("group current {group}")),
             Notice::GroupSent { ticket, number, confirmed, missing } => {
@@ -126,12 +131,8 @@ impl Trace {
                 self.text(format_args!("group sent {ticket} {number} {confirmed} {missing}"));
             }
             Notice::GroupAnswer { ticket, event, is_last } => {
-                let payload = event.as_ref().and_then(seafoam_proto::GroupEvent::payload);
-                if let Some(payload) = payload.filter(|payload| payload.len() > LONG_PAYLOAD) {
-                    self.0.write(payload);
-                    return;
-                }
-                self.text(format_args!("group answer {ticket} {event:?} {is_last}"));
+                self.text(format_args!("group answer {ticket} {is_last}"));
+                event.iter().for_each(|event| self.group_event(event));
             }
             Notice::Lease(lease) => self.text(format_args!("lease {lease:?}")),
             Notice::Resigned { ticket, done } => {

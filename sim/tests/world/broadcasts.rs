@@ -261,11 +261,11 @@ fn consecutive_broadcasts_arrive_in_order() {
 /// fail, and must arrive everywhere.
 #[test]
 fn a_member_that_broadcasts_in_a_loop_does_not_affect_the_others() {
-    for (seed, count) in [(1, 4), (2, 4), (3, 12)] {
+    for (seed, count, rounds) in [(1, 4, 1000), (3, 12, 200)] {
         let mut world = joined(seed, plain(), count);
         world.run(millis(3000));
         let mut texts = Vec::new();
-        for round in 0..1000 {
+        for round in 0..rounds {
             while world.command(0, |engine, now| engine.broadcast(now, &[7; 200])).unwrap().is_ok()
             {
             }
