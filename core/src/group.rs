@@ -480,13 +480,18 @@ impl Inboxes {
     pub(crate) fn publish(&self, group: u64, event: GroupEvent) {
         let mut state = self.0.lock();
         let Some(inbox) = state.groups.get_mut(&group) else { return };
-        if let GroupEvent::Member { joined, .. } = &event {
-            inbox.others = if *joined { inbox.others + 1 } else { inbox.others.saturating_sub(1) };
-        }
         let is_last = matches!(event, GroupEvent::Closed { .. });
         inbox.queue.push([Arc::new(event)]);
         if is_last {
             state.groups.remove(&group);
+        }
+    }
+
+    /// Updates the number of other members of each group. Events do not show it: the event that a member
+    /// has left follows its last messages.
+    pub(crate) fn count_members(&self, others: impl Fn(u64) -> usize) {
+        for (id, inbox) in self.0.lock().groups.iter_mut() {
+            inbox.others = others(*id);
         }
     }
 

@@ -396,6 +396,9 @@ impl Shared {
             notice = engine.poll_notice();
         }
         view.refusal = engine.refusal();
+        if output.changed {
+            self.inboxes.count_members(|group| engine.group_others(group));
+        }
         if !events.is_empty() {
             crate::log::log_statuses(&self.name, &events, || view.healthy_count());
             self.hub.publish(events);

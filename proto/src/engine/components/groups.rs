@@ -74,6 +74,12 @@ impl Engine {
         members
     }
 
+    /// Returns the number of members of a group, without this node.
+    #[must_use]
+    pub fn group_others(&self, group: u64) -> usize {
+        self.groups.members(group).count()
+    }
+
     /// Returns all groups of the cluster, with the names of their healthy members, both sorted.
     #[must_use]
     pub fn groups(&self) -> BTreeMap<String, Vec<Arc<str>>> {
