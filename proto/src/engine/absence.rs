@@ -35,15 +35,26 @@ pub(super) struct Absence {
     reported: Option<Time>,
     /// The last member that returned after it had been separated for long, and when it did.
     returned: Option<(MemberId, Time)>,
+    /// Start and end of a long silence after which only new members were heard so far.
+    silence: Option<(Time, Time)>,
 }
 
 impl Engine {
-    /// Handles the end of a time in which no member was heard. `id` is the first member that is heard
-    /// again.
-    pub(super) fn end_silence(&mut self, now: Time, since: Time, id: MemberId) {
-        // A member that joined later cannot have sent anything to this node. This is also the case
-        // at the start.
+    /// Handles the end of a time in which no member was heard. `since` is zero if none ever was.
+    pub(super) fn end_silence(&mut self, now: Time, since: Time) {
+        if since > Time::ZERO && now.since(since) >= LONG {
+            self.absence.silence = Some((since, now));
+        }
+    }
+
+    /// Reports a long silence as an absence once a member is heard that was there before it. Members
+    /// that joined later cannot have sent anything to this node.
+    pub(super) fn explain_silence(&mut self, now: Time, id: MemberId) {
+        let Some((since, ended)) = self.absence.silence else { return };
         let was_there = self.ctx.members.get(id).is_some_and(|member| member.joined() <= since);
+        if was_there || now.since(ended) >= RETURN_TIME {
+            self.absence.silence = None;
+        }
         if was_there && !self.was_paused(id) {
             self.report_absence(now, since);
         }

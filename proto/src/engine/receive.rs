@@ -240,8 +240,9 @@ impl Engine {
         self.heard[0] = (id, now);
         if was_deaf {
             self.end_isolation(now);
-            self.end_silence(now, last_heard, id);
+            self.end_silence(now, last_heard);
         }
+        self.explain_silence(now, id);
         if self.speaks_at(id, from) {
             self.on_heard_across(now, id, false);
         }

@@ -133,6 +133,20 @@ fn both_sides_of_a_partition_learn_that_they_missed_broadcasts() {
 }
 
 #[test]
+fn a_member_learns_of_its_absence_if_it_hears_a_newcomer_first() {
+    for seed in 0..5 {
+        let mut world = in_some_phase(seed, 4);
+        world.network.partition(&[3], &[0, 1, 2]);
+        world.run(seconds(12));
+        world.start(&[3]);
+        world.run(seconds(1));
+        world.network.heal();
+        world.run(seconds(10));
+        assert_eq!(lagged(&world), each([3], &[0]), "seed {seed}");
+    }
+}
+
+#[test]
 fn loss_restarts_and_a_new_member_cause_no_report() {
     for seed in 0..10 {
         let mut world = joined(seed, plain(), 8);
