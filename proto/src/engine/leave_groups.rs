@@ -16,7 +16,7 @@ use crate::wire::Record;
 const CHECK_INTERVAL: Duration = Duration::from_millis(20);
 /// Maximum number of members of a group that learn from the node itself that it leaves. The others learn
 /// it by gossip.
-const TOLD: usize = 64;
+const TOLD: usize = 12;
 /// Part of the time for a leave that is reserved for the cluster, after the groups.
 const RESERVED: Duration = Duration::from_millis(500);
 

@@ -17,7 +17,9 @@ use crate::timers::Timer;
 use crate::wire::{MAX_PIECE_BYTES, MIN_PACKET_BYTES, Message};
 
 /// Minimum delay before the first copy. The acknowledgement or answer usually arrives earlier.
-const FIRST_DELAY: Duration = Duration::from_millis(40);
+///
+/// Also the delay of the first connection. Only a connection reports that a program has no room.
+pub(super) const FIRST_DELAY: Duration = Duration::from_millis(40);
 /// Minimum interval between two datagrams with copies to one member.
 const MIN_INTERVAL: Duration = Duration::from_millis(10);
 /// Age up to which an answer is repeated when this node leaves, because it may not have arrived.

@@ -3,7 +3,7 @@
 //! member shares work, `=` and the digest of its keys follow, and `*` and its weight, or `^` and its
 //! weight until it has begun. `?` and the digest are left out if there is no room for them.
 //!
-//! The entry [`NEWER_FRAMES`] says that the member understands the frames that version 0.1.0 lacks.
+//! The entry [`NEWER_FRAMES`] says that the member understands the frames from kind 8 on.
 
 use crate::limits;
 
@@ -84,7 +84,7 @@ impl Entry {
 }
 
 /// Joins the entries of a node. The last one says that it understands newer frames, unless there is no
-/// room for it: then other members treat the node as version 0.1.0.
+/// room for it: then other members send only the older frames to the node.
 pub(super) fn join(entries: &[String]) -> String {
     let mut joined = entries.join(" ");
     if !joined.is_empty() && joined.len() + 1 + NEWER_FRAMES.len() <= limits::GROUP_NAMES_BYTES {

@@ -23,7 +23,7 @@ pub enum GroupFrameKind {
     /// The sender lacks the answer to the request with this number. Only in datagrams.
     Want = 7,
     /// The receiver's program has no room for messages after this number. The sender gets an
-    /// [`Ack`](Self::Ack) when there is room again. Version 0.1.0 lacks this kind and those below.
+    /// [`Ack`](Self::Ack) when there is room again. Older members lack this kind and those below.
     Full = 8,
     /// The receiver has missed messages before this one. The payload is their number, a u64.
     Missed = 9,

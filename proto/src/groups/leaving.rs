@@ -23,7 +23,7 @@ const QUIET: Duration = Duration::from_millis(250);
 const READ_PATIENCE: Duration = Duration::from_millis(500);
 /// Time for which a request can wait for its answer. Most callers have given up by then.
 const ANSWER_PATIENCE: Duration = Duration::from_secs(5);
-/// Time for which a node of version 0.1.0 accepts messages of a member that has left.
+/// Time for which a node without the newer frames accepts messages of a member that has left.
 const OLDER_PATIENCE: Duration = Duration::from_secs(1);
 
 /// The state of a group that the program leaves.

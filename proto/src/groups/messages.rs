@@ -10,6 +10,7 @@ use crate::api::node::Node;
 use crate::context::Context;
 use crate::groups::calls::Wait;
 use crate::groups::connections::{GroupAction, GroupFlow};
+use crate::groups::copies::FIRST_DELAY;
 use crate::groups::frame::{GroupFrame, GroupFrameKind};
 use crate::groups::peer::{Link, Peer, cost, read_missed};
 use crate::groups::{Groups, left};
@@ -228,7 +229,7 @@ impl Groups {
             peer.sending.push((kind, Arc::clone(last)), waiting, repeat);
             let is_open = matches!(peer.sending.link, Link::Open(_));
             let is_small = is_first && others.is_empty() && Self::is_small(ctx, last);
-            peer.sending.postpone_connection(now, repeat.interval, is_small);
+            peer.sending.postpone_connection(now, FIRST_DELAY, is_small);
             if is_first && !is_open {
                 peer.sending.copy_at(now);
             }

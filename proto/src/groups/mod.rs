@@ -232,6 +232,7 @@ impl Groups {
         let member = member.filter(|member| member.is_healthy());
         let known = ctx.members.get(id).map(|member| member.identity.instance);
         let instance = member.map(|member| member.identity.instance);
+        let incarnation = member.map(|member| member.incarnation);
         let groups = member.map(|member| Arc::clone(member.tags.groups())).unwrap_or_default();
         let ids: Vec<_> = self.joined.keys().copied().collect();
         for group_id in ids {
@@ -241,7 +242,7 @@ impl Groups {
                 (Some(peer), Some((instance, entry)))
                     if peer.instance == instance && peer.left.is_none() =>
                 {
-                    peer.node = None;
+                    (peer.node, peer.admitted) = (None, None);
                     peer.has_newer_frames = entry::has_newer_frames(&groups);
                     let before = std::mem::replace(&mut peer.entry, entry);
                     self.note_entry(ctx, now, (group_id, id), (before, entry));
@@ -249,7 +250,11 @@ impl Groups {
                     continue;
                 }
                 (Some(peer), None) if has_left && known == Some(peer.instance) => {
-                    self.note_left(ctx, now, group_id, (id, instance.is_some()));
+                    if incarnation.is_some_and(|known| peer.awaits_record(now, known)) {
+                        ctx.timers.arm(now + LAST_ANSWER_TIME, Timer::GroupLeft(id));
+                    } else {
+                        self.note_left(ctx, now, group_id, (id, instance.is_some()));
+                    }
                     continue;
                 }
                 (Some(_), _) => self.remove_peer(ctx, now, group_id, id),
@@ -293,6 +298,7 @@ impl Groups {
             sending,
             receiving: Receiving::default(),
             left: None,
+            admitted: None,
             has_newer_frames,
             suspected_since: None,
             is_reported: false,
@@ -311,9 +317,12 @@ impl Groups {
         let member = ctx.members.get(id).filter(|member| member.is_healthy() && id != SELF);
         let is_known = self.peer(group, id).is_some();
         if let Some(member) = member.filter(|_| !is_known) {
-            let instance = member.identity.instance;
-            // A member of version 0.1.0 sends nothing more when it has left.
+            let (instance, incarnation) = (member.identity.instance, member.incarnation);
+            // A member without the newer frames sends nothing more when it has left.
             self.add_peer(ctx, now, group, (id, instance), (Entry::default(), true));
+            if let Some(peer) = self.peer(group, id) {
+                peer.admitted = Some((now, incarnation));
+            }
             ctx.timers.arm(now + LAST_ANSWER_TIME, Timer::GroupLeft(id));
         }
     }
@@ -376,6 +385,10 @@ impl Groups {
         if peer.has_finished(now) {
             self.report_left(ctx, group, id);
         }
+        let Some(peer) = self.peer(group, id) else { return };
+        if peer.left.is_some_and(|left| now >= left.at + LAST_ANSWER_TIME) {
+            self.end_calls_to_former(ctx, now, (group, id));
+        }
         if ctx.timers.when(Timer::GroupLeft(id)).is_none() {
             ctx.timers.arm(now + LAST_ANSWER_TIME, Timer::GroupLeft(id));
         }
@@ -385,7 +398,7 @@ impl Groups {
     fn pass_on_tasks(&mut self, ctx: &mut Context, now: Time, group: u64, id: MemberId) {
         let Some(peer) = self.peer(group, id) else { return };
         let before = std::mem::take(&mut peer.entry);
-        self.miss_state(ctx, now, group, id);
+        self.miss_state(ctx, now, (group, id), before.state);
         self.note_entry(ctx, now, (group, id), (before, Entry::default()));
     }
 

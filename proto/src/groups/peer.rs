@@ -15,10 +15,15 @@ use crate::time::Time;
 /// Time for which a member that has left the cluster can still answer: its answers may arrive after
 /// the news that it has left.
 pub(super) const LAST_ANSWER_TIME: Duration = Duration::from_millis(100);
-/// Time in which a member that has left the group opens a connection for its last messages.
+/// Time in which a member that has left the group opens a connection for its last messages. It accepts
+/// those of others for as long.
 const LAST_MESSAGE_TIME: Duration = Duration::from_millis(250);
-/// Time for answers while the connection is open. Also for a member of version 0.1.0 that has left the group.
+/// Time for answers while the connection is open. Also for a member without the newer frames that has
+/// left the group.
 const LAST_LONG_ANSWER_TIME: Duration = Duration::from_secs(1);
+/// Maximum time for which a datagram makes its sender a member of the group, although its record says
+/// otherwise.
+const RECORD_PATIENCE: Duration = Duration::from_secs(2);
 /// Time for which a call waits for a member whose program has no room for messages. With the time on the
 /// network, a call is a tenth of a second late at most.
 pub(super) const FULL_PATIENCE: Duration = Duration::from_millis(80);
@@ -42,7 +47,10 @@ pub(super) struct Peer {
     pub(super) sending: Sending,
     pub(super) receiving: Receiving,
     pub(super) left: Option<Left>,
-    /// Whether the member understands the frames that version 0.1.0 lacks.
+    /// Set if only its messages have shown that the member belongs to the group: when the first one
+    /// came, and the member's incarnation in the table then.
+    pub(super) admitted: Option<(Time, u32)>,
+    /// Whether the member understands the frames from [`GroupFrameKind::Full`] on.
     pub(super) has_newer_frames: bool,
     /// Since when the member has been suspected.
     pub(super) suspected_since: Option<Time>,
@@ -61,6 +69,15 @@ pub(super) struct Left {
 }
 
 impl Peer {
+    /// Whether the table may still have the member's record from before it joined the group. A connection
+    /// brings the current one.
+    pub(super) fn awaits_record(&self, now: Time, incarnation: u32) -> bool {
+        let is_same = |(at, known)| known == incarnation && now < at + RECORD_PATIENCE;
+        self.left.is_none()
+            && self.receiving.connection.is_none()
+            && self.admitted.is_some_and(is_same)
+    }
+
     /// Whether a member that has left the group can still answer requests or send its last messages.
     pub(super) fn is_needed(&self, now: Time) -> bool {
         let Some(left) = self.left else { return true };
@@ -70,6 +87,12 @@ impl Peer {
         let is_open = matches!(self.sending.link, Link::Open(_));
         let patience = if is_open { LAST_LONG_ANSWER_TIME } else { LAST_ANSWER_TIME };
         !self.sending.asked.is_empty() && now < left.at + patience
+    }
+
+    /// Whether a member that has left the group accepts no more messages.
+    pub(super) fn refuses(&self, now: Time) -> bool {
+        let is_over = self.left.is_some_and(|left| now >= left.at + LAST_MESSAGE_TIME);
+        is_over && matches!(self.sending.link, Link::Closed(_) | Link::Postponed(_))
     }
 
     /// Whether a member that has left the group has most likely sent everything.
@@ -392,6 +415,16 @@ impl Sending {
         let ended: Vec<_> = ended.collect();
         self.calls -= ended.len();
         ended
+    }
+
+    /// Gives up the messages and requests that the member has not acknowledged. Returns the calls that
+    /// wait for them.
+    pub(super) fn give_up(&mut self) -> Vec<u64> {
+        let delivered = self.acknowledged;
+        self.asked.retain(|number, _| *number <= delivered);
+        self.acknowledged += self.queue.len() as u64;
+        (self.written, self.cost, self.calls, self.repeat) = (0, 0, 0, None);
+        self.queue.drain(..).filter_map(|item| item.ticket).collect()
     }
 
     /// Returns the calls that wait for an acknowledgement or an answer of this member. They wait no

@@ -25,7 +25,7 @@ use crate::timers::Timer;
 const FIRST_WORK_DELAY: Duration = Duration::from_secs(1);
 /// Delay before the work is divided again after a member has joined. Others may follow.
 pub(super) const WORK_DELAY: Duration = Duration::from_millis(200);
-/// The same for a worker of version 0.1.0, which does not publish when it begins.
+/// The same for a worker of an older release, which does not publish when it begins.
 const EARLIER_VERSION_DELAY: Duration = Duration::from_millis(1500);
 
 /// What the division of the keys depends on.

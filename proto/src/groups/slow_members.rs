@@ -89,6 +89,24 @@ impl Groups {
         }
     }
 
+    /// Ends the calls that wait for a member that has left the group some time ago, and those that it can
+    /// no longer receive.
+    pub(super) fn end_calls_to_former(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        place: (u64, MemberId),
+    ) {
+        self.end_waits(ctx, place, |wait| wait != Wait::All);
+        let (Some(peer), Some(node)) = (self.peer(place.0, place.1), ctx.node(place.1)) else {
+            return;
+        };
+        let undelivered = if peer.refuses(now) { peer.sending.give_up() } else { Vec::new() };
+        for ticket in undelivered {
+            self.calls.fail(ctx, ticket, place.1, &node);
+        }
+    }
+
     /// A member has taken messages again.
     pub(super) fn note_progress(&mut self, ctx: &mut Context, group: u64, id: MemberId) {
         let reported = self.peer(group, id).map(|peer| std::mem::take(&mut peer.is_reported));

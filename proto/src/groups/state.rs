@@ -267,8 +267,30 @@ impl Groups {
 
     /// A member leaves the group. If this node has asked it for the state, it asks another one, although
     /// the first answer may still come.
-    pub(super) fn miss_state(&mut self, ctx: &mut Context, now: Time, group_id: u64, id: MemberId) {
+    ///
+    /// A newcomer whose second exchange is due asks a member that leaves in order once more. This member
+    /// may be the last one that has what was published while the newcomer joined.
+    pub(super) fn miss_state(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        (group_id, id): (u64, MemberId),
+        state: SharedState,
+    ) {
         let Some(group) = self.joined.get_mut(&group_id) else { return };
+        let had_state = state == SharedState::Present;
+        if had_state && !group.exchange.is_current {
+            group.exchange.seen = Some(now); // it may just have given the state to another newcomer
+        }
+        let has_left = group.peers.get(&id).is_some_and(|peer| peer.left.is_some());
+        let can_answer = had_state && has_left && group.leaving.is_none();
+        if can_answer && group.exchange.is_current && group.exchange.is_due {
+            self.ask_state(ctx, now, group_id, id);
+            if let Some(group) = self.joined.get_mut(&group_id) {
+                group.exchange.is_due = true;
+            }
+            return;
+        }
         if group.exchange.attempts.iter().any(|attempt| attempt.member == id) {
             group.exchange.is_due |= group.exchange.is_current;
             arm_earlier(ctx, now + FIRST_DELAY, group_id);
@@ -322,15 +344,19 @@ impl Groups {
                 ctx.notices.push_back(Notice::GroupCurrent { group: group_id });
                 now + INTERVAL
             }
-            Step::Ask(member) => {
-                let id = self.asked.add(ctx, now, (group_id, member), Purpose::State);
-                let event =
-                    GroupEvent::State { node: None, id, wanted: true, bytes: Arc::default() };
-                ctx.notices.push_back(Notice::Group { group: group_id, event });
-                group.exchange.begin(now, member)
-            }
+            Step::Ask(member) => self.ask_state(ctx, now, group_id, member),
         };
         ctx.timers.arm(next, Timer::GroupState(group_id));
+    }
+
+    /// Begins an exchange with a member: asks the program for its state. Returns the time of the next
+    /// exchange.
+    fn ask_state(&mut self, ctx: &mut Context, now: Time, group_id: u64, member: MemberId) -> Time {
+        let id = self.asked.add(ctx, now, (group_id, member), Purpose::State);
+        let event = GroupEvent::State { node: None, id, wanted: true, bytes: Arc::default() };
+        ctx.notices.push_back(Notice::Group { group: group_id, event });
+        let group = self.joined.get_mut(&group_id);
+        group.map_or(Time::NEVER, |group| group.exchange.begin(now, member))
     }
 
     /// Sends the program's state to a member, or ends the exchange if the program has none.

@@ -63,6 +63,8 @@ pub enum What {
         /// Members that have confirmed the message.
         confirmed: Vec<Process>,
     },
+    /// The program sends a message although its earlier ones may fill the queue for a member.
+    FillsQueue,
     /// A message arrives in the queue of the program.
     Receives {
         /// Number of the message.
@@ -233,6 +235,7 @@ impl Facts {
             | What::Loses(_)
             | What::Sends { .. }
             | What::Sent { .. }
+            | What::FillsQueue
             | What::Receives { .. }
             | What::Handles { .. }
             | What::Lagged

@@ -1,5 +1,6 @@
 //! The simulated cluster of a run, and the record of what its programs do.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -78,6 +79,8 @@ pub struct Scene {
     number: u64,
     /// The payloads of each sender.
     payloads: Vec<(Process, Weak<[u8]>)>,
+    /// Upper bound of the bytes that wait in each sender: those of the last measurement, and all since.
+    waiting: BTreeMap<Process, usize>,
 }
 
 impl Scene {
@@ -87,7 +90,7 @@ impl Scene {
         let mut world = World::new(seed, Config::new().insecure(true).listen_ip("10.0.0.0"));
         world.leave_reading_to_caller();
         let (deeds, random) = (Vec::new(), Random::new(seed ^ 0x5ce0e));
-        Self { world, deeds, random, number: 0, payloads: Vec::new() }
+        Self { world, deeds, random, number: 0, payloads: Vec::new(), waiting: BTreeMap::new() }
     }
 
     /// Returns the process that runs on a node, or was the last to run there.
@@ -169,6 +172,11 @@ impl Scene {
     ) {
         self.note(node, What::Sends { number: message.number, to, is_awaited });
         self.payloads.push((self.process(node), Arc::downgrade(payload)));
+        let waiting = self.waiting.entry(self.process(node)).or_default();
+        *waiting += payload.len() + limits::GROUP_ITEM_BYTES;
+        if *waiting > limits::GROUP_QUEUE_BYTES {
+            self.note(node, What::FillsQueue);
+        }
     }
 
     /// Asks one member. Returns the number of the request, or `None` if the engine refuses it.
@@ -200,13 +208,17 @@ impl Scene {
             }
         }
         self.payloads.retain(|(_, payload)| payload.strong_count() > 0);
-        // For each other member, and for those that may return, with the message that exceeds the limit.
-        let most = limits::GROUP_QUEUE_BYTES + limits::SUBSCRIPTION_BYTES + (16 << 20);
-        let most = most * nodes.len();
+        // The queue, the room in the receiver, and the messages of calls that wait beyond the limit.
+        let each = limits::GROUP_QUEUE_BYTES + limits::SUBSCRIPTION_BYTES + (16 << 20);
         for node in nodes.iter().copied() {
             let process = self.process(node);
             let own = self.payloads.iter().filter(|(sender, _)| *sender == process);
-            let now = own.filter_map(|(_, payload)| Some(payload.upgrade()?.len())).sum();
+            let lengths = own.filter_map(|(_, payload)| Some(payload.upgrade()?.len()));
+            let now = lengths.map(|length| length + limits::GROUP_ITEM_BYTES).sum();
+            self.waiting.insert(process, now);
+            // A killed member counts until the node knows of its death. The node's own share is for
+            // members that may return.
+            let most = each * self.world.healthy(node).max(nodes.len());
             self.note(node, What::Holds { what: "bytes of messages", now, most });
         }
     }

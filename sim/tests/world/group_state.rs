@@ -159,9 +159,37 @@ fn rollout(seed: u64) -> Result<(), String> {
 
 #[test]
 fn no_rollout_loses_the_state() {
-    let results: Vec<_> = (0..100).map(rollout).collect();
-    let wrong: Vec<_> = results.iter().filter_map(|result| result.as_ref().err()).collect();
+    let count = std::env::var("ROLLOUTS").map_or(100, |count| count.parse().unwrap());
+    let wrong: Vec<_> = (0..count).filter_map(|seed| rollout(seed).err()).collect();
     assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
+#[test]
+fn a_newcomer_asks_a_member_that_leaves_for_the_last_entries() {
+    let mut all = Programs::start(7, 1);
+    all.run(seconds(5));
+    let new = all.add(&[0]);
+    all.run_until_current(new, seconds(5)).expect("it gets the state");
+    all.states[0].insert(5); // from a member that does not know the newcomer yet
+    all.leave(0);
+    all.run(seconds(2));
+    assert!(all.states[new].contains(&5));
+}
+
+#[test]
+fn a_newcomer_that_has_waited_long_does_not_begin_without_the_state() {
+    let mut all = Programs::start(8, 1);
+    all.run(seconds(5));
+    all.states[0].insert(5);
+    let slow = all.add(&[0]);
+    all.slowness.insert(slow, seconds(1000));
+    all.run(seconds(28));
+    // The last member with the state leaves before `slow` has learned that another one has it now.
+    let other = all.add(&[0]);
+    all.world.network.partition(&[slow], &[other]);
+    all.leave(0);
+    all.run(seconds(1));
+    assert!(!all.current.contains_key(&slow));
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use seafoam_proto::{Config, GroupEvent, NodeStatus, Notice};
-use seafoam_sim::{Random, World};
+use seafoam_sim::{Delay, Random, World};
 
 const LONG: Duration = Duration::from_secs(20);
 
@@ -305,6 +305,62 @@ fn a_member_that_does_not_read_delays_a_leave_by_a_second() {
     let is_left = |world: &World| world.status(1, 2) == Some(NodeStatus::Left);
     assert!(!world.run_until(Duration::from_millis(900), is_left));
     assert!(world.run_until(Duration::from_secs(2), is_left));
+}
+
+#[test]
+fn a_call_ends_soon_if_its_receiver_has_left_before_the_message_came() {
+    let (mut world, groups) = chat(9, 2);
+    world.network.partition(&[0], &[1]);
+    world.command(1, |engine, now| engine.leave_group(now, groups[1]));
+    world.run(Duration::from_millis(300));
+    world.network.heal();
+    let payload = [vec![7; 5000].into()];
+    let sent =
+        world.command(0, |engine, now| engine.send_to_group(now, (groups[0], None), &payload, 1));
+    assert_eq!(sent, Some(Ok(())));
+    let has_ended = |world: &World| {
+        let is_end = |notice: &Notice| matches!(notice, Notice::GroupSent { missing, .. } if missing.len() == 1);
+        world.notices.iter().any(|(_, notice)| is_end(notice))
+    };
+    assert!(world.run_until(Duration::from_secs(3), has_ended));
+}
+
+#[test]
+fn a_member_whose_message_comes_before_its_record_does_not_count_as_gone() {
+    let mut world = World::new(11, Config::new());
+    world.start_many(2);
+    assert!(world.run_until(LONG, World::is_whole));
+    let groups = [join(&mut world, 0), join_when_cut_off(&mut world)];
+    let payload = [b"first"[..].into()];
+    world.network.heal();
+    world.command(1, |engine, now| engine.post_to_group(now, groups[1], &payload));
+    world.network.partition(&[0], &[1]);
+    world.run(Duration::from_millis(500));
+    assert_eq!(received(&world).len(), 1, "the datagram was on its way");
+    assert_eq!(members(&world, 0, groups[0]), 2);
+}
+
+/// Lets node 1 learn of the group of node 0, and join it unnoticed.
+fn join_when_cut_off(world: &mut World) -> u64 {
+    world.run(Duration::from_secs(1));
+    world.network.partition(&[0], &[1]);
+    let group = join(world, 1);
+    world.run(Duration::from_millis(1));
+    group
+}
+
+#[test]
+fn the_first_connection_does_not_wait_for_the_ping_time() {
+    let (mut world, groups) = chat(10, 2);
+    let slow = Duration::from_millis(100);
+    world.network.delay = Delay::Uniform(slow, slow * 2);
+    world.run(LONG * 3);
+    let payload = [b"short"[..].into()];
+    world.command(0, |engine, now| engine.send_to_group(now, (groups[0], None), &payload, 1));
+    world.run(Duration::from_millis(50));
+    let sizes = world.engine(0).map(|engine| engine.sizes()).unwrap();
+    let connections = sizes.into_iter().find(|size| size.name == "connections of groups").unwrap();
+    assert_eq!(connections.now, 1, "only a connection reports that a program has no room");
 }
 
 /// A program whose state is a set of letters, in the group "cache".

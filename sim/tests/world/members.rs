@@ -143,6 +143,9 @@ fn the_checkers_detect_calls_that_wait() {
     assert_eq!(found(&arrives), waits, "it never ends");
     let sent = [(101, A, What::Sent { number: 1, confirmed: vec![B] })];
     assert_eq!(found(&[&arrives[..], &sent].concat()), waits, "it takes a second");
+    let full = |second| [(second, A, What::FillsQueue)];
+    assert!(found(&[&arrives[..], &full(100), &sent].concat()).is_empty(), "64 MiB wait");
+    assert_eq!(found(&[&full(99)[..], &arrives, &sent].concat()), waits, "they waited earlier");
     let asks = (100, A, What::Asks { number: 1, to: B });
     let answer = |error| (101, A, What::IsAnswered { number: 1, error });
     assert!(found(&[asks.clone(), answer(None)]).is_empty());
@@ -159,11 +162,20 @@ fn the_checkers_detect_a_lost_state() {
     let newcomer = |what| (110, (3, 1), what);
     let joins = [newcomer(What::Joins), newcomer(What::IsReady)];
     assert_eq!(found(&[&all[..], &joins].concat()), survives, "the newcomer lacks an entry");
+    let leave = [A, B, (2, 1)].map(|by| (105, by, What::Leaves));
+    assert!(found(&[&all[..], &leave, &joins].concat()).is_empty(), "nobody can give it the state");
     let complete =
         [newcomer(What::Joins), newcomer(What::Stores(vec![7])), newcomer(What::IsReady)];
     assert!(found(&[&all[..], &complete].concat()).is_empty());
     let leaves = [stores(A), (101, A, What::Leaves), (102, A, What::Ends { has_left: true })];
     assert_eq!(found(&leaves), survives, "the only member with an entry leaves");
+    let handled = |second| {
+        let arrives = [(100, A, sends(7)), (100, B, receives(7)), (second, B, handles(7))];
+        let leaves = [(110, A, What::Leaves), (111, A, What::Ends { has_left: true })];
+        found(&[&[stores(A)][..], &arrives, &leaves].concat())
+    };
+    assert_eq!(handled(100), survives, "its message was handled in time");
+    assert!(handled(105).is_empty(), "its message was handled late");
     let waits = [newcomer(What::Joins), (200, A, What::Stores(vec![7]))];
     assert_eq!(found(&waits), survives, "the newcomer never gets ready");
 }
@@ -175,6 +187,11 @@ fn the_checkers_detect_lost_broadcasts() {
     assert_eq!(found(&one), every);
     assert!(found(&[&one[..], &[(101, (2, 1), What::Hears(1))][..]].concat()).is_empty());
     assert_eq!(found(&[(100, B, What::LaggedInCluster)]), every);
+    let cut = |by| [(90, by, What::IsCutOff(true)), (100, by, What::IsCutOff(false))];
+    let told = |second| [(second, B, What::LaggedInCluster)];
+    assert_eq!(found(&[&cut(A)[..], &told(101)].concat()), every, "one member was cut off");
+    assert!(found(&[&cut(A)[..], &cut((2, 1)), &told(101)].concat()).is_empty());
+    assert_eq!(found(&[&cut(A)[..], &cut((2, 1)), &told(200)].concat()), every, "long ago");
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Every member of the cluster gets every broadcast, or learns that it has missed some. Only members
-//! that were cut off miss any.
+//! that were cut off miss any. After a partition with several members on each side, that holds for both
+//! sides.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -11,6 +12,8 @@ use crate::swarm_groups::deeds::{Deed, Facts, Process, What};
 
 /// Time after which all members know a process that has started.
 const KNOWN: Duration = Duration::from_secs(5);
+/// Time after the end of a cut in which the other side can report it.
+const REPORTED: Duration = Duration::from_secs(60);
 
 struct Broadcast {
     from: Process,
@@ -23,6 +26,18 @@ pub(super) struct Broadcasts {
     sent: BTreeMap<u64, Broadcast>,
     /// When each program last learned that it has missed events.
     lagged: BTreeMap<Process, Time>,
+    /// When the last cut or pause of each process began or ended.
+    cuts: BTreeMap<Process, Time>,
+}
+
+impl Broadcasts {
+    /// Returns whether several processes are cut off, or were so recently.
+    fn was_partitioned(&self, facts: &Facts) -> bool {
+        let is_cut_off = |by: Process| facts.life(by).is_some_and(|life| life.is_cut_off);
+        let cut =
+            self.cuts.iter().filter(|(by, at)| is_cut_off(**by) || facts.now < **at + REPORTED);
+        cut.count() >= 2
+    }
 }
 
 impl Promise for Broadcasts {
@@ -52,9 +67,12 @@ impl Promise for Broadcasts {
             let is_safe = |it: &Broadcast| it.from != by || it.at + limits::BROADCAST_KEPT < at;
             self.sent.retain(|_, sent| is_safe(sent));
         }
+        if let What::IsCutOff(_) = deed.what {
+            self.cuts.insert(by, at);
+        }
         if let What::LaggedInCluster = deed.what {
             self.lagged.insert(by, at);
-            if !facts.had_trouble(by) {
+            if !facts.had_trouble(by) && !self.was_partitioned(facts) {
                 return Err("it is told that it has missed events, and was never cut off".into());
             }
         }

@@ -11,6 +11,8 @@ use crate::swarm_groups::deeds::{Deed, Facts, Process, What};
 /// Maximum duration of a call in a group without other faults than programs that do not read. Without
 /// these, it takes up to 50 ms in the simulated network.
 const LONGEST: Duration = Duration::from_millis(150);
+/// The same if 64 MiB wait for a member. Its program counts as slow until it has read nothing for a second.
+const LONGEST_IF_FULL: Duration = Duration::from_millis(1150);
 /// Maximum duration of a call of a member that can reach others. A paused process is DEAD by then.
 const LONGEST_OF_ALL: Duration = Duration::from_secs(20);
 
@@ -21,6 +23,8 @@ const PACE_MICROS: u64 = 1_000_000;
 pub(super) struct Delays {
     /// The calls that wait, by the number of their message.
     waiting: BTreeMap<u64, (Process, Time)>,
+    /// When each program last sent a message to a queue that may have been full.
+    full: BTreeMap<Process, Time>,
     /// When each program last had room for a message.
     taken: BTreeMap<Process, Time>,
 }
@@ -43,6 +47,9 @@ impl Promise for Delays {
         if let What::Sends { number, is_awaited: true, .. } = deed.what {
             self.waiting.insert(number, (deed.by, deed.at));
         }
+        if let What::FillsQueue = deed.what {
+            self.full.insert(deed.by, deed.at);
+        }
         if let What::Receives { .. } = deed.what {
             self.taken.insert(deed.by, deed.at);
         }
@@ -54,7 +61,9 @@ impl Promise for Delays {
         let is_calm = facts.is_calm_since(began) && !facts.is_lossy;
         let is_late = took > LONGEST && is_calm
             || took > LONGEST_OF_ALL && !facts.had_trouble_since(deed.by, began);
-        if is_late && !self.has_slow_reader(facts, began) {
+        let is_full =
+            took <= LONGEST_IF_FULL && self.full.get(&deed.by).is_some_and(|at| *at >= began);
+        if is_late && !is_full && !self.has_slow_reader(facts, began) {
             return Err(format!("the call for message {number} took {took:?}"));
         }
         Ok(())

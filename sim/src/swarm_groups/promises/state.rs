@@ -1,14 +1,19 @@
 //! A program is ready only when it has the state of the group, and the state survives while members
-//! are replaced.
+//! are replaced. An entry can only be lost if it did not reach all members in time: those that have it may
+//! leave before they exchange their state again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
+
+use seafoam_proto::Time;
 
 use super::Promise;
 use crate::swarm_groups::deeds::{Deed, Facts, Process, What};
 
 /// Time in which a newcomer must be ready: the default timeout of `ready`.
 const PATIENCE: Duration = Duration::from_secs(30);
+/// Time within which a program that keeps up with its messages handles them.
+const TIMELY: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
 pub(super) struct State {
@@ -19,6 +24,10 @@ pub(super) struct State {
     common: BTreeMap<Process, BTreeSet<u64>>,
     /// What programs have left behind that left in order and undisturbed.
     left: BTreeSet<u64>,
+    /// When each entry was published.
+    published: BTreeMap<u64, Time>,
+    /// Entries that were published during a fault, or that a program has handled late.
+    late: BTreeSet<u64>,
 }
 
 impl State {
@@ -43,6 +52,17 @@ impl Promise for State {
         if let (What::Stores(numbers), Some(state)) = (&deed.what, self.states.get_mut(&by)) {
             state.extend(numbers);
         }
+        if let What::Sends { number, to: None, .. } = deed.what {
+            self.published.insert(number, deed.at);
+            if !facts.is_calm_since(deed.at) {
+                self.late.insert(number);
+            }
+        }
+        if let What::Handles { number } = deed.what
+            && self.published.get(&number).is_some_and(|at| *at + TIMELY < deed.at)
+        {
+            self.late.insert(number);
+        }
         if let What::Ends { has_left } = deed.what {
             self.ready.remove(&by);
             let state = self.states.remove(&by).unwrap_or_default();
@@ -62,7 +82,10 @@ impl Promise for State {
             let lacks = common.iter().filter(|it| state.is_none_or(|state| !state.contains(it)));
             let (count, all) = (lacks.count(), common.len());
             let since = facts.life(by).map(|life| life.since);
-            if count > 0 && since.is_some_and(|since| facts.is_calm_since(since)) {
+            // Members that leave before they have answered take their state with them.
+            let stays = |other: Process| facts.life(other).is_some_and(|it| it.leaves.is_none());
+            let has_source = self.ready.iter().any(|other| *other != by && stays(*other));
+            if count > 0 && has_source && since.is_some_and(|since| facts.is_calm_since(since)) {
                 return Err(format!("it is ready without {count} of {all} entries of the state"));
             }
         }
@@ -70,13 +93,14 @@ impl Promise for State {
     }
 
     fn conclude(&self, facts: &Facts) -> Vec<(usize, String)> {
+        let has_company = facts.running().count() > 1;
         let waiting = facts.running().filter(|(by, life)| {
-            let is_late = life.since + PATIENCE <= facts.now;
+            let is_late = has_company && life.since + PATIENCE <= facts.now;
             is_late && facts.is_well(*by) && !self.ready.contains(by)
         });
         let waiting = waiting.map(|(by, _)| (by.0, "it never gets ready".to_owned()));
         let has = |number: &&u64| self.states.values().any(|state| state.contains(*number));
-        let lost = self.left.iter().filter(|number| !has(number)).count();
+        let lost = self.left.difference(&self.late).filter(|number| !has(number)).count();
         let lost = (lost > 0 && !self.states.is_empty())
             .then(|| (0, format!("{lost} entries of the state are gone with members that left")));
         waiting.chain(lost).collect()
