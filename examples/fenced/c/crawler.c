@@ -94,6 +94,19 @@ static void crawl(const seafoam_group* group, seafoam_events* events, PGconn* da
   }
 }
 
+/* Leaves the group, and confirms that the work has ended, so that others get the feeds at once. */
+static void finish(const seafoam_group* group, seafoam_events* events) {
+  seafoam_error* error = NULL;
+  const seafoam_event* event = NULL;
+  seafoam_group_leave(group);
+  do {
+    must(seafoam_events_next(events, 10000, &event, &error), error);
+    if (seafoam_event_kind(event) == SEAFOAM_EVENT_WORK) {
+      must(seafoam_group_reply(group, seafoam_event_id(event), NULL, 0, &error), error);
+    }
+  } while (seafoam_event_kind(event) != SEAFOAM_EVENT_CLOSED);
+}
+
 int main(void) {
   signal(SIGTERM, end);
   signal(SIGINT, end);
@@ -113,6 +126,7 @@ int main(void) {
   must(seafoam_cluster_group(cluster, "crawler", false, &group, &events, &error), error);
   must(seafoam_group_share_exclusively(group, feeds, (size_t)count, 1, &error), error);
   crawl(group, events, database, feeds, count);
+  finish(group, events);
   must(seafoam_cluster_leave(cluster, 5000, &error), error);
   seafoam_events_free(events);
   seafoam_group_free(group);

@@ -79,6 +79,18 @@ static void crawl(seafoam::Group& group, const Database& database,
   }
 }
 
+/// Leaves the group, and confirms that the work has ended, so that others get the feeds at once.
+static void finish(seafoam::Group& group) {
+  group.leave();
+  while (const auto event = group.events().next()) {
+    if (event->kind() == seafoam::EventKind::work) {
+      group.reply(*event->id(), "");
+    } else if (event->kind() == seafoam::EventKind::closed) {
+      break;
+    }
+  }
+}
+
 int main() try {
   std::signal(SIGTERM, [](int) { is_ending = 1; });
   std::signal(SIGINT, [](int) { is_ending = 1; });
@@ -92,6 +104,7 @@ int main() try {
   seafoam::Group group = cluster.group("crawler");
   group.share_exclusively(feeds);
   crawl(group, database, feeds);
+  finish(group);
   cluster.leave();
 } catch (const std::exception& failure) {
   std::cerr << "crawler: " << failure.what() << '\n';

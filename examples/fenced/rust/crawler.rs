@@ -59,6 +59,19 @@ fn crawl(group: &Group, database: &mut Client, feeds: &[String], ending: &Atomic
     Ok(())
 }
 
+/// Leaves the group, and confirms that the work has ended, so that others get the feeds at once.
+fn finish(group: &Group) -> Outcome {
+    group.leave();
+    while let Some(event) = group.events().next_timeout(Duration::from_secs(10))? {
+        if let GroupEvent::Work { id, .. } = &*event {
+            group.reply(*id, b"")?;
+        } else if let GroupEvent::Closed { .. } = &*event {
+            break;
+        }
+    }
+    Ok(())
+}
+
 fn main() -> Outcome {
     let ending = Arc::new(AtomicBool::new(false));
     for signal in [SIGTERM, SIGINT] {
@@ -75,6 +88,7 @@ fn main() -> Outcome {
     let group = cluster.group("crawler")?;
     group.share_exclusively(&feeds, 1)?;
     crawl(&group, &mut database, &feeds, &ending)?;
+    finish(&group)?;
     cluster.leave(Duration::from_secs(5)).wait()?;
     Ok(())
 }
