@@ -254,7 +254,7 @@ func (g *Group) Reply(id uint64, payload []byte) error {
 //
 // With the ID of a StateEvent, it reports that this program could not merge or return a state: the
 // exchange has failed, and is repeated later. With that of a WorkEvent, it gives the keys of
-// ShareExclusively to other members.
+// this program to other members.
 //
 // Errors: ErrClosed.
 func (g *Group) Refuse(id uint64, reason string) error {

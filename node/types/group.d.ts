@@ -144,7 +144,7 @@ export interface Group {
   /**
    * Refuses to answer a request. The member that sent it gets the error `not_available`. With the `id` of a
    * `state` event, reports that the exchange has failed, so that it is repeated later. With that of a `work`
-   * event, gives the keys of `shareExclusively` to other members.
+   * event, gives the keys of this program to other members.
    */
   refuse(id: number, reason: string): void
   /**

@@ -52,7 +52,7 @@ class GroupCalls:
 
         With the `id` of a StateEvent, it reports that this program could not merge or return a
         state: the exchange has failed, and is repeated later. With that of a WorkEvent, it gives
-        the keys of `share_exclusively` to other members.
+        the keys of this program to other members.
         """
         self._native.refuse(id, reason)
 
