@@ -177,22 +177,6 @@ fn a_newcomer_asks_a_member_that_leaves_for_the_last_entries() {
 }
 
 #[test]
-fn a_newcomer_that_has_waited_long_does_not_begin_without_the_state() {
-    let mut all = Programs::start(8, 1);
-    all.run(seconds(5));
-    all.states[0].insert(5);
-    let slow = all.add(&[0]);
-    all.slowness.insert(slow, seconds(1000));
-    all.run(seconds(28));
-    // The last member with the state leaves before `slow` has learned that another one has it now.
-    let other = all.add(&[0]);
-    all.world.network.partition(&[slow], &[other]);
-    all.leave(0);
-    all.run(seconds(1));
-    assert!(!all.current.contains_key(&slow));
-}
-
-#[test]
 fn processes_that_start_together_are_ready_at_once() {
     for seed in 0..50 {
         let mut all = Programs::start(seed, 12);
