@@ -31,9 +31,12 @@ const (
 	KeyLeaderPriority                   = "leader_priority"
 	KeyPreferDatacenters                = "prefer_datacenters"
 	KeyLeaderLeaseMillis                = "leader_lease_millis"
+	KeyLastWill                         = "last_will"
+	KeyLastWillAwaitsChildren           = "last_will_awaits_children"
 	KeyStateDir                         = "state_dir"
 	KeyKeys                             = "keys"
 	KeyKeysFile                         = "keys_file"
+	KeyWorkTimeoutMillis                = "work_timeout_millis"
 	KeyInsecure                         = "insecure"
 	KeyTags                             = "tags"
 	KeyEventCapacity                    = "event_capacity"
@@ -74,9 +77,12 @@ const (
 	EnvLeaderPriority                   = "SEAFOAM_LEADER_PRIORITY"
 	EnvPreferDatacenters                = "SEAFOAM_PREFER_DATACENTERS"
 	EnvLeaderLeaseMillis                = "SEAFOAM_LEADER_LEASE_MILLIS"
+	EnvLastWill                         = "SEAFOAM_LAST_WILL"
+	EnvLastWillAwaitsChildren           = "SEAFOAM_LAST_WILL_AWAITS_CHILDREN"
 	EnvStateDir                         = "SEAFOAM_STATE_DIR"
 	EnvKeys                             = "SEAFOAM_KEYS"
 	EnvKeysFile                         = "SEAFOAM_KEYS_FILE"
+	EnvWorkTimeoutMillis                = "SEAFOAM_WORK_TIMEOUT_MILLIS"
 	EnvInsecure                         = "SEAFOAM_INSECURE"
 	EnvTags                             = "SEAFOAM_TAGS"
 	EnvEventCapacity                    = "SEAFOAM_EVENT_CAPACITY"
@@ -117,9 +123,12 @@ const (
 	DefaultLeaderPriority                   = "0"
 	DefaultPreferDatacenters                = ""
 	DefaultLeaderLeaseMillis                = "3000"
+	DefaultLastWill                         = "true"
+	DefaultLastWillAwaitsChildren           = "false"
 	DefaultStateDir                         = ""
 	DefaultKeys                             = ""
 	DefaultKeysFile                         = ""
+	DefaultWorkTimeoutMillis                = "20000"
 	DefaultInsecure                         = "false"
 	DefaultTags                             = ""
 	DefaultEventCapacity                    = "1024"
@@ -186,9 +195,12 @@ var configKeys = []ConfigKey{
 	{"leader_priority", "SEAFOAM_LEADER_PRIORITY", "0", "a whole number from 0 to 255", true, true, false, "Candidates with a higher priority campaign first."},
 	{"prefer_datacenters", "SEAFOAM_PREFER_DATACENTERS", "", "a comma list of whole numbers from 0 to 254", false, true, false, "Datacenters in which the leader should run, in order of preference. Does not affect safety."},
 	{"leader_lease_millis", "SEAFOAM_LEADER_LEASE_MILLIS", "3000", "a whole number from 500 to 600000", false, true, false, "Duration of a leader's lease without renewal, in milliseconds."},
+	{"last_will", "SEAFOAM_LAST_WILL", "true", "true or false", false, true, false, "Let another member on this host report the end of this process, so that its leadership and exclusive work move at once, and do the same for others. Linux only."},
+	{"last_will_awaits_children", "SEAFOAM_LAST_WILL_AWAITS_CHILDREN", "false", "true or false", false, true, false, "Report the end of this process only when its child processes have ended too. They inherit a file descriptor for this."},
 	{"state_dir", "SEAFOAM_STATE_DIR", "", "a path", false, true, false, "Directory for what must survive a restart: addresses of members, learned lighthouses, and the highest term of a lighthouse. Not shared with another node."},
 	{"keys", "SEAFOAM_KEYS", "", "32-byte keys in base64 or hexadecimal with commas between", false, true, true, "Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown."},
 	{"keys_file", "SEAFOAM_KEYS_FILE", "", "a path", false, true, false, "File with one key a line, instead of `keys`. Only its owner may be able to read it (mode 0600)."},
+	{"work_timeout_millis", "SEAFOAM_WORK_TIMEOUT_MILLIS", "20000", "a whole number from 0 to 86400000", false, true, false, "Time after which a program that hangs loses its keys of exclusive work, in milliseconds: it does not look for events, or does not finish stopping its work on a key. 0 waits for ever."},
 	{"insecure", "SEAFOAM_INSECURE", "false", "true or false", false, true, false, "Allow listening on non-loopback addresses without a key."},
 	{"tags", "SEAFOAM_TAGS", "", "key=value pairs with commas between, 512 bytes at most", true, true, false, "Key and value pairs that all members see."},
 	{"event_capacity", "SEAFOAM_EVENT_CAPACITY", "1024", "a whole number from 1 to 1048576", false, true, false, "Number of events that wait for a slow reader, per subscription."},
@@ -337,6 +349,18 @@ func WithPreferDatacenters(values ...int) Option {
 // Takes a whole number from 500 to 600000; 3000 by default.
 func WithLeaderLeaseMillis(value int) Option { return With("leader_lease_millis", strconv.Itoa(value)) }
 
+// WithLastWill sets last_will. Let another member on this host report the end of this process, so that its leadership and exclusive work move at once, and do the same for others. Linux only.
+//
+// Takes true or false; true by default.
+func WithLastWill(value bool) Option { return With("last_will", strconv.FormatBool(value)) }
+
+// WithLastWillAwaitsChildren sets last_will_awaits_children. Report the end of this process only when its child processes have ended too. They inherit a file descriptor for this.
+//
+// Takes true or false; false by default.
+func WithLastWillAwaitsChildren(value bool) Option {
+	return With("last_will_awaits_children", strconv.FormatBool(value))
+}
+
 // WithStateDir sets state_dir. Directory for what must survive a restart: addresses of members, learned lighthouses, and the highest term of a lighthouse. Not shared with another node.
 //
 // Takes a path.
@@ -351,6 +375,11 @@ func WithKeys(values ...string) Option { return With("keys", joinTexts(values)) 
 //
 // Takes a path.
 func WithKeysFile(value string) Option { return With("keys_file", value) }
+
+// WithWorkTimeoutMillis sets work_timeout_millis. Time after which a program that hangs loses its keys of exclusive work, in milliseconds: it does not look for events, or does not finish stopping its work on a key. 0 waits for ever.
+//
+// Takes a whole number from 0 to 86400000; 20000 by default.
+func WithWorkTimeoutMillis(value int) Option { return With("work_timeout_millis", strconv.Itoa(value)) }
 
 // WithInsecure sets insecure. Allow listening on non-loopback addresses without a key.
 //

@@ -174,6 +174,12 @@ type Stats struct {
 	GroupMembersStuck uint64
 	// Messages and other events of groups that this program failed to handle. A counter.
 	GroupFailures uint64
+	// 1 while another member on this host keeps the last will of this node, otherwise 0. A gauge.
+	WillDeposited uint64
+	// Last wills that this node sent, because a process on its host had ended. A counter.
+	WillsExecuted uint64
+	// Last wills ignored: malformed, not authentic, or too many. A counter.
+	WillsRefused uint64
 }
 
 var statsRows = []statsRow{
@@ -262,4 +268,7 @@ var statsRows = []statsRow{
 	{StatsRow{"group_messages_missed", "Messages that members of groups missed, because their programs did not read or they were cut off.", true}, func(s *Stats) *uint64 { return &s.GroupMessagesMissed }},
 	{StatsRow{"group_members_stuck", "Members of this node's groups whose programs have not read for a second although messages wait.", false}, func(s *Stats) *uint64 { return &s.GroupMembersStuck }},
 	{StatsRow{"group_failures", "Messages and other events of groups that this program failed to handle.", true}, func(s *Stats) *uint64 { return &s.GroupFailures }},
+	{StatsRow{"will_deposited", "1 while another member on this host keeps the last will of this node, otherwise 0.", false}, func(s *Stats) *uint64 { return &s.WillDeposited }},
+	{StatsRow{"wills_executed", "Last wills that this node sent, because a process on its host had ended.", true}, func(s *Stats) *uint64 { return &s.WillsExecuted }},
+	{StatsRow{"wills_refused", "Last wills ignored: malformed, not authentic, or too many.", true}, func(s *Stats) *uint64 { return &s.WillsRefused }},
 }

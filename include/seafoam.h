@@ -504,6 +504,22 @@ enum {
 #define SEAFOAM_DEFAULT_LEADER_LEASE_MILLIS "3000"
 
 /**
+ * Let another member on this host report the end of this process, so that its leadership and exclusive work move at once, and do the same for others. Linux only.
+ * Takes true or false; fixed at start.
+ */
+#define SEAFOAM_KEY_LAST_WILL "last_will"
+#define SEAFOAM_ENV_LAST_WILL "SEAFOAM_LAST_WILL"
+#define SEAFOAM_DEFAULT_LAST_WILL "true"
+
+/**
+ * Report the end of this process only when its child processes have ended too. They inherit a file descriptor for this.
+ * Takes true or false; fixed at start.
+ */
+#define SEAFOAM_KEY_LAST_WILL_AWAITS_CHILDREN "last_will_awaits_children"
+#define SEAFOAM_ENV_LAST_WILL_AWAITS_CHILDREN "SEAFOAM_LAST_WILL_AWAITS_CHILDREN"
+#define SEAFOAM_DEFAULT_LAST_WILL_AWAITS_CHILDREN "false"
+
+/**
  * Directory for what must survive a restart: addresses of members, learned lighthouses, and the highest term of a lighthouse. Not shared with another node.
  * Takes a path; fixed at start.
  */
@@ -526,6 +542,14 @@ enum {
 #define SEAFOAM_KEY_KEYS_FILE "keys_file"
 #define SEAFOAM_ENV_KEYS_FILE "SEAFOAM_KEYS_FILE"
 #define SEAFOAM_DEFAULT_KEYS_FILE ""
+
+/**
+ * Time after which a program that hangs loses its keys of exclusive work, in milliseconds: it does not look for events, or does not finish stopping its work on a key. 0 waits for ever.
+ * Takes a whole number from 0 to 86400000; fixed at start.
+ */
+#define SEAFOAM_KEY_WORK_TIMEOUT_MILLIS "work_timeout_millis"
+#define SEAFOAM_ENV_WORK_TIMEOUT_MILLIS "SEAFOAM_WORK_TIMEOUT_MILLIS"
+#define SEAFOAM_DEFAULT_WORK_TIMEOUT_MILLIS "20000"
 
 /**
  * Allow listening on non-loopback addresses without a key.
@@ -2226,8 +2250,22 @@ seafoam_code seafoam_group_share_exclusively(const seafoam_group *group,
                                              seafoam_error **error);
 
 /**
- * Returns the number to send with writes about a key of exclusive work, or 0 if this program must not
- * work on the key at this moment. Each later worker of the key has a higher number.
+ * Gets the fencing token to send with writes about a key of exclusive work, or 0 if this program
+ * must not work on the key at this moment. Each later worker of the key has a higher token. Tokens
+ * are below 2^53, so a double holds them exactly.
+ *
+ * Threads: any.
+ * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_group_token(const seafoam_group *group,
+                                 const char *key,
+                                 uint64_t *token,
+                                 seafoam_error **error);
+
+/**
+ * Gets a fencing token of 63 bits, for stores that already have such numbers. Otherwise like
+ * `seafoam_group_token`, whose result is this number divided by 2048, rounded down. Do not mix the
+ * two in one store.
  *
  * Threads: any.
  * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
@@ -3226,6 +3264,127 @@ seafoam_code seafoam_cluster_on_event(const seafoam_cluster *cluster,
  * Threads: any.
  */
 void seafoam_callback_remove(seafoam_callback *callback);
+
+/**
+ * Claims a name of 1 to 1024 bytes. `*won` is true for the first caller in the cluster, and false
+ * for all others while the claim is remembered. Two calls in one process are two callers.
+ *
+ * `remember_millis` is the time for which the name stays claimed if this call wins: 1 s to 3650
+ * days, or 0 for the default of 35 days. The name also stays claimed if the winner crashes.
+ *
+ * With lighthouses, a majority of them decides. Without them, the healthy members decide, and each
+ * side of a network partition can have a winner.
+ *
+ * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
+ * Errors: `SEAFOAM_TIMEOUT` after `timeout_millis` (a negative value waits without limit),
+ * `SEAFOAM_INVALID_CONFIG` for a name or a time that is not accepted, `SEAFOAM_BUSY` if too many
+ * claims are remembered or undecided, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. A call that fails has
+ * not won, and can be repeated.
+ */
+seafoam_code seafoam_cluster_claim(const seafoam_cluster *cluster,
+                                   const char *name,
+                                   uint64_t remember_millis,
+                                   int64_t timeout_millis,
+                                   bool *won,
+                                   seafoam_error **error);
+
+/**
+ * Waits until this node leads a job in a term higher than `after_term`, and gets its permit.
+ * Otherwise like `seafoam_cluster_leadership`.
+ *
+ * A job is a named leadership: at most one node leads each job, independently of other jobs and of
+ * the lead of the cluster. `job` has 1 to 64 letters, digits and `._:/@-`. The node asks for the
+ * job while this call waits, and keeps it until `seafoam_cluster_job_leadership_resign`. The terms
+ * of a job are below 2^53, and are not comparable with those of other jobs.
+ *
+ * Ownership: `remaining_millis` and `quality` can be NULL.
+ * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
+ * Errors: `SEAFOAM_TIMEOUT` after `timeout_millis` (a negative value waits without limit).
+ * `SEAFOAM_INVALID_CONFIG` for a name that is not accepted. `SEAFOAM_NOT_VALID`, at once, if the
+ * cluster can never elect a leader. `SEAFOAM_BUSY` if this node has too many jobs or 1024 calls
+ * wait for this one, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_cluster_job_leadership(const seafoam_cluster *cluster,
+                                            const char *job,
+                                            uint64_t after_term,
+                                            int64_t timeout_millis,
+                                            uint64_t *term,
+                                            uint64_t *remaining_millis,
+                                            seafoam_quality *quality,
+                                            seafoam_error **error);
+
+/**
+ * Waits until this node no longer leads a job in `term`. Returns at once if it does not lead the
+ * job in that term now, and returns `SEAFOAM_OK` also when the cluster closes.
+ *
+ * Threads: any.
+ * Errors: `SEAFOAM_TIMEOUT` if this node still leads the job after `timeout_millis` (a negative
+ * value waits without limit), `SEAFOAM_INVALID_CONFIG` for a name that is not accepted,
+ * `SEAFOAM_BUSY` if 1024 calls wait for this job, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_cluster_job_leadership_lost(const seafoam_cluster *cluster,
+                                                 const char *job,
+                                                 uint64_t term,
+                                                 int64_t timeout_millis,
+                                                 seafoam_error **error);
+
+/**
+ * Gives a job back if this node leads it in `term`, or has just lost that tenure. Call it when the
+ * work has stopped, because another node can begin at once. Does not wait.
+ *
+ * Threads: any.
+ * Errors: `SEAFOAM_INVALID_CONFIG` for a name that is not accepted, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_cluster_job_leadership_resign(const seafoam_cluster *cluster,
+                                                   const char *job,
+                                                   uint64_t term,
+                                                   seafoam_error **error);
+
+/**
+ * Calls `elected` when this node gets a job, and `lost` with the term when that tenure ends.
+ * Otherwise like `seafoam_cluster_on_leadership`.
+ *
+ * Removal of the callbacks does not end a tenure: call `seafoam_cluster_job_leadership_resign`
+ * when the work has stopped.
+ *
+ * Ownership: as for `seafoam_cluster_on_leadership`.
+ * Threads: any.
+ * Errors: those of `seafoam_cluster_on_leadership`, and `SEAFOAM_INVALID_CONFIG` for a name that
+ * is not accepted.
+ */
+seafoam_code seafoam_cluster_job_on_leadership(const seafoam_cluster *cluster,
+                                               const char *job,
+                                               seafoam_elected_function elected,
+                                               seafoam_lost_function lost,
+                                               void *user_data,
+                                               seafoam_drop drop,
+                                               seafoam_callback **callback,
+                                               seafoam_error **error);
+
+/**
+ * Returns whether this node leads a job at this instant. Each call reads the clock. Returns false
+ * for NULL, for a name that is not accepted, after `seafoam_cluster_close`, and in a forked child
+ * process.
+ *
+ * Threads: any.
+ */
+bool seafoam_cluster_job_is_leader(const seafoam_cluster *cluster, const char *job);
+
+/**
+ * Gets this node's permit for a job at this instant. Otherwise like `seafoam_cluster_lease`.
+ *
+ * Ownership: `term`, `remaining_millis` and `quality` can be NULL.
+ * Threads: any.
+ * Errors: `SEAFOAM_INVALID_CONFIG` for a name that is not accepted, `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_cluster_job_lease(const seafoam_cluster *cluster,
+                                       const char *job,
+                                       bool *held,
+                                       uint64_t *term,
+                                       uint64_t *remaining_millis,
+                                       seafoam_quality *quality,
+                                       seafoam_error **error);
 
 /**
  * Waits until this node leads in a term higher than `after_term`, and gets its lease, as

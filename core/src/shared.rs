@@ -12,7 +12,7 @@ use tokio::sync::{Notify, Semaphore};
 
 use crate::api::config::Settings;
 use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::event::GroupEvent;
+use crate::api::event::{Event, GroupEvent};
 use crate::api::label::Label;
 use crate::api::lighthouses::ValidityRule;
 use crate::api::node::Node;
@@ -372,52 +372,9 @@ impl Shared {
         }
         let mut events = Vec::new();
         while let Some(next) = notice {
-            match next {
-                Notice::Event(event) => {
-                    output.changed |= view.note(&event);
-                    events.push(event);
-                }
-                Notice::Pong { ticket, millis } => output.pongs.push((ticket, millis)),
-                Notice::Sent { ticket, acknowledged } => output.sent.push((ticket, acknowledged)),
-                Notice::Keys { ticket, outcome } => output.reports.push((ticket, outcome)),
-                Notice::Work { ticket, report } => output.work.push((ticket, *report)),
-                Notice::Receipt { ticket, index, confirmed, missing } => {
-                    let label = Label::new(self.advertised(), index);
-                    output.receipts.push((ticket, Receipt { label, confirmed, missing }));
-                }
-                Notice::Group { group, event } => {
-                    output.changed |= matches!(event, GroupEvent::Member { .. });
-                    self.inboxes.publish(group, event);
-                }
-                Notice::GroupProbe { group } => self.inboxes.probe(group),
-                Notice::JobLease { job, lease } => {
-                    self.jobs.update(self.now(), &job, lease);
-                    output.changed = true;
-                }
-                Notice::GroupCurrent { group } => {
-                    self.inboxes.note_current(group);
-                    output.changed = true;
-                }
-                Notice::GroupSent { ticket, number, confirmed, missing } => {
-                    let label = Label::new(self.advertised(), number);
-                    output.group_sent.push((ticket, Receipt { label, confirmed, missing }));
-                }
-                Notice::GroupAnswer { ticket, event, is_last } => {
-                    output.answers.push((ticket, event, is_last));
-                }
-                Notice::Lease(lease) => {
-                    output.late |= !self.leases.update(lease);
-                    output.changed = true;
-                }
-                Notice::Resigned { ticket, done } => output.resigned.push((ticket, done)),
-                Notice::Left => output.left = true,
-                Notice::Lighthouses { lighthouses } => output.lighthouses = Some(lighthouses),
-                Notice::NameTaken { other, at_once } => {
-                    let grace = if at_once { REFUSAL_GRACE } else { CONFLICT_GRACE };
-                    output.name_taken = Some((other, grace));
-                }
-                Notice::Log(level, text) if is_logged(level) => crate::log::write(level, text),
-                Notice::Log(..) => {}
+            if let Some(event) = self.apply_notice(next, &mut output) {
+                output.changed |= view.note(&event);
+                events.push(event);
             }
             notice = engine.poll_notice();
         }
@@ -430,6 +387,55 @@ impl Shared {
             self.hub.publish(events);
         }
         output
+    }
+
+    /// Applies a notice of the engine, or adds it to `output`. Returns it if it is an event of the cluster.
+    fn apply_notice(&self, notice: Notice, output: &mut EngineOutput) -> Option<Event> {
+        match notice {
+            Notice::Event(event) => return Some(event),
+            Notice::Pong { ticket, millis } => output.pongs.push((ticket, millis)),
+            Notice::Sent { ticket, acknowledged } => output.sent.push((ticket, acknowledged)),
+            Notice::Keys { ticket, outcome } => output.reports.push((ticket, outcome)),
+            Notice::Work { ticket, report } => output.work.push((ticket, *report)),
+            Notice::Receipt { ticket, index, confirmed, missing } => {
+                let label = Label::new(self.advertised(), index);
+                output.receipts.push((ticket, Receipt { label, confirmed, missing }));
+            }
+            Notice::Group { group, event } => {
+                output.changed |= matches!(event, GroupEvent::Member { .. });
+                self.inboxes.publish(group, event);
+            }
+            Notice::GroupProbe { group } => self.inboxes.probe(group),
+            Notice::JobLease { job, lease } => {
+                self.jobs.update(self.now(), &job, lease);
+                output.changed = true;
+            }
+            Notice::GroupCurrent { group } => {
+                self.inboxes.note_current(group);
+                output.changed = true;
+            }
+            Notice::GroupSent { ticket, number, confirmed, missing } => {
+                let label = Label::new(self.advertised(), number);
+                output.group_sent.push((ticket, Receipt { label, confirmed, missing }));
+            }
+            Notice::GroupAnswer { ticket, event, is_last } => {
+                output.answers.push((ticket, event, is_last));
+            }
+            Notice::Lease(lease) => {
+                output.late |= !self.leases.update(lease);
+                output.changed = true;
+            }
+            Notice::Resigned { ticket, done } => output.resigned.push((ticket, done)),
+            Notice::Left => output.left = true,
+            Notice::Lighthouses { lighthouses } => output.lighthouses = Some(lighthouses),
+            Notice::NameTaken { other, at_once } => {
+                let grace = if at_once { REFUSAL_GRACE } else { CONFLICT_GRACE };
+                output.name_taken = Some((other, grace));
+            }
+            Notice::Log(level, text) if is_logged(level) => crate::log::write(level, text),
+            Notice::Log(..) => {}
+        }
+        None
     }
 
     /// Delivers results to waiting calls. Must run without the engine's lock.

@@ -176,6 +176,20 @@ public:
     return self().set("leader_lease_millis", std::to_string(value));
   }
 
+  /// Let another member on this host report the end of this process, so that its leadership and
+  /// exclusive work move at once, and do the same for others. Linux only.
+  /// Takes true or false; default `true`; fixed at start.
+  Self& last_will(detail::Flag value) {
+    return self().set("last_will", value.text());
+  }
+
+  /// Report the end of this process only when its child processes have ended too. They inherit a
+  /// file descriptor for this.
+  /// Takes true or false; default `false`; fixed at start.
+  Self& last_will_awaits_children(detail::Flag value) {
+    return self().set("last_will_awaits_children", value.text());
+  }
+
   /// Directory for what must survive a restart: addresses of members, learned lighthouses, and the
   /// highest term of a lighthouse. Not shared with another node.
   /// Takes a path; no default; fixed at start.
@@ -195,6 +209,13 @@ public:
   /// Takes a path; no default; fixed at start.
   Self& keys_file(std::string_view value) {
     return self().set("keys_file", value);
+  }
+
+  /// Time after which a program that hangs loses its keys of exclusive work, in milliseconds: it
+  /// does not look for events, or does not finish stopping its work on a key. 0 waits for ever.
+  /// Takes a whole number from 0 to 86400000; default `20000`; fixed at start.
+  Self& work_timeout_millis(std::int64_t value) {
+    return self().set("work_timeout_millis", std::to_string(value));
   }
 
   /// Allow listening on non-loopback addresses without a key.

@@ -96,6 +96,7 @@ pub struct WorkState {
 
 /// A step of the model.
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[allow(clippy::large_enum_variant)] // steps are not stored
 pub enum WorkStep {
     /// Time passes.
     Tick,
@@ -174,7 +175,7 @@ impl Model for Work {
                 }
             }
             WorkStep::NextLeader => {
-                (state.term, state.leader) = (SECOND_TERM, self.successor(last)?)
+                (state.term, state.leader) = (SECOND_TERM, self.successor(last)?);
             }
             WorkStep::Ask(place, term) => self.ask(&mut state, place, term),
             WorkStep::Question(place, ask) => {

@@ -241,7 +241,7 @@ impl SimCluster {
     }
 
     fn log(&self, py: Python<'_>, node: &str) -> PyResult<Vec<String>> {
-        let line = |(level, text)| format!("{level}: {text}");
+        let line = |(level, text): (seafoam::LogLevel, &str)| format!("{level}: {text}");
         self.call(py, |cluster| Ok(cluster.log(node)?.into_iter().map(line).collect()))
     }
 

@@ -175,22 +175,7 @@ impl World {
     }
 
     fn handle(&mut self, node: usize, arrival: Arrival) {
-        let whose = match arrival {
-            Arrival::Datagram { from, .. } => from,
-            Arrival::Request { .. }
-            | Arrival::Answer { .. }
-            | Arrival::Knock { .. }
-            | Arrival::KnockAccepted { .. }
-            | Arrival::Knocked { .. }
-            | Arrival::Unreachable
-            | Arrival::Persisted { .. }
-            | Arrival::ListPersisted { .. }
-            | Arrival::ClaimsWritten { .. }
-            | Arrival::Moved { .. }
-            | Arrival::Connection { .. }
-            | Arrival::Local { .. }
-            | Arrival::Contact { .. } => node,
-        };
+        let whose = if let Arrival::Datagram { from, .. } = arrival { from } else { node };
         let address = self.current_address(whose);
         let Some(host) = self.hosts.get_mut(node) else { return };
         let now = host.clock.at(self.now);
@@ -382,20 +367,15 @@ impl World {
                 Notice::Lighthouses { .. } => {}
             }
         }
-        if let Some(configuration) =
-            host.engine.as_ref().and_then(seafoam_proto::Engine::election_configuration)
+        if let Some(configuration) = host.engine.as_ref().and_then(|it| it.election_configuration())
         {
             host.note_configuration(configuration, self.now);
         }
         self.overhear(node, &transmits);
         self.note_leases(node, &leases);
         self.check_leader(node, &told_terms);
-        for what in told {
-            self.tell(node, what);
-        }
-        for transmit in transmits {
-            self.send(node, transmit);
-        }
+        told.into_iter().for_each(|what| self.tell(node, what));
+        transmits.into_iter().for_each(|transmit| self.send(node, transmit));
         if self.reads_at_once {
             self.act_for_program(node, &read, &stopped);
         }

@@ -133,10 +133,7 @@ async fn bring_up(
     };
     let multicast = settings.multicast_enabled.then(|| Multicast::join(&settings, me.address.ip()));
     let multicast = multicast.flatten().map(Arc::new);
-    let lighthouses = settings.lighthouse_entries();
-    let lighthouses = lighthouses.into_iter().filter(|entry| *entry.name != *me.name);
-    let hosts = settings.initial_hosts.iter().cloned();
-    let seeds: BTreeSet<_> = hosts.chain(lighthouses.map(|entry| entry.host)).collect();
+    let seeds = seeds_of(&settings, &me);
     let dialer = Arc::new(Dialer::new(settings.listen_ip, Arc::clone(&sockets.scope)));
     let follower = Follower::new(chosen, Arc::clone(&sockets.scope), multicast.clone());
     log_start(&settings, &me, listen);
@@ -186,6 +183,13 @@ async fn bring_up(
     let end = supervise(shared, thread, state.clone(), endpoint);
     engine_thread.spawn(log.mark_task(end));
     outcome
+}
+
+/// Returns the configured hosts and those of the other lighthouses.
+fn seeds_of(settings: &Settings, me: &LocalNode) -> BTreeSet<String> {
+    let lighthouses = settings.lighthouse_entries().into_iter();
+    let others = lighthouses.filter(|entry| *entry.name != *me.name).map(|entry| entry.host);
+    settings.initial_hosts.iter().cloned().chain(others).collect()
 }
 
 fn log_start(settings: &Settings, me: &LocalNode, listen: SocketAddr) {

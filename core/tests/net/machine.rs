@@ -9,8 +9,7 @@ use crate::net_support::*;
 fn nodes<const COUNT: usize>(names: [&str; COUNT]) -> [Cluster; COUNT] {
     let (cluster, mut seeds) = (cluster_name(), Vec::<String>::new());
     let nodes = names.map(|name| {
-        let known = seeds.iter().map(String::as_str);
-        let node = start(config(&cluster).name(name).initial_hosts(known));
+        let node = start(config(&cluster).name(name).initial_hosts(seeds.clone()));
         seeds.push(address(&node));
         node
     });
@@ -62,7 +61,7 @@ fn clusters_with_different_names_have_a_leader_each() {
 #[test]
 fn a_node_that_other_machines_can_reach_asks_for_lighthouses() {
     let config = config(&cluster_name()).name("a").advertise_address("127.0.0.1:7000");
-    let node = start(config.listen_ip(std::net::Ipv4Addr::UNSPECIFIED).insecure(true));
+    let node = start(config.listen_ip("0.0.0.0").insecure(true));
     let error = node.elected(0).wait().unwrap_err();
     assert_eq!(error.code(), ErrorCode::NotValid);
     assert!(error.message().contains("SEAFOAM_LIGHTHOUSES=a=127.0.0.1:7000 "), "{error}");

@@ -230,15 +230,15 @@ impl Engine {
             foreign_told: None,
             address_told: None,
         };
-        let mut member = Member::of(&record, now, engine.ctx.wall_millis(now));
-        member.tags = Tags::own(0, &settings.tags, "");
-        member.heard = Time::NEVER; // its own address always means the node itself
-        engine.ctx.members.insert(member);
-        engine.start(now);
+        engine.start(now, &record);
         engine
     }
 
-    fn start(&mut self, now: Time) {
+    fn start(&mut self, now: Time, record: &MemberRecord) {
+        let mut member = Member::of(record, now, self.ctx.wall_millis(now));
+        member.tags = Tags::own(0, &self.ctx.settings.tags, "");
+        member.heard = Time::NEVER; // its own address always means the node itself
+        self.ctx.members.insert(member);
         // A random delay keeps nodes that start together from probing at the same time.
         let phase = self.ctx.below(u64::from(self.ctx.settings.heartbeat_millis) * 1000);
         self.ctx.timers.arm(now + Duration::from_micros(phase), Timer::ProbeInterval);

@@ -38,7 +38,7 @@ pub(super) fn name_hash(name: &str) -> u64 {
 
 impl Note {
     /// Encodes the note of the tenure with this term. Times become durations from `now` on, rounded up.
-    pub(super) fn to_bytes(mut self, now: Time, term: u64) -> Vec<u8> {
+    pub(super) fn into_bytes(mut self, now: Time, term: u64) -> Vec<u8> {
         self.shorten();
         let ends = self.groups.iter().flat_map(|(_, holders)| holders).map(|(_, until)| *until);
         let longest = millis(ends.max().unwrap_or(now).since(now));
@@ -114,7 +114,7 @@ mod tests {
     }
 
     fn passed_on(groups: Vec<(u64, Holders)>) -> Note {
-        let bytes = Note { ready: NOW + Duration::from_micros(1500), groups }.to_bytes(NOW, 7);
+        let bytes = Note { ready: NOW + Duration::from_micros(1500), groups }.into_bytes(NOW, 7);
         assert!(bytes.len() <= MAX_BYTES);
         assert_eq!(Note::from_bytes(NOW, &bytes[..bytes.len() - 1]), None);
         Note::from_bytes(NOW, &bytes).expect("a note")

@@ -96,7 +96,7 @@ impl Leader {
 
     /// Returns the note for the next leader, if the tenure ends at this moment.
     pub(crate) fn note(&self, now: Time) -> Option<Vec<u8>> {
-        Some(self.permits(now)?.to_bytes(now, self.term()?))
+        Some(self.permits(now)?.into_bytes(now, self.term()?))
     }
 
     /// Returns a note that holds however late the process `me` ends.
@@ -106,12 +106,12 @@ impl Leader {
             holders.retain(|(id, _)| *id != me);
             holders.iter_mut().for_each(|(_, until)| *until = (*until).max(now + tenure.hold));
         }
-        Some(note.to_bytes(now, tenure.term))
+        Some(note.into_bytes(now, tenure.term))
     }
 
     /// Returns the note of a tenure in which nobody held a permit.
     pub(crate) fn empty_note() -> Vec<u8> {
-        Note::default().to_bytes(Time::ZERO, 0)
+        Note::default().into_bytes(Time::ZERO, 0)
     }
 
     fn permits(&self, now: Time) -> Option<Note> {

@@ -25,7 +25,7 @@ pub(crate) fn note_of(now: Time, workers: &[(u32, Permits)]) -> Vec<u8> {
             groups.entry(*name).or_default().push((*short_id, now + permits.hold));
         }
     }
-    Note { ready: now, groups: groups.into_iter().collect() }.to_bytes(now, 0)
+    Note { ready: now, groups: groups.into_iter().collect() }.into_bytes(now, 0)
 }
 
 impl Groups {

@@ -35,7 +35,7 @@ impl Groups {
                 ctx.timers.arm(until, Timer::GroupWork(id));
             }
             (Some(_), Some(Yielding::Stopping(event, _))) => {
-                group.on_yielded(ctx, now, (id, event))
+                group.on_yielded(ctx, now, (id, event));
             }
             (None, Some(_)) => {
                 group.yielding = None;

@@ -181,7 +181,7 @@ impl MachineLock {
         match holding.phase {
             Phase::Releasing { .. } => {}
             _ if !may_lead => {
-                self.release(ctx, 0, Some((LogLevel::Info, "it may not lead any more")))
+                self.release(ctx, 0, Some((LogLevel::Info, "it may not lead any more")));
             }
             Phase::Choosing { at, .. } if now < at => return at,
             Phase::Choosing { floor, .. } => {

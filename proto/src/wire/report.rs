@@ -164,7 +164,7 @@ impl Question {
 pub(crate) fn encode_answer(statements: impl IntoIterator<Item = Statement>) -> Vec<u8> {
     let mut out = Vec::new();
     // The last name whose facts are all in the answer, and their end.
-    let (mut whole, mut current): (Option<(Arc<str>, usize)>, Option<Arc<str>>) = (None, None);
+    let (mut whole, mut current) = (None::<(Arc<str>, usize)>, None::<Arc<str>>);
     for (name, fact) in statements {
         let start = out.len();
         if let Some(last) = current.replace(Arc::clone(&name)).filter(|last| *last != name) {

@@ -172,7 +172,7 @@ impl Tally {
         let is_member = |peer: &&Peer| names(&peer.groups).any(|group| group == &**name);
         let unanswered = self.silent_peers().filter(is_member).map(|peer| &peer.name).collect();
         let facts = GroupFacts::new(self.leader(&group.assigning), listers, unanswered);
-        let key = |(hash, holders): &(u64, &[(u64, &Arc<str>, Held)])| {
+        let key = |(hash, holders): &(u64, &[(u64, &_, Held)])| {
             let idle = holders.is_empty().then(|| facts.explain(*hash));
             let holders = holders.iter().map(|(_, member, held)| holder(member, *held)).collect();
             (KeyWork { key: Arc::default(), holders, idle }, (*hash, facts.member_with(*hash)))

@@ -1,5 +1,7 @@
 //! Exclusive work and jobs: one member at most works on a key, and hardly ever none.
 
+#![allow(clippy::expect_used)] // in the helpers of tests
+
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;

@@ -104,9 +104,9 @@ fn a_witness_that_ends_or_hangs_is_replaced() {
         let (mut world, leader) = led(2, config(), NODES);
         let first = world.witness_of(leader).unwrap();
         if hangs {
-            world.pause(first, LONG)
+            world.pause(first, LONG);
         } else {
-            world.crash(first)
+            world.crash(first);
         }
         world.run(2 * LONG);
         assert!(world.witness_of(leader).is_some_and(|second| second != first));

@@ -157,6 +157,7 @@ pub fn all() -> Vec<Case> {
     [messages(), election_messages(), members(), other_records(), super::claims::cases()].concat()
 }
 
+#[allow(clippy::too_many_lines)] // a table
 fn messages() -> Vec<Case> {
     let (from, to, sequence) = (1, 2, 9);
     let ack = |incarnation| Message::Ack { sequence, from, incarnation };
