@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
+import contextlib
 import itertools
 import os
+import re
 import signal
+import socket
 import uuid
 from pathlib import Path
 
 from machine import machine
 from program import run, until
 
-# Nothing that these tests wait for may take a lease.
+# With this lease, a test fails if anything that it waits for takes a lease.
 ENDLESS_LEASE = {"SEAFOAM_LEADER_LEASE_MILLIS": "600000"}
 SHORT_LEASE = {"SEAFOAM_LEADER_LEASE_MILLIS": "500"}
 
@@ -73,13 +76,35 @@ def test_keys_move_at_once_from_a_killed_worker_but_not_from_a_closed_node(tmp_p
 
 def test_the_command_of_a_killed_member_ends_before_the_next_one_starts(tmp_path: Path) -> None:
     for job in ([], ["--job=mailer"]):
-        with machine(tmp_path, **ENDLESS_LEASE) as made:
-            member = made.command(*job, "--grace=0.5", first="trap '' TERM")
+        with machine(tmp_path) as made:
+            # The command outlives the member by more than a successor waits before it starts a job.
+            member = made.command(*job, "--grace=0.8", first="trap '' TERM")
             first = made.latest()
             made.command(*job)
             made.kill(member)
             made.latest(after=first)
             assert made.overlaps() == []
+
+
+def lock_of(process: int) -> str:
+    """Return the name of the lock that a process holds."""
+    own = {path.resolve().name for path in Path(f"/proc/{process}/fd").iterdir()}
+    named = re.findall(r"(\d+) @(seafoam/\w+)$", Path("/proc/net/unix").read_text(), re.MULTILINE)
+    return str(next(name for inode, name in named if f"socket:[{inode}]" in own))
+
+
+def test_a_node_waits_and_logs_while_all_slots_are_taken(tmp_path: Path) -> None:
+    with machine(tmp_path) as made, contextlib.ExitStack() as slots:
+        holder = made.program("lead")
+        first, lock = made.latest(), lock_of(holder)
+        made.kill(holder)
+        for number in range(256):
+            slots.enter_context(socket.socket(socket.AF_UNIX)).bind(f"\0{lock}/{number}")
+        made.command()
+        until("a warning", lambda: "256 other nodes use it" in made.log.read_text())
+        assert made.latest().number == first.number
+        slots.close()
+        made.latest(after=first)
 
 
 def test_lead_needs_no_configuration_on_loopback() -> None:

@@ -238,6 +238,8 @@ impl Task<'_> {
                 self.holder = Some(link);
             } else {
                 inputs.push(MachineInput::HolderClosed);
+                // A child that the holder forked right after accepting `watch` keeps it open.
+                self.watch = None;
             }
         }
         // If the backlog was full, holders are missing after its last connection.
