@@ -24,8 +24,6 @@ from rig.relay import PORT, Relay
 
 HOSTS = ("a", "b", "c")
 LEASE_MILLIS = 1500
-# A permit lasts two leases.
-JOB_LEASE_MILLIS = LEASE_MILLIS // 2
 SECOND = 1_000_000_000
 WORKER = Path(__file__).with_name("worker.py")
 
@@ -74,7 +72,7 @@ class Hosts:
             f"--listen-port={PORT}",
             f"--advertise-address={self.relay.advertised(host)}",
             f"--lighthouses={voters}",
-            f"--leader-lease-millis={JOB_LEASE_MILLIS if self.job else LEASE_MILLIS}",
+            f"--leader-lease-millis={LEASE_MILLIS}",
             f"--state-dir={self.folder / host}",
             f"--admin-address={self.endpoint(host)}",
             *([f"--job={self.job}"] if self.job else []),

@@ -12,7 +12,7 @@ import time
 from pathlib import Path
 
 import pytest
-from hosts import HARMS, cut_off, hosts, repair, resigned
+from hosts import HARMS, hosts, repair, resigned
 from program import PROGRAM, environment, run, running, until
 
 
@@ -41,13 +41,6 @@ def test_a_command_may_finish_when_its_host_is_told_to_stop(tmp_path: Path) -> N
         guard = made.guard(second.host)
         made.processes[second.host].kill()
         os.kill(guard, signal.SIGKILL)
-
-
-def test_the_command_of_a_job_ends_before_its_permit(tmp_path: Path) -> None:
-    with hosts(tmp_path, "--stubborn", "--scatter", job="mailer") as made:
-        first = made.after(0)
-        cut_off(made, first.host)
-        assert made.after(first.term).host != first.host
 
 
 def only_voter() -> tuple[str, ...]:
@@ -116,12 +109,19 @@ def test_the_timeout_counts_again_after_a_loss_of_the_lead(tmp_path: Path) -> No
         assert process.poll() is None, log.read_text()
 
 
-def test_jobs_run_beside_the_leader_and_follow_its_shorter_lease(tmp_path: Path) -> None:
+def test_a_job_runs_beside_the_leader_and_ends_before_a_short_permit(tmp_path: Path) -> None:
     _, _, voters, _ = only_voter()
-    other = ("lead", "--listen-port=0", voters, "--leader-lease-millis=60000")
-    with running(*only_voter(), "--", "sleep", "60", log=tmp_path / "log"):
-        code, out, errors = run(*other, "--job=mailer", "--", "sh", "-c", "sleep 0.5; echo done")
-    assert (code, out, "instead of 15000 ms" in errors) == (0, "done\n", True), errors
+    words = ("lead", "--listen-port=0", voters, "--leader-lease-millis=60000", "--once")
+    command, log = ("--", "sh", "-c", "echo runs; exec sleep 60"), tmp_path / "job"
+    with (
+        running(*only_voter(), *command, log=tmp_path / "leader") as leader,
+        running(*words, "--job=mailer", *command, log=log) as job,
+    ):
+        until("both run", lambda: all("runs\n" in it.read_text() for it in tmp_path.iterdir()))
+        leader.kill()
+        assert job.wait(30) == 124
+    assert "instead of 15000 ms" in log.read_text()
+    assert re.search(r"the lease ends in [1-9]\d* ms", log.read_text()), log.read_text()
     code, _, errors = alone("--job=two words", "--", "true")
     assert (code, '"two words"' in errors) == (2, True)
 

@@ -155,6 +155,9 @@ proptest! {
     fn appended_fields_are_skipped(
         message in any_message(), record in any_record(), more in vec(any::<u8>(), 1..60),
     ) {
+        // These records have an optional last field, for which 0 means that it is absent.
+        let is_open = matches!(record, Record::Beacon { .. } | Record::LeaderAnnouncement(_));
+        let more = [&[0][..usize::from(is_open)], &more].concat();
         let plain = encode(&message, std::slice::from_ref(&record));
         let start = encode(&message, &[]).len();
         let mut bytes = plain[..start].to_vec();

@@ -135,6 +135,17 @@ pub fn any_record() -> impl Strategy<Value = Record> {
             sequence,
             age,
         }),
+        1 => (any::<(u32, u32, u32)>(), seafoam_proto::wire::BEACON_INTERVALS).prop_map(
+            |((lighthouse, sequence, age), interval)| {
+                Record::TimedBeacon { lighthouse, sequence, age, interval }
+            }
+        ),
+        1 => (any::<(u8, u64, u32, u32)>(), seafoam_proto::wire::ANNOUNCED_LEASES).prop_map(
+            |((scope, term, sequence, leader), lease)| {
+                let announcement = LeaderAnnouncement { scope, term, sequence, leader };
+                Record::TimedAnnouncement { announcement, lease }
+            }
+        ),
         1 => any::<(u8, u64, u32, u32)>().prop_map(|(scope, term, sequence, leader)| {
             Record::LeaderAnnouncement(LeaderAnnouncement { scope, term, sequence, leader })
         }),
