@@ -158,6 +158,18 @@ class Options(TypedDict, total=False):
 
     Environment: SEAFOAM_LEADER_LEASE_MILLIS. Default: 3000.
     """
+    last_will: bool | str | None
+    """Let another member on this host report the end of this process, so that its leadership and
+    exclusive work move at once, and do the same for others. Linux only.
+
+    Environment: SEAFOAM_LAST_WILL. Default: true.
+    """
+    last_will_awaits_children: bool | str | None
+    """Report the end of this process only when its child processes have ended too. They inherit a
+    file descriptor for this.
+
+    Environment: SEAFOAM_LAST_WILL_AWAITS_CHILDREN. Default: false.
+    """
     state_dir: PathLike[str] | str | None
     """Directory for what must survive a restart: addresses of members, learned lighthouses, and the
     highest term of a lighthouse. Not shared with another node.
@@ -175,6 +187,12 @@ class Options(TypedDict, total=False):
     0600).
 
     Environment: SEAFOAM_KEYS_FILE.
+    """
+    work_timeout_millis: int | str | None
+    """Time after which a program that hangs loses its keys of exclusive work, in milliseconds: it
+    does not look for events, or does not finish stopping its work on a key. 0 waits for ever.
+
+    Environment: SEAFOAM_WORK_TIMEOUT_MILLIS. Default: 20000.
     """
     insecure: bool | str | None
     """Allow listening on non-loopback addresses without a key.
