@@ -39,7 +39,7 @@ class KeyWork(NamedTuple):
 
 
 class JobWork(NamedTuple):
-    """One job."""
+    """One job, with its holder and its candidates."""
 
     holders: list[Holder]
     """The nodes that hold it, sorted by name."""
