@@ -98,7 +98,8 @@ fn prepare(mut config: Config) -> Outcome<(Config, Settings)> {
             .set("state_dir", folder.as_deref().and_then(|it| it.to_str()).ok_or_else(missing)?)?;
     }
     if !config.is_given("log_level") {
-        config = config.log_level(LogLevel::Warn);
+        // Cron sends all output by mail, and voters that come and go cause warnings every night.
+        config = config.log_level(LogLevel::Error);
     }
     if !has_voters(&settings) && settings.listen_ip.is_loopback() && !config.is_given("listen_port")
     {

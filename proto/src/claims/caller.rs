@@ -182,16 +182,13 @@ impl Claims {
         if let Some(remaining) = self.table.taken(now, call.key) {
             return self.lose(ctx, now, (caller, &call), remaining);
         }
-        let is_better = |rival: Bid| rival.caller < caller;
         let pause = if self.is_searching(ctx, now) {
             FIRST_PATIENCE
-        } else if call.began.is_some_and(|began| now.since(began) >= call.patience)
-            && self.tally(ctx, now, &call).rivals().any(is_better)
-        {
+        } else if self.must_yield(ctx, now, caller, &call) {
             self.report(ctx, now, (caller, &call), Duration::ZERO, false);
             call.began = None;
-            let pause = call.patience;
-            call.patience = (2 * pause).min(VOTE_VALID);
+            let pause = call.patience / 4;
+            call.patience = (2 * call.patience).min(VOTE_VALID);
             pause + Duration::from_micros(ctx.below(pause.as_micros() as u64))
         } else {
             self.ask(ctx, now, caller, &mut call);
@@ -201,6 +198,15 @@ impl Claims {
         };
         ctx.timers.arm(call.deadline.min(now + pause), Timer::Claim(caller));
         self.calls.calls.insert(caller, call);
+    }
+
+    /// Returns whether a caller with a lower number has a vote, and this attempt has failed or takes
+    /// long.
+    fn must_yield(&self, ctx: &Context, now: Time, caller: u64, call: &Call) -> bool {
+        let Some(began) = call.began else { return false };
+        let tally = self.tally(ctx, now, call);
+        tally.rivals().any(|rival| rival.caller < caller)
+            && (tally.rivals().count() >= tally.veto || now.since(began) >= call.patience)
     }
 
     /// Returns whether this node has no voters, and is too new to know the other members.

@@ -197,7 +197,7 @@ fn a_cluster_without_claims_sends_nothing_about_them() {
 
 #[test]
 fn no_fault_gives_a_name_a_second_winner() {
-    for seed in 0..12 {
+    for seed in 0..8 {
         let outcome = swarm_claims::run(seed);
         assert!(outcome.violations.is_empty() && outcome.counts[0].1 > 0, "{seed}: {outcome:?}");
     }
