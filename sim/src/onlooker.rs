@@ -95,6 +95,11 @@ impl Onlooker {
         }
     }
 
+    /// Notes that a process with a last will has really ended, which releases all of its rounds.
+    pub(crate) fn ended(&mut self, owner: Owner) {
+        self.released.insert(owner, u32::MAX);
+    }
+
     /// Checks that a lighthouse sends no promise or acceptance after it may have lost the record of
     /// a lease, until that lease has expired (S5).
     fn silent(&self, at: Moment, view: &ElectionView, lease: Duration) -> Option<String> {

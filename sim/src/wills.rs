@@ -64,6 +64,15 @@ impl World {
         host.local.name = host.engine.as_mut().and_then(|engine| engine.enable_wills(&place));
     }
 
+    /// Informs the observer of the election that a process is about to end, if it has a witness.
+    pub(crate) fn observe_end(&mut self, node: usize) {
+        let engine = self.witness_of(node).and(self.engine(node));
+        let view = engine.and_then(|engine| engine.election_view(self.now));
+        if let (Some(view), Some(onlooker)) = (view, &mut self.leaders.onlooker) {
+            onlooker.ended(view.owner);
+        }
+    }
+
     /// Closes the sockets of a process that has ended.
     pub(crate) fn close_local_sockets(&mut self, node: usize) {
         self.feign_end(node);

@@ -279,6 +279,7 @@ impl World {
     /// Kills the process of a node. Its sockets are closed, and the kernel of its host refuses
     /// connections.
     pub fn crash(&mut self, node: usize) {
+        self.observe_end(node);
         let Some(host) = self.hosts.get_mut(node).filter(|host| host.engine.is_some()) else {
             return;
         };

@@ -54,6 +54,8 @@ Scenarios that measure
   failover    the leader dies, resigns or hands over: seconds until another node leads
   tenures     ten minutes of packet loss or bad links: how often the leader changes
   work        a member of a group is killed: seconds until others work on its keys
+  wills       a leader or worker is killed, with and without another member on its host: seconds
+              until its successor works
   ask         a question to a group with 5 % packet loss: seconds until the last answer
   groups      a cluster at rest whose nodes belong to groups: datagrams and bytes
   lead        a cluster at rest: what the leader, the lighthouses and the other nodes send

@@ -26,6 +26,7 @@ fn config() -> Config {
 fn led(seed: u64, config: Config, per_machine: usize) -> (World, usize) {
     let mut world = World::new(seed, config);
     world.share_machines(per_machine);
+    world.watch_election();
     world.start_many(NODES);
     world.run(LONG);
     let (leader, _) = world.leading().next().unwrap();
@@ -95,7 +96,8 @@ fn the_checks_find_a_will_that_is_executed_too_early() {
     world.pause(leader, LONG);
     world.feign_end(leader);
     world.run(SOON);
-    assert!(!world.leader_violations().is_empty());
+    let found = world.leader_violations().join("\n");
+    assert!(found.contains("S7") && found.contains("leads in term"), "{found}");
 }
 
 #[test]
