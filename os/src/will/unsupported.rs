@@ -14,7 +14,7 @@ pub fn place() -> Option<String> {
 enum Never {}
 
 #[derive(Debug)]
-pub struct Children(#[expect(dead_code, reason = "it prevents values")] Never);
+pub struct Children(Never);
 
 impl Children {
     pub fn new() -> io::Result<Self> {
