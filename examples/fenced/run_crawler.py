@@ -126,7 +126,8 @@ def crawlers(story: str, known: Sequence[Sequence[str]], store: Database) -> Ite
     with lighthouse(f"crawler-{story}", leads=True) as cluster, ExitStack() as stack:
         processes = {}
         for name, command in zip(NAMES, known, strict=False):
-            own = {"SEAFOAM_NAME": name, "PGUSER": name}
+            # Without a last will, a crash costs a permit, as if each process had its own host.
+            own = {"SEAFOAM_NAME": name, "PGUSER": name, "SEAFOAM_LAST_WILL": "false"}
             process = subprocess.Popen(
                 command,
                 env={**os.environ, **cluster, **store.environment, **own},
