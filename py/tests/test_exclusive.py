@@ -5,8 +5,9 @@ from __future__ import annotations
 import random
 import time
 
-from exclusive import KEYS, Worker, check, taken
 from support import free_port, needs_unix, own, until
+
+from exclusive import KEYS, Worker, check, taken
 
 LEASE_MILLIS = 500
 PAUSE_S = 1.5  # longer than a permit, which lasts two leases
