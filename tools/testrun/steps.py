@@ -170,7 +170,7 @@ _UNIT = (
     Step(
         "models",
         "unit",
-        (*CARGO_TEST, *_tests("rules", "will", "work")),
+        (*CARGO_TEST, *_tests("claims", "rules", "will", "work")),
         reads=cargo,
         timeout_s=5 * MINUTE,
     ),
