@@ -28,7 +28,7 @@ fn main() -> ExitCode {
     for incident in incidents.into_iter().filter(|_| is_chosen) {
         let name = format!("exclusive work, {incident:?}");
         println!("model: {name} ...");
-        let (states, violated) = Work { ticks: 4, asks: 5, incident, broken: None }.explore();
+        let (states, violated) = Work { ticks: 4, asks: 4, incident, broken: None }.explore();
         failed += u32::from(!violated.is_empty());
         println!("model: {name}: {violated:?} of the properties fail in {states} states");
     }

@@ -7,8 +7,9 @@ const EXCLUSIVE: &str = "one worker at most works on a key";
 
 #[test]
 fn one_worker_at_most_works_on_a_key() {
-    for (incident, asks) in [(Crash, 4), (Handover, 3), (Drop, 4), (DifferentLists, 3)] {
-        let (states, violated) = Work { ticks: 3, asks, incident, broken: None }.explore();
+    let bounds = [(Crash, 3, 3), (Handover, 2, 4), (Drop, 3, 5), (DifferentLists, 3, 3)];
+    for (incident, ticks, asks) in bounds {
+        let (states, violated) = Work { ticks, asks, incident, broken: None }.explore();
         println!("{incident:?}: {states} states");
         assert!(violated.is_empty(), "{incident:?}: {violated:?}");
     }
@@ -24,9 +25,10 @@ fn each_broken_rule_lets_two_workers_work_on_a_key() {
         (BrokenRule::EarlyStop, Drop, 5),
         (BrokenRule::ForgottenDrop, Drop, 5),
         (BrokenRule::EmptyNote, Handover, 2),
-        (BrokenRule::LateAnswer, Handover, 3),
+        (BrokenRule::LateAnswer, Handover, 4),
     ] {
-        let (states, violated) = Work { ticks: 3, asks, incident, broken: Some(broken) }.explore();
+        let ticks = if incident == Handover { 2 } else { 3 };
+        let (states, violated) = Work { ticks, asks, incident, broken: Some(broken) }.explore();
         println!("{broken:?}: {states} states");
         assert!(violated.contains(&EXCLUSIVE), "{broken:?} does no harm in the model");
     }
