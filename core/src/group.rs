@@ -338,8 +338,8 @@ impl Group {
     ///
     /// [`GroupEvent::Work`] reports changes. When the program has stopped to work on the removed keys, call
     /// [`reply`](Self::reply) with the event's `id` and no bytes; other members get them then. A member
-    /// that is lost loses its keys after 7 s (with the default `leader_lease_millis`). Send the number
-    /// of [`fence`](Self::fence) with each write, so that the store can refuse late ones.
+    /// that is lost loses its keys after 7 s (with the default `leader_lease_millis`). Send the
+    /// [`token`](Self::token) with each write, so that the store can refuse late ones.
     ///
     /// A new list replaces the earlier one. An empty one ends the work of this program. Leave the group
     /// or the cluster only when the program has stopped to work.

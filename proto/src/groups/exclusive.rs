@@ -36,6 +36,8 @@ pub(super) struct Exclusive {
     pub(super) hangs_since: Option<Time>,
     /// When the permits end that were valid when this node stopped the work to leave.
     leaving: Option<Time>,
+    /// Whether the program was stopping work already when this node began to leave.
+    was_stopping: bool,
 }
 
 impl Exclusive {
@@ -52,6 +54,7 @@ impl Exclusive {
             watchdog,
             hangs_since: None,
             leaving: None,
+            was_stopping: false,
         }
     }
 
@@ -95,6 +98,7 @@ impl Exclusive {
     /// Takes no new keys, because this node leaves.
     pub(super) fn leave(&mut self, now: Time) {
         self.weight = 0;
+        self.was_stopping |= self.leaving.is_none() && !self.permit.worker.has_stopped();
         self.leaving = Some(self.permit.worker.until().max(now));
     }
 
@@ -106,7 +110,7 @@ impl Exclusive {
 
     /// The program has stopped to work, although it has not confirmed that.
     pub(super) fn trust_program(&mut self) {
-        if self.leaving.take().is_some() {
+        if !self.was_stopping && self.leaving.take().is_some() {
             self.permit.worker.stopped_all();
         }
     }

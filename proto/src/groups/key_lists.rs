@@ -11,7 +11,7 @@ use crate::groups::calls::own_ticket;
 use crate::groups::entry::Entry;
 use crate::groups::exclusive::Exclusive;
 use crate::groups::frame::{GroupFrame, GroupFrameKind};
-use crate::groups::key_set::{KeySet, MAX_EXCEPTIONS, short_hash, slot_of};
+use crate::groups::key_set::{KeySet, MAX_EXCEPTIONS, SLOTS, short_hash, slot_of};
 use crate::groups::sharing::WORK_DELAY;
 use crate::groups::{Group, Groups};
 use crate::hash::score;
@@ -120,6 +120,16 @@ impl KeyLists {
         slots.union(&KeySet::of_keys(singles.exceptions().iter().copied().take(MAX_EXCEPTIONS)))
     }
 
+    fn is_fetching(&self) -> bool {
+        !self.requests.is_empty()
+    }
+
+    /// Returns the slots in which this node has no key.
+    fn empty_slots(&self) -> KeySet {
+        let used = KeySet::of_slots(self.own.iter().map(|hash| slot_of(short_hash(*hash))));
+        KeySet::of_slots(0..SLOTS).without(&used)
+    }
+
     /// Returns whether this node must ask for the list with this digest. Forgets lists that no worker
     /// has, to make room for it.
     fn wants(&mut self, digest: u32, present: &[u32]) -> bool {
@@ -198,7 +208,12 @@ impl Groups {
         let Some(work) = &mut group.exclusive else { return };
         let workers = group.peers.values().filter(|peer| peer.entry.is_exclusive);
         let present: Vec<_> = workers.filter_map(|peer| peer.entry.list).collect();
-        let declined = work.lists.declined(&present);
+        let mut declined = work.lists.declined(&present);
+        if work.lists.is_fetching() {
+            // Until it knows the other lists, a worker must not draw keys to itself that it does not list.
+            declined = declined.union(&work.declined).union(&work.lists.empty_slots());
+            declined = if declined.is_small() { declined } else { declined.rounded_down() };
+        }
         if std::mem::replace(&mut work.declined, declined) != work.declined {
             work.permit.hurry(ctx, now);
         }

@@ -35,6 +35,8 @@ pub(super) struct Leaving {
     pub(super) is_closed: bool,
     /// When the program last read something, and how often it had read until then.
     progress: (Time, u64),
+    /// Whether the program has read anything since it began to leave.
+    has_read: bool,
     /// Whether the program has read its last event.
     is_read: bool,
 }
@@ -44,8 +46,9 @@ impl Groups {
     pub(crate) fn begin_leaving(&mut self, now: Time, id: u64) {
         let Some(group) = self.joined.get_mut(&id) else { return };
         let (since, last_arrival, progress) = (now, now, (now, group.reads));
-        let (is_closed, is_read) = (false, false);
-        group.leaving.get_or_insert(Leaving { since, last_arrival, is_closed, progress, is_read });
+        let (is_closed, has_read, is_read) = (false, false, false);
+        let leaving = Leaving { since, last_arrival, is_closed, progress, has_read, is_read };
+        group.leaving.get_or_insert(leaving);
     }
 
     /// The groups that this node is leaving.
@@ -91,7 +94,7 @@ impl Groups {
         let (has_reader, is_alone) = (group.reads > 0, group.peers.is_empty());
         let Some(leaving) = &mut group.leaving else { return false };
         if leaving.progress.1 != group.reads {
-            leaving.progress = (now, group.reads);
+            (leaving.progress, leaving.has_read) = ((now, group.reads), true);
         }
         let is_over = now >= leaving.since + limits::GROUP_LEAVE;
         if !leaving.is_closed && (is_alone || is_over || now >= leaving.last_arrival + QUIET) {
@@ -104,7 +107,7 @@ impl Groups {
             return is_over;
         }
         let reads = has_reader && now < leaving.progress.0 + READ_PATIENCE;
-        let (since, is_read) = (leaving.since, leaving.is_read);
+        let (since, has_read, is_read) = (leaving.since, leaving.has_read, leaving.is_read);
         let awaits_answer = |asked: &Asked| {
             let is_request = matches!(asked.purpose, Purpose::Answer(_));
             is_request && asked.group == id && now < asked.since + ANSWER_PATIENCE
@@ -114,7 +117,7 @@ impl Groups {
             is_patient && peer.left.is_none() && !peer.is_stuck(now)
         };
         let is_sending = |peer: &Peer| peer.sending.has_queued() && receives(peer);
-        if !reads && !is_read {
+        if !reads && !has_read && !is_read {
             self.trust_program(id);
         }
         let Some(group) = self.joined.get(&id) else { return true };

@@ -174,6 +174,22 @@ mod tests {
     }
 
     #[test]
+    fn a_program_that_has_read_the_end_of_its_work_must_confirm_it() {
+        for has_read in [false, true] {
+            let (mut ctx, mut groups, group) = working();
+            groups.stop_work(&mut ctx, Time(2_000_000), group);
+            groups.begin_leaving(Time(2_000_000), group);
+            if has_read {
+                groups.read(group, 1);
+            }
+            for now in [Time(2_100_000), Time(4_000_000)] {
+                groups.continue_leaving(&mut ctx, now, (group, false));
+            }
+            assert_eq!(groups.is_working(Time(4_000_000), group), has_read);
+        }
+    }
+
+    #[test]
     fn a_dropped_key_is_reported_as_stopping_until_the_program_confirms() {
         let (mut ctx, mut groups, group) = working();
         let fewer = (keys().split_off(1), 1);

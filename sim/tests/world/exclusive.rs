@@ -186,6 +186,22 @@ fn each_key_goes_to_a_worker_that_lists_it() {
 }
 
 #[test]
+fn a_key_stays_with_its_only_lister_while_other_lists_change() {
+    let mut workers = working(12);
+    let keys = workers.keys.clone();
+    workers.list(0, keys[..20].to_vec(), 1);
+    (1..NODES).for_each(|node| workers.list(node, keys[20..40].to_vec(), 1));
+    run(&mut workers, seconds(3));
+    let tokens =
+        |workers: &Workers| keys[1..20].iter().map(|key| workers.last[key]).collect::<Vec<_>>();
+    let before = tokens(&workers);
+    workers.list(0, keys[1..20].to_vec(), 1);
+    workers.list(1, [&keys[..1], &keys[20..40]].concat(), 1);
+    idle(&mut workers, seconds(3));
+    assert_eq!(tokens(&workers), before);
+}
+
+#[test]
 fn a_program_that_hangs_loses_its_keys_until_it_runs_again() {
     let mut workers = working(9);
     let node = follower(&workers);
