@@ -26,11 +26,32 @@ pub(super) struct Gaps {
     settled: u32,
     /// Number of missing broadcasts above `settled`.
     new: u32,
+    /// The index up to which the program knows of all losses.
+    accounted: Option<u32>,
 }
 
 impl Gaps {
     pub(super) const fn new(now: Time, index: u32) -> Self {
-        Self { first: now, newest: index, is_excused: false, old: 0, settled: index, new: 0 }
+        let (newest, settled) = (index, index);
+        Self { first: now, newest, is_excused: false, old: 0, settled, new: 0, accounted: None }
+    }
+
+    pub(super) const fn newest(&self) -> u32 {
+        self.newest
+    }
+
+    pub(super) const fn accounted(&self) -> Option<u32> {
+        self.accounted
+    }
+
+    /// Notes that the program knows of all losses up to this index. They do not count again.
+    pub(super) fn account_for(&mut self, index: u32) {
+        if self.accounted.is_none_or(|before| index.wrapping_sub(before).cast_signed() > 0) {
+            self.accounted = Some(index);
+        }
+        if index.wrapping_sub(self.newest).cast_signed() > 0 {
+            (self.newest, self.settled) = (index, index);
+        }
     }
 
     /// Notes a broadcast that has not been received before.
@@ -54,8 +75,11 @@ impl Gaps {
     }
 
     /// Ends a period. Returns the number of broadcasts that were missing throughout.
-    pub(super) const fn turn(&mut self) -> u32 {
+    pub(super) fn turn(&mut self) -> u32 {
         let lost = self.old;
+        if lost > 0 {
+            self.account_for(self.settled);
+        }
         (self.old, self.new, self.settled) = (self.new, 0, self.newest);
         lost
     }

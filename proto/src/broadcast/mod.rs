@@ -4,12 +4,14 @@
 //! transmits the broadcast a few times itself ([`queue`]). Gossip chooses its receivers at random
 //! and misses a member now and then, so members also offer each other their recent broadcasts and
 //! request the missing ones ([`repair`]). The origin can ask for receipts ([`receipt`]).
+//! A member learns of those that never came from [`gaps`] and from the origin's [`tally`].
 
 mod gaps;
 mod queue;
 mod receipt;
 mod repair;
 mod shares;
+mod tally;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -34,6 +36,7 @@ use gaps::Gaps;
 use queue::{BroadcastQueue, Source};
 use receipt::Receipts;
 use repair::RepairBuffer;
+use tally::Tallies;
 
 /// How many times this node transmits a broadcast.
 #[derive(Clone, Copy, Debug)]
@@ -80,6 +83,9 @@ pub(crate) struct Broadcasts {
     logged_too_long: bool,
     recent: RepairBuffer,
     receipts: Receipts,
+    tallies: Tallies,
+    /// When the program was last told that it has missed broadcasts.
+    last_lagged: Option<Time>,
 }
 
 impl Broadcasts {
@@ -135,6 +141,7 @@ impl Broadcasts {
         }
         self.last_index = self.last_index.wrapping_add(1);
         let index = self.last_index;
+        self.tallies.on_broadcast(now, index);
         let me = ctx.me();
         ctx.stats.broadcasts_sent += 1;
         let (origin, address) = (me.identity, me.address);
@@ -265,13 +272,15 @@ impl Broadcasts {
             ctx.timers.arm(now + gaps::PERIOD, Timer::MissingBroadcasts);
         }
         if missed > 0 {
+            self.last_lagged = Some(now);
             ctx.emit(Event::Lagged { missed });
         }
     }
 
     /// Reports that this node has missed an unknown number of broadcasts, so that those do not count
     /// again when later ones arrive.
-    pub(crate) fn report_absence(&mut self, ctx: &mut Context) {
+    pub(crate) fn report_absence(&mut self, ctx: &mut Context, now: Time) {
+        self.last_lagged = Some(now);
         self.received.values_mut().for_each(|received| received.gaps.excuse());
         ctx.emit(Event::Lagged { missed: 0 });
     }

@@ -4,7 +4,8 @@
 //! A node was absent if it has heard no member for that time. After a partition in which both sides
 //! have several members, each node has heard its own side, but members that were SUSPECTED or DEAD
 //! return together. A single member that returns was probably absent itself; if it has sent
-//! broadcasts meanwhile, their missing indexes show it ([`Broadcasts::missing_timer`]).
+//! broadcasts meanwhile, their missing indexes show it ([`Broadcasts::missing_timer`]). These rules
+//! are quick, and need no origin that still runs. What they overlook, the origin's tally reports later.
 //!
 //! [`Broadcasts::missing_timer`]: crate::broadcast::Broadcasts::missing_timer
 
@@ -96,7 +97,7 @@ impl Engine {
             self.absence.reported.is_some_and(|at| since < at && now.since(at) < RETURN_TIME);
         if now.since(since) >= LONG && !is_known {
             self.absence.reported = Some(now);
-            self.broadcasts.report_absence(&mut self.ctx);
+            self.broadcasts.report_absence(&mut self.ctx, now);
         }
     }
 }

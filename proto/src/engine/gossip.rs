@@ -170,6 +170,7 @@ impl Engine {
         let living = receiver.and_then(|id| self.ctx.members.get(id));
         let living = living.filter(|member| member.is_healthy());
         let since = living.map_or(Time::ZERO, |member| member.joined());
+        let short_id = living.map(|member| member.short_id);
         let living = living.map(|member| member.datacenter);
         let most = self.ctx.settings.max_datagram_bytes as usize;
         let mut bytes = self.ctx.spare.take();
@@ -196,6 +197,9 @@ impl Engine {
         }
         if piggyback && matches!(message, Message::Ping { .. } | Message::Ack { .. }) {
             self.broadcasts.write_offers(now, &mut packet);
+            if let Some(short_id) = short_id {
+                self.broadcasts.write_tally(&self.ctx, now, short_id, &mut packet);
+            }
         }
         if piggyback {
             if let Some(datacenter) = living {

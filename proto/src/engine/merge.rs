@@ -106,6 +106,7 @@ impl Engine {
         }
         let mut member = self.member_of(now, record);
         member.status = Status::Alive;
+        self.broadcasts.on_new_member(&self.ctx, member.short_id);
         let id = self.ctx.members.insert(member);
         self.settle_named(id);
         self.probe_soon(id);
@@ -185,6 +186,7 @@ impl Engine {
         if goes_on {
             (fresh.healthy_since, fresh.has_returned) = before;
         }
+        self.broadcasts.on_new_member(&self.ctx, fresh.short_id);
         fresh.status = Status::Alive;
         fresh.stated_by(0, None);
         let before =

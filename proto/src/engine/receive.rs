@@ -166,7 +166,7 @@ impl Engine {
     ) -> Vec<u8> {
         self.links.begin_packet();
         self.heartbeats.begin_packet();
-        let mut payload = Vec::new();
+        let (mut payload, mut tally) = (Vec::new(), None);
         let mut source = UpdateSource { reply_to: Some(from), speaker, gossips: true };
         let (mut offered, mut wanted, mut left) = (Vec::new(), Vec::new(), Vec::new());
         for record in records {
@@ -187,6 +187,7 @@ impl Engine {
                 Ok(Record::Digest(digest)) => self.compare_digest(now, speaker, digest),
                 Ok(Record::Have(set)) => offered.push(set),
                 Ok(Record::Want(set)) => wanted.push(set),
+                Ok(Record::Tally(received)) => tally = Some(received),
                 Ok(Record::Piece(piece)) => payload.extend_from_slice(&piece),
                 Ok(Record::Receipt { origin, index }) => {
                     self.broadcasts.on_receipt(&mut self.ctx, now, speaker, (origin, index));
@@ -219,7 +220,7 @@ impl Engine {
         for member in left {
             self.on_left(now, &member, &offered, source);
         }
-        if offered.is_empty() && wanted.is_empty() {
+        if offered.is_empty() && wanted.is_empty() && tally.is_none() {
             return payload;
         }
         // As with acknowledgements, only a member at its own address gets more than it sent.
@@ -228,6 +229,9 @@ impl Engine {
         if let Some(id) = member {
             self.broadcasts.request_missing(&mut self.ctx, from, &offered);
             self.broadcasts.send_requested(&mut self.ctx, from, id, &wanted);
+            if let Some(tally) = tally {
+                self.broadcasts.on_tally(&mut self.ctx, now, (speaker, from), tally);
+            }
         }
         payload
     }

@@ -99,6 +99,7 @@ impl<'a> StreamReader<'a> {
                 | Record::Heard { .. }
                 | Record::Repeat { .. }
                 | Record::WorkDetails(_)
+                | Record::Tally(_)
                 | Record::Have(_)
                 | Record::Want(_)
                 | Record::Datacenter(_)

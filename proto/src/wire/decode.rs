@@ -253,6 +253,12 @@ fn decode_record(reader: &mut Reader<'_>) -> Result<Option<Record>, DecodeError>
         record::NEWCOMER => Record::Newcomer(decode_member(&mut body, SHORT_NAME_BYTES)?),
         record::LONG_NEWCOMER => Record::Newcomer(decode_member(&mut body, MAX_NAME_BYTES)?),
         record::WORK_DETAILS => Record::WorkDetails(body.shared(MAX_PIECE_BYTES)?),
+        record::TALLY => Record::Tally(super::Tally {
+            origin: body.u32()?,
+            after: body.varint_u32()?,
+            last: body.varint_u32()?,
+            age_millis: body.varint_u32()?,
+        }),
         record::REPEAT => Record::Repeat { millis: body.varint_u32()?, times: body.u8()? },
         _ => return Ok(None),
     }))

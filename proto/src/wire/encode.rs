@@ -265,6 +265,7 @@ enum Content<'a> {
     Heard(u32, u32),
     Repeat(u32, u8),
     WorkDetails(&'a [u8]),
+    Tally(super::Tally),
     Newcomer(&'a MemberRecord),
 }
 
@@ -296,6 +297,7 @@ pub(super) fn body_of(record: &Record) -> Option<Body<'_>> {
         Record::Piece(bytes) | Record::WorkDetails(bytes) if bytes.len() > MAX_PIECE_BYTES => None,
         Record::Piece(bytes) => simple(Content::Piece(bytes)),
         Record::WorkDetails(bytes) => simple(Content::WorkDetails(bytes)),
+        Record::Tally(tally) => simple(Content::Tally(*tally)),
         Record::Datacenter(record) => simple(Content::Datacenter(record)),
         Record::Ask { peer } => simple(Content::Ask(*peer)),
         Record::Heard { peer, millis } => simple(Content::Heard(*peer, *millis)),
@@ -358,6 +360,7 @@ impl<'a> Body<'a> {
             Content::Want(_) => record_kind::WANT,
             Content::Piece(_) => record_kind::PIECE,
             Content::WorkDetails(_) => record_kind::WORK_DETAILS,
+            Content::Tally(_) => record_kind::TALLY,
             Content::Datacenter(_) => record_kind::DATACENTER,
             Content::Ask(_) => record_kind::ASK,
             Content::Heard(..) => record_kind::HEARD,
@@ -376,6 +379,12 @@ impl<'a> Body<'a> {
             }
             Content::Broadcast(broadcast) => put_broadcast(out, self.identity_flags, broadcast),
             Content::Digest(digest) => out.put(digest),
+            Content::Tally(tally) => {
+                put_u32s(out, &[tally.origin]);
+                [tally.after, tally.last, tally.age_millis]
+                    .into_iter()
+                    .for_each(|it| out.put_varint(it.into()));
+            }
             Content::Piece(bytes) | Content::WorkDetails(bytes) => out.put_prefixed(bytes),
             Content::Beacon(lighthouse, sequence, age, interval) => {
                 put_u32s(out, &[lighthouse]);

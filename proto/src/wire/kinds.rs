@@ -72,6 +72,7 @@ pub(super) mod record {
     pub const LONG_NEWCOMER: u8 = 18;
     pub const REPEAT: u8 = 19;
     pub const WORK_DETAILS: u8 = 20;
+    pub const TALLY: u8 = 21;
 }
 
 /// Flag of a broadcast record: the origin wants receipts. Bits 0 and 1 are the flags of address and

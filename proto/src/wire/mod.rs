@@ -28,7 +28,7 @@ pub use message::{Carrier, Header, KeyIds, Message};
 pub use record::{
     ANNOUNCED_LEASES, BEACON_INTERVAL_UNIT, BEACON_INTERVALS, BroadcastRecord, Candidacy,
     DatacenterRecord, Identity, IndexSet, LeaderAnnouncement, MemberRecord, Record, Status,
-    StatusClass, is_valid_name,
+    StatusClass, Tally, is_valid_name,
 };
 pub use witness::{Evidence, Witness, WitnessSet};
 

@@ -322,4 +322,19 @@ pub enum Record {
     Newcomer(MemberRecord),
     /// The part of a question or an answer about exclusive work that version 0.1.0 does not know.
     WorkDetails(Arc<[u8]>),
+    /// From the origin: the broadcasts that the receiver should have. To the origin: a confirmation.
+    Tally(Tally),
+}
+
+/// The broadcasts of one origin that were meant for a member, and that no member keeps any more.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Tally {
+    /// Short id of the origin.
+    pub origin: u32,
+    /// The index before the first of these broadcasts.
+    pub after: u32,
+    /// The index of the last one.
+    pub last: u32,
+    /// Milliseconds since the last one was sent.
+    pub age_millis: u32,
 }

@@ -70,6 +70,7 @@ fn drain(bytes: &[u8], carrier: Carrier) -> Option<Vec<Record>> {
             Record::Broadcast(broadcast) => broadcast.origin.name.len() + broadcast.bytes.len(),
             Record::Piece(bytes) | Record::WorkDetails(bytes) => bytes.len(),
             Record::Receipt { .. }
+            | Record::Tally(_)
             | Record::Datacenter(_)
             | Record::Ask { .. }
             | Record::Heard { .. }

@@ -104,6 +104,8 @@ pub enum What {
     Broadcasts(u64),
     /// A broadcast arrives.
     Hears(u64),
+    /// The origin of this broadcast has not found the process yet.
+    IsUnknownAt(u64),
     /// The program learns that it has missed events of the cluster.
     LaggedInCluster,
     /// The size of a queue or table.
@@ -245,6 +247,7 @@ impl Facts {
             | What::Works { .. }
             | What::Broadcasts(_)
             | What::Hears(_)
+            | What::IsUnknownAt(_)
             | What::LaggedInCluster
             | What::Holds { .. } => {}
         }

@@ -188,3 +188,37 @@ fn the_others_learn_that_they_missed_the_broadcasts_of_a_member_that_was_cut_off
         assert_eq!(lagged(&world), all, "seed {seed}");
     }
 }
+
+#[test]
+fn members_learn_of_missed_broadcasts_although_a_newcomer_reached_both_sides() {
+    for seed in 0..5 {
+        let mut world = in_some_phase(seed, 6);
+        world.network.partition(&[4, 5], &[0, 1, 2, 3]);
+        broadcast(&mut world, 0, "first");
+        broadcast(&mut world, 0, "second");
+        world.run(seconds(1));
+        world.start(&[0, 4]);
+        world.run(seconds(12));
+        world.network.heal();
+        world.run(seconds(60));
+        for node in [4, 5] {
+            let told = lagged(&world).remove(&node).unwrap_or_default();
+            let arrived = deliveries(&world, node, "first") + deliveries(&world, node, "second");
+            assert_eq!(told.is_empty(), arrived == 2, "seed {seed}, node {node}: {told:?}");
+        }
+        assert!(!lagged(&world).contains_key(&6), "earlier broadcasts were not meant for it");
+    }
+}
+
+#[test]
+fn members_learn_of_the_last_broadcast_of_one_that_was_cut_off() {
+    let mut world = in_some_phase(1, 5);
+    world.network.partition(&[4], &[0, 1, 2, 3]);
+    broadcast(&mut world, 4, "unheard");
+    world.run(seconds(30));
+    world.network.heal();
+    world.run(seconds(90));
+    let mut told = lagged(&world);
+    told.remove(&4);
+    assert_eq!(told, each(0..4, &[1]));
+}

@@ -82,7 +82,8 @@ impl Iterator for RecordIter<'_> {
                 Ok(
                     now::Record::Newcomer(_)
                     | now::Record::Repeat { .. }
-                    | now::Record::WorkDetails(_),
+                    | now::Record::WorkDetails(_)
+                    | now::Record::Tally(_),
                 ) => self.added += 1,
                 record => return Some(record.map(Record::from)),
             }

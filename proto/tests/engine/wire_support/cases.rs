@@ -270,6 +270,7 @@ fn members() -> Vec<Case> {
     ]
 }
 
+#[allow(clippy::too_many_lines)] // a table
 fn other_records() -> Vec<Case> {
     let ascending = std::array::from_fn(|at| at as u8);
     let case = |name, record| (name, GOSSIP, vec![record]);
@@ -314,6 +315,15 @@ fn other_records() -> Vec<Case> {
                 announcement: LeaderAnnouncement { scope: 255, term: 9, sequence: 2, leader: 7 },
                 lease: 30,
             },
+        ),
+        case(
+            "tally",
+            Record::Tally(seafoam_proto::wire::Tally {
+                origin: 7,
+                after: 3,
+                last: 200,
+                age_millis: 15_000,
+            }),
         ),
         case("repeat", Record::Repeat { millis: 700, times: 32 }),
         case("newcomer", Record::Newcomer(full())),

@@ -227,6 +227,9 @@ pub fn record(record: &Record) -> Value {
         }
         Record::Piece(bytes) => json!({ "kind": "piece", "bytes": hex(bytes) }),
         Record::WorkDetails(bytes) => json!({ "kind": "work_details", "bytes": hex(bytes) }),
+        Record::Tally(it) => json!({
+            "kind": "tally", "origin": it.origin, "after": it.after, "last": it.last, "age_millis": it.age_millis
+        }),
         Record::Datacenter(record) => json!({
             "kind": "datacenter",
             "observer": record.observer,

@@ -1,6 +1,5 @@
-//! Every member of the cluster gets every broadcast, or learns that it has missed some. Only members
-//! that were cut off miss any. After a partition with several members on each side, that holds for both
-//! sides.
+//! Every member of the cluster gets every broadcast, or learns that it has missed some. A member that
+//! lacks none is told so only if it was cut off, or after a partition with several members on each side.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -24,6 +23,10 @@ struct Broadcast {
 #[derive(Default)]
 pub(super) struct Broadcasts {
     sent: BTreeMap<u64, Broadcast>,
+    /// The broadcasts that each program lacks, of all that were sent while it ran, by whomever.
+    lacking: BTreeMap<Process, BTreeSet<u64>>,
+    /// Origin and time of all broadcasts.
+    log: BTreeMap<u64, (Process, Time)>,
     /// When each program last learned that it has missed events.
     lagged: BTreeMap<Process, Time>,
     /// When the last cut or pause of each process began or ended.
@@ -31,6 +34,17 @@ pub(super) struct Broadcasts {
 }
 
 impl Broadcasts {
+    /// A program that gets a broadcast from before its start also lacks the later ones of that origin.
+    fn note_heard(&mut self, facts: &Facts, by: Process, number: u64) {
+        let (lacking, since) =
+            (self.lacking.entry(by).or_default(), facts.life(by).map(|it| it.since));
+        lacking.remove(&number);
+        let origin = self.log.get(&number).map(|(origin, _)| *origin);
+        let early = self.log.range(number + 1..).take_while(|(_, (_, at))| Some(*at) <= since);
+        lacking
+            .extend(early.filter(|(_, (from, _))| Some(*from) == origin).map(|(later, _)| *later));
+    }
+
     /// Returns whether several processes are cut off, or were so recently.
     fn was_partitioned(&self, facts: &Facts) -> bool {
         let is_cut_off = |by: Process| facts.life(by).is_some_and(|life| life.is_cut_off);
@@ -48,6 +62,10 @@ impl Promise for Broadcasts {
     fn observe(&mut self, facts: &Facts, deed: &Deed) -> Result<(), String> {
         let (by, at) = (deed.by, deed.at);
         if let What::Broadcasts(number) = deed.what {
+            for (other, _) in facts.running().filter(|(other, _)| *other != by) {
+                self.lacking.entry(other).or_default().insert(number);
+            }
+            self.log.insert(number, (by, at));
             let is_known = |since: Time| since + KNOWN <= at;
             let others = facts.running().filter(|(other, life)| {
                 *other != by && life.leaves.is_none() && is_known(life.since)
@@ -57,10 +75,11 @@ impl Promise for Broadcasts {
                 self.sent.insert(number, Broadcast { from: by, at, missing });
             }
         }
-        if let What::Hears(number) = deed.what
-            && let Some(sent) = self.sent.get_mut(&number)
-        {
-            sent.missing.remove(&by);
+        if let What::Hears(number) = deed.what {
+            self.note_heard(facts, by, number);
+        }
+        if let What::Hears(number) | What::IsUnknownAt(number) = deed.what {
+            self.sent.entry(number).and_modify(|sent| _ = sent.missing.remove(&by));
         }
         // The sender repeats a broadcast for some time. If it cannot, nobody may have it.
         if let What::IsCutOff(true) | What::Ends { .. } = deed.what {
@@ -72,7 +91,8 @@ impl Promise for Broadcasts {
         }
         if let What::LaggedInCluster = deed.what {
             self.lagged.insert(by, at);
-            if !facts.had_trouble(by) && !self.was_partitioned(facts) {
+            let is_true = self.lacking.get(&by).is_some_and(|lacking| !lacking.is_empty());
+            if !is_true && !facts.had_trouble(by) && !self.was_partitioned(facts) {
                 return Err("it is told that it has missed events, and was never cut off".into());
             }
         }
