@@ -236,6 +236,12 @@ RELEASES = (
                 'plain.group("feeds").share_exclusively(keys); }',
             ),
             "ffi-c/tests/groups.c": _start_leaderless("cluster", "group-names"),
+            # A successor can begin before the test has seen the end of a killed process.
+            "py/tests/exclusive.py": (
+                "self.process.kill()\n        self.process.wait()\n",
+                "self.stops.append(time.monotonic())\n        self.process.kill()\n"
+                "        self.process.wait()\n",
+            ),
         },
     ),
 )

@@ -168,6 +168,8 @@ test('any call may be made from inside', async (t) => {
 const given = {
   ready: [1],
   group: ['chat'],
+  job: ['mailer'],
+  claim: ['invoices'],
   node: ['nobody'],
   addNode: ['127.0.0.1:9'],
   join: [[]],

@@ -62,10 +62,13 @@ class Worker:
         self.process.send_signal(signal.SIGCONT)
 
     def kill(self) -> None:
+        # A successor can begin before this process has seen the end of the killed one.
+        killed = time.monotonic()
         self.process.kill()
         self.process.wait()
-        self.stops.append(time.monotonic())
         self.reader.join()
+        last = float(self.lines[-1].split()[0]) if self.lines else 0.0
+        self.stops.append(max(killed, last + 1e-6))
         assert self.process.stdout is not None
         self.process.stdout.close()
 

@@ -201,6 +201,22 @@ test('a search stays in the address, and the page fits a phone', { skip }, async
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= 360))
 })
 
+test('the view of work loads on demand and keeps keys as text', { skip }, async () => {
+  let requests = 0
+  page.on('request', (request) => {
+    if (request.url().includes('/work?')) requests += 1
+  })
+  await open()
+  assert.equal(requests, 0)
+  await page.getByRole('button', { name: 'Work', exact: true }).click()
+  const view = page.getByRole('dialog', { name: 'Work' })
+  const rows = [/^<img src=x> none: worker-1 has been silent/, /^mailer db-1 28771234567890 12 min/]
+  if (isReal) await view.getByText('No member reports shared keys or jobs.').waitFor()
+  else for (const name of rows) await view.getByRole('row', { name }).waitFor()
+  assert.equal(await page.locator('img').count(), 1, 'only the logo')
+  assert.deepEqual([requests, faults], [1, []])
+})
+
 test('a member whose program hangs is marked, with advice', { skip: skip || isReal }, async (t) => {
   const mock = await startMock('--members', '6')
   t.after(mock.stop)
@@ -216,22 +232,6 @@ test('a member whose program hangs is marked, with advice', { skip: skip || isRe
   await card.getByText('The process hangs, or one of its handlers waits').waitFor()
   assert.equal(await page.locator('img').count(), 1, 'only the logo')
   assert.deepEqual(faults, [])
-})
-
-test('the view of work loads on demand and keeps keys as text', { skip }, async () => {
-  let requests = 0
-  page.on('request', (request) => {
-    if (request.url().includes('/work?')) requests += 1
-  })
-  await open()
-  assert.equal(requests, 0)
-  await page.getByRole('button', { name: 'Work', exact: true }).click()
-  const view = page.getByRole('dialog', { name: 'Work' })
-  const rows = [/^<img src=x> none: worker-1 has been silent/, /^mailer db-1 28771234567890 12 min/]
-  if (isReal) await view.getByText('No member reports shared keys or jobs.').waitFor()
-  else for (const name of rows) await view.getByRole('row', { name }).waitFor()
-  assert.equal(await page.locator('img').count(), 1, 'only the logo')
-  assert.deepEqual([requests, faults], [1, []])
 })
 
 test('without a connection the data is marked as old', { skip: skip || isReal }, async (t) => {
