@@ -320,11 +320,12 @@ async fn claim(asked: Asked) -> Outcome {
 async fn leader(asked: Asked) -> Outcome {
     let Leader { node, term, lease } = asked.member.leader()?;
     // A term that does not follow the clock comes from a cluster whose clocks were set back.
-    let start = term / TERMS_PER_MILLI;
-    let is_time = node.is_some() && (EARLIEST_MILLIS..=now_millis()).contains(&start);
+    // After quick changes of the leader, a term is a little ahead of the clock.
+    let (start, now) = (term / TERMS_PER_MILLI, now_millis());
+    let is_time = node.is_some() && (EARLIEST_MILLIS..=now + 1000).contains(&start);
     Ok(Answer::Json(object!({
         "leader": node.as_deref().map(json::node),
-        "since": is_time.then_some(start),
+        "since": is_time.then_some(start.min(now)),
         "is_leader": lease.is_some(),
         "lease": lease.as_ref().map(json::lease),
     })))

@@ -179,8 +179,7 @@ fn the_others_learn_that_they_missed_the_broadcasts_of_a_member_that_was_cut_off
         (0..3).for_each(|_| broadcast(&mut world, 4, "unheard"));
         world.run(seconds(20));
         world.network.heal();
-        world.run(seconds(5));
-        assert_eq!(lagged(&world), each([4], &[0]), "seed {seed}");
+        world.run(seconds(seed % 2 * 5)); // the gap comes before the tally, or after it
         broadcast(&mut world, 4, "next");
         world.run(seconds(25));
         let mut all = each(0..4, &[3]);

@@ -260,8 +260,11 @@ impl Candidate {
             let used = round.term > *own || (round.term == *own && round.foreign_term);
             !used || flaws.renewal_keeps_term()
         });
-        self.term = self.term.max(raise_term(self.term.max(wall_term), round.term));
-        let term = own.unwrap_or_else(|| self.term.saturating_add(self.term_step).max(wall_term));
+        let before = self.term;
+        self.term = raise_term(before.max(wall_term), round.term);
+        // The step counts from the last term, not from the clock, which terms should not overtake.
+        let stepped = before.max(round.term.min(self.term)).saturating_add(self.term_step);
+        let term = own.unwrap_or_else(|| self.term.saturating_add(1).max(stepped));
         self.term = self.term.max(term);
         // The first phase is over. Clearing its results makes more states of the model equal.
         *round = Round { proposed: Some(term), promises: 0, rejections: 0, ..*round };

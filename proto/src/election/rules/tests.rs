@@ -341,3 +341,16 @@ fn candidates_campaign_one_after_the_other() {
     assert!(delays[CANDIDATES_PER_LEASE - 1] < LEASE && delays[CANDIDATES_PER_LEASE] == LEASE);
     assert_eq!([1, 2, 3, 4, 5, 15].map(majority), [1, 2, 2, 3, 3, 8]);
 }
+
+#[test]
+fn a_term_keeps_its_distance_from_the_last_one_but_not_from_the_clock() {
+    let timing = Timing::of(LEASE);
+    for (last, wall_term, expected) in [(9000, 10_000, 11_048), (5000, 10_000, 10_001)] {
+        let mut candidate = Candidate::new(owner(1), 1).with_term_step(2048);
+        let Prepare { ballot, pre_vote } = candidate.prepare(START, &timing);
+        let answer = Answer::Free { own: None };
+        let promise = Promise { ballot, pre_vote, answer, term: last, term_is_yours: false };
+        let next = candidate.on_promise(START, 0, &promise, wall_term, &timing, no_flaws());
+        assert_eq!(next, Next::Accept(Accept { ballot, term: expected }));
+    }
+}
