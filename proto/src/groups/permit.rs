@@ -12,6 +12,8 @@ use crate::timers::Timer;
 
 /// Number of questions for the duration of a permit.
 const RENEWALS: u32 = 8;
+/// Number of questions for one renewal while no answer comes.
+const TRIES: u32 = 4;
 /// Time after which an urgent question is first repeated. It doubles with each repetition.
 const FIRST_REPEAT: Duration = Duration::from_millis(50);
 
@@ -70,7 +72,8 @@ impl Permit {
         term: Option<u64>,
         mut offer: Offer,
     ) -> Option<Ask> {
-        let mut interval = self.length / RENEWALS;
+        // An answer sets the timer again, so this is the time after which the question counts as lost.
+        let mut interval = self.length / RENEWALS / if term.is_some() { TRIES } else { 1 };
         if let Some((_, repeat)) = self.urgent.as_mut().filter(|_| term.is_some()) {
             interval = interval.min(*repeat);
             *repeat = interval * 2;

@@ -61,7 +61,7 @@ fn a_member_that_leaves_hands_its_keys_over_although_packets_are_lost() {
     for _ in 0..15 {
         workers.world.network.loss_permille = 100;
         workers.leave(node);
-        assert!(idle(&mut workers, seconds(2)) < seconds(2));
+        assert!(idle(&mut workers, seconds(2)) < millis(1500));
         workers.world.network.loss_permille = 0;
         workers.work(node);
         assert!(idle(&mut workers, seconds(1)) <= millis(100));
