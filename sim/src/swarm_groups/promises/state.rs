@@ -80,11 +80,13 @@ impl Promise for State {
             let common = self.common.remove(&by).unwrap_or_default();
             let state = self.states.get(&by);
             let lacks = common.iter().filter(|it| state.is_none_or(|state| !state.contains(it)));
-            let (count, all) = (lacks.count(), common.len());
+            let (count, all) = (lacks.clone().count(), common.len());
             let since = facts.life(by).map(|life| life.since);
             // Members that leave before they have answered take their state with them.
             let stays = |other: Process| facts.life(other).is_some_and(|it| it.leaves.is_none());
-            let has_source = self.ready.iter().any(|other| *other != by && stays(*other));
+            let has = |state: &BTreeSet<u64>| lacks.clone().any(|it| state.contains(it));
+            let mut sources = self.ready.iter().filter(|other| stays(**other));
+            let has_source = sources.any(|other| self.states.get(other).is_some_and(has));
             if count > 0 && has_source && since.is_some_and(|since| facts.is_calm_since(since)) {
                 return Err(format!("it is ready without {count} of {all} entries of the state"));
             }
