@@ -431,7 +431,7 @@ _AS_USERS = (
         "users",
         ("tools/checks/fresh_clone.sh",),
         reads=plain,
-        timeout_s=_BUSY_S,
+        timeout_s=2 * _BUSY_S,  # it compiles the engine twice, beside the tests on sockets
     ),
 )
 
