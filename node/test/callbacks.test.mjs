@@ -168,7 +168,6 @@ test('any call may be made from inside', async (t) => {
 const given = {
   ready: [1],
   group: ['chat'],
-  job: ['mailer'],
   claim: ['invoices'],
   node: ['nobody'],
   addNode: ['127.0.0.1:9'],
@@ -195,7 +194,9 @@ const given = {
   set: ['heartbeatMillis', 100],
 }
 
-for (const { name, waits } of manifest.cluster_calls.filter((row) => row.name !== 'start')) {
+// A job is an option of other calls here.
+const methods = manifest.cluster_calls.filter((row) => !['start', 'job'].includes(row.name))
+for (const { name, waits } of methods) {
   const call = camel(name)
   test(`${call} may be called inside of a callback`, async (t) => {
     const [one] = await cluster(t)
