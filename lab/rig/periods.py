@@ -1,4 +1,4 @@
-"""Judges the periods in which programs worked on keys, whatever the library had told them."""
+"""Checks the periods in which programs really worked on keys."""
 
 from __future__ import annotations
 

@@ -57,7 +57,7 @@ impl Times {
     }
 
     /// Returns how long the member waits for the guard after a lead has ended early. It is shorter
-    /// than the [`pause`](Self::pause) of every host, whatever lease that has.
+    /// than the [`pause`](Self::pause) of every host, even with another lease.
     pub fn patience(&self) -> Duration {
         self.margin.min(MIN_PAUSE) / 2
     }

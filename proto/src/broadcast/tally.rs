@@ -1,5 +1,5 @@
 //! The origin of broadcasts tells each member which ones were meant for it, once gossip and repair have
-//! had their time. The member then knows exactly whether it has missed any, whatever the reason.
+//! had their time. The member then knows exactly whether it has missed any.
 //!
 //! A tally travels on PINGs and ACKs until the member confirms it, so it costs nothing at rest.
 

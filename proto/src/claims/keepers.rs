@@ -52,7 +52,7 @@ impl Voters {
         majority(self.names.len())
     }
 
-    /// Returns the voters that are in the member table, whatever their status.
+    /// Returns the voters that are in the member table, with any status.
     pub(super) fn members<'a>(&'a self, ctx: &'a Context) -> impl Iterator<Item = MemberId> + 'a {
         self.names.iter().filter_map(|name| ctx.members.by_name(name))
     }

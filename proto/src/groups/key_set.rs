@@ -1,4 +1,4 @@
-//! Sets of keys of exclusive work, small enough for a datagram whatever the number of keys.
+//! Sets of keys of exclusive work. A set of any number of keys fits into a datagram.
 //!
 //! Each key belongs to one of [`SLOTS`] hash slots. A set consists of whole slots and a few exceptions:
 //! single keys that it has without their slot, or lacks although it has their slot.
