@@ -18,7 +18,7 @@ DEMO_READY := $(if $(wildcard $(VENV)/.ready),,$(DEMO)/.ready)
 PYTHON_READY := $(VENV)/.ready
 NODE_READY := $(if $(wildcard node/package.json),node/node_modules/.ready)
 
-.PHONY: help setup system build test model fuzz demo from-source lab soak gate bench bench-bindings bench-peers sim seeds traces lint deny compat fmt header bless key packages wheels install uninstall clean
+.PHONY: help setup system build test nightly model fuzz demo from-source lab soak gate bench bench-bindings bench-peers sim seeds traces lint deny compat fmt header bless key packages wheels install uninstall clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -49,8 +49,12 @@ node/node_modules/.ready: node/package.json node/package-lock.json
 build: ## Build the engine and every binding, debug where tests use it
 	@$(RUN) --only builds/
 
-test: ## Run every check; choose with ARGS='--only PATTERN', see ARGS=--list
-	@$(RUN) $(ARGS)
+# ARGS must not reach the steps that call make themselves.
+test: ## Run the checks of each push; choose with ARGS='--only PATTERN', see ARGS=--list
+	@MAKEFLAGS= env -u ARGS $(RUN) $(ARGS)
+
+nightly: ## Run these checks and the slow ones: packages, valgrind, long runs of the simulator
+	@MAKEFLAGS= env -u ARGS $(RUN) --nightly $(ARGS)
 
 lint: ## Run only the checks that read the sources
 	@$(RUN) --only lint/

@@ -29,6 +29,7 @@ def parser() -> argparse.ArgumentParser:
         help="only steps whose room/name holds PATTERN or matches it as a glob; may be repeated. "
         "Steps build on earlier ones: a narrow choice judges what the last build left.",
     )
+    made.add_argument("--nightly", action="store_true", help="also run the slow steps")
     made.add_argument("--list", action="store_true", help="name the steps and stop")
     made.add_argument(
         "--keep-going",
@@ -39,10 +40,10 @@ def parser() -> argparse.ArgumentParser:
     return made
 
 
-def chosen(steps: Sequence[Step], patterns: Sequence[str] | None) -> list[Step]:
+def chosen(steps: Sequence[Step], patterns: Sequence[str] | None, *, nightly: bool) -> list[Step]:
     """Return the steps that the patterns name, and the ones that always run."""
     if not patterns:
-        return list(steps)
+        return [step for step in steps if nightly or not step.nightly]
     named = {
         step.label
         for step in steps
@@ -62,7 +63,7 @@ def main(
     """Run and return the exit code: nonzero if and only if something failed."""
     options = parser().parse_args(argv)
     screen = report.Screen(out or sys.stdout)
-    picked = chosen(steps, options.only)
+    picked = chosen(steps, options.only, nightly=options.nightly)
     if not picked:
         screen.say(f"no step matches {options.only}; see --list")
         return USAGE_ERROR

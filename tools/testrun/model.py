@@ -67,6 +67,8 @@ class Step:
 
     Neighbours that name a `lane` run side by side with those of other lanes, and one after another
     within their own: for tests that mostly wait, beside others that keep a core busy.
+
+    A `nightly` step is slow, and a push rarely needs it. Only `make nightly` and `--only` run it.
     """
 
     name: str
@@ -78,6 +80,7 @@ class Step:
     timeout_s: float = 5 * MINUTE
     always: bool = False
     lane: str = ""
+    nightly: bool = False
 
     @property
     def label(self) -> str:

@@ -85,6 +85,15 @@ def test_stops_at_first_failure_if_asked(run: Run) -> None:
     assert last(output) == "1 passed, 1 failed"
 
 
+@pytest.mark.parametrize(
+    ("argv", "passed"), [((), 1), (("--nightly",), 3), (("--only", "slow"), 2)]
+)
+def test_nightly_steps_run_only_on_request(run: Run, argv: tuple[str, ...], passed: int) -> None:
+    quick = step("quick", "print('1 passed, 0 failed')")
+    slow = step("slow", "print('2 passed, 0 failed')", nightly=True)
+    assert last(run(quick, slow, argv=argv)[1]) == f"{passed} passed, 0 failed"
+
+
 def test_lanes_run_side_by_side_and_each_in_turn(run: Run, tmp_path: Path) -> None:
     def waits_for(other: str, mine: str) -> str:
         return (
