@@ -8,11 +8,9 @@ use std::sync::{Arc, OnceLock};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyTuple, PyType};
-use seafoam::{
-    CONFIG_KEYS, Cluster, Error, ErrorCode, EventKind, EventOptions, Events, GroupOptions, Stats,
-};
+use seafoam::{Cluster, Error, ErrorCode, EventKind, EventOptions, Events, GroupOptions, Stats};
 
-use crate::config::{Tags, bytes_of, text};
+use crate::config::{Tags, bytes_of, text, texts};
 use crate::error::raise;
 use crate::group::NativeGroup;
 use crate::job::NativeJob;
@@ -149,6 +147,15 @@ impl ClusterBase {
         let pending = py.detach(|| prepared.start());
         let start = Start { cluster: slf.unbind(), failed: AtomicBool::new(false) };
         Ok(Pending::of_result(pending, move |py, started| start.done(py, started)))
+    }
+
+    /// Makes this object, which has not started, a second handle of a running cluster.
+    fn _attach(&self, py: Python<'_>, other: &Self) -> PyResult<()> {
+        let cluster = other.cluster(py)?;
+        if !self.begun.swap(true, Ordering::AcqRel) {
+            let _ = self.running.set(cluster.clone()); // `begun` ensures that this is set once
+        }
+        Ok(())
     }
 
     fn _ready(
@@ -584,11 +591,7 @@ impl ClusterBase {
 
     /// Return the current value of every configuration key as text, in a dict.
     fn settings(&self, py: Python<'_>) -> PyResult<BTreeMap<&'static str, String>> {
-        self.call(py, |cluster| {
-            let settings = cluster.settings()?;
-            let entry = |name| settings.get(name).map(|value| (name, value));
-            CONFIG_KEYS.iter().map(|key| entry(key.name)).collect()
-        })
+        self.call(py, |cluster| texts(&cluster.settings()?))
     }
 
     /// Change a configuration key that can be changed at run time.

@@ -43,7 +43,8 @@ CLASSES = [seafoam.Cluster, blocking.Cluster]
 CLUSTER_CALLS = [row for row in MANIFEST["cluster_calls"] if row["name"] != "job"]
 JOB_CALLS = {row["name"] for row in MANIFEST["job_calls"]}
 # What Python adds to the calls of every language.
-OWN_CALLS = {"settings"}
+FORMS = {"asyncio", "blocking"}
+OWN_CALLS = {"settings", *FORMS}
 # Names of arguments that Python has in another way.
 OWN_ARGUMENTS = {"start": {"config"}}
 # What Python adds: a receipt is asked for by an argument too, and a lead may be kept.
@@ -71,6 +72,21 @@ def test_a_word_prints_as_in_every_language() -> None:
     assert f"{seafoam.NodeStatus.DEAD}" == "dead"
     assert f"{seafoam.NodeStatus.DEAD:>6}" == "  dead"
     assert int(seafoam.NodeStatus.DEAD) == 3
+
+
+@pytest.mark.parametrize("table", ENUMERATIONS)
+def test_every_word_equals_its_text_and_its_number(table: str) -> None:
+    kind: Any = ENUMERATIONS[table]
+    for member in kind:
+        for row in MANIFEST[table]:
+            same = row["number"] == member.value
+            for other in (row["name"], row["number"], kind(row["name"])):
+                assert (member == other, other == member) == (same, same)
+                assert (member != other, other != member) == (not same, not same)
+        assert {member.value: True}[member] and {member: True}[kind(member.value)]  # noqa: PT018
+        assert member < member.value + 1
+    with pytest.raises(ValueError, match="nonsense"):
+        kind("nonsense")
 
 
 def test_every_event_kind_has_its_class_and_fields() -> None:
@@ -154,7 +170,7 @@ def test_every_call_of_a_group(cls: type[Any]) -> None:
     own = {"events", "serve"}  # a loop over the events, and one that calls functions for them
     calls = {row["name"]: row for row in MANIFEST["group_calls"]}
     made = {name for name in dir(cls) if not name.startswith("_")}
-    assert made - own == set(calls)
+    assert made - own - FORMS == set(calls)
     for name, row in calls.items():
         arguments = {argument["name"] for argument in row["arguments"]}
         assert set(inspect.signature(getattr(cls, name)).parameters) - {"self"} == arguments

@@ -97,19 +97,7 @@ def words(module: ModuleType) -> str:
         NOTE,
         '"""',
         "",
-        "from enum import IntEnum",
-        "",
-        "",
-        "class Word(IntEnum):",
-        '    """An enumeration whose values compare as numbers and print as words."""',
-        "",
-        "    def __str__(self) -> str:",
-        '        """Return the lower-case word that every language prints."""',
-        "        return self.name.lower()",
-        "",
-        "    def __format__(self, spec: str, /) -> str:",
-        '        """Format the word."""',
-        "        return format(str(self), spec)",
+        "from seafoam._word import Word",
     ]
     for name, rows in module.vocabularies().items():
         lines += ["", "", f"class {name}(Word):", f'    """{DOCS[name]}"""', ""]

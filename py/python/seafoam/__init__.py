@@ -1,7 +1,8 @@
 """Cluster membership with failure detection, broadcasts, messages and leader election.
 
 `seafoam.Cluster` is for asyncio, `seafoam.blocking.Cluster` has the same calls for threads, and
-`seafoam.sim` simulates clusters in virtual time for tests.
+`seafoam.sim` simulates clusters in virtual time for tests. `seafoam.shared()` returns one cluster
+for the whole process.
 
 Importing this package loads neither asyncio nor logging. They are loaded on first use.
 """
@@ -34,6 +35,7 @@ from seafoam._native import (
     now_millis,
     set_log_level,
 )
+from seafoam._word import Word
 from seafoam._words import (
     ErrorCode,
     EventKind,
@@ -48,7 +50,6 @@ from seafoam._words import (
     TermQuality,
     ValidityBasis,
     ValidityState,
-    Word,
 )
 
 # Same name as in the module typing, whose import would double the import time of this package.
@@ -65,6 +66,7 @@ if TYPE_CHECKING:
     from seafoam._leadership import Leadership, Tenure
     from seafoam._log import log, set_logger
     from seafoam._options import Options
+    from seafoam._shared import shared
 
 _native.install(
     {name: getattr(_words, name) for name in _native.vocabularies()},
@@ -90,6 +92,7 @@ _LATER = {
     "Tenure": "seafoam._leadership",
     "log": "seafoam._log",
     "set_logger": "seafoam._log",
+    "shared": "seafoam._shared",
     "sim": "seafoam.sim",
 }
 
@@ -145,6 +148,7 @@ __all__ = [
     "now_millis",
     "set_log_level",
     "set_logger",
+    "shared",
     "sim",
 ]
 

@@ -7,6 +7,7 @@ import time
 import weakref
 from collections.abc import Callable, Coroutine, Iterable, Sequence
 from contextlib import nullcontext
+from functools import cached_property
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Literal, Protocol, TypeVar, overload
 
@@ -29,6 +30,7 @@ if TYPE_CHECKING:
 
     from seafoam import Event
     from seafoam._options import Options
+    from seafoam.blocking import Cluster as BlockingCluster
 
 # Interval at which closing checks whether all callbacks have ended.
 _LOOK_AGAIN_SECONDS = 0.001
@@ -117,6 +119,13 @@ class Cluster(OwnLogger, LiveSetters):
             """
 
     start = _Start()
+
+    @cached_property
+    def blocking(self) -> BlockingCluster:
+        """This cluster with the calls for threads. Raises `closed` before the start."""
+        from seafoam.blocking import Cluster as BlockingCluster
+
+        return self._other_form(BlockingCluster)
 
     async def __aenter__(self) -> Self:
         """Start the cluster, unless it has been started."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import builtins
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
+from functools import cached_property
 from types import TracebackType
 from typing import TYPE_CHECKING
 
@@ -147,6 +148,13 @@ class Group(GroupCalls):
         self._events = Events(native.events())
         self._server: Server | None = None
 
+    @cached_property
+    def blocking(self) -> BlockingGroup:
+        """This group with the calls for threads. Read or serve only one of the two forms."""
+        other = BlockingGroup(self.name, self._native)
+        other.asyncio = self
+        return other
+
     async def __aenter__(self) -> Self:
         """Return the group."""
         return self
@@ -280,6 +288,13 @@ class BlockingGroup(GroupCalls):
         """Create a group. Programs call `Cluster.group` instead."""
         super().__init__(name, native)
         self._server: ThreadServer | None = None
+
+    @cached_property
+    def asyncio(self) -> Group:
+        """This group with the calls for asyncio. Read or serve only one of the two forms."""
+        other = Group(self.name, self._native)
+        other.blocking = self
+        return other
 
     def __enter__(self) -> Self:
         """Return the group."""

@@ -12,7 +12,7 @@ import threading
 import weakref
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any, TypeAlias
+from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar
 
 from seafoam import _native
 from seafoam._forked import call_in_child
@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     ClusterLogger: TypeAlias = logging.Logger | logging.LoggerAdapter[Any]
 # Level, text, and the names of the cluster and of the node.
 _Line: TypeAlias = tuple[LogLevel, str, str, str]
+F = TypeVar("F", bound="OwnLogger")
 
 _LEVELS = {
     LogLevel.ALL: 1,
@@ -137,9 +138,20 @@ def stop() -> None:
 
 
 class OwnLogger(ClusterBase):
-    """The logger of one cluster, for both cluster classes."""
+    """The logger of one cluster, which its forms for asyncio and for threads share."""
 
     _own_pump: _Pump | None = None
+    _original: OwnLogger | None = None
+    """The object that has started the cluster, if this is its other form."""
+
+    def _other_form(self, form: type[F]) -> F:
+        """Return an object of the other cluster class for this cluster."""
+        if isinstance(self._original, form):
+            return self._original
+        other = form(on_callback_error=self._on_callback_error())
+        other._attach(self)
+        other._original = self
+        return other
 
     def set_logger(self, logger: ClusterLogger | None) -> None:
         """Send the log of this cluster to `logger`, for example `logging.getLogger("shop")`.
@@ -155,9 +167,10 @@ class OwnLogger(ClusterBase):
 
         Raises TypeError if `logger` has no method `log`, and `closed`.
         """
-        self._set_own_logger(logger)
-        if self._is_started():
-            self._follow_log()
+        owner = self._original or self
+        owner._set_own_logger(logger)
+        if owner._is_started():
+            owner._follow_log()
 
     def _follow_log(self) -> None:
         """Start to forward the log of this cluster, if it has a logger of its own."""

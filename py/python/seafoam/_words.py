@@ -3,19 +3,7 @@
 Made by py/tools/generate.py from the tables of the engine: do not edit.
 """
 
-from enum import IntEnum
-
-
-class Word(IntEnum):
-    """An enumeration whose values compare as numbers and print as words."""
-
-    def __str__(self) -> str:
-        """Return the lower-case word that every language prints."""
-        return self.name.lower()
-
-    def __format__(self, spec: str, /) -> str:
-        """Format the word."""
-        return format(str(self), spec)
+from seafoam._word import Word
 
 
 class NodeStatus(Word):

@@ -9,6 +9,7 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import nullcontext
+from functools import cached_property
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Literal, Protocol, TypeVar, overload
 
@@ -28,6 +29,7 @@ if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
 
     from seafoam import Event
+    from seafoam._cluster import Cluster as AsyncCluster
     from seafoam._options import Options
 
 __all__ = ["CallbackHandle", "Cluster", "Events", "Group", "Keyring", "Leadership", "Tenure"]
@@ -118,6 +120,13 @@ class Cluster(OwnLogger, LiveSetters):
             """
 
     start = _Start()
+
+    @cached_property
+    def asyncio(self) -> AsyncCluster:
+        """This cluster with the calls for asyncio. Raises `closed` before the start."""
+        from seafoam._cluster import Cluster as AsyncCluster
+
+        return self._other_form(AsyncCluster)
 
     def __enter__(self) -> Self:
         """Start the cluster, unless it has been started."""

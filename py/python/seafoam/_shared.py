@@ -1,0 +1,149 @@
+"""The cluster that all parts of a process share."""
+
+from __future__ import annotations
+
+import atexit
+import os
+import sys
+import threading
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Any
+
+from seafoam import _native
+from seafoam._errors import SeafoamError, SeafoamValueError
+from seafoam._forked import call_in_child
+from seafoam._log import records
+from seafoam._words import ErrorCode
+from seafoam.blocking import Cluster
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
+
+    from seafoam._options import Options
+
+_PORTS = "9999-10030"
+"""Default of `listen_port`, because servers run several processes with the same settings."""
+
+_OBJECTS = ("logger", "on_callback_error")
+"""The arguments of a cluster that are not configuration keys."""
+
+
+class _Running:
+    """A started cluster, and the values of its keys at the start."""
+
+    def __init__(self, config: dict[str, Any]) -> None:
+        if "listen_port" not in config and not os.environ.get("SEAFOAM_LISTEN_PORT"):
+            config = {**config, "listen_port": _PORTS}
+        self._config = config
+        self.cluster = Cluster(**config)
+        self._values = _resolve(config)
+        self.cluster.start()
+
+    def check(self, config: dict[str, Any]) -> None:
+        """Raise `invalid_config` unless the cluster has started with these settings."""
+        changed = {key: value for key, value in config.items() if self._config.get(key) != value}
+        if not changed:
+            return
+        Cluster(**changed)  # raises for an unknown key or an invalid value
+        found = [text for item in changed.items() if (text := self._difference(*item))]
+        if found:
+            error = SeafoamValueError(
+                f"the shared cluster of this process already runs with {'; '.join(found)}. Give "
+                "all settings to the first call of shared(), or set them as SEAFOAM_ variables"
+            )
+            error.code = ErrorCode.INVALID_CONFIG
+            raise error
+
+    def _difference(self, key: str, value: object) -> str | None:
+        if key in _OBJECTS:
+            return f"{key} = {self._config.get(key)!r}, not {value!r}"
+        running = self._values[key]
+        try:
+            wanted = _resolve({**self._config, key: value})[key]
+        except SeafoamError:  # the value does not fit the other settings
+            wanted = None
+        if wanted == running:
+            return None
+        if any(each.secret and each.name == key for each in _native.config_keys()):
+            return f"other {key}"
+        return f"{key} = {running!r}, not {wanted or value!r}"
+
+
+def _resolve(config: dict[str, Any]) -> dict[str, str]:
+    return _native.resolve({key: value for key, value in config.items() if key not in _OBJECTS})
+
+
+_running: _Running | None = None
+_config: dict[str, Any] = {}
+"""The arguments of the last start, in this process or in its parent."""
+_is_inherited = False
+# The lock is created at its first use in a process, so that gevent can patch `threading` before.
+_locks: dict[None, threading.Lock] = {}
+
+
+def shared(**config: Unpack[Options]) -> Cluster:
+    """Return the cluster of this process, and start it at the first call.
+
+    All libraries, threads and event loops of the process get the same cluster. The result has the
+    calls for threads, and `shared().asyncio` those for asyncio. The call needs no event loop, and
+    does not wait for other members: `ready()` does.
+
+    The keyword arguments are the configuration keys; `listen_port` is 9999-10030 by default. Later
+    calls can repeat settings or leave them out. A forked child gets a new cluster, with the
+    settings of its parent unless it gives others.
+
+    The node leaves when the interpreter ends. `close` ends the cluster for the whole process. The
+    next call starts a new one, with the earlier settings if it gives none.
+
+    Raises `invalid_config` if a setting contradicts those of the running cluster, and the errors of
+    `Cluster.start`.
+    """
+    global _running, _config, _is_inherited
+    given = {
+        key: list(value) if isinstance(value, Iterator) else value
+        for key, value in config.items()
+        if value is not None
+    }
+    with _locks.setdefault(None, threading.Lock()):
+        if _running is not None and not _running.cluster.is_closed():
+            _running.check(given)
+        else:
+            given = {**_config, **given} if _is_inherited or not given else given
+            _running = _Running(given)
+            _config, _is_inherited = given, False
+            _leave_at_exit()
+        return _running.cluster
+
+
+def leave() -> None:
+    """Leave and close the shared cluster, if it runs."""
+    running = _running
+    if running is not None and not running.cluster.is_closed():
+        try:
+            running.cluster.leave()
+        except SeafoamError as error:
+            records.debug("leaving before close: %s", error)
+        finally:
+            running.cluster.close()
+
+
+def _leave_at_exit() -> None:
+    # Exit functions run in reverse order, so this one precedes the one that closes all clusters.
+    atexit.unregister(leave)
+    atexit.register(leave)
+    # Children of multiprocessing end with os._exit, after its own finalizers only.
+    util = sys.modules.get("multiprocessing.util")
+    if util is not None:
+        util.Finalize(None, leave, exitpriority=0)
+
+
+def _begin_again() -> None:
+    """Forget the cluster of the parent in a forked child, but keep its settings."""
+    global _running, _is_inherited
+    _is_inherited = _is_inherited or (_running is not None)
+    _running = None
+    _locks.clear()
+
+
+call_in_child(_begin_again)
+shared.__module__ = "seafoam"

@@ -1,0 +1,37 @@
+"""The base class of all enumerations."""
+
+from __future__ import annotations
+
+from enum import IntEnum
+
+
+class Word(IntEnum):
+    """An enumeration whose members print as words, and equal both their word and their number.
+
+    `status == "dead"` and `status in ("dead", "left")` work. A member has the hash of its number,
+    so look up `str(status)` in a set or dict of words.
+    """
+
+    def __str__(self) -> str:
+        """Return the lower-case word that every language prints."""
+        return self._name_.lower()
+
+    def __format__(self, spec: str, /) -> str:
+        """Format the word."""
+        return format(str(self), spec)
+
+    def __eq__(self, other: object, /) -> bool:
+        """Compare with a word, a number or a member."""
+        return str(self) == other if isinstance(other, str) else int.__eq__(self, other)
+
+    def __ne__(self, other: object, /) -> bool:
+        """Compare with a word, a number or a member."""
+        return str(self) != other if isinstance(other, str) else int.__ne__(self, other)
+
+    def __hash__(self) -> int:
+        """Return the hash of the number."""
+        return int.__hash__(self)
+
+    @classmethod
+    def _missing_(cls, value: object) -> Word | None:
+        return next((member for member in cls if member == value), None)

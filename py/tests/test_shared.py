@@ -1,0 +1,115 @@
+"""The cluster of the process, and the two forms of a cluster and of a group."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from typing import Any
+
+import pytest
+import seafoam
+from seafoam import _shared, blocking
+from support import SECONDS, joined_blocking, needs_unix, next_of, own, python, run, until
+
+
+@pytest.fixture
+def config(monkeypatch: pytest.MonkeyPatch) -> Iterator[dict[str, Any]]:
+    monkeypatch.setattr(_shared, "_config", {})
+    yield own()
+    _shared.leave()
+
+
+def test_threads_and_loops_get_one_cluster(config: dict[str, Any]) -> None:
+    async def in_a_loop() -> blocking.Cluster:
+        await seafoam.shared().asyncio.ready(1)
+        return seafoam.shared().asyncio.blocking
+
+    with ThreadPoolExecutor(8) as pool:
+        clusters = list(pool.map(lambda _: seafoam.shared(**config), range(8)))
+    assert {*clusters, run(in_a_loop()), run(in_a_loop())} == {seafoam.shared()}
+
+
+def test_settings_can_be_repeated_in_another_spelling(config: dict[str, Any]) -> None:
+    cluster = seafoam.shared(**config, tags={"a": "1"})
+    assert seafoam.shared(listen_port="0", tags="a=1", profile=seafoam.Profile.FAST) is cluster
+
+
+@pytest.mark.parametrize(
+    ("later", "message"),
+    [
+        ({"heartbeat_millis": 100}, "already runs with heartbeat_millis = '500', not '100'"),
+        ({"listen_ip": "0.0.0.0"}, "already runs with listen_ip = '127.0.0.1', not '0.0.0.0'"),
+        ({"keys": [seafoam.generate_key()]}, r"already runs with other keys\. "),
+        ({"logger": logging.getLogger("shop")}, "already runs with logger = None"),
+        ({"hartbeat_millis": 100}, "hartbeat_millis"),
+    ],
+)
+def test_other_settings_are_refused(
+    config: dict[str, Any], later: dict[str, Any], message: str
+) -> None:
+    cluster = seafoam.shared(**config)
+    with pytest.raises(seafoam.SeafoamValueError, match=message) as raised:
+        seafoam.shared(**later)
+    assert raised.value.code == "invalid_config"
+    assert seafoam.shared() is cluster
+
+
+def test_a_second_key_is_refused(config: dict[str, Any]) -> None:
+    seafoam.shared(**config, keys=[seafoam.generate_key()])
+    with pytest.raises(seafoam.SeafoamValueError, match="other keys"):
+        seafoam.shared(keys=[seafoam.generate_key()])
+
+
+def test_a_closed_cluster_is_replaced(config: dict[str, Any]) -> None:
+    with seafoam.shared(**config, name="first") as first:
+        pass
+    with seafoam.shared() as second:
+        assert second is not first
+        assert second.local_node().name == "first"
+    assert seafoam.shared(**config).local_node().name != "first"
+
+
+@needs_unix
+def test_a_forked_child_has_its_own_node_and_each_process_leaves() -> None:
+    program = """
+        import multiprocessing, sys, seafoam
+
+        def child():
+            seafoam.shared(name="child").ready(3)
+
+        config = dict(cluster_name=sys.argv[1], initial_hosts=sys.argv[2], multicast_enabled=False)
+        seafoam.shared(name="parent", listen_port=0, **config).ready(2)
+        process = multiprocessing.get_context("fork").Process(target=child)
+        process.start()
+        process.join()
+        sys.exit(process.exitcode)
+    """
+    with blocking.Cluster(**own(name="seed")) as seed:
+        done = python(program, seed.get("cluster_name"), seed.local_node().address)
+        assert done.returncode == 0, done.stderr
+        assert until(lambda: len(seed.healthy_nodes()) == 1)
+        statuses = {node.name: str(node.status) for node in seed.all_nodes()}
+        assert statuses == {"child": "left", "parent": "left", "seed": "alive"}
+
+
+def test_one_group_serves_asyncio_and_threads() -> None:
+    async def main(sender: blocking.Group, reader: seafoam.Group) -> list[bytes]:
+        await sender.asyncio.ready(2, SECONDS)
+        await sender.asyncio.publish(b"task")
+        await asyncio.to_thread(sender.publish, b"thread")
+        return [(await next_of(reader.events(), seafoam.MessageEvent)).bytes for _ in range(2)]
+
+    with ExitStack() as stack:
+        first, second = joined_blocking(stack, 2)
+        sender, reader = first.group("chat"), second.asyncio.group("chat")
+        assert sender.asyncio.blocking is sender
+        assert reader.blocking.asyncio is reader
+        assert run(main(sender, reader)) == [b"task", b"thread"]
+
+
+def test_the_other_form_needs_a_started_cluster() -> None:
+    with pytest.raises(seafoam.SeafoamError, match="was not started"):
+        _ = seafoam.Cluster(**own()).blocking
