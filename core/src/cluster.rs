@@ -237,11 +237,29 @@ impl Cluster {
     /// # Errors
     /// `unknown_node`; `invalid_address` for the local node.
     pub fn remove_node(&self, node: &str) -> Result<Arc<Node>> {
-        let removed = self.shared.with_engine(|engine, now| engine.remove_node(now, node))?;
+        self.shared
+            .with_engine(|engine, now| engine.remove_node(now, node))
+            .map(|it| self.unlist(it))
+    }
+
+    /// Removes a DEAD or LEFT member from the tables of all members, and returns it.
+    ///
+    /// Members that are cut off remove it when they return, within 24 hours. Members of version 0.1.0
+    /// keep it. Gossip does not bring the member back, but if its process still runs or starts again,
+    /// it joins as usual.
+    ///
+    /// # Errors
+    /// `unknown_node`; `invalid_config` if the member is ALIVE or SUSPECTED.
+    pub fn forget(&self, node: &str) -> Result<Arc<Node>> {
+        self.shared.with_engine(|engine, now| engine.forget(now, node)).map(|it| self.unlist(it))
+    }
+
+    /// Removes a node from the peers that are stored in `state_dir`.
+    fn unlist(&self, removed: Node) -> Arc<Node> {
         if let Some(ip) = removed.ip {
             self.shared.peers.remove(SocketAddr::new(ip, removed.port));
         }
-        Ok(Arc::new(removed))
+        Arc::new(removed)
     }
 
     /// Pings a node and returns the round-trip time in milliseconds. `node` is the name or address

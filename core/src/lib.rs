@@ -84,6 +84,8 @@ pub mod batch;
 pub use seafoam_proto::{api, limits};
 
 #[cfg(feature = "runtime")]
+mod about;
+#[cfg(feature = "runtime")]
 mod admin;
 #[cfg(feature = "runtime")]
 mod any_event;
@@ -135,6 +137,8 @@ mod view;
 mod waiters;
 
 #[doc(inline)]
+pub use api::about::About;
+#[doc(inline)]
 pub use api::config::{Config, Settings};
 #[doc(inline)]
 pub use api::error::{Error, ErrorCode, Result};
@@ -167,6 +171,8 @@ pub use seafoam_proto::{
     MEMBER_KEYS_FIELDS, NODE_FIELDS, PROCESS_CALLS, VALIDITY_FIELDS, WHY_FIELDS,
 };
 
+#[cfg(feature = "runtime")]
+pub use about::set_language;
 /// For the command `seafoam`.
 #[cfg(feature = "runtime")]
 #[doc(hidden)]

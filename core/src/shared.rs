@@ -66,8 +66,6 @@ pub(crate) struct Shared {
     pub(crate) default_port: u16,
     pub(crate) engine: Mutex<Engine>,
     pub(crate) settings: RwLock<Settings>,
-    /// The metadata of this node. Changes only under the lock of the settings.
-    meta: Mutex<Arc<[u8]>>,
     pub(crate) view: RwLock<View>,
     pub(crate) hub: Arc<Hub>,
     pub(crate) callbacks: Arc<Callbacks>,
@@ -162,6 +160,7 @@ impl Shared {
         let entropy = Box::new(crate::runtime::System);
         let mut engine =
             Engine::with_entropy(Time::ZERO, wall_millis, &settings, me.clone(), entropy);
+        engine.set_about(&crate::about::of_this_process(&settings, wall_millis));
         if let Some(claims) = &disk.claims {
             engine.restore_claims(Time::ZERO, claims);
         }
@@ -178,7 +177,6 @@ impl Shared {
             default_port,
             engine: Mutex::new(engine),
             settings: RwLock::new(settings),
-            meta: Mutex::default(),
             view: RwLock::default(),
             hub: attempt.hub(),
             callbacks: attempt.callbacks(),
@@ -671,7 +669,7 @@ impl Shared {
             }
             let mut changed = settings.clone();
             changed.set_live("tags", &tags_text(&tags)?)?;
-            check_meta(&changed, &self.meta.lock())?;
+            check_meta(&changed, &changed.meta.0)?;
             *settings = changed;
         }
         self.apply_settings().map(|settings| settings.tags)
@@ -681,7 +679,7 @@ impl Shared {
         let mut settings = self.settings.write();
         let mut changed = settings.clone();
         changed.set_live(key, value)?;
-        check_meta(&changed, &self.meta.lock())?;
+        check_meta(&changed, &changed.meta.0)?;
         *settings = changed;
         Ok(())
     }
@@ -690,9 +688,9 @@ impl Shared {
     pub(crate) fn set_meta(&self, bytes: &[u8]) -> Result<()> {
         self.check()?;
         {
-            let settings = self.settings.write(); // the tags stay as they are checked here
+            let mut settings = self.settings.write();
             check_meta(&settings, bytes)?;
-            *self.meta.lock() = bytes.into();
+            settings.meta.0 = bytes.into();
         }
         self.apply_settings().map(drop)
     }
@@ -703,8 +701,7 @@ impl Shared {
         self.with_engine(|engine, now| {
             let settings = self.settings.read().clone();
             engine.apply_settings(now, &settings);
-            let meta = Arc::clone(&self.meta.lock());
-            engine.set_meta(now, &meta);
+            engine.set_meta(now, &settings.meta.0);
             Ok(settings)
         })
     }

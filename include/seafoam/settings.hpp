@@ -231,6 +231,20 @@ public:
     return self().set("tags", detail::joined(value));
   }
 
+  /// Metadata of this node at its start, which all members see: bytes in code, text elsewhere.
+  /// `set_meta` changes it later.
+  /// Takes a text of 0 to 512 bytes; no default; fixed at start.
+  Self& meta(std::string_view value) {
+    return self().set("meta", value);
+  }
+
+  /// Name and version of this program, as the admin endpoint and the command show it. Default: the
+  /// name of the executable.
+  /// Takes a text of 1 to 128 bytes; no default; fixed at start.
+  Self& program(std::string_view value) {
+    return self().set("program", value);
+  }
+
   /// Number of events that wait for a slow reader, per subscription.
   /// Takes a whole number from 1 to 1048576; default `1024`; fixed at start.
   Self& event_capacity(std::int64_t value) {

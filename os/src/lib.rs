@@ -481,3 +481,9 @@ pub fn descriptor_limit() -> Option<usize> {
 pub fn is_truncated(error: &io::Error) -> bool {
     system::is_truncated(error)
 }
+
+/// Returns the name of this host, or `None` if the system has none.
+#[must_use]
+pub fn host_name() -> Option<String> {
+    system::host_name()
+}

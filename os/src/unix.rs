@@ -46,6 +46,14 @@ pub(crate) fn descriptor_limit() -> Option<usize> {
     soft_limit(|limit| unsafe { libc::getrlimit(libc::RLIMIT_NOFILE, limit) })
 }
 
+pub(crate) fn host_name() -> Option<String> {
+    let mut name = [0_u8; 256]; // POSIX limits a name to 255 bytes
+    // SAFETY: the call writes at most the given number of bytes into the buffer.
+    let failed = unsafe { libc::gethostname(name.as_mut_ptr().cast(), name.len()) } != 0;
+    let name = std::ffi::CStr::from_bytes_until_nul(&name).ok().filter(|_| !failed)?;
+    Some(name.to_string_lossy().into_owned())
+}
+
 pub(crate) fn leave_signals() {
     const OWN: [c_int; 7] = [
         libc::SIGSEGV,

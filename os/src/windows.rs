@@ -57,6 +57,10 @@ pub(crate) fn descriptor_limit() -> Option<usize> {
     None
 }
 
+pub(crate) fn host_name() -> Option<String> {
+    std::env::var("COMPUTERNAME").ok()
+}
+
 pub(crate) fn leave_signals() {}
 
 #[derive(Debug)]

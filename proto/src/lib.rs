@@ -10,6 +10,7 @@
 
 #![forbid(unsafe_code)]
 
+mod abouts;
 pub mod api;
 mod broadcast;
 mod buffer_pool;
@@ -40,6 +41,7 @@ mod window;
 pub mod wire;
 mod work_report;
 
+pub use api::about::About;
 pub use api::calls::{CLUSTER_CALLS, Call, GROUP_CALLS, JOB_CALLS, KEYRING_CALLS, PROCESS_CALLS};
 pub use api::config::{CONFIG_KEYS, Config, ConfigKey, Settings};
 pub use api::error::{Error, ErrorCode, Result};

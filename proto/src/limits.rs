@@ -15,6 +15,10 @@ pub const META_BYTES: usize = 512;
 /// Maximum size of tags and metadata as they are sent, in bytes. The longest tags take this much, and
 /// the names of groups take the rest of the 1024 bytes that every version accepts.
 pub const TAGS_AND_META_BYTES: usize = 816;
+/// Maximum length of the key `program`, and of the host name that a node reports, in bytes.
+pub const PROGRAM_BYTES: usize = 128;
+/// Maximum length of the language and of the version that a node reports, in bytes.
+pub const LANGUAGE_BYTES: usize = 32;
 /// Maximum size of a received UDP payload, in bytes.
 pub const DATAGRAM_BYTES: usize = 65_000;
 /// Maximum total size of the frames of a TCP exchange in one direction, in bytes. It has room for
@@ -127,6 +131,8 @@ pub const GROUP_IDLE: Duration = Duration::from_secs(60);
 pub const GROUP_BRIEFLY_IDLE: Duration = Duration::from_secs(5);
 /// Maximum number of tombstones: ended processes that late gossip must not bring back.
 pub const TOMBSTONES: usize = 4096;
+/// Maximum number of tombstones of forgotten members in a table exchange. The newest ones are sent.
+pub const TOMBSTONES_EXCHANGED: usize = 1024;
 /// Lifetime of a tombstone.
 pub const TOMBSTONE_AGE: Duration = Duration::from_secs(24 * 3600);
 /// Time for which a node that has LEFT stays in the table.

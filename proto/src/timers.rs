@@ -30,6 +30,8 @@ pub(crate) enum Timer {
     Merged,
     /// Removes members that have left and expired tombstones.
     Reap,
+    /// Asks further members for the descriptions of their processes.
+    About,
     /// Announces this node by multicast.
     Announce,
     /// Repeats a broadcast to members without a receipt, or reports the result.

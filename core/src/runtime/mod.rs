@@ -240,7 +240,7 @@ async fn expire_early_events(shared: Arc<Shared>) {
 }
 
 /// Starts a task of the cluster, which ends with it.
-fn spawn(shared: &Arc<Shared>, task: impl Future<Output = ()> + Send + 'static) {
+pub(crate) fn spawn(shared: &Arc<Shared>, task: impl Future<Output = ()> + Send + 'static) {
     shared.tasks.spawn(guarded(shared, Box::pin(task)));
 }
 

@@ -243,3 +243,20 @@ fn nodes_can_have_the_names_of_hosts() {
     crash(first);
     crash(second);
 }
+
+#[test]
+fn members_describe_their_processes_and_forget_one_that_has_left() {
+    let name = cluster_name();
+    let first = start(config(&name).name("first"));
+    let joining = |node| config(&name).name(node).initial_hosts([address(&first).as_str()]);
+    let (second, third) = (start(joining("second")), start(joining("third").program("shop 2.1")));
+    ready(&[&first, &second, &third], 3);
+    eventually("all descriptions", || first.abouts(LONG).wait().unwrap().len() == 3);
+    leave(&third);
+    eventually("the leave", || first.healthy_nodes().unwrap().len() == 2);
+    let about = first.about("third").unwrap().expect("it outlasts the process");
+    assert_eq!((&*about.program, &*about.language), ("shop 2.1", "rust"));
+    assert_eq!((&*about.version, about.pid), (seafoam::VERSION, std::process::id()));
+    first.forget("third").unwrap();
+    eventually("the removal", || second.node("third").unwrap().is_none());
+}

@@ -64,6 +64,8 @@ pub const CLUSTER_CALLS: &[Call] = calls! {
         "Contacts addresses at once. Returns the members that answered, and why others did not.";
     remove_node(node: "node argument") -> "Node", now,
         "Removes a node from this node's table and returns it.";
+    forget(node: "node argument") -> "Node", now,
+        "Removes a DEAD or LEFT member from the tables of all members and returns it.";
     ping_node(node: "node argument") -> "f64", waits,
         "Pings a node and returns the round-trip time in milliseconds.";
     update_node_status(node: "node argument", status: "NodeStatus", rank: "NodeRank or none", datacenter: "u8 or none") -> "nothing", now,

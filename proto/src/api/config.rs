@@ -12,9 +12,12 @@ use crate::api::level::LogLevel;
 use zeroize::Zeroizing;
 
 use crate::api::text::{bare, suggestion};
-use crate::api::value::{Accepts, Arg, LeaderScope, Profile, Setting};
+use crate::api::value::{Accepts, Arg, LeaderScope, Meta, Profile, Setting};
 use crate::limits;
 use crate::secure::KeyList;
+
+/// The key whose value is data of the program. It keeps its quotes and white space.
+const META: &str = "meta";
 
 /// Describes one configuration key.
 #[doc(hidden)]
@@ -107,6 +110,12 @@ macro_rules! config_table {
             /// accepted.
             pub fn set_live(&mut self, name: &str, text: &str) -> Result<()> {
                 let key = find(name)?;
+                if name == META {
+                    return Err(Error::new(
+                        ErrorCode::InvalidConfig,
+                        "meta is the metadata at the start; call set_meta to change it",
+                    ));
+                }
                 if !key.live {
                     return Err(Error::new(ErrorCode::InvalidConfig, format!(
                         "{name} is fixed when the cluster starts; start a new cluster to change it"
@@ -135,7 +144,11 @@ macro_rules! config_table {
                 #[doc = concat!("Environment: `", $env, "`. The value is checked when the cluster starts.")]
                 #[must_use]
                 pub fn $key(mut self, value: impl Into<Arg<$type>>) -> Self {
-                    self.insert(stringify!($key), &value.into().text);
+                    let value = value.into();
+                    self.insert(stringify!($key), &value.text);
+                    if value.bytes.is_some() {
+                        self.binary_meta = value.bytes;
+                    }
                     self
                 }
             )*
@@ -218,6 +231,10 @@ config_table! {
         "Allow listening on non-loopback addresses without a key.";
     tags: BTreeMap<String, String> = "", "SEAFOAM_TAGS", Accepts::Tags(limits::TAGS_BYTES), live, stands,
         "Key and value pairs that all members see.";
+    meta: Meta = "", "SEAFOAM_META", Accepts::Bytes(0, limits::META_BYTES), start, stands,
+        "Metadata of this node at its start, which all members see: bytes in code, text elsewhere. `set_meta` changes it later.";
+    program: Option<String> = "", "SEAFOAM_PROGRAM", Accepts::Bytes(1, limits::PROGRAM_BYTES), start, stands,
+        "Name and version of this program, as the admin endpoint and the command show it. Default: the name of the executable.";
     event_capacity: u32 = "1024", "SEAFOAM_EVENT_CAPACITY", Accepts::Range(*limits::EVENT_CAPACITY.start() as u64, *limits::EVENT_CAPACITY.end() as u64), start, stands,
         "Number of events that wait for a slow reader, per subscription.";
     suspicion_floor_millis: Option<u64> = "", "SEAFOAM_SUSPICION_FLOOR", Accepts::Range(50, 600_000), start, stands,
@@ -248,6 +265,8 @@ pub struct Config {
     values: BTreeMap<&'static str, String>,
     /// Original texts of the values that had quotes or white space around them.
     wrapped: BTreeMap<&'static str, Zeroizing<String>>,
+    /// The value of `meta` if it is not UTF-8.
+    binary_meta: Option<Vec<u8>>,
     ignores_environment: bool,
 }
 
@@ -260,8 +279,11 @@ impl Config {
     }
 
     fn insert(&mut self, name: &'static str, text: &str) {
-        let value = bare(text);
+        let value = value_of(name, text);
         self.values.insert(name, value.to_owned());
+        if name == META {
+            self.binary_meta = None;
+        }
         if value == text {
             self.wrapped.remove(name);
         } else {
@@ -299,7 +321,7 @@ impl Config {
     /// accepted values. The configuration is unchanged.
     pub fn set(&mut self, name: &str, value: &str) -> Result<()> {
         let key = find(name)?;
-        let text = bare(value);
+        let text = value_of(name, value);
         check_keys(key, key.name, text)?;
         let text = (key.canonical)(text, &key.accepts)
             .ok_or_else(|| refused(key.name, shown(key, value), &key.accepts))?;
@@ -341,7 +363,7 @@ impl Config {
     /// `invalid_config` if a value is not accepted, `key_required` if the listen address requires a
     /// key.
     pub fn resolve(&self) -> Result<Settings> {
-        let settings = Settings::of(|key| {
+        let mut settings = Settings::of(|key| {
             let text = match self.values.get(key.name) {
                 Some(text) => text.clone(),
                 None if self.ignores_environment => key.default.to_owned(),
@@ -350,7 +372,13 @@ impl Config {
             check(key, &text)?;
             Ok(text)
         })?;
+        if let Some(bytes) = &self.binary_meta {
+            settings.meta = Meta(bytes.clone());
+        }
         crate::api::rules::check(&settings)?;
+        crate::api::rules::check_meta(&settings, &settings.meta.0).map_err(|error| {
+            Error::new(ErrorCode::InvalidConfig, format!("meta: {}", error.message()))
+        })?;
         Ok(settings)
     }
 }
@@ -381,6 +409,11 @@ impl fmt::Debug for Settings {
 /// `invalid_config` if there is no such key. The message suggests the key that was probably meant.
 pub fn find(name: &str) -> Result<&'static ConfigKey> {
     CONFIG_KEYS.iter().find(|key| key.name == name).ok_or_else(|| unknown(name))
+}
+
+/// Returns the value in a text that was given for a key.
+fn value_of<'a>(name: &str, text: &'a str) -> &'a str {
+    if name == META { text } else { bare(text) }
 }
 
 fn read_environment(key: &ConfigKey) -> Result<Option<String>> {

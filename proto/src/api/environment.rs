@@ -1,12 +1,12 @@
 //! Environment variables of the configuration keys.
 
-use std::env::var_os;
 use std::ffi::OsString;
 
 use zeroize::Zeroizing;
 
 use crate::api::config::ConfigKey;
 use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::text::bare;
 
 /// An environment variable that is set.
 pub(super) struct Variable {
@@ -22,9 +22,15 @@ pub fn names(key: &ConfigKey) -> [String; 2] {
     [key.environment.to_owned(), format!("SEAFOAM_{}", key.name.to_ascii_uppercase())]
 }
 
+/// Returns the value of a variable. An empty variable counts as not set, because templates such as
+/// `SEAFOAM_NAME=${NAME}` leave one behind.
+fn value_of(name: &str) -> Option<OsString> {
+    std::env::var_os(name).filter(|value| value.to_str().is_none_or(|text| !bare(text).is_empty()))
+}
+
 /// Returns whether an environment variable of the key is set.
 pub(super) fn is_set(key: &ConfigKey) -> bool {
-    names(key).iter().any(|name| var_os(name).is_some())
+    names(key).iter().any(|name| value_of(name).is_some())
 }
 
 /// Reads the environment variable of a key. Returns `None` if none is set.
@@ -35,7 +41,7 @@ pub(super) fn is_set(key: &ConfigKey) -> bool {
 pub(super) fn read(key: &ConfigKey) -> Result<Option<Variable>> {
     let refused = |text: String| Err(Error::new(ErrorCode::InvalidConfig, text));
     let [short, long] = names(key);
-    let (name, value) = match (var_os(&short), var_os(&long)) {
+    let (name, value) = match (value_of(&short), value_of(&long)) {
         (Some(one), Some(other)) if one != other => {
             return refused(format!(
                 "{}: the environment variables {short} and {long} are both set, to different values: \

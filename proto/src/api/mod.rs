@@ -3,6 +3,7 @@
 //! Each name, number, default and range is defined once, in a table. All languages use these
 //! tables.
 
+pub mod about;
 #[doc(hidden)]
 pub mod calls;
 pub mod config;

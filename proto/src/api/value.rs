@@ -195,6 +195,20 @@ impl Setting for String {
     }
 }
 
+/// Metadata of a node: the value of the key `meta`.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Meta(pub Vec<u8>);
+
+/// The text of metadata has U+FFFD for bytes that are not UTF-8.
+impl Setting for Meta {
+    fn parse(text: &str, accepts: &Accepts) -> Option<Self> {
+        String::parse(text, accepts).map(|text| Self(text.into_bytes()))
+    }
+    fn render(&self) -> String {
+        String::from_utf8_lossy(&self.0).into_owned()
+    }
+}
+
 /// An empty text means that the key is not set.
 impl<T: Setting> Setting for Option<T> {
     fn parse(text: &str, accepts: &Accepts) -> Option<Self> {
@@ -356,12 +370,14 @@ pub fn split_host(text: &str) -> Option<(&str, Option<u16>)> {
 pub struct Arg<T> {
     #[doc(hidden)]
     pub text: String,
+    /// Metadata that is not UTF-8. The text is empty then.
+    pub(crate) bytes: Option<Vec<u8>>,
     of: PhantomData<T>,
 }
 
 impl<T> Arg<T> {
     fn new(text: String) -> Self {
-        Self { text, of: PhantomData }
+        Self { text, bytes: None, of: PhantomData }
     }
 }
 
@@ -387,6 +403,33 @@ impl From<u16> for Arg<RangeInclusive<u16>> {
 }
 
 impl From<String> for Arg<KeyList> {
+    fn from(value: String) -> Self {
+        Self::new(value)
+    }
+}
+
+impl From<Vec<u8>> for Arg<Meta> {
+    fn from(value: Vec<u8>) -> Self {
+        String::from_utf8(value).map_or_else(
+            |error| Self { bytes: Some(error.into_bytes()), ..Self::new(String::new()) },
+            Self::new,
+        )
+    }
+}
+
+impl From<&[u8]> for Arg<Meta> {
+    fn from(value: &[u8]) -> Self {
+        value.to_vec().into()
+    }
+}
+
+impl<const N: usize> From<&[u8; N]> for Arg<Meta> {
+    fn from(value: &[u8; N]) -> Self {
+        value.to_vec().into()
+    }
+}
+
+impl From<String> for Arg<Meta> {
     fn from(value: String) -> Self {
         Self::new(value)
     }

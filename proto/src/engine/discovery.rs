@@ -276,7 +276,7 @@ impl Engine {
         }
         let snapshot = self.ctx.members.snapshot(id, 0).ok_or_else(|| self.unknown(node))?;
         self.quorum.unlearn(&snapshot.name);
-        self.forget(now, id);
+        self.bury(now, id);
         Ok(snapshot)
     }
 

@@ -75,6 +75,7 @@ impl Engine {
         if targets.is_empty() && !self.syncs.any_under_way() {
             self.ctx.updates.clear();
             self.datacenters.reports.clear();
+            self.forgotten.end_gossip();
             self.broadcasts.clear_near();
         }
         for to in targets {
@@ -104,6 +105,7 @@ impl Engine {
         !self.ctx.updates.is_empty()
             || self.broadcasts.waiting_near() > 0
             || !self.datacenters.reports.is_empty()
+            || self.forgotten.has_news()
             || self.has_announcement()
     }
 
@@ -211,6 +213,9 @@ impl Engine {
             }
             self.write_updates(&mut packet, first, (far, since));
             self.broadcasts.write(&mut packet, far, since);
+            if !far && living.is_some() {
+                self.forgotten.write(now, &mut packet);
+            }
         }
         self.ctx.transmits.push_back(Transmit::Datagram { to, bytes });
     }

@@ -45,11 +45,7 @@ fn is_past(record: &MemberRecord, source: UpdateSource) -> bool {
 impl Engine {
     /// Applies a received member record, as far as it is newer than the table.
     pub(super) fn apply_update(&mut self, now: Time, record: &MemberRecord, source: UpdateSource) {
-        // A node with a generation in the far future could never be replaced, and its name would be
-        // blocked. The bound moves with time, so the real node overrides even a false record just
-        // below it.
-        if record.identity.generation > self.ctx.wall_millis(now).saturating_add(FARTHEST_MILLIS) {
-            self.ctx.stats.dropped_malformed += 1;
+        if !self.is_plausible(now, &record.identity) {
             return;
         }
         if record.identity.name == self.ctx.me().identity.name {
@@ -91,11 +87,23 @@ impl Engine {
         }
     }
 
+    /// Returns false, and counts the record, if a generation is in the far future. Such a node could
+    /// never be replaced, and its name would be blocked. The bound moves with time, so the real node
+    /// overrides even a false record just below it.
+    pub(super) fn is_plausible(&mut self, now: Time, identity: &Identity) -> bool {
+        let is_far =
+            identity.generation > self.ctx.wall_millis(now).saturating_add(FARTHEST_MILLIS);
+        self.ctx.stats.dropped_malformed += u64::from(is_far);
+        !is_far
+    }
+
     /// Adds a member that is not in the table. DEAD and LEFT records of unknown names are ignored.
     fn add_new_member(&mut self, now: Time, record: &MemberRecord, source: UpdateSource) {
         let healthy = matches!(record.status, Status::Alive | Status::Suspected);
         let speaks_itself = record.identity.short_id() == source.speaker;
-        let buried = self.ctx.members.has_tombstone(&record.identity, now) && !speaks_itself;
+        let buried = !speaks_itself
+            && (self.ctx.members.has_tombstone(&record.identity, now)
+                || self.forgotten.covers(now, &record.identity, record.incarnation));
         if buried && healthy && record.datacenter != self.ctx.settings.datacenter {
             // A record from the member itself would remove the tombstone, but members of other
             // datacenters do not send theirs here.
@@ -108,6 +116,8 @@ impl Engine {
         member.status = Status::Alive;
         self.broadcasts.on_new_member(&self.ctx, member.short_id);
         let id = self.ctx.members.insert(member);
+        self.forgotten.remove(&record.identity.name);
+        self.abouts.on_new_member(&mut self.ctx, now);
         self.settle_named(id);
         self.probe_soon(id);
         self.probe_shared_address(now, record.address);
@@ -145,7 +155,7 @@ impl Engine {
         let Some((id, _)) = gone.min_by_key(|(_, member)| member.heard) else {
             return false;
         };
-        self.forget(now, id);
+        self.bury(now, id);
         true
     }
 
@@ -192,6 +202,7 @@ impl Engine {
         let before =
             self.ctx.members.get(id).map_or(NodeStatus::Dead, |old| public_status(old.status));
         self.ctx.members.update(id, |member| *member = fresh);
+        self.abouts.on_new_member(&mut self.ctx, now);
         self.groups.update_member(&mut self.ctx, now, id);
         self.repeat_pings(now, id);
         self.probe_shared_address(now, record.address);

@@ -12,6 +12,7 @@ mod components;
 mod datacenters;
 mod discovery;
 mod flap_damping;
+mod forget;
 mod full_table;
 mod gossip;
 mod heartbeat;
@@ -44,7 +45,9 @@ use std::time::Duration;
 use rand_xoshiro::Xoshiro256StarStar;
 use rand_xoshiro::rand_core::SeedableRng;
 
+use crate::abouts::Abouts;
 use crate::api::config::Settings;
+use crate::api::node::with_meta;
 use crate::api::stats::Stats;
 use crate::broadcast::Broadcasts;
 use crate::buffer_pool::Spare;
@@ -75,6 +78,7 @@ use awareness::Awareness;
 use components::encryption::with_room;
 use datacenters::Datacenters;
 use discovery::Discovery;
+use forget::Forgotten;
 use full_table::FullTable;
 use gossip::Gossip;
 use heartbeat::Heartbeats;
@@ -113,6 +117,8 @@ pub struct Engine {
     groups: Groups,
     syncs: Syncs,
     discovery: Discovery,
+    forgotten: Forgotten,
+    abouts: Abouts,
     full_table: FullTable,
     reconnection: Reconnection,
     datacenters: Datacenters,
@@ -209,6 +215,8 @@ impl Engine {
             groups: Groups::default(),
             syncs: Syncs::new(now),
             discovery: Discovery::new(now),
+            forgotten: Forgotten::default(),
+            abouts: Abouts::default(),
             full_table: FullTable::default(),
             reconnection: Reconnection::default(),
             datacenters: Datacenters::default(),
@@ -236,7 +244,8 @@ impl Engine {
 
     fn start(&mut self, now: Time, record: &MemberRecord) {
         let mut member = Member::of(record, now, self.ctx.wall_millis(now));
-        member.tags = Tags::own(0, &self.ctx.settings.tags, "");
+        let Settings { tags, meta, .. } = &self.ctx.settings;
+        member.tags = Tags::own(0, &with_meta(tags.clone(), &meta.0), "");
         member.heard = Time::NEVER; // its own address always means the node itself
         self.ctx.members.insert(member);
         // A random delay keeps nodes that start together from probing at the same time.
@@ -302,6 +311,7 @@ impl Engine {
                 Timer::GroupSlow(group, id) => {
                     self.groups.slow_timer(&mut self.ctx, now, group, id);
                 }
+                Timer::About => self.abouts.round(&mut self.ctx, now),
                 Timer::Announce => self.announce(now),
                 Timer::Answer(to) => self.answer_announcement(now, to),
                 Timer::Election => self.election_tick(now),
@@ -377,7 +387,7 @@ impl Engine {
             members_suspected: count(Status::Suspected),
             members_dead: count(Status::Dead),
             members_left: count(Status::Left),
-            tombstones: self.ctx.members.tombstones() as u64,
+            tombstones: (self.ctx.members.tombstones() + self.forgotten.len()) as u64,
             update_queue: self.ctx.updates.len() as u64,
             messages_waiting: self.unicast.waiting() as u64,
             broadcast_queue: self.broadcasts.waiting() as u64,

@@ -13,27 +13,34 @@ use crate::wire::Status;
 
 impl Engine {
     /// Removes a member and leaves a tombstone for its instance.
-    pub(super) fn forget(&mut self, now: Time, id: MemberId) {
+    pub(super) fn bury(&mut self, now: Time, id: MemberId) {
         if let Some(member) = self.take_out(now, id) {
             self.ctx.members.add_tombstone(&member.identity, now);
         }
     }
 
     /// Removes a member and everything that refers to it.
-    fn take_out(&mut self, now: Time, id: MemberId) -> Option<Member> {
+    pub(super) fn take_out(&mut self, now: Time, id: MemberId) -> Option<Member> {
         self.quorum.schedule_update(&mut self.ctx, now);
         self.ctx.updates.end(id);
         self.datacenters.across.end(id);
         self.forget_probes(id);
+        self.abouts.remove(id);
         self.unicast.fail_messages_to(&mut self.ctx, now, id);
         self.groups.remove_member(&mut self.ctx, now, id);
         self.ctx.members.remove(id)
     }
 
-    /// Removes members that have been DEAD for the configured time. If every process has a new
-    /// name, as containers do, ended ones would fill the table. They get no tombstone, because the
-    /// two sides of a long partition must find each other again.
+    /// Removes DEAD members that were forgotten, or have been dead for the configured time. If every
+    /// process has a new name, as containers do, ended ones would fill the table. They get no
+    /// tombstone, because the two sides of a long partition must find each other again.
     pub(super) fn reap_dead(&mut self, now: Time) {
+        if self.forgotten.len() > 0 {
+            let dead: Vec<_> = self.ctx.members.dead().map(|(id, _)| id).collect();
+            for id in dead {
+                self.remove_if_forgotten(now, id);
+            }
+        }
         let after = Duration::from_secs(self.ctx.settings.forget_dead_after_seconds.into());
         if after.is_zero() {
             return;
@@ -60,7 +67,7 @@ impl Engine {
         let left = left.map(|(id, member)| (id, member.since + limits::LEFT_LISTED));
         let (gone, listed): (Vec<_>, Vec<_>) = left.partition(|(_, until)| *until <= now);
         for (id, _) in gone {
-            self.forget(now, id);
+            self.bury(now, id);
         }
         if let Some(first) = listed.into_iter().map(|(_, until)| until).min() {
             self.schedule_reaping(first);

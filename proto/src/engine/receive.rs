@@ -166,7 +166,7 @@ impl Engine {
     ) -> Vec<u8> {
         self.links.begin_packet();
         self.heartbeats.begin_packet();
-        let (mut payload, mut tally) = (Vec::new(), None);
+        let (mut payload, mut tally, mut about) = (Vec::new(), None, None);
         let mut source = UpdateSource { reply_to: Some(from), speaker, gossips: true };
         let (mut offered, mut wanted, mut left) = (Vec::new(), Vec::new(), Vec::new());
         for record in records {
@@ -188,6 +188,10 @@ impl Engine {
                 Ok(Record::Have(set)) => offered.push(set),
                 Ok(Record::Want(set)) => wanted.push(set),
                 Ok(Record::Tally(received)) => tally = Some(received),
+                Ok(Record::About(bytes)) => about = Some(bytes),
+                Ok(Record::Tombstone(it)) => {
+                    self.apply_tombstone(now, it, UpdateSource { reply_to: None, ..source });
+                }
                 Ok(Record::Piece(piece)) => payload.extend_from_slice(&piece),
                 Ok(Record::Receipt { origin, index }) => {
                     self.broadcasts.on_receipt(&mut self.ctx, now, speaker, (origin, index));
@@ -220,20 +224,24 @@ impl Engine {
         for member in left {
             self.on_left(now, &member, &offered, source);
         }
-        if offered.is_empty() && wanted.is_empty() && tally.is_none() {
-            return payload;
-        }
-        // As with acknowledgements, only a member at its own address gets more than it sent.
-        let member = self.ctx.members.by_short_id(speaker).filter(|id| *id != SELF);
-        let member = member.filter(|id| self.speaks_at(*id, from));
-        if let Some(id) = member {
+        let asks = !offered.is_empty() || !wanted.is_empty() || tally.is_some() || about.is_some();
+        if asks && let Some(id) = self.member_at(speaker, from) {
             self.broadcasts.request_missing(&mut self.ctx, from, &offered);
             self.broadcasts.send_requested(&mut self.ctx, from, id, &wanted);
             if let Some(tally) = tally {
                 self.broadcasts.on_tally(&mut self.ctx, now, (speaker, from), tally);
             }
+            if let Some(bytes) = about {
+                self.abouts.on_record(&mut self.ctx, (id, from), bytes);
+            }
         }
         payload
+    }
+
+    /// Returns the member with this short id if it uses the address. As with acknowledgements, only
+    /// such a sender gets more than it sent.
+    fn member_at(&self, speaker: u32, from: SocketAddr) -> Option<MemberId> {
+        self.ctx.members.by_short_id(speaker).filter(|id| *id != SELF && self.speaks_at(*id, from))
     }
 
     pub(super) fn count_refused(&mut self, error: DecodeError) {

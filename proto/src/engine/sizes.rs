@@ -39,6 +39,8 @@ impl Engine {
             ("members", self.ctx.members.len(), members),
             ("named addresses", self.discovery.named.len(), members),
             ("tombstones", self.ctx.members.tombstones(), limits::TOMBSTONES),
+            ("forgotten members", self.forgotten.len(), limits::TOMBSTONES),
+            ("descriptions", self.abouts.len(), members),
             ("addresses asked", self.discovery.asked.len(), ASKED),
             ("updates", self.ctx.updates.len(), members),
             ("members to gossip to", self.gossip.order.len(), members),

@@ -119,6 +119,9 @@ impl Engine {
         for word in self.datacenters.reports_about(self.ctx.settings.datacenter) {
             frames.push(&Record::Datacenter(word));
         }
+        for tombstone in self.forgotten.records(now) {
+            frames.push(&tombstone);
+        }
         for (id, member) in self.ctx.members.iter().filter(|(_, member)| !member.lost) {
             if id != SELF || !hides_self {
                 frames.push_member(&member.record());
@@ -283,6 +286,9 @@ impl Engine {
                         }
                         if let Record::Datacenter(word) = &record {
                             self.apply_datacenter_record(now, word);
+                        }
+                        if let Record::Tombstone(tombstone) = record {
+                            self.apply_tombstone(now, tombstone, source);
                         }
                     }
                 }

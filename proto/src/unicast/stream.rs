@@ -100,6 +100,8 @@ impl<'a> StreamReader<'a> {
                 | Record::Repeat { .. }
                 | Record::WorkDetails(_)
                 | Record::Tally(_)
+                | Record::Tombstone(_)
+                | Record::About(_)
                 | Record::Have(_)
                 | Record::Want(_)
                 | Record::Datacenter(_)

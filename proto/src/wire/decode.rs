@@ -259,6 +259,8 @@ fn decode_record(reader: &mut Reader<'_>) -> Result<Option<Record>, DecodeError>
             last: body.varint_u32()?,
             age_millis: body.varint_u32()?,
         }),
+        record::TOMBSTONE => Record::Tombstone(decode_tombstone(&mut body)?),
+        record::ABOUT => Record::About(body.shared(super::about::MAX_BYTES)?),
         record::REPEAT => Record::Repeat { millis: body.varint_u32()?, times: body.u8()? },
         _ => return Ok(None),
     }))
@@ -279,6 +281,13 @@ fn decode_announcement(body: &mut Reader<'_>) -> Result<Record, DecodeError> {
         Some(lease) => Record::TimedAnnouncement { announcement, lease },
         None => Record::LeaderAnnouncement(announcement),
     })
+}
+
+fn decode_tombstone(body: &mut Reader<'_>) -> Result<super::Tombstone, DecodeError> {
+    let flags = body.u8()?;
+    let (address, identity) = body.addressed_identity(flags, MAX_NAME_BYTES)?;
+    let (incarnation, age_millis) = (body.varint_u32()?, body.varint_u32()?);
+    Ok(super::Tombstone { identity, address, incarnation, age_millis })
 }
 
 fn decode_indexes(body: &mut Reader<'_>) -> Result<IndexSet, DecodeError> {

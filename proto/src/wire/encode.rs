@@ -267,6 +267,8 @@ enum Content<'a> {
     WorkDetails(&'a [u8]),
     Tally(super::Tally),
     Newcomer(&'a MemberRecord),
+    Tombstone(&'a super::Tombstone),
+    About(&'a [u8]),
 }
 
 /// Returns `None` for a record that every receiver would refuse.
@@ -298,6 +300,10 @@ pub(super) fn body_of(record: &Record) -> Option<Body<'_>> {
         Record::Piece(bytes) => simple(Content::Piece(bytes)),
         Record::WorkDetails(bytes) => simple(Content::WorkDetails(bytes)),
         Record::Tally(tally) => simple(Content::Tally(*tally)),
+        Record::Tombstone(it) => is_valid_name(&it.identity.name)
+            .then(|| Body::of(Content::Tombstone(it), identity_flags(&it.address, &it.identity))),
+        Record::About(bytes) if bytes.len() > super::about::MAX_BYTES => None,
+        Record::About(bytes) => simple(Content::About(bytes)),
         Record::Datacenter(record) => simple(Content::Datacenter(record)),
         Record::Ask { peer } => simple(Content::Ask(*peer)),
         Record::Heard { peer, millis } => simple(Content::Heard(*peer, *millis)),
@@ -361,6 +367,8 @@ impl<'a> Body<'a> {
             Content::Piece(_) => record_kind::PIECE,
             Content::WorkDetails(_) => record_kind::WORK_DETAILS,
             Content::Tally(_) => record_kind::TALLY,
+            Content::Tombstone(_) => record_kind::TOMBSTONE,
+            Content::About(_) => record_kind::ABOUT,
             Content::Datacenter(_) => record_kind::DATACENTER,
             Content::Ask(_) => record_kind::ASK,
             Content::Heard(..) => record_kind::HEARD,
@@ -385,7 +393,19 @@ impl<'a> Body<'a> {
                     .into_iter()
                     .for_each(|it| out.put_varint(it.into()));
             }
-            Content::Piece(bytes) | Content::WorkDetails(bytes) => out.put_prefixed(bytes),
+            Content::Tombstone(tombstone) => {
+                out.put(&[self.identity_flags]);
+                out.put_addressed_identity(
+                    self.identity_flags,
+                    &tombstone.address,
+                    &tombstone.identity,
+                );
+                out.put_varint(tombstone.incarnation.into());
+                out.put_varint(tombstone.age_millis.into());
+            }
+            Content::Piece(bytes) | Content::WorkDetails(bytes) | Content::About(bytes) => {
+                out.put_prefixed(bytes);
+            }
             Content::Beacon(lighthouse, sequence, age, interval) => {
                 put_u32s(out, &[lighthouse]);
                 out.put_varint(u64::from(sequence));

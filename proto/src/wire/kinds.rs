@@ -59,6 +59,7 @@ pub(super) mod record {
     pub const BEACON: u8 = 4;
     pub const RECEIPT: u8 = 5;
     pub const LEADER: u8 = 6;
+    pub const TOMBSTONE: u8 = 7;
     pub const HAVE: u8 = 9;
     pub const WANT: u8 = 10;
     pub const PIECE: u8 = 11;
@@ -73,6 +74,7 @@ pub(super) mod record {
     pub const REPEAT: u8 = 19;
     pub const WORK_DETAILS: u8 = 20;
     pub const TALLY: u8 = 21;
+    pub const ABOUT: u8 = 32;
 }
 
 /// Flag of a broadcast record: the origin wants receipts. Bits 0 and 1 are the flags of address and

@@ -3,6 +3,7 @@
 //! The codec has no state and does no I/O. Decoding checks each length before it uses it, never
 //! panics, and allocates memory only for bytes that have arrived.
 
+pub(crate) mod about;
 mod claims;
 mod decode;
 mod election;
@@ -28,7 +29,7 @@ pub use message::{Carrier, Header, KeyIds, Message};
 pub use record::{
     ANNOUNCED_LEASES, BEACON_INTERVAL_UNIT, BEACON_INTERVALS, BroadcastRecord, Candidacy,
     DatacenterRecord, Identity, IndexSet, LeaderAnnouncement, MemberRecord, Record, Status,
-    StatusClass, Tally, is_valid_name,
+    StatusClass, Tally, Tombstone, is_valid_name,
 };
 pub use witness::{Evidence, Witness, WitnessSet};
 

@@ -324,6 +324,25 @@ pub enum Record {
     WorkDetails(Arc<[u8]>),
     /// From the origin: the broadcasts that the receiver should have. To the origin: a confirmation.
     Tally(Tally),
+    /// A member that all nodes remove from their tables.
+    Tombstone(Tombstone),
+    /// The encoded description of the sender's process. Without bytes, it requests that of the
+    /// receiver.
+    About(Arc<[u8]>),
+}
+
+/// States that a member was forgotten. It overrides the records of earlier instances of the name, and
+/// those of this instance up to the incarnation.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Tombstone {
+    /// The instance that was forgotten.
+    pub identity: Identity,
+    /// Its last address.
+    pub address: SocketAddr,
+    /// The highest incarnation that is overridden.
+    pub incarnation: u32,
+    /// Milliseconds since it was forgotten.
+    pub age_millis: u32,
 }
 
 /// The broadcasts of one origin that were meant for a member, and that no member keeps any more.

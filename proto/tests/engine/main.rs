@@ -6,8 +6,10 @@
 mod support;
 mod wire_support;
 
+mod abouts;
 mod config;
 mod farewell;
+mod forget;
 mod group_copies;
 mod group_slow;
 mod groups;

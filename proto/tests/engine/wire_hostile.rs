@@ -68,7 +68,8 @@ fn drain(bytes: &[u8], carrier: Carrier) -> Option<Vec<Record>> {
                 member.identity.name.len() + member.tags.as_ref().map_or(0, |tags| tags.len())
             }
             Record::Broadcast(broadcast) => broadcast.origin.name.len() + broadcast.bytes.len(),
-            Record::Piece(bytes) | Record::WorkDetails(bytes) => bytes.len(),
+            Record::Piece(bytes) | Record::WorkDetails(bytes) | Record::About(bytes) => bytes.len(),
+            Record::Tombstone(tombstone) => tombstone.identity.name.len(),
             Record::Receipt { .. }
             | Record::Tally(_)
             | Record::Datacenter(_)

@@ -83,6 +83,8 @@ impl Iterator for RecordIter<'_> {
                     now::Record::Newcomer(_)
                     | now::Record::Repeat { .. }
                     | now::Record::WorkDetails(_)
+                    | now::Record::Tombstone(_)
+                    | now::Record::About(_)
                     | now::Record::Tally(_),
                 ) => self.added += 1,
                 record => return Some(record.map(Record::from)),

@@ -1,6 +1,7 @@
 //! The connection between the engine and its components: the public calls that it passes on, and the
 //! effects that it applies. The rules are in the components themselves.
 
+mod abouts;
 mod broadcasts;
 mod claims;
 mod election;

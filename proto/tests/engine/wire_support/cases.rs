@@ -325,6 +325,17 @@ fn other_records() -> Vec<Case> {
                 age_millis: 15_000,
             }),
         ),
+        case(
+            "tombstone",
+            Record::Tombstone(seafoam_proto::wire::Tombstone {
+                identity: full().identity,
+                address: full().address,
+                incarnation: 1027,
+                age_millis: 15_000,
+            }),
+        ),
+        case("request for about", Record::About([].into())),
+        case("about", Record::About((*b"\x07\x01\x04shop\x01c\x050.2.0\x04reef").into())),
         case("repeat", Record::Repeat { millis: 700, times: 32 }),
         case("newcomer", Record::Newcomer(full())),
         case("member with a long name", Record::Member(host())),

@@ -227,6 +227,12 @@ pub fn record(record: &Record) -> Value {
         }
         Record::Piece(bytes) => json!({ "kind": "piece", "bytes": hex(bytes) }),
         Record::WorkDetails(bytes) => json!({ "kind": "work_details", "bytes": hex(bytes) }),
+        Record::About(bytes) => json!({ "kind": "about", "bytes": hex(bytes) }),
+        Record::Tombstone(it) => json!({
+            "kind": "tombstone", "name": &*it.identity.name, "address": it.address.to_string(),
+            "generation": it.identity.generation.to_string(), "run": it.identity.instance.to_string(),
+            "incarnation": it.incarnation, "age_millis": it.age_millis
+        }),
         Record::Tally(it) => json!({
             "kind": "tally", "origin": it.origin, "after": it.after, "last": it.last, "age_millis": it.age_millis
         }),

@@ -1,0 +1,51 @@
+//! Descriptions of the processes behind members: the calls of the host program.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use crate::api::about::About;
+use crate::api::error::Result;
+use crate::engine::Engine;
+use crate::time::Time;
+use crate::timers::Timer;
+
+/// **Processes of members**
+impl Engine {
+    /// Sets the description that this node sends to members that ask for it.
+    pub fn set_about(&mut self, about: &About) {
+        self.abouts.set_own(about);
+    }
+
+    /// Asks the healthy members whose description is missing, and from now on each new member.
+    pub fn collect_abouts(&mut self, now: Time) {
+        self.abouts.collect(&mut self.ctx, now);
+    }
+
+    /// Returns whether requests for descriptions are still to be sent or answered.
+    #[must_use]
+    pub fn awaits_abouts(&self) -> bool {
+        self.ctx.timers.when(Timer::About).is_some()
+    }
+
+    /// Returns the description of a member, or `None` if this node has none.
+    ///
+    /// # Errors
+    /// `unknown_node`.
+    pub fn about(&self, node: &str) -> Result<Option<About>> {
+        if self.discovery.named.contains_key(node) {
+            return Ok(None);
+        }
+        Ok(self.abouts.get(&self.ctx, self.find(node)?))
+    }
+
+    /// Returns all descriptions that this node has, by the name of the member.
+    #[must_use]
+    pub fn abouts(&self) -> BTreeMap<Arc<str>, About> {
+        let members = self.ctx.members.iter();
+        members
+            .filter_map(|(id, it)| {
+                Some((Arc::clone(&it.identity.name), self.abouts.get(&self.ctx, id)?))
+            })
+            .collect()
+    }
+}
