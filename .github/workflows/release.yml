@@ -63,6 +63,9 @@ jobs:
         run: |
           pip install --no-index --only-binary=:all: --find-links packages seafoam
           python packaging/trial/pair.py python packaging/trial/meet.py
+          for program in hello until_sigterm; do
+            python packaging/trial/terminals.py --copies=2 --expect='says hello' python -u "examples/python/$program.py"
+          done
       - name: The command
         if: success() || failure()
         run: python packaging/trial/agents.py seafoam

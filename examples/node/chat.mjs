@@ -1,13 +1,13 @@
 // A chat without a server in the middle: a browser may connect to any of these processes, and all of them show the same
 // lines. A new process gets the earlier lines from another one.
 //
-//   SEAFOAM_LISTEN_PORT=0 PORT=8080 node examples/node/chat.mjs     # and again with another PORT
+//   PORT=8080 node examples/node/chat.mjs     # and again with another PORT
 
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { text } from 'node:stream/consumers'
 
-import { Cluster } from '../../node/index.mjs'
+import { Cluster } from 'seafoam'
 
 const page = `<!doctype html><meta charset="utf-8"><title>Chat</title>
 <form><input autofocus aria-label="Your message"><button>Send</button></form><ol></ol>

@@ -2,7 +2,7 @@
 //
 //   node examples/node/loggers.mjs
 
-import { Cluster } from '../../node/index.mjs'
+import { Cluster } from 'seafoam'
 
 const config = { listenPort: 0, multicastEnabled: false }
 const shop = await Cluster.start({

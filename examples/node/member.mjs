@@ -9,7 +9,7 @@
 import { createInterface } from 'node:readline'
 import { parseArgs } from 'node:util'
 
-import { Cluster } from '../../node/index.mjs'
+import { Cluster } from 'seafoam'
 
 const { values } = parseArgs({
   options: { name: { type: 'string' }, port: { type: 'string' }, join: { type: 'string', multiple: true } },

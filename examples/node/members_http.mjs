@@ -9,7 +9,7 @@ import { createServer } from 'node:http'
 import { buffer } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 
-import { Cluster, SeafoamError } from '../../node/index.mjs'
+import { Cluster, SeafoamError } from 'seafoam'
 
 const cluster = await Cluster.start() // configured by SEAFOAM_...
 const ending = new AbortController()

@@ -2,7 +2,7 @@
 
 import { setTimeout } from 'node:timers/promises'
 
-import { Cluster } from '../../node/index.mjs'
+import { Cluster } from 'seafoam'
 
 const feeds = Array.from({ length: 24 }, (_, number) => `feed-${number}`)
 const poll = async (feed, name) => console.log(`${name} polls ${feed}`)

@@ -3,7 +3,7 @@
 //
 //   node examples/node/three_nodes.mjs        (after `npm --prefix node run build`)
 
-import { Cluster } from '../../node/index.mjs'
+import { Cluster } from 'seafoam'
 
 const DEADLINE_MILLIS = 20_000
 const NAMES = ['ada', 'grace', 'edsger']

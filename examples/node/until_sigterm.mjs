@@ -1,18 +1,14 @@
-// A member that tells what it sees until SIGTERM or SIGINT, and leaves then; the first program of
-// docs/node.md.
-//
-//   SEAFOAM_INITIAL_HOSTS=10.0.0.1:9999 node examples/node/until_sigterm.mjs
+// Prints what happens in the cluster until SIGTERM or Ctrl-C. Start it in two terminals.
 
-import { Cluster } from '../../node/index.mjs'
+import { Cluster } from 'seafoam'
 
-// snippet
-const cluster = await Cluster.start() // configured by SEAFOAM_..., or { listenPort: 0, initialHosts: [...] }
+const cluster = await Cluster.start() // configured by SEAFOAM_..., or { initialHosts: [...] }
 const stop = new AbortController()
 for (const signal of ['SIGTERM', 'SIGINT']) process.once(signal, () => stop.abort())
 
 try {
   const events = cluster.events({ signal: stop.signal })
-  await cluster.ready(2, { timeoutMillis: Infinity, signal: stop.signal }) // until somebody else is there
+  await cluster.ready(2, { timeoutMillis: Infinity, signal: stop.signal }) // until another member is there
   cluster.broadcast('hello')
   for await (const event of events) {
     if (event.type === 'status') console.log(event.node.address, event.previous, event.status)
@@ -25,4 +21,3 @@ try {
   await cluster.leave() // the others see LEFT, not a crash
   await cluster.close()
 }
-// end

@@ -1,13 +1,9 @@
 #!/usr/bin/env python3
-"""Jobs that run again and again, each on one of the processes that share them.
+"""Runs each job periodically on one of the processes. Start it in several terminals."""
 
-docs/groups.md explains the program. Start it several times.
-"""
-
-# snippet
 import asyncio
-import contextlib
 import signal
+import sys
 from functools import partial
 
 import seafoam
@@ -35,12 +31,16 @@ def assign(
 async def main() -> None:
     """Share the jobs with the other processes until SIGTERM."""
     async with seafoam.Cluster() as cluster, cluster.group("jobs") as group:
-        asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, group.leave)
+        loop = asyncio.get_running_loop()
+        signal.signal(signal.SIGTERM, lambda *_: loop.call_soon_threadsafe(group.leave))
         group.share(JOBS)
         await group.serve(work=partial(assign, {}, cluster.local_node().name))
-        # end
 
 
 if __name__ == "__main__":
-    with contextlib.suppress(KeyboardInterrupt):
+    try:
         asyncio.run(main())
+    except KeyboardInterrupt:
+        pass
+    except seafoam.SeafoamError as error:
+        sys.exit(str(error))

@@ -2,7 +2,7 @@
 
 Run it by `uvicorn fastapi_app:app --app-dir examples/python`. The cluster is configured by
 SEAFOAM_...; it starts and leaves with the service. Behind several workers each of them is a node
-of its own: give them SEAFOAM_LISTEN_PORT=0.
+of its own.
 """
 
 from __future__ import annotations

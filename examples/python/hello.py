@@ -1,29 +1,29 @@
-#!/usr/bin/env python3
-"""The program of README.md: says hello to whoever else is there, and hears one."""
-
-from __future__ import annotations
+"""Waits for another member, exchanges greetings with it, and leaves. Start it in two terminals."""
 
 import asyncio
+import sys
 
 import seafoam
 
 
-async def hello() -> None:
-    """Meet, talk, leave."""
-    # snippet
+async def main() -> None:
+    """Run until another member has sent a broadcast."""
     async with seafoam.Cluster() as cluster:  # configured by SEAFOAM_...; leaves at the end
         events = cluster.events()
-        await cluster.ready(2, timeout=10)  # until somebody else is there
+        print(f"{cluster.local_node().name} waits for another member")
+        await cluster.ready(2, timeout=60)
         cluster.broadcast("hello")
         async for event in events:
             match event:
                 case seafoam.StatusEvent(node=node, status=status):
                     print(f"{node.name} is {status}")
                 case seafoam.BroadcastEvent(origin=origin, bytes=data):
-                    print(f"{origin.name} says {data.decode()}")
+                    print(f"{origin.name} says {data.decode(errors='replace')}")
                     break
-    # end
 
 
 if __name__ == "__main__":
-    asyncio.run(hello())
+    try:
+        asyncio.run(main())
+    except seafoam.SeafoamError as error:
+        sys.exit(str(error))

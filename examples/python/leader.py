@@ -1,25 +1,20 @@
 #!/usr/bin/env python3
-"""One process of many works, another takes over where it ends: the first steps with a leader.
-
-docs/leadership.md shows how to start it.
-"""
-
-from __future__ import annotations
+"""One process works, and another takes over when it ends. Start it in several terminals."""
 
 import asyncio
+import sys
 
 import seafoam
 
 
 async def work(name: str, term: int) -> None:
-    """Do what one process alone should do."""
+    """Do what only one process at a time may do."""
     print(f"{name} leads, term {term}", flush=True)
     await asyncio.sleep(3600)
 
 
 async def main() -> None:
-    """Stand, again and again."""
-    # snippet
+    """Work whenever this process leads."""
     async with seafoam.Cluster() as cluster:  # configured by SEAFOAM_...
         name = cluster.local_node().name
         while True:
@@ -28,8 +23,12 @@ async def main() -> None:
                     await work(name, tenure.term)
             except seafoam.LeadershipLost:
                 print(f"{name} leads no more", flush=True)
-    # end
 
 
 if __name__ == "__main__":
-    asyncio.run(main())
+    try:
+        asyncio.run(main())
+    except KeyboardInterrupt:
+        pass
+    except seafoam.SeafoamError as error:
+        sys.exit(str(error))

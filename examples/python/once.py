@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A scheduled task: every process has the schedule, and one of them runs the task each time.
 
-Start it several times, with SEAFOAM_LISTEN_PORT=0. The argument is the interval in seconds.
+Start it several times. The argument is the interval in seconds.
 """
 
 import asyncio

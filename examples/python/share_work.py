@@ -1,12 +1,9 @@
 #!/usr/bin/env python3
-"""Workers that share feeds: each feed is polled by one of them.
+"""Workers that share feeds: each feed is polled by one of them. Start it in three terminals."""
 
-docs/sharing-work.md explains the program. Start it three times.
-"""
-
-# snippet
 import asyncio
 import contextlib
+import sys
 
 import seafoam
 
@@ -33,9 +30,12 @@ async def work() -> None:
                 if owner is not None and owner.name == name:
                     await poll(feed, name)
             await asyncio.sleep(1)
-            # end
 
 
 if __name__ == "__main__":
-    with contextlib.suppress(KeyboardInterrupt):
+    try:
         asyncio.run(work())
+    except KeyboardInterrupt:
+        pass
+    except seafoam.SeafoamError as error:
+        sys.exit(str(error))

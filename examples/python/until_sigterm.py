@@ -1,42 +1,42 @@
 #!/usr/bin/env python3
-"""A member that tells what it sees until SIGTERM or SIGINT, and leaves then.
+"""Prints what happens in the cluster until SIGTERM or Ctrl-C. Start it in two terminals."""
 
-It is the first program of docs/python.md: SEAFOAM_INITIAL_HOSTS=10.0.0.1:9999 until_sigterm.py
-"""
-
-# snippet
 import asyncio
 import contextlib
 import signal
+import sys
 
 import seafoam
 
 
 async def member() -> None:
-    """Be a member until somebody cancels this."""
+    """Be a member until the task is cancelled."""
     async with seafoam.Cluster() as cluster:  # configured by SEAFOAM_...; leaves at the end
         events = cluster.events()
-        await cluster.ready(2, timeout=None)  # until somebody else is there
+        print(f"{cluster.local_node().name} waits for another member")
+        await cluster.ready(2, timeout=None)
         cluster.broadcast("hello")
         async for event in events:
             match event:
                 case seafoam.StatusEvent(node=node, status=status):
                     print(f"{node.name} is {status}")
                 case seafoam.BroadcastEvent(origin=origin, bytes=data):
-                    print(f"{origin.name} says {data.decode()}")
-                case seafoam.ClosedEvent(error=str(why)):  # another one has this name, for example
+                    print(f"{origin.name} says {data.decode(errors='replace')}")
+                case seafoam.ClosedEvent(error=str(why)):  # such as a conflict of names
                     raise SystemExit(why)
 
 
 async def main() -> None:
-    """Let a signal cancel it, so that it leaves before the process ends."""
-    task = asyncio.create_task(member())
+    """Cancel the member at a signal, so that it leaves before the process ends."""
+    loop, task = asyncio.get_running_loop(), asyncio.create_task(member())
     for number in (signal.SIGTERM, signal.SIGINT):  # `kill`, `docker stop`; Ctrl-C
-        asyncio.get_running_loop().add_signal_handler(number, task.cancel)
+        signal.signal(number, lambda *_: loop.call_soon_threadsafe(task.cancel))
     with contextlib.suppress(asyncio.CancelledError):
         await task
 
 
 if __name__ == "__main__":
-    asyncio.run(main())
-# end
+    try:
+        asyncio.run(main())
+    except seafoam.SeafoamError as error:
+        sys.exit(str(error))

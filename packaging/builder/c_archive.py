@@ -10,18 +10,7 @@ from builder.c_library import Places, entries
 from builder.platforms import Platform
 from builder.tree import TREE, version
 
-_README = """\
-# seafoam {version} for {platform}
-
-The C library of seafoam, for C and C++, and the command `seafoam`, in `bin`. Keep the folder
-wherever you like, here `seafoam`:
-
-    cc program.c $(PKG_CONFIG_PATH=seafoam/lib/pkgconfig pkg-config --cflags --libs seafoam)
-    cmake -DCMAKE_PREFIX_PATH=$PWD/seafoam ...    # find_package(seafoam): seafoam::seafoam
-
-The package `seafoam-static` and the target `seafoam::static` link the static library.
-`include/seafoam.h` documents every function. `seafoam.cdx.json` lists what the library contains.
-"""
+README = TREE / "packaging" / "c" / "README.md"
 
 
 def build(platform: Platform, libraries: Path, bill: str, dist: Path) -> Path:
@@ -31,7 +20,8 @@ def build(platform: Platform, libraries: Path, bill: str, dist: Path) -> Path:
     files = entries(platform.system, platform.musl, libraries, places)
     program = platform.libraries["program"]
     files[f"/{name}/bin/{program}"] = Entry((libraries / program).read_bytes(), executable=True)
-    readme = _README.format(version=version(), platform=platform.name)
+    title = f"# seafoam {version()} for {platform.name}\n"
+    readme = title + README.read_text(encoding="utf-8").partition("\n")[2]
     files[f"/{name}/README.md"] = Entry(readme.encode())
     files[f"/{name}/LICENSE"] = Entry((TREE / "LICENSE").read_bytes())
     files[f"/{name}/seafoam.cdx.json"] = Entry(bill.encode())

@@ -1,7 +1,7 @@
 """Python's free-threaded builds, which run without the global interpreter lock.
 
-They load no module with the stable ABI. So they have wheels of their own, for one version of Python
-each.
+Before Python 3.15 they load no module with a stable ABI, so each version needs a wheel of its own.
+The stable ABI for them that 3.15 adds (`abi3t`, PEP 803) is not built yet.
 """
 
 from __future__ import annotations

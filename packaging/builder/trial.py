@@ -14,6 +14,7 @@ import signal
 import subprocess
 import tempfile
 import time
+import uuid
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from functools import lru_cache
@@ -28,6 +29,9 @@ from builder.runner import Runner, install_npm, install_wheels
 from builder.tree import BUILT, TREE
 
 PROGRAMS = TREE / "packaging" / "trial"
+_FIRST_PYTHON_PROGRAMS = [
+    TREE / "examples" / "python" / name for name in ("hello.py", "until_sigterm.py")
+]
 # Emulated programs are slow, and more so on a busy machine.
 _TIMEOUT_S = 600
 ONLY_HERE = "Free-threaded Python is tried on the platform of this machine only"
@@ -59,8 +63,9 @@ def python(platform: Platform, wheel: Path, folder: Path) -> str:
     if platform.system == "windows":
         wine.use_packages(runner, site)
     environment = {**runner.environment, "PYTHONPATH": str(site)}
-    words = (*runner.command, str(PROGRAMS / "meet.py"))
-    runner = Runner(words, runner.how, environment, runner.into_file)
+    runner = replace(runner, environment=environment)
+    _first_python_programs(runner, folder, log)
+    runner = replace(runner, command=(*runner.command, str(PROGRAMS / "meet.py")))
     said = f"`pip install` into an empty folder, {runner.how}; {meet(runner, log)}"
     return f"{said} ({_since(begin)} in all)"
 
@@ -80,8 +85,16 @@ def _python_natively(platform: Platform, wheel: Path, folder: Path, python: str,
     pip = [interpreter, "-m", "pip", "install", "--no-index", "--disable-pip-version-check"]
     command.run([*pip, str(wheel)], log=log)
     _check_command(platform, folder / "venv" / "bin", log)
+    _first_python_programs(Runner((interpreter,), "natively"), folder, log)
     said = meet(Runner((interpreter, str(PROGRAMS / "meet.py")), "natively"), log)
     return f"`pip install` into a new environment; {said} ({_since(begin)} in all)"
+
+
+def _first_python_programs(python: Runner, folder: Path, log: Path) -> None:
+    """Run the programs of the package's README and of the manual."""
+    for name in _FIRST_PYTHON_PROGRAMS:
+        script = shutil.copy(name, folder)
+        greet(replace(python, command=(*python.command, "-u", str(script))), log)
 
 
 def node(platform: Platform, packages: tuple[Path, ...], folder: Path) -> str:
@@ -114,6 +127,8 @@ def c(platform: Platform, archive: Path, folder: Path) -> str:
         words = [*compiler, str(PROGRAMS / "meet.c"), "-o", str(program), *flags]
         command.run(words, log=log)
         said.append(f"{ways} library by pkg-config: {_run_program(platform, program, root, log)}")
+    if machines.is_native(platform):
+        follow_readme(root, log)
     if machines.is_native(platform) or platform.system == "windows":
         for program in _cmake(platform, root, folder / "build", log):
             _run_program(platform, program, root, log)
@@ -124,6 +139,15 @@ def c(platform: Platform, archive: Path, folder: Path) -> str:
         agents = Runner((*runner.command, agent), runner.how, runner.environment)
         said.append(f"two agents, {meet(agents, log, 'agents.py')}")
     return "; ".join(said)
+
+
+def follow_readme(root: Path, log: Path) -> None:
+    """Build and run the program of an unpacked archive for C, as its README says."""
+    blocks = re.findall(r"```(\w+)\n(.*?)```", (root / "README.md").read_text(), re.DOTALL)
+    code = dict(blocks)
+    (root / "hello.c").write_text(code["c"])
+    command.run(["sh", "-ec", code["sh"]], cwd=root, log=log)
+    greet(Runner((str(root / "hello"),), "natively"), log)
 
 
 def _check_command(platform: Platform, folder: Path, log: Path) -> None:
@@ -178,6 +202,15 @@ def meet(runner: Runner, log: Path, script: str = "pair.py") -> str:
     if status != 0 or "heard hello" not in said or noticed is None:
         raise command.failure(runner.command, log)
     return noticed[0]
+
+
+def greet(runner: Runner, log: Path) -> None:
+    """Run a first program twice at once, with the default ports. Each copy must greet the other."""
+    words = ("--copies=2", "--expect=says hello", *runner.command)
+    # Where the system has no namespaces, the name keeps other nodes of the machine out.
+    environment = {"SEAFOAM_CLUSTER_NAME": f"trial-{uuid.uuid4()}", **runner.environment}
+    if isolated(Runner(words, runner.how, environment), log, "terminals.py")[0] != 0:
+        raise command.failure(runner.command, log)
 
 
 def isolated(
@@ -241,7 +274,7 @@ def _since(begin: float) -> str:
 def attempt(title: str, packages: Iterable[Path], action: Callable[[Path], str]) -> Result:
     """Run the trial of packages in an empty folder, unless the same ones have passed it."""
     digest = hashlib.sha256()
-    for file in [*packages, *sorted(PROGRAMS.glob("*.*"))]:
+    for file in [*packages, *sorted(PROGRAMS.glob("*.*")), *_FIRST_PYTHON_PROGRAMS]:
         digest.update(file.read_bytes())
     passed = BUILT / "passed" / digest.hexdigest()
     if passed.is_file():

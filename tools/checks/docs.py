@@ -2,8 +2,9 @@
 """Compare what the documentation shows with what it shows it of; with --fix, rewrite it.
 
 Tables stand between `<!-- table: NAME -->` and `<!-- end -->` and come from the manifest. Programs
-stand between `<!-- program: FILE -->` and `<!-- end -->` and are cut out of files that are compiled
-and run, from a comment `snippet` to a comment `end`. Links must lead to files that are there.
+stand between `<!-- program: FILE -->` and `<!-- end -->`. The page shows the whole file, or its
+part from a comment `snippet` to a comment `end`; a part that is no program says so in its first
+line. `programs.py` runs the others. Links must lead to files that exist.
 """
 
 from __future__ import annotations
@@ -33,8 +34,19 @@ SNIPPET = re.compile(
 )
 FENCES = {
     **{".rs": "rust", ".c": "c", ".cpp": "cpp", ".py": "python", ".mjs": "js", ".go": "go"},
-    **{".yaml": "yaml", "": "dockerfile"},
+    **{".java": "java", ".yaml": "yaml", "": "dockerfile", ".service": "ini", ".sh": "sh"},
 }
+# A block of code that matches the pattern of its language claims to be a whole program.
+IMPORTS = {
+    "python": r"^(import|from) seafoam\b",
+    "js": r"""^(import|const|\}).*(from |require\()['"]seafoam['"/]""",
+    "go": r"^package main$",
+    "c": r"^#include <seafoam",
+    "cpp": r"^#include <seafoam",
+    "rust": r"^use seafoam\b",
+    "java": r"^import .*\bseafoam\b",
+}
+EXCERPT = "Excerpt from"
 
 Row = dict[str, Any]
 Table = Callable[[Row], Iterator[tuple[str, ...]]]
@@ -139,14 +151,28 @@ def table(api: Row, name: str) -> str:
     return "".join(f"| {' | '.join(line)} |\n" for line in cells)
 
 
+def is_program(language: str, code: str) -> bool:
+    """Return whether readers take a block of code for a whole program."""
+    if language not in IMPORTS or EXCERPT in code.partition("\n")[0]:
+        return False
+    return re.search(IMPORTS[language], code, re.MULTILINE) is not None
+
+
 def program(top: Path, name: str) -> str:
-    """Cut the part that readers should see out of a program."""
+    """Return the block that shows a file, or the marked part of it."""
     path = top / name
-    found = SNIPPET.search(path.read_text(encoding="utf-8")) if path.is_file() else None
+    if not path.is_file() or path.suffix not in FENCES:
+        raise UnknownBlockError(f"{name} is not a file that ends in {', '.join(FENCES)}")
+    language, text = FENCES[path.suffix], path.read_text(encoding="utf-8")
+    found = SNIPPET.search(text)
     if found is None:
-        raise UnknownBlockError(f"{name} has no part from `snippet` to `end`")
+        code = text if language == "sh" else re.sub(r"\A#!/.*\n", "", text)
+        return f"```{language}\n{code.rstrip()}\n```\n"
     code = textwrap.dedent(found["code"]).rstrip()
-    return f"```{FENCES[path.suffix]}\n{code}\n```\n"
+    goes_on = text[found.end() :].partition("\n")[2].strip()
+    if language in IMPORTS and (goes_on or not is_program(language, code)):
+        code = f"{'#' if language == 'python' else '//'} {EXCERPT} {name}\n{code}"
+    return f"```{language}\n{code}\n```\n"
 
 
 def renewed(text: str, top: Path, api: Row) -> str:

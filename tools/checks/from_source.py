@@ -51,7 +51,7 @@ def node(url: str, folder: Path) -> None:
     """Install with npm, and run an example."""
     _run(folder, "npm", "install", "--no-audit", "--no-fund", f"git+{url}")
     example = (EXAMPLES / "node" / "three_nodes.mjs").read_text(encoding="utf-8")
-    (folder / "main.mjs").write_text(example.replace("../../node/index.mjs", "seafoam"))
+    (folder / "main.mjs").write_text(example)
     _run(folder, "node", "main.mjs")
 
 

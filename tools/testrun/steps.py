@@ -382,6 +382,12 @@ _ON_SOCKETS = (
         reads=None,
     ),
     Step(
+        "programs of the pages",
+        "network",
+        ("python3", "tools/checks/programs.py"),
+        reads=plain,
+    ),
+    Step(
         "work is shared",
         "network",
         ("make", "-C", "examples", "sharing"),

@@ -16,7 +16,7 @@ TABLE = "| word | number | meaning |\n| --- | --- | --- |\n| `busy` | 3 | Full \
 PROGRAM = (
     "fn main() {\n    // snippet\n    go();\n    if on {\n        stop();\n    }\n    // end\n}\n"
 )
-SHOWN = "```rust\ngo();\nif on {\n    stop();\n}\n```\n"
+SHOWN = "```rust\n// Excerpt from a.rs\ngo();\nif on {\n    stop();\n}\n```\n"
 
 
 @pytest.fixture
@@ -25,6 +25,7 @@ def check(
 ) -> Callable[[str], tuple[Path, int]]:
     def run(page: str) -> tuple[Path, int]:
         files = {"include/seafoam-api.json": API, "a.rs": PROGRAM, "page.md": page}
+        files["whole.py"] = "#!/usr/bin/env python3\nimport seafoam\n"
         monkeypatch.setattr(docs, "TREE", repository(files))
         return docs.TREE / "page.md", docs.main([])
 
@@ -39,7 +40,12 @@ def block(kind: str, name: str, body: str) -> str:
 
 
 @pytest.mark.parametrize(
-    ("kind", "name", "right"), [("table", "errors", TABLE), ("program", "a.rs", SHOWN)]
+    ("kind", "name", "right"),
+    [
+        ("table", "errors", TABLE),
+        ("program", "a.rs", SHOWN),
+        ("program", "whole.py", "```python\nimport seafoam\n```\n"),
+    ],
 )
 def test_a_stale_block_is_seen_and_mended(check: Check, kind: str, name: str, right: str) -> None:
     assert check(block(kind, name, right))[1] == 0

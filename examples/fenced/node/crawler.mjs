@@ -6,7 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 
 import pg from 'pg'
 
-import { Cluster } from '../../../node/index.mjs'
+import { Cluster } from 'seafoam'
 
 const MILLIS = 200 // between two polls of a feed
 // This writes the token before it reads. From then on, the row refuses earlier processes.

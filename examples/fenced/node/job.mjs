@@ -6,7 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 
 import pg from 'pg'
 
-import { Cluster } from '../../../node/index.mjs'
+import { Cluster } from 'seafoam'
 
 const { JOB, PAUSE_BEFORE } = process.env
 const say = (event, term) => process.stdout.write(`${JSON.stringify({ event, term })}\n`)

@@ -89,9 +89,9 @@ async def crawl() -> None:
 
 async def main() -> None:
     """Leave at a signal, before the process ends."""
-    task = asyncio.create_task(crawl())
+    loop, task = asyncio.get_running_loop(), asyncio.create_task(crawl())
     for number in (signal.SIGTERM, signal.SIGINT):
-        asyncio.get_running_loop().add_signal_handler(number, task.cancel)
+        signal.signal(number, lambda *_: loop.call_soon_threadsafe(task.cancel))
     with contextlib.suppress(asyncio.CancelledError):
         await task
 

@@ -1,7 +1,7 @@
 // A cache that every process holds in full: reads are local, and a write reaches all processes. The
 // program serves it over HTTP: PUT and GET /KEY. docs/groups.md explains it.
 //
-//	SEAFOAM_LISTEN_PORT=0 PORT=8080 go run ./cache     # and again with another PORT
+//	PORT=8080 go run ./cache     # and again with another PORT
 package main
 
 import (

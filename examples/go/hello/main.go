@@ -1,4 +1,4 @@
-// The program of README.md: says hello to whoever else is there, and hears one.
+// Waits for another member, exchanges greetings with it, and leaves. Start it in two terminals.
 package main
 
 import (
@@ -11,7 +11,6 @@ import (
 )
 
 func run(ctx context.Context) error {
-	// snippet
 	cluster, err := seafoam.Start(ctx) // configured by SEAFOAM_...
 	if err != nil {
 		return err
@@ -19,7 +18,8 @@ func run(ctx context.Context) error {
 	defer cluster.Close()
 	defer cluster.Leave(context.WithoutCancel(ctx)) // the others see LEFT, not a crash
 	events := cluster.Events(ctx)
-	if err := cluster.Ready(ctx, 2); err != nil { // until somebody else is there
+	fmt.Println("waiting for another member")
+	if err := cluster.Ready(ctx, 2); err != nil {
 		return err
 	}
 	if _, err := cluster.Broadcast([]byte("hello")); err != nil {
@@ -35,11 +35,10 @@ func run(ctx context.Context) error {
 		}
 	}
 	return ctx.Err()
-	// end
 }
 
 func main() {
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	if err := run(ctx); err != nil {
 		log.Fatal(err)

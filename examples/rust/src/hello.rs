@@ -1,20 +1,19 @@
-//! The program of README.md: says hello to whoever else is there, and hears one.
-#![allow(clippy::print_stdout)] // as its readers would write it
+//! Waits for another member, exchanges greetings with it, and leaves. Start it in two terminals.
+#![allow(clippy::print_stdout)]
 
 use std::time::Duration;
 
-use futures::StreamExt;
 use seafoam::{Cluster, Config, Event, EventOptions};
 
-const TEN_SECONDS: Duration = Duration::from_secs(10);
+const MINUTE: Duration = Duration::from_secs(60);
 
-async fn hello() -> seafoam::Result<()> {
-    // snippet
-    let cluster = Cluster::start(Config::from_env()?).await?;
-    let mut events = cluster.events(EventOptions::default())?;
-    cluster.ready(2, false, TEN_SECONDS).await?; // until somebody else is there
+fn main() -> seafoam::Result<()> {
+    let cluster = Cluster::start(Config::from_env()?).wait()?; // or `.await`, in any runtime
+    let events = cluster.events(EventOptions::default())?;
+    println!("{} waits for another member", cluster.local_node()?.name);
+    cluster.ready(2, false, MINUTE).wait()?;
     cluster.broadcast(b"hello")?;
-    while let Some(event) = events.next().await {
+    while let Some(event) = events.next_timeout(MINUTE)? {
         if let Event::Status { node, status, .. } = &*event {
             println!("{} is {status}", node.name);
         }
@@ -23,11 +22,6 @@ async fn hello() -> seafoam::Result<()> {
             break;
         }
     }
-    cluster.leave(TEN_SECONDS).await?; // the others see LEFT, not a crash
-    // end
-    cluster.close().await
-}
-
-fn main() -> seafoam::Result<()> {
-    futures::executor::block_on(hello())
+    cluster.leave(MINUTE).wait()?; // the others see LEFT, not a crash
+    cluster.close().wait()
 }

@@ -8,7 +8,6 @@ using namespace std::chrono_literals;
 
 int main() {
   try {
-    // snippet
     seafoam::Config config; // what is not set comes from SEAFOAM_... and from the defaults
     config.name("cache-1").listen_port(0).multicast_enabled(false);
 
@@ -17,7 +16,6 @@ int main() {
     for (const seafoam::Event& event : events.within(200ms)) { // ends after 200 quiet ms
       std::cout << event.node()->name() << " is " << *event.status() << '\n';
     }
-    // end
     std::cout << "seafoam " << seafoam::version() << '\n';
   } catch (const seafoam::Error& error) {
     std::cerr << error.code() << ": " << error.what() << '\n';
