@@ -7,5 +7,6 @@ COPY dist/seafoam-*.whl /tmp/
 RUN pip install --no-cache-dir /tmp/seafoam-*.whl fastapi uvicorn
 WORKDIR /app
 COPY examples/python/fastapi_app.py .
-CMD ["uvicorn", "fastapi_app:app", "--host", "0.0.0.0", "--port", "8000"]
+# An empty host means all addresses, IPv4 and IPv6.
+CMD ["uvicorn", "fastapi_app:app", "--host", "", "--port", "8000"]
 # end

@@ -43,10 +43,8 @@ spec:
           env:
             - name: SEAFOAM_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            - name: POD_IP
+            - name: SEAFOAM_LISTEN_IP # IPv4 or IPv6, as the cluster has it
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
-            - { name: SEAFOAM_ADVERTISE_ADDRESS, value: "$(POD_IP):9999" }
-            - { name: SEAFOAM_LISTEN_IP, value: 0.0.0.0 }
             - { name: SEAFOAM_MULTICAST_ENABLED, value: "false" }
             - name: SEAFOAM_LIGHTHOUSES
               value: >-

@@ -6,6 +6,7 @@ import json
 from pathlib import Path
 from typing import Any
 
+import pytest
 import yaml
 
 TREE = Path(__file__).resolve().parents[2]
@@ -48,6 +49,24 @@ def test_the_pods_find_each_other() -> None:
     assert values["SEAFOAM_LIGHTHOUSES"].split(",") == [
         f"{each}={each}.{subdomain}:{PORT}" for each in names
     ]
+
+
+def test_the_pods_work_with_either_ip_version() -> None:
+    (container,) = documents("kubernetes.yaml")[1]["spec"]["template"]["spec"]["containers"]
+    rows = {row["name"]: row for row in container["env"]}
+    assert rows["SEAFOAM_LISTEN_IP"]["valueFrom"] == {"fieldRef": {"fieldPath": "status.podIP"}}
+    assert "SEAFOAM_ADVERTISE_ADDRESS" not in rows
+    assert '"--host", ""' in (DEPLOY / "Dockerfile").read_text(encoding="utf-8")  # for the probes
+
+
+@pytest.mark.parametrize("name", ["seafoam.service", "mailer.service"])
+def test_the_units_use_nothing_that_is_newer_than_systemd_247(name: str) -> None:
+    lines = (DEPLOY / name).read_text(encoding="utf-8").splitlines()
+    unit = dict(line.split("=", 1) for line in lines if "=" in line)
+    known = {"Wants", "After", "Type", "ExecStart", "ExecReload", "KillMode", "Restart", "WantedBy"}
+    assert set(unit) <= known
+    assert unit.get("Type", "simple") in ("simple", "notify")  # notify-reload is of version 253
+    assert ("ExecReload" in unit) == (" agent " in unit["ExecStart"])
 
 
 def test_the_keys_are_for_their_owner_alone() -> None:

@@ -1,0 +1,13 @@
+#!/bin/sh
+# Writes the healthy members with the tag role=api into the folder $1, for three servers.
+set -eu
+cd "$1"
+exec 9>lock && flock 9 # the agent can run several copies at once
+hosts=$(seafoam members --status alive,suspected --tag role=api --only address | sed 's/:[0-9]*$//' | sort -u)
+[ -n "$hosts" ] || exit 0 # keep the last list: nginx refuses an empty one
+write() { cat >new && mv new "$1"; }
+
+echo "$hosts" | awk '{ print "server " $0 ":8080;" }' | write nginx.conf
+echo "$hosts" | awk 'NR == 1 { print "backend api" } { print "  server api" NR, $0 ":8080" }' | write haproxy.cfg
+echo "$hosts" | awk '{ print "- targets: [\"" $0 ":8080\"]" }' | write prometheus.yaml
+systemctl reload nginx haproxy
