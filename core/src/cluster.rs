@@ -64,10 +64,24 @@ impl Cluster {
     /// is true, also waits until [`is_valid`](Self::is_valid) returns true.
     ///
     /// # Errors
-    /// `timeout`: the message contains the number of members and the missing lighthouses.
+    /// `timeout`: the message contains the number of members, the missing lighthouses, and what is
+    /// known of each seed.
     /// `not_valid`, at once, if the configuration does not allow the cluster to become valid.
     pub fn ready(&self, min_members: usize, valid: bool, timeout: Duration) -> Pending<()> {
-        self.shared.ready(Wanted { min_members, valid, group: None }, timeout)
+        self.shared.ready(Wanted { min_members, valid, ..Wanted::ANY }, timeout)
+    }
+
+    /// Waits until this node has found the other members, or until it is clear that there are none.
+    /// Use it instead of [`ready`](Self::ready) if the number of members is not known.
+    ///
+    /// It completes when each seed has answered or refused, which usually takes milliseconds. It waits
+    /// for a silent seed until 1 s after the start, or 3 s if no member is found. With multicast, it
+    /// waits for one `heartbeat_millis` and 0.1 s, unless it finds an older member.
+    ///
+    /// # Errors
+    /// `timeout`, if `timeout` is shorter than that.
+    pub fn settled(&self, timeout: Duration) -> Pending<()> {
+        self.shared.ready(Wanted { settled: true, ..Wanted::ANY }, timeout)
     }
 
     /// Announces to the other members that this node leaves. They report it as LEFT and not as

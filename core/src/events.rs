@@ -218,6 +218,28 @@ impl<E: EventType> futures_core::Stream for Events<E> {
     type Item = Arc<E>;
 
     fn poll_next(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        self.poll_recv(context)
+    }
+}
+
+impl<E: EventType> futures_core::Stream for &Events<E> {
+    type Item = Arc<E>;
+
+    fn poll_next(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
+        self.poll_recv(context)
+    }
+}
+
+impl<E: EventType> Events<E> {
+    /// Waits for the next event, on any async runtime. Returns `None` after the last one.
+    ///
+    /// Several tasks can wait at the same time, and each event goes to one of them. No event is lost if
+    /// the future is dropped, so it can be used in `select!`.
+    pub async fn recv(&self) -> Option<Arc<E>> {
+        std::future::poll_fn(|context| self.poll_recv(context)).await
+    }
+
+    fn poll_recv(&self, context: &Context<'_>) -> Poll<Option<Arc<E>>> {
         if !self.queue.home.is_here() {
             return Poll::Ready(None);
         }
@@ -233,7 +255,14 @@ impl<E: EventType> futures_core::Stream for Events<E> {
             return Poll::Ready(Some(event));
         }
         inner.woken = false;
-        inner.waker = Some(context.waker().clone());
+        if !inner.wakers.iter().any(|waker| waker.will_wake(context.waker())) {
+            // Tasks that were cancelled leave their wakers here. A task that still waits registers again.
+            if inner.wakers.len() >= limits::SUBSCRIPTIONS {
+                let oldest = inner.wakers.remove(0);
+                crate::hook::call_hook(|| oldest.wake());
+            }
+            inner.wakers.push(context.waker().clone());
+        }
         self.queue.after_read(inner);
         Poll::Pending
     }
@@ -511,6 +540,25 @@ pub(crate) mod tests {
             kinds
         });
         assert_eq!(kinds, [EventKind::Broadcast, EventKind::Closed]);
+    }
+
+    #[test]
+    fn several_tasks_can_wait_for_one_subscription() {
+        let hub = Arc::new(Hub::default());
+        let events = Arc::new(open(&hub, EventKinds::ALL, 16));
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
+        runtime.expect("a runtime").block_on(async {
+            let readers = [(); 2].map(|()| {
+                let events = Arc::clone(&events);
+                tokio::spawn(async move { events.recv().await })
+            });
+            tokio::task::yield_now().await;
+            hub.publish((1..=2).map(|index| broadcast(index, 1)));
+            for reader in readers {
+                let event = tokio::time::timeout(Duration::from_secs(10), reader).await;
+                assert!(matches!(event, Ok(Ok(Some(_)))), "{event:?}");
+            }
+        });
     }
 
     #[test]

@@ -18,7 +18,7 @@ use crate::queue::Queue;
 use crate::shared::{Handle, Shared};
 use crate::sync::Mutex;
 use crate::waiters::Wanted;
-use seafoam_proto::SortedMap;
+use seafoam_proto::{Engine, SortedMap, Time};
 
 /// This program's membership in a group: processes that run the same service, for example.
 ///
@@ -113,12 +113,29 @@ impl Cluster {
     /// # Errors
     /// Those of [`group`](Self::group).
     pub fn group_with(&self, name: &str, options: GroupOptions) -> Result<Group> {
+        self.join_group(name, Some(options))
+    }
+
+    /// Joins a group only to send messages and requests, as a short command or a job does. The program
+    /// need not read: other members send it nothing, nobody waits for it, and it owns no keys. Its
+    /// [`events`](Group::events) have only the end.
+    ///
+    /// # Errors
+    /// Those of [`group`](Self::group).
+    pub fn group_for_sending(&self, name: &str) -> Result<Group> {
+        self.join_group(name, None)
+    }
+
+    /// `reader` has the options of a program that reads.
+    fn join_group(&self, name: &str, reader: Option<GroupOptions>) -> Result<Group> {
         let shared = &self.shared;
         let (id, queue) = shared.with_engine(|engine, now| {
-            let id = engine.join_group(now, name, options.shares_state)?;
+            let id = match reader {
+                Some(options) => engine.join_group(now, name, options.shares_state)?,
+                None => engine.join_group_for_sending(now, name)?,
+            };
             // Under the engine's lock, so that the queue receives the first events.
-            let is_current = !options.shares_state;
-            Ok((id, shared.inboxes.open(id, Arc::downgrade(shared), is_current)))
+            Ok((id, shared.inboxes.open(id, Arc::downgrade(shared), reader)))
         })?;
         let events = Arc::new(Events { queue, hub: Arc::clone(&shared.hub) });
         Ok(Group { shared: Arc::clone(shared), id, name: name.into(), events })
@@ -146,11 +163,30 @@ impl Group {
     /// # Errors
     /// `timeout`: the message contains the number of members.
     pub fn ready(&self, min_members: usize, timeout: Duration) -> Pending<()> {
-        let wanted = Wanted { min_members, valid: false, group: Some(self.id) };
-        self.shared.ready(wanted, timeout)
+        self.shared.ready(Wanted { min_members, group: Some(self.id), ..Wanted::ANY }, timeout)
     }
 
-    /// Returns the events of the group. Each goes to one reader.
+    /// Waits as [`Cluster::settled`] does. If the group shares state and has other members, also waits
+    /// until this program has merged the state of one. A message that is published after that reaches
+    /// the members that were running when this node started.
+    ///
+    /// # Errors
+    /// `timeout`.
+    pub fn settled(&self, timeout: Duration) -> Pending<()> {
+        self.shared.ready(Wanted { settled: true, group: Some(self.id), ..Wanted::ANY }, timeout)
+    }
+
+    /// Returns the member that owns `key`, as [`Cluster::owner`] does, but chooses only among the
+    /// members of this group that read. Returns `None` if there is none.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn owner(&self, key: &[u8]) -> Result<Option<Arc<Node>>> {
+        self.shared.with_group(|engine, _| Ok(engine.group_owner(self.id, key)))
+    }
+
+    /// Returns the events of the group. Each goes to one reader. Async code awaits
+    /// [`recv`](Events::recv), or uses the reference as a `futures` stream.
     #[must_use]
     pub fn events(&self) -> &Events<GroupEvent> {
         &self.events
@@ -193,6 +229,34 @@ impl Group {
         self.shared.with_group(|engine, now| engine.post_to_group(now, self.id, &messages))
     }
 
+    /// Sends a message to some members, given by name or address. It skips this node, and names that
+    /// are no members of the group. Completes as [`publish`](Self::publish) does, or with a `timeout`
+    /// as [`publish_within`](Self::publish_within) does.
+    ///
+    /// # Errors
+    /// Those of `publish`.
+    pub fn publish_to(
+        &self,
+        members: &[impl AsRef<str>],
+        bytes: &[u8],
+        timeout: Option<Duration>,
+    ) -> Pending<Receipt> {
+        let (names, messages) = (names(members), [bytes.into()]);
+        await_receipt(&self.shared, |engine, now, ticket| {
+            engine.send_to_part_of_group(now, (self.id, &names), &messages, Some((ticket, timeout)))
+        })
+    }
+
+    /// Sends a message to some members, as [`publish_to`](Self::publish_to) does, and returns at once.
+    ///
+    /// # Errors
+    /// Those of [`publish`](Self::publish).
+    pub fn post_to(&self, members: &[impl AsRef<str>], bytes: &[u8]) -> Result<()> {
+        let (names, messages) = (names(members), [bytes.into()]);
+        let to = (self.id, &*names);
+        self.shared.with_group(|engine, now| engine.send_to_part_of_group(now, to, &messages, None))
+    }
+
     /// Sends several messages to all other members, for a binding that collects them. One receipt
     /// is for all of them, with the label of the last one.
     #[doc(hidden)]
@@ -209,7 +273,7 @@ impl Group {
     ///
     /// # Errors
     /// `unknown_node` if no member of the group has this name; `timeout` if the member has died or
-    /// left before; `payload_too_large`, `busy`, `closed`, `forked`.
+    /// left before; `not_available` if it only sends; `payload_too_large`, `busy`, `closed`, `forked`.
     pub fn send(&self, node: &str, bytes: &[u8]) -> Pending<()> {
         self.send_with(node, bytes, None)
     }
@@ -419,17 +483,27 @@ pub(crate) fn publish(
     messages: &[Arc<[u8]>],
     timeout: Option<Duration>,
 ) -> Pending<Receipt> {
+    await_receipt(shared, |engine, now, ticket| {
+        engine.send_to_group_within(now, (group, None), messages, (ticket, timeout))
+    })
+}
+
+/// Returns the receipt that the engine reports for the ticket which `send` gets.
+fn await_receipt(
+    shared: &Handle,
+    send: impl FnOnce(&mut Engine, Time, u64) -> Result<()>,
+) -> Pending<Receipt> {
     let (promise, pending) = pending();
     let ticket = shared.next_ticket();
     shared.waiters.add_receipt(ticket, promise).deliver();
-    let to = (group, None);
-    let begun = shared.with_group(|engine, now| {
-        engine.send_to_group_within(now, to, messages, (ticket, timeout))
-    });
-    if let Err(error) = begun {
+    if let Err(error) = shared.with_group(|engine, now| send(engine, now, ticket)) {
         shared.waiters.receipt(ticket, Err(error)).deliver();
     }
     pending
+}
+
+fn names(members: &[impl AsRef<str>]) -> Vec<&str> {
+    members.iter().map(AsRef::as_ref).collect()
 }
 
 /// Asks all other members of a group that this node has joined, or the one with this name or address.
@@ -454,6 +528,8 @@ struct Inbox {
     others: usize,
     /// Whether the program has merged the state of another member, or shares none.
     is_current: bool,
+    /// Whether the program reads events. Otherwise only the last one is queued.
+    reads: bool,
 }
 
 #[derive(Default)]
@@ -468,7 +544,12 @@ struct State {
 pub(crate) struct Inboxes(Mutex<State>);
 
 impl Inboxes {
-    fn open(&self, id: u64, shared: Weak<Handle>, is_current: bool) -> Arc<Queue<GroupEvent>> {
+    fn open(
+        &self,
+        id: u64,
+        shared: Weak<Handle>,
+        reader: Option<GroupOptions>,
+    ) -> Arc<Queue<GroupEvent>> {
         let on_read = move |cost, is_end| {
             if let Some(shared) = shared.upgrade() {
                 shared.turn(|engine, now| {
@@ -483,7 +564,9 @@ impl Inboxes {
             }
         };
         let queue = Arc::new(Queue::lossless(Some(Box::new(on_read))));
-        let inbox = Inbox { queue: Arc::clone(&queue), others: 0, is_current };
+        let is_current = !reader.is_some_and(|options| options.shares_state);
+        let inbox =
+            Inbox { queue: Arc::clone(&queue), others: 0, is_current, reads: reader.is_some() };
         self.0.lock().groups.insert(id, inbox);
         queue
     }
@@ -499,7 +582,9 @@ impl Inboxes {
         let mut state = self.0.lock();
         let Some(inbox) = state.groups.get_mut(&group) else { return };
         let is_last = matches!(event, GroupEvent::Closed { .. });
-        inbox.queue.push([Arc::new(event)]);
+        if inbox.reads || is_last {
+            inbox.queue.push([Arc::new(event)]);
+        }
         if is_last {
             state.groups.remove(&group);
         }

@@ -153,7 +153,8 @@ pub(crate) struct Inner<E = Event> {
     end_reported: bool,
     /// Whether `on_read` must be called when a reader next looks, even if it finds nothing.
     pub(crate) is_probed: bool,
-    pub(crate) waker: Option<Waker>,
+    /// The tasks that wait for an event.
+    pub(crate) wakers: Vec<Waker>,
     pub(crate) wake: Option<Wake>,
     /// Whether the wake was called and nobody has looked since: one wake for each time that the
     /// queue stops being empty.
@@ -177,7 +178,7 @@ impl<E> Inner<E> {
             ended: false,
             end_reported: false,
             is_probed: false,
-            waker: None,
+            wakers: Vec::new(),
             wake: None,
             woken: false,
         }
@@ -453,7 +454,7 @@ impl<E: EventType> Queue<E> {
         }
         inner.woken = true;
         self.arrived.notify_all();
-        if let Some(waker) = inner.waker.take() {
+        for waker in inner.wakers.drain(..) {
             call_hook(|| waker.wake());
         }
         if let Some(wake) = &inner.wake {

@@ -32,7 +32,9 @@ use crate::leadership::{JobTracker, LeadershipCallbacks, LeaseTracker};
 use crate::limits;
 use crate::log::{ClusterLog, is_logged, logged};
 use crate::pending::{Pending, pending};
-use crate::runtime::{Counters, GroupConnections, MachineSockets, PeerAddresses, Tasks};
+use crate::runtime::{
+    Counters, Found, GroupConnections, MachineSockets, PeerAddresses, Search, Tasks,
+};
 use crate::sync::{Mutex, RwLock};
 use crate::view::View;
 use crate::waiters::{Deliveries, Readiness, Report, Waiters, Wanted};
@@ -97,6 +99,7 @@ pub(crate) struct Shared {
     /// Addresses of peers, from this process and from earlier ones.
     pub(crate) peers: PeerAddresses,
     pub(crate) seeds: crate::runtime::Seeds,
+    pub(crate) search: Search,
     pub(crate) groups: GroupConnections,
     pub(crate) inboxes: Inboxes,
 }
@@ -197,6 +200,7 @@ impl Shared {
             lookups: Arc::new(Semaphore::new(limits::LOOKUPS)),
             peers: PeerAddresses::default(),
             seeds: crate::runtime::Seeds::default(),
+            search: Search::default(),
             groups: GroupConnections::default(),
             inboxes: Inboxes::default(),
         };
@@ -321,6 +325,7 @@ impl Shared {
             let mut engine = self.engine.lock();
             input(&mut engine, self.now());
             let mut output = self.publish(&mut engine);
+            self.search.set_exchanging(engine.awaits_seed());
             output.claims.extend(std::iter::from_fn(|| engine.poll_claim()));
             if engine.has_claim_write() {
                 self.claims.changed.notify_one();
@@ -489,7 +494,7 @@ impl Shared {
     /// caller to deliver.
     pub(crate) fn check_waiters(&self) -> Deliveries {
         self.check_tenures();
-        self.waiters.check(self.now(), || self.readiness())
+        self.waiters.check(self.now(), || self.readiness(), || crate::runtime::explain_seeds(self))
     }
 
     /// Returns whether this side of a partition is valid. Reads the clock, because the engine's
@@ -716,13 +721,26 @@ impl Shared {
 
     /// Returns what `ready` compares with its conditions.
     fn readiness(&self) -> Readiness {
+        let is_settled = self.is_settled();
         let view = self.view.read();
         let validity = Arc::clone(&view.validity);
         let (members, groups) = (view.healthy_count(), self.inboxes.members());
         let refusal = view.refusal.as_ref();
         let refusal = refusal.filter(|(at, _)| self.now().since(*at) < REFUSAL_AGE);
         let refusal = refusal.map(|(_, reason)| Arc::clone(reason));
-        Readiness { members, groups, is_valid: self.is_valid(), validity, refusal }
+        Readiness { members, groups, is_valid: self.is_valid(), validity, refusal, is_settled }
+    }
+
+    /// Returns whether the first search for other members has ended.
+    fn is_settled(&self) -> bool {
+        let (now, awaits_seeds) = (self.now(), self.search.awaits_seeds());
+        let view = self.view.read();
+        let Some(me) = view.find(&self.name, now) else { return false };
+        let (age, generation) = (now.since(Time::ZERO), me.generation);
+        let oldest =
+            &|| view.healthy(now).iter().map(|it| it.generation).fold(generation, u64::min);
+        let found = Found { age, generation, members: view.healthy_count(), oldest };
+        self.search.is_over(awaits_seeds, &found)
     }
 
     /// Fails with `not_valid` if `is_valid` can never return true with this configuration.

@@ -16,6 +16,9 @@ use crate::pending::Promise;
 use crate::sync::Mutex;
 use seafoam_proto::{SortedMap, Time};
 
+/// Interval at which a call of `settled` is checked. The search for members ends without an event.
+const SEARCH_INTERVAL: Duration = Duration::from_millis(2);
+
 /// Results that are ready to be delivered. They must be delivered without locks, because delivery
 /// runs wake functions of the program.
 #[must_use = "calls wait for these results"]
@@ -97,6 +100,8 @@ pub(crate) struct Readiness {
     pub(crate) validity: Arc<Validity>,
     /// Why another node does not list this one.
     pub(crate) refusal: Option<Arc<str>>,
+    /// Whether the first search for members has ended.
+    pub(crate) is_settled: bool,
 }
 
 impl Readiness {
@@ -112,20 +117,34 @@ impl Readiness {
 pub(crate) struct Wanted {
     pub(crate) min_members: usize,
     pub(crate) valid: bool,
+    /// Whether the first search for members must have ended.
+    pub(crate) settled: bool,
     /// The group whose members count, instead of those of the cluster.
     pub(crate) group: Option<u64>,
 }
 
 impl Wanted {
+    /// No condition.
+    pub(crate) const ANY: Self = Self { min_members: 0, valid: false, settled: false, group: None };
+
     fn is_met(self, current: &Readiness) -> bool {
         let (members, is_current) = current.members_of(self.group);
-        members >= self.min_members && is_current && (current.is_valid || !self.valid)
+        members >= self.min_members
+            && is_current
+            && (current.is_valid || !self.valid)
+            && (current.is_settled || !self.settled)
+    }
+
+    /// Returns the time at which the conditions must be checked even if nothing has changed.
+    fn next_check(self, now: Time, current: &Readiness) -> Time {
+        if self.settled && !current.is_settled { now + SEARCH_INTERVAL } else { Time::NEVER }
     }
 }
 
 struct Ready {
     wanted: Wanted,
     deadline: Time,
+    next_check: Time,
     timeout: Duration,
     promise: Promise<()>,
 }
@@ -162,7 +181,8 @@ impl Waiters {
         if let Some(closed) = &state.closed {
             return unit(promise, Err(closed.clone()));
         }
-        if wanted.is_met(&current()) {
+        let current = current();
+        if wanted.is_met(&current) {
             return unit(promise, Ok(()));
         }
         state.ready.retain(|other| !other.promise.is_abandoned());
@@ -172,7 +192,8 @@ impl Waiters {
             return unit(promise, Err(Error::new(ErrorCode::Busy, text)));
         }
         let timeout = timeout.min(limits::WAIT);
-        state.ready.push(Ready { wanted, deadline: now + timeout, timeout, promise });
+        let next_check = wanted.next_check(now, &current);
+        state.ready.push(Ready { wanted, deadline: now + timeout, next_check, timeout, promise });
         Deliveries::default()
     }
 
@@ -414,19 +435,25 @@ impl Waiters {
     }
 
     /// Returns the results of calls whose condition is met or whose time has passed. `current` runs
-    /// only if a call of `ready` is waiting.
-    pub(crate) fn check(&self, now: Time, current: impl FnOnce() -> Readiness) -> Deliveries {
+    /// only if a call of `ready` is waiting, and `seeds` only if one has found too few members.
+    pub(crate) fn check(
+        &self,
+        now: Time,
+        current: impl FnOnce() -> Readiness,
+        seeds: impl Fn() -> String,
+    ) -> Deliveries {
         let mut state = self.state.lock();
         let mut out = Deliveries::default();
         if !state.ready.is_empty() {
             let current = current();
-            for ready in std::mem::take(&mut state.ready) {
+            for mut ready in std::mem::take(&mut state.ready) {
                 if ready.wanted.is_met(&current) {
                     out.units.push((ready.promise, Ok(())));
                 } else if ready.deadline <= now {
-                    let error = Err(ready.timed_out(&current));
+                    let error = Err(ready.timed_out(&current, &seeds));
                     out.units.push((ready.promise, error));
                 } else {
+                    ready.next_check = ready.wanted.next_check(now, &current);
                     state.ready.push(ready);
                 }
             }
@@ -439,7 +466,7 @@ impl Waiters {
     /// next.
     pub(crate) fn next_deadline(&self) -> Time {
         let state = self.state.lock();
-        let ready = state.ready.iter().map(|ready| ready.deadline);
+        let ready = state.ready.iter().map(|ready| ready.deadline.min(ready.next_check));
         let leave: &[_] = match &state.leave {
             Leave::Waiting(waiters) => waiters,
             Leave::No | Leave::Done => &[],
@@ -511,20 +538,30 @@ impl State {
 }
 
 impl Ready {
-    fn timed_out(&self, current: &Readiness) -> Error {
-        let (members, is_current) = current.members_of(self.wanted.group);
-        let missing = match self.wanted.valid {
-            true => format!("; {}", current.validity),
-            false if !is_current => "; the state of the group has not arrived".to_owned(),
-            false => String::new(),
+    fn timed_out(&self, current: &Readiness, seeds: impl Fn() -> String) -> Error {
+        let Wanted { min_members, valid, settled, group } = self.wanted;
+        let (members, is_current) = current.members_of(group);
+        let count = match settled {
+            true => format!("{members} healthy members"),
+            false => format!("{members} of {min_members} healthy members"),
         };
-        let refusal = current.refusal.as_ref().map_or_else(String::new, |text| format!("; {text}"));
-        let text = format!(
-            "{members} of {} healthy members after {} ms{missing}{refusal}",
-            self.wanted.min_members,
-            self.timeout.as_millis()
-        );
-        Error::new(ErrorCode::Timeout, text)
+        let mut parts = vec![format!("{count} after {} ms", self.timeout.as_millis())];
+        if valid {
+            parts.push(current.validity.to_string());
+        }
+        if !is_current {
+            let text = "the state of the group has not arrived; it arrives only while the program \
+                        serves the group or reads its events";
+            parts.push(text.to_owned());
+        }
+        parts.extend(current.refusal.as_deref().map(str::to_owned));
+        if current.members < min_members || settled && !current.is_settled {
+            parts.push(seeds());
+        } else if members < min_members {
+            let all = current.members;
+            parts.push(format!("the cluster has {all}, but not all of them have joined the group"));
+        }
+        Error::new(ErrorCode::Timeout, parts.join("; "))
     }
 }
 

@@ -235,7 +235,7 @@ fn the_tables_list_every_public_method() {
     let of_claims = include_str!("../src/claims.rs");
     // Only Rust has `settings`, a struct with all values, `group_with` and `claim_with`, which take options, and
     // `log_lines`, for the bindings. `generate_key` belongs to the process.
-    // Each language has its own form of `prepare` and of the last four.
+    // Each language has its own form of `prepare` and of those after it.
     let beside = [
         "settings",
         "group_with",
@@ -247,13 +247,15 @@ fn the_tables_list_every_public_method() {
         "deposed",
         "step_down",
         "on_leadership",
+        "settled",
+        "group_for_sending",
     ];
     let sources = [cluster, to_join, of_cluster, of_leadership, to_find, of_claims];
     compare(CLUSTER_CALLS, &sources, &beside);
     compare(JOB_CALLS, &[of_job], &["name", "elected", "deposed", "step_down", "on_leadership"]);
     compare(KEYRING_CALLS, &[of_keyring], &[]);
-    // Other languages pass the timeout of these as an argument.
-    let within = ["publish_within", "send_within"];
+    // Other languages have optional arguments instead of these.
+    let within = ["publish_within", "send_within", "publish_to", "post_to", "settled"];
     let beside = ["name", "events", "any_events", "ask_some", "publish_all"];
     compare(GROUP_CALLS, &[of_group], &[&beside[..], &within[..]].concat());
 }

@@ -25,6 +25,7 @@ mod peers;
 mod ports;
 mod resolve;
 mod room;
+mod search;
 mod seeds;
 mod slots;
 mod srv;
@@ -52,7 +53,8 @@ pub(crate) use executor::Tasks;
 pub(crate) use keys::{System, generate_key, read as read_keys, read_secret};
 pub(crate) use machine::MachineSockets;
 pub(crate) use peers::PeerAddresses;
-pub(crate) use seeds::Seeds;
+pub(crate) use search::{Found, Search};
+pub(crate) use seeds::{Seeds, explain as explain_seeds};
 pub(crate) use term::Disk;
 
 use crate::admin;
@@ -146,6 +148,8 @@ async fn bring_up(
     let disk = Disk { exists: state.is_some(), list, kept, claims };
     let shared = Arc::new(Shared::new(settings, me, default_port, tasks, &disk, &attempt));
     let spawn_all = || {
+        let announced = multicast.as_ref().map(|_| shared.settings.read().heartbeat_millis);
+        shared.search.begin(seeds.len() + usize::from(state.is_some()), announced);
         let udp = (sockets.udp, sockets.scope, sockets.alarm);
         let (heard, kept) = (multicast.clone(), state.clone());
         let (of, will) = (Arc::clone(&shared), will::start(&shared));

@@ -119,7 +119,7 @@ pub(super) async fn save_at_end(shared: &Shared, dir: &Arc<StateDir>) {
 /// without other members contacts several at a time. Other nodes contact one now and then, because
 /// the cluster may have formed in two parts.
 pub(super) async fn follow(shared: Arc<Shared>) {
-    let (mut turn, mut pause) = (usize::MAX - 1, FIRST_PAUSE);
+    let (mut turn, mut pause, mut is_first) = (usize::MAX - 1, FIRST_PAUSE, true);
     while !shared.waiters.leaves() {
         let (own, healthy) = (shared.advertised(), healthy(&shared));
         let alone = healthy.len() <= 1;
@@ -130,13 +130,16 @@ pub(super) async fn follow(shared: Arc<Shared>) {
         if !some.is_empty() {
             shared.feed(|engine, now| engine.contact(now, &some));
         }
+        if std::mem::take(&mut is_first) {
+            shared.search.tried();
+        }
         tokio::time::sleep(pause).await;
         pause = if alone { (pause * 2).min(LONGEST_PAUSE) } else { LONGEST_PAUSE };
     }
 }
 
 /// Returns the addresses of the healthy members, including this node.
-fn healthy(shared: &Shared) -> BTreeSet<SocketAddr> {
+pub(super) fn healthy(shared: &Shared) -> BTreeSet<SocketAddr> {
     let nodes = shared.view.read().healthy(shared.now());
     nodes.iter().filter_map(|node| Some(SocketAddr::new(node.ip?, node.port))).collect()
 }

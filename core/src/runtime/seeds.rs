@@ -47,6 +47,8 @@ const PATIENCE: u32 = 5;
 /// Number of failed attempts before a warning if the answer of the seed shows that waiting does not
 /// help.
 const SHORT_PATIENCE: u32 = 3;
+/// Maximum number of seeds that an error describes.
+const EXPLAINED: usize = 8;
 
 /// Receives the failure of an exchange, or `None` if there was an answer.
 type Watcher = oneshot::Sender<Option<Failure>>;
@@ -56,6 +58,8 @@ type Watcher = oneshot::Sender<Option<Failure>>;
 pub(crate) struct Seeds {
     /// Addresses by the text of the seed.
     addresses: Mutex<SortedMap<String, Vec<SocketAddr>>>,
+    /// Why a seed has no addresses, by its text.
+    unresolved: Mutex<SortedMap<String, String>>,
     /// Outcome of the last failed exchange with each address.
     failures: Mutex<SortedMap<SocketAddr, Failure>>,
     /// Added nodes that have not answered yet, by their text.
@@ -167,6 +171,7 @@ impl Seeds {
 
     fn found(&self, seed: &str, addresses: &[SocketAddr]) {
         self.addresses.lock().insert(seed.to_owned(), addresses.to_vec());
+        self.unresolved.lock().remove(seed);
     }
 
     /// Tries every seed now, because the network has changed.
@@ -222,6 +227,42 @@ pub(super) fn loopback_hint(listen: IpAddr, seed: &str) -> String {
     )
 }
 
+/// Says what is known of each seed, for a program that has found too few members.
+pub(crate) fn explain(shared: &Shared) -> String {
+    let (own, seeds) = (shared.advertised(), &shared.seeds);
+    let healthy = super::peers::healthy(shared);
+    let (unresolved, resolved) = (seeds.unresolved.lock().clone(), seeds.addresses.lock().clone());
+    let state = |(seed, addresses): (&String, &Vec<SocketAddr>)| match seeds.failure(addresses) {
+        _ if addresses.iter().any(|at| *at != own && healthy.contains(at)) => {
+            format!("seed {seed} is a member")
+        }
+        _ if addresses.is_empty() => format!("seed {seed} has no address"),
+        _ if own.ip().is_loopback() && addresses.iter().all(is_elsewhere) => {
+            loopback_hint(own.ip(), seed)
+        }
+        Some(failure) => format!("seed {seed} does not answer: {failure}"),
+        None if addresses.iter().all(|at| *at == own) => format!("seed {seed} is this node"),
+        None => format!("no member is known at seed {seed}"),
+    };
+    let failed =
+        unresolved.iter().map(|(seed, why)| format!("seed {seed} does not resolve: {why}"));
+    let others = resolved.iter().filter(|(seed, _)| !unresolved.contains_key(*seed)).map(state);
+    let mut parts: Vec<_> = failed.chain(others).collect();
+    if parts.len() > EXPLAINED {
+        let rest = parts.split_off(EXPLAINED).len();
+        parts.push(format!("and {rest} other seeds"));
+    }
+    match (parts.is_empty(), shared.search.has_announced()) {
+        (false, _) => parts.join("; "),
+        (true, false) => "initial_hosts names no seed, and multicast is off".to_owned(),
+        (true, true) => {
+            "initial_hosts names no seed, and multicast finds only nodes in this network \
+                         with the same cluster_name and keys"
+                .to_owned()
+        }
+    }
+}
+
 /// Returns whether an address belongs to another machine.
 pub(super) fn is_elsewhere(at: &SocketAddr) -> bool {
     !at.ip().is_loopback() && !host::is_local(at.ip())
@@ -242,7 +283,8 @@ pub(super) async fn follow_seed(
     };
     let mut log = SeedLog::new(&text, &seed, listen.ip());
     let mut pause = FIRST_PAUSE;
-    let mut turn = 0;
+    let (mut turn, mut is_first) = (0, true);
+    shared.seeds.unresolved.lock().insert(text.clone(), "the lookup has not ended".to_owned());
     while !shared.waiters.leaves() {
         let changes = shared.seeds.changes();
         // Boxed, because the task waits most of the time and would need their memory meanwhile.
@@ -277,8 +319,12 @@ pub(super) async fn follow_seed(
             }
             Err(error) => {
                 shared.counters.resolve_failures.one();
+                shared.seeds.unresolved.lock().insert(text.clone(), error.to_string());
                 log.unresolved(&error);
             }
+        }
+        if std::mem::take(&mut is_first) {
+            shared.search.tried();
         }
         if shared.seeds.pause(pause, changes).await {
             pause = FIRST_PAUSE;

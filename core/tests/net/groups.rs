@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use seafoam::{Cluster, ErrorCode, Group, GroupEvent, GroupOptions, generate_key};
 
-use crate::net_support::{LONG, cluster_name, config, crash, eventually, join, start, wait_for};
+use crate::net_support::{
+    LONG, address, cluster_name, config, crash, eventually, free_ports, join, leave, ready, start,
+    wait_for,
+};
 
 /// Starts nodes that are all in the group "chat".
 fn chat(count: usize, is_sealed: bool) -> Vec<(Cluster, Group)> {
@@ -238,4 +241,39 @@ fn work_is_shared_by_the_members() {
     assert_eq!(all, keys, "each key belongs to one member");
     let refused = members[0].1.share(["two\nlines"], 1).map_err(|error| error.code());
     assert_eq!(refused, Err(ErrorCode::InvalidConfig));
+}
+
+#[test]
+fn a_settled_group_reaches_its_members_although_a_seed_refuses() {
+    let members = chat(1, false);
+    let name = members[0].0.get("cluster_name").unwrap();
+    let seeds = [format!("127.0.0.1:{}", free_ports(1)[0]), address(&members[0].0)];
+    for _ in 0..10 {
+        let cluster = start(config(&name).initial_hosts(seeds.to_vec()));
+        let group = cluster.group_for_sending("chat").unwrap();
+        group.settled(LONG).wait().unwrap();
+        assert!(!group.publish_within(b"first", LONG).wait().unwrap().confirmed.is_empty());
+        assert_eq!(next_message(&members[0].1), b"first");
+        leave(&cluster);
+    }
+}
+
+#[test]
+fn only_members_that_read_own_keys() {
+    let members = chat(2, false);
+    let name = members[0].0.get("cluster_name").unwrap();
+    let (sender, outsider) = (join(&name, &members[0].0), join(&name, &members[0].0));
+    let sending = sender.group_for_sending("chat").unwrap();
+    ready(&[&members[0].0, &outsider], 4);
+    for group in [&members[0].1, &sending] {
+        group.ready(3, LONG).wait().unwrap();
+    }
+    let readers: Vec<_> = members.iter().map(|(it, _)| it.local_node().unwrap()).collect();
+    for key in (0..100_u8).map(|key| [key]) {
+        let names = readers.iter().map(|node| &*node.name);
+        let expected = seafoam_proto::hash::owner(&key, names);
+        for group in [&members[0].1, &sending] {
+            assert_eq!(group.owner(&key).unwrap().as_ref().map(|node| &*node.name), expected);
+        }
+    }
 }

@@ -192,3 +192,20 @@ fn join_takes_a_file_and_names_each_of_its_lines() {
     crash(first);
     crash(second);
 }
+
+#[test]
+fn the_error_of_ready_says_what_is_known_of_each_seed() {
+    let (name, closed) = (cluster_name(), format!("127.0.0.1:{}", free_ports(1)[0]));
+    let (member, foreign) = (start(config(&name)), start(config(&cluster_name())));
+    let (member_at, foreign_at) = (address(&member), address(&foreign));
+    let cluster = start(config(&name).initial_hosts([&*closed, &*member_at, &*foreign_at]));
+    let reason = |cluster: &Cluster| cluster.ready(3, false, Duration::ZERO).wait().unwrap_err();
+    for expected in [
+        format!("seed {closed} does not answer: its host refuses the connection"),
+        format!("seed {foreign_at} does not answer: something accepts the connection"),
+        format!("seed {member_at} is a member"),
+    ] {
+        eventually(&expected, || reason(&cluster).message().contains(&expected));
+    }
+    assert!(reason(&foreign).message().ends_with("names no seed, and multicast is off"));
+}

@@ -43,7 +43,7 @@ pub const CLUSTER_CALLS: &[Call] = calls! {
     start(config: "Config") -> "Cluster", waits,
         "Starts the node: binds its sockets, begins to probe, and joins the cluster in the background.";
     ready(min_members: "u32", valid: "bool", timeout: "duration") -> "nothing", waits,
-        "Waits until the cluster has `min_members` healthy members and, with `valid`, until it has a quorum.";
+        "Waits until the cluster has `min_members` healthy members and, with `valid`, until it has a quorum. Without a number (`settled` in Rust, Go and C), waits until the others are found or it is clear that there are none.";
     leave(timeout: "duration") -> "nothing", waits,
         "Tells the other members that this node leaves.";
     close() -> "nothing", waits,
@@ -121,7 +121,7 @@ pub const CLUSTER_CALLS: &[Call] = calls! {
     set(key: "text", value: "text") -> "nothing", now,
         "Changes a configuration key that can be changed while the cluster runs.";
     group(name: "text", shares_state: "bool") -> "Group", now,
-        "Joins a group, whose members exchange ordered messages, requests and answers.";
+        "Joins a group, whose members exchange ordered messages, requests and answers. Without `reads` (`group_for_sending`), the program only sends.";
     set_logger(logger: "function of LogRecord, or none") -> "nothing", now,
         "Sets what receives the log lines of this cluster. None returns them to the logger of the process.";
     keyring() -> "Keyring", now,
@@ -170,13 +170,15 @@ pub const GROUP_CALLS: &[Call] = calls! {
     members() -> "list of Node", now,
         "Returns the members of the group, including this node, sorted by name.";
     ready(min_members: "u32", timeout: "duration") -> "nothing", waits,
-        "Waits until the group has `min_members` members and, if it shares state, until this program has it.";
+        "Waits until the group has `min_members` members and, if it shares state, until this program has it. The number can be left out, as for the cluster.";
+    owner(key: "bytes or text") -> "Node or none", now,
+        "Returns the owner of a key among the members of the group that read.";
     publish(bytes: "bytes or text", timeout: "duration or none") -> "Receipt", waits,
-        "Sends a message of any size to all other members, in order, and returns which of them have it.";
+        "Sends a message of any size to all other members, in order, and returns which of them have it. With `to` (`publish_to`), only to the members with these names.";
     send(node: "node argument", bytes: "bytes or text", timeout: "duration or none") -> "nothing", waits,
         "Sends a message of any size to one member, in order.";
     post(bytes: "bytes or text") -> "nothing", now,
-        "Sends a message to all other members as `publish` does, and does not wait for them.";
+        "Sends a message to all other members as `publish` does, and does not wait for them. It also takes `to` (`post_to`).";
     request(node: "node argument", bytes: "bytes or text", timeout: "duration") -> "bytes", waits,
         "Sends a request to one member and returns its answer.";
     ask(bytes: "bytes or text", timeout: "duration") -> "answers", now,

@@ -55,9 +55,18 @@ impl AbsentMembers {
         self.0.push_back(absent);
     }
 
-    /// Keeps messages to all members of a group for those that are absent.
-    pub(super) fn push(&mut self, now: Time, group: u64, payloads: &[Arc<[u8]>], repeat: Repeat) {
-        for absent in self.0.iter_mut().filter(|absent| absent.group == group) {
+    /// Keeps messages for the absent members of a group: for all, or for those with these instance ids.
+    pub(super) fn push(
+        &mut self,
+        now: Time,
+        (group, instances): (u64, Option<&[u64]>),
+        payloads: &[Arc<[u8]>],
+        repeat: Repeat,
+    ) {
+        let is_meant = |absent: &&mut Absent| {
+            absent.group == group && instances.is_none_or(|some| some.contains(&absent.instance))
+        };
+        for absent in self.0.iter_mut().filter(is_meant) {
             let added: usize = payloads.iter().map(|payload| cost(payload.len())).sum();
             match &mut absent.sending {
                 Some(sending)
@@ -115,7 +124,7 @@ mod tests {
     const REPEAT: Repeat = Repeat { at: Time::ZERO, interval: Duration::from_millis(40) };
 
     fn publish(absent: &mut AbsentMembers, now: Time, bytes: usize) {
-        absent.push(now, 1, &[vec![0; bytes].into()], REPEAT);
+        absent.push(now, (1, None), &[vec![0; bytes].into()], REPEAT);
     }
 
     #[test]
@@ -130,6 +139,19 @@ mod tests {
         };
         assert_eq!((sending.epoch, sending.queued_messages()), (5, 3));
         assert_eq!(absent.len(), 1);
+    }
+
+    #[test]
+    fn a_message_to_a_part_of_the_group_is_kept_only_for_that_part() {
+        let mut absent = AbsentMembers::default();
+        absent.add(Time::ZERO, 1, 7, Sending::new(5));
+        absent.add(Time::ZERO, 1, 8, Sending::new(6));
+        absent.push(Time::ZERO, (1, Some(&[8])), &[Arc::default()], REPEAT);
+        let kept = [7, 8].map(|instance| match absent.take(Time::ZERO, 1, instance) {
+            Some(Returned::Complete(sending)) => sending.queued_messages(),
+            _ => panic!("both were absent"),
+        });
+        assert_eq!(kept, [0, 1]);
     }
 
     #[test]

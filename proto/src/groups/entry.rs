@@ -2,6 +2,7 @@
 //! name follow `+` if the member shares state, and `?` while it still lacks that of the others. If the
 //! member shares work, `=` and the digest of its keys follow, and `*` and its weight, or `^` and its
 //! weight until it has begun. Exclusive work has `!` and the digest instead. `?` and the digest are left out if there is no room for them.
+//! A member that only sends has `>` and nothing else.
 //!
 //! The entry [`NEWER_FRAMES`] says that the member understands the frames from kind 8 on.
 
@@ -35,10 +36,15 @@ pub(crate) struct Entry {
     pub(crate) is_exclusive: bool,
     /// Digest of its list of keys, of 24 bits.
     pub(crate) list: Option<u32>,
+    /// Whether the member's program reads nothing. Earlier versions send to it nevertheless.
+    pub(crate) only_sends: bool,
 }
 
 impl Entry {
     pub(super) fn render(self, name: &str) -> String {
+        if self.only_sends {
+            return format!("{name}>");
+        }
         let state = match self.state {
             SharedState::None => "",
             SharedState::Missing => "+?",
@@ -73,7 +79,8 @@ impl Entry {
             };
             let is_exclusive = weight == 0 && marks.contains('!');
             let list = list.filter(|_| weight > 0 || is_exclusive);
-            Some(Self { state, weight, has_begun, is_exclusive, list })
+            let only_sends = marks.contains('>');
+            Some(Self { state, weight, has_begun, is_exclusive, list, only_sends })
         })
     }
 
@@ -138,6 +145,7 @@ mod tests {
             has_begun,
             is_exclusive: weight == 0 && list.is_some(),
             list,
+            only_sends: false,
         });
         let names = ["a", "a.b", "jobs", "job", "new", "one"];
         let all = names.iter().zip(entries).map(|(name, entry)| entry.render(name));
@@ -151,6 +159,14 @@ mod tests {
         assert_eq!(Entry::find(&text, "jo"), None);
         assert_eq!(Entry::find("", "a"), None);
         assert_eq!(Entry::find("a!+*9999", "a").map(|entry| entry.weight), Some(0));
+    }
+
+    #[test]
+    fn a_member_that_only_sends_has_one_mark() {
+        let entry = Entry { only_sends: true, ..Entry::default() };
+        assert_eq!(entry.render("a"), "a>");
+        assert_eq!(Entry::find("a> b", "a"), Some(entry));
+        assert_eq!(Entry::find("a> b", "b"), Some(Entry::default()));
     }
 
     #[test]

@@ -91,13 +91,15 @@ impl Groups {
         (id, is_urgent): (u64, bool),
     ) -> bool {
         let Some(group) = self.joined.get_mut(&id) else { return true };
-        let (has_reader, is_alone) = (group.reads > 0, group.peers.is_empty());
+        let has_reader = group.reads > 0;
+        let expects_nothing = group.peers.is_empty() || group.only_sends;
         let Some(leaving) = &mut group.leaving else { return false };
         if leaving.progress.1 != group.reads {
             (leaving.progress, leaving.has_read) = ((now, group.reads), true);
         }
         let is_over = now >= leaving.since + limits::GROUP_LEAVE;
-        if !leaving.is_closed && (is_alone || is_over || now >= leaving.last_arrival + QUIET) {
+        let is_quiet = expects_nothing || now >= leaving.last_arrival + QUIET;
+        if !leaving.is_closed && (is_quiet || is_over) {
             leaving.is_closed = true;
             leaving.progress.0 = now;
             let event = GroupEvent::Closed { error: None };

@@ -66,6 +66,33 @@ impl Questions {
     }
 }
 
+/// The members for which the program means a message.
+#[derive(Clone, Copy)]
+pub(crate) enum Audience<'a> {
+    All,
+    /// One member, which must belong to the group.
+    One(MemberId),
+    /// These members, in ascending order, as far as they belong to the group.
+    Part(&'a [MemberId]),
+}
+
+impl Audience<'_> {
+    fn contains(self, id: MemberId) -> bool {
+        match self {
+            Self::All => true,
+            Self::One(one) => one == id,
+            Self::Part(part) => part.binary_search(&id).is_ok(),
+        }
+    }
+
+    const fn one(self) -> Option<MemberId> {
+        match self {
+            Self::One(one) => Some(one),
+            Self::All | Self::Part(_) => None,
+        }
+    }
+}
+
 /// The members to which a message goes.
 pub(super) struct Receivers {
     /// Members with room for the message.
@@ -83,7 +110,7 @@ pub(crate) struct Call {
 }
 
 impl Groups {
-    /// Sends messages to all other members of a group, or to one of them. [`Notice::GroupSent`]
+    /// Sends messages to other members of a group. [`Notice::GroupSent`]
     /// reports the outcome of all of them together, if a call waits for it.
     ///
     /// # Errors
@@ -92,7 +119,7 @@ impl Groups {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        (group_id, to): (u64, Option<MemberId>),
+        (group_id, to): (u64, Audience<'_>),
         payloads: &[Arc<[u8]>],
         call: Option<Call>,
     ) -> Result<()> {
@@ -106,7 +133,7 @@ impl Groups {
         group.published = group.published.wrapping_add(payloads.len() as u32);
         ctx.stats.messages_sent += (ready.len() * payloads.len()) as u64;
         if let Some(Call { ticket, timeout }) = call {
-            let wait = match (timeout, to) {
+            let wait = match (timeout, to.one()) {
                 (Some(_), _) => Wait::All,
                 (None, Some(_)) => Wait::Reader,
                 (None, None) => Wait::Readers,
@@ -120,9 +147,13 @@ impl Groups {
         let ticket = call.map(|call| call.ticket);
         self.queue(ctx, now, (group_id, &ready), (GroupFrameKind::Message, payloads), ticket);
         self.skip(ctx, now, (group_id, &full), (payloads.len(), ticket));
-        if to.is_none() && self.absent.len() > 0 {
+        if to.one().is_none() && self.absent.len() > 0 {
+            let instances = matches!(to, Audience::Part(_)).then(|| {
+                let meant = ctx.members.iter().filter(|(id, _)| to.contains(*id));
+                meant.map(|(_, member)| member.identity.instance).collect::<Vec<_>>()
+            });
             let repeat = Self::first_copy(ctx, now, SELF);
-            self.absent.push(now, group_id, payloads, repeat);
+            self.absent.push(now, (group_id, instances.as_deref()), payloads, repeat);
         }
         Ok(())
     }
@@ -136,7 +167,7 @@ impl Groups {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        (group_id, to): (u64, Option<MemberId>),
+        (group_id, to): (u64, Audience<'_>),
         payload: &Arc<[u8]>,
         (ticket, timeout): (u64, Duration),
     ) -> Result<()> {
@@ -168,7 +199,7 @@ impl Groups {
         &self,
         ctx: &Context,
         now: Time,
-        (group_id, to): (u64, Option<MemberId>),
+        (group_id, to): (u64, Audience<'_>),
         payloads: &[Arc<[u8]>],
         is_call: bool,
     ) -> Result<Receivers> {
@@ -181,17 +212,21 @@ impl Groups {
         let name =
             |id| ctx.members.get(id).map_or_else(Arc::default, |it| it.identity.name.clone());
         let is_member = |id: &MemberId| group.peers.get(id).is_some_and(|peer| peer.left.is_none());
-        if let Some(to) = to.filter(|to| !is_member(to)) {
+        if let Some(to) = to.one().filter(|to| !is_member(to)) {
             let text = format!("{} is not a member of the group {:?}", name(to), group.name);
             return Err(Error::new(ErrorCode::UnknownNode, text));
         }
-        let chosen = group.peers.iter().filter(|(id, _)| to.is_none_or(|to| to == **id));
+        if let Some(to) = to.one().filter(|to| !group.peers.get(to).is_some_and(Peer::reads)) {
+            let text = format!("{} has joined the group {:?} only to send", name(to), group.name);
+            return Err(Error::new(ErrorCode::NotAvailable, text));
+        }
+        let chosen = group.peers.iter().filter(|(id, _)| to.contains(**id));
         let mut receivers = Receivers { ready: Vec::new(), full: Vec::new() };
-        for (id, peer) in chosen.filter(|(_, peer)| peer.left.is_none()) {
+        for (id, peer) in chosen.filter(|(_, peer)| peer.reads()) {
             let waits = is_call && peer.sending.has_few_calls() && !peer.is_stuck(now);
             if peer.sending.has_room(cost) || waits {
                 receivers.ready.push(*id);
-            } else if to.is_none() && peer.is_stuck(now) {
+            } else if to.one().is_none() && peer.is_stuck(now) {
                 receivers.full.push(*id);
             } else {
                 let text = format!(
@@ -336,6 +371,15 @@ impl Groups {
             let id = self.asked.add(ctx, now, (group_id, member), Purpose::Answer(frame.number));
             let keys = self.key_list(group_id);
             return self.reply(ctx, now, id, keys).ok();
+        }
+        if group.only_sends {
+            // From a member of an earlier version, or one that has an old record of this node.
+            peer.receiving.delivered = frame.number;
+            if !matches!(frame.kind, GroupFrameKind::Request | GroupFrameKind::State) {
+                return Some(());
+            }
+            let id = self.asked.add(ctx, now, (group_id, member), Purpose::Answer(frame.number));
+            return self.reply(ctx, now, id, Err("it has joined the group only to send")).ok();
         }
         let sender = snapshot(ctx, peer, member)?;
         group.unread += cost(frame.payload.len());

@@ -5,6 +5,9 @@
 //! The receiver acknowledges a message when its program has room for it; until then it reads no
 //! further, so that TCP slows the sender down. After a lost connection the sender repeats what was
 //! not acknowledged, and the receiver ignores what it has.
+//!
+//! Small frames also travel as datagrams (`copies`): at once while no connection is open, and
+//! otherwise if their acknowledgement is late. Their answers return on both paths.
 
 mod absent;
 pub mod assignment;
@@ -66,7 +69,7 @@ use kept_answers::KeptAnswers;
 pub(crate) use leader::{Leader, hold_of, permit_of};
 use leaving::Leaving;
 pub(crate) use machine_note::{Permits, note_of};
-pub(crate) use messages::Call;
+pub(crate) use messages::{Audience, Call};
 use messages::{Purpose, Questions};
 use mixed_sharing::Yielding;
 use peer::{LAST_ANSWER_TIME, Left, Link, Peer, Receiving, Sending};
@@ -78,8 +81,19 @@ pub use connections::{GroupAction, GroupFlow};
 pub use frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
 pub(crate) use opening::{is_opening, read as read_opening};
 
+/// How a program takes part in a group.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Role {
+    Reader,
+    /// The program reads, and exchanges its state with other members.
+    StateSharer,
+    /// The program reads nothing.
+    Sender,
+}
+
 struct Group {
     name: Arc<str>,
+    only_sends: bool,
     peers: SortedMap<MemberId, Peer>,
     /// Number of messages that the program has published.
     published: u32,
@@ -130,7 +144,9 @@ impl Groups {
                 let has_begun = sharing.is_some_and(|sharing| sharing.has_begun);
                 let list = group.offered_list().filter(|_| is_complete);
                 let is_exclusive = group.exclusive.is_some();
-                Entry { state, weight, has_begun, is_exclusive, list }.render(&group.name)
+                let only_sends = group.only_sends;
+                Entry { state, weight, has_begun, is_exclusive, list, only_sends }
+                    .render(&group.name)
             };
             let members = self.joined.values().filter(|group| group.leaving.is_none());
             let mut names: Vec<_> = members.map(entry).collect();
@@ -181,12 +197,7 @@ impl Groups {
     /// # Errors
     /// `invalid_config` for a name that is not accepted, `conflict` if the program is in the group,
     /// `busy` if the names of all groups are too long.
-    pub(crate) fn join(
-        &mut self,
-        ctx: &mut Context,
-        name: &str,
-        shares_state: bool,
-    ) -> Result<u64> {
+    pub(crate) fn join(&mut self, ctx: &mut Context, name: &str, role: Role) -> Result<u64> {
         if !is_valid_group_name(name) {
             let text = format!(
                 "group name {name:?} is refused: it takes 1 to {} letters, digits and ._:/@-",
@@ -212,13 +223,14 @@ impl Groups {
         let id = ctx.next_token();
         let group = Group {
             name: name.into(),
+            only_sends: role == Role::Sender,
             peers: SortedMap::new(),
             published: 0,
             unread: 0,
             reads: 0,
             held: Vec::new(),
             leaving: None,
-            exchange: Exchange::new(shares_state),
+            exchange: Exchange::new(role == Role::StateSharer),
             weight: 0,
             sharing: None,
             yielding: None,
@@ -445,7 +457,7 @@ impl Groups {
 
     fn remove_peer(&mut self, ctx: &mut Context, now: Time, group_id: u64, id: MemberId) {
         let Some(peer) = self.peer(group_id, id) else { return };
-        let has_left = peer.left.is_some();
+        let (has_left, was_reader) = (peer.left.is_some(), peer.reads());
         if !has_left {
             self.pass_on_tasks(ctx, now, group_id, id);
         }
@@ -460,7 +472,7 @@ impl Groups {
         let instance = peer.instance;
         let sending = self.end_peer(ctx, id, peer);
         let member = ctx.members.get(id).filter(|member| member.identity.instance == instance);
-        if !has_left && member.is_some_and(|member| member.status == Status::Dead) {
+        if was_reader && member.is_some_and(|member| member.status == Status::Dead) {
             self.absent.add(now, group_id, instance, sending);
         }
     }
@@ -495,6 +507,29 @@ impl Groups {
     pub(crate) fn members(&self, group: u64) -> impl Iterator<Item = MemberId> {
         let peers = self.joined.get(&group).into_iter().flat_map(|group| group.peers.iter());
         peers.filter(|(_, peer)| peer.left.is_none()).map(|(id, _)| *id)
+    }
+
+    /// Returns the members of a group whose programs read, including this node.
+    pub(crate) fn readers(&self, group: u64) -> impl Iterator<Item = MemberId> {
+        self.joined.get(&group).into_iter().flat_map(|group| {
+            let me = (!group.only_sends && group.leaving.is_none()).then_some(SELF);
+            let peers = group.peers.iter().filter(|(_, peer)| peer.reads());
+            me.into_iter().chain(peers.map(|(id, _)| *id))
+        })
+    }
+}
+
+impl Group {
+    /// Fails with `conflict` if the program cannot receive work.
+    fn check_reads(&self) -> Result<()> {
+        if !self.only_sends {
+            return Ok(());
+        }
+        let text = format!(
+            "this program has joined the group {:?} only to send, so it cannot share work there",
+            self.name
+        );
+        Err(Error::new(ErrorCode::Conflict, text))
     }
 }
 

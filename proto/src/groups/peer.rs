@@ -69,6 +69,11 @@ pub(super) struct Left {
 }
 
 impl Peer {
+    /// Whether the member receives new messages.
+    pub(super) const fn reads(&self) -> bool {
+        self.left.is_none() && !self.entry.only_sends
+    }
+
     /// Whether the table may still have the member's record from before it joined the group. A connection
     /// brings the current one.
     pub(super) fn awaits_record(&self, now: Time, incarnation: u32) -> bool {

@@ -257,6 +257,7 @@ impl Groups {
         weight: u8,
     ) -> Result<()> {
         let group = self.joined.get_mut(&group_id).ok_or_else(left)?;
+        group.check_reads()?;
         check_weight(weight)?;
         if group.exclusive.is_some() && !keys.is_empty() {
             return Err(shares_otherwise(&group.name));

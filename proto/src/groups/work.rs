@@ -79,7 +79,8 @@ mod tests {
     /// A node whose program works on nine keys exclusively, with a permit until 7 s.
     fn working() -> (Context, Groups, u64) {
         let (mut ctx, mut groups) = (Context::for_test(&[]), Groups::default());
-        let group = groups.join(&mut ctx, "jobs", false).expect("a valid name");
+        let group =
+            groups.join(&mut ctx, "jobs", crate::groups::Role::Reader).expect("a valid name");
         let start = Time(500_000);
         let shared = groups.share_exclusively(&mut ctx, start, group, (keys(), 1));
         shared.expect("valid keys");
@@ -139,7 +140,8 @@ mod tests {
     #[test]
     fn a_node_that_leaves_takes_balanced_work_from_its_program() {
         let (mut ctx, mut groups) = (Context::for_test(&[]), Groups::default());
-        let group = groups.join(&mut ctx, "jobs", false).expect("a valid name");
+        let group =
+            groups.join(&mut ctx, "jobs", crate::groups::Role::Reader).expect("a valid name");
         let now = Time(500_000);
         groups.share(&mut ctx, now, group, keys(), 1).expect("valid keys");
         groups.work_timer(&mut ctx, now, group);

@@ -30,6 +30,7 @@ impl Groups {
         (keys, weight): (Vec<Arc<str>>, u8),
     ) -> Result<()> {
         let group = self.joined.get_mut(&group_id).ok_or_else(left)?;
+        group.check_reads()?;
         check_weight(weight)?;
         if group.weight > 0 && !keys.is_empty() {
             return Err(shares_otherwise(&group.name));

@@ -10,7 +10,10 @@ use crate::api::node::Node;
 use crate::engine::Engine;
 use crate::engine::merge::UpdateSource;
 use crate::engine::sync::first_message;
-use crate::groups::{Call, GroupAction, GroupFlow, GroupFrame, is_opening, read_opening};
+use crate::groups::{
+    Audience, Call, GroupAction, GroupFlow, GroupFrame, Role, is_opening, read_opening,
+};
+use crate::hash;
 use crate::members::tags::Tags;
 use crate::members::{MemberId, SELF};
 use crate::output::StreamFailure;
@@ -27,8 +30,21 @@ impl Engine {
     /// `invalid_config` for a name that is not accepted, `conflict` if this node is in the group,
     /// `busy` if the names of all groups are too long.
     pub fn join_group(&mut self, now: Time, name: &str, shares_state: bool) -> Result<u64> {
+        self.join_group_as(now, name, if shares_state { Role::StateSharer } else { Role::Reader })
+    }
+
+    /// Joins a group only to send. Other members send nothing to this node, and the engine drops or
+    /// refuses what arrives nevertheless.
+    ///
+    /// # Errors
+    /// Those of [`join_group`](Self::join_group).
+    pub fn join_group_for_sending(&mut self, now: Time, name: &str) -> Result<u64> {
+        self.join_group_as(now, name, Role::Sender)
+    }
+
+    fn join_group_as(&mut self, now: Time, name: &str, role: Role) -> Result<u64> {
         self.finish_leaving(now, name);
-        let id = self.groups.join(&mut self.ctx, name, shares_state)?;
+        let id = self.groups.join(&mut self.ctx, name, role)?;
         self.publish_groups(now);
         let members: Vec<_> = self.ctx.members.healthy_others().map(|(id, _)| id).collect();
         for member in members {
@@ -39,9 +55,15 @@ impl Engine {
     }
 
     pub(in crate::engine) fn group_state_timer(&mut self, now: Time, group: u64) {
-        // An exchange with an address that no member uses is with a seed that has not answered.
-        let is_searching = self.syncs.under_way.values().any(|to| !self.knows_at(*to));
+        let is_searching = self.awaits_seed();
         self.groups.state_timer(&mut self.ctx, now, group, is_searching);
+    }
+
+    /// Returns whether a table exchange is in progress with an address that no healthy member uses, such
+    /// as a seed that has not answered yet.
+    #[must_use]
+    pub fn awaits_seed(&self) -> bool {
+        self.syncs.under_way.values().any(|to| !self.knows_at(*to))
     }
 
     pub(in crate::engine) fn leave_group_now(&mut self, now: Time, group: u64) {
@@ -69,6 +91,14 @@ impl Engine {
         let mut members: Vec<_> = ids.filter_map(|id| self.ctx.node(id)).collect();
         members.sort_by(|one, other| one.name.cmp(&other.name));
         members
+    }
+
+    /// Returns the owner of `key` among the members of a group that read, by rendezvous hashing.
+    #[must_use]
+    pub fn group_owner(&self, group: u64, key: &[u8]) -> Option<Arc<Node>> {
+        let readers = self.groups.readers(group).filter_map(|id| self.ctx.members.get(id));
+        let name = hash::owner(key, readers.map(|member| &*member.identity.name))?;
+        self.ctx.node(self.ctx.members.by_name(name)?)
     }
 
     /// Returns the number of members of a group, without this node.
@@ -140,7 +170,7 @@ impl Engine {
         payloads: &[Arc<[u8]>],
         (ticket, timeout): (u64, Option<Duration>),
     ) -> Result<()> {
-        let to = to.map(|node| self.find(node)).transpose()?;
+        let to = self.audience(to)?;
         let call = Some(Call { ticket, timeout });
         self.groups.send(&mut self.ctx, now, (group, to), payloads, call)
     }
@@ -150,7 +180,31 @@ impl Engine {
     /// # Errors
     /// Those of [`send_to_group`](Self::send_to_group).
     pub fn post_to_group(&mut self, now: Time, group: u64, payloads: &[Arc<[u8]>]) -> Result<()> {
-        self.groups.send(&mut self.ctx, now, (group, None), payloads, None)
+        self.groups.send(&mut self.ctx, now, (group, Audience::All), payloads, None)
+    }
+
+    /// Sends messages to those members of a group that have one of these names or addresses. With a
+    /// ticket and a timeout, [`Notice::GroupSent`](crate::Notice::GroupSent) reports the outcome, as for
+    /// [`send_to_group_within`](Self::send_to_group_within).
+    ///
+    /// # Errors
+    /// `closed`, `payload_too_large`, `busy`.
+    pub fn send_to_part_of_group(
+        &mut self,
+        now: Time,
+        (group, names): (u64, &[&str]),
+        payloads: &[Arc<[u8]>],
+        call: Option<(u64, Option<Duration>)>,
+    ) -> Result<()> {
+        let mut part: Vec<_> =
+            names.iter().filter_map(|name| self.ctx.members.find(name)).collect();
+        part.sort_unstable();
+        let call = call.map(|(ticket, timeout)| Call { ticket, timeout });
+        self.groups.send(&mut self.ctx, now, (group, Audience::Part(&part)), payloads, call)
+    }
+
+    fn audience(&self, node: Option<&str>) -> Result<Audience<'static>> {
+        node.map_or(Ok(Audience::All), |node| self.find(node).map(Audience::One))
     }
 
     /// Counts an event of a group that the program could not handle.
@@ -171,7 +225,7 @@ impl Engine {
         payload: &Arc<[u8]>,
         (ticket, timeout): (u64, Duration),
     ) -> Result<()> {
-        let to = to.map(|node| self.find(node)).transpose()?;
+        let to = self.audience(to)?;
         self.groups.ask(&mut self.ctx, now, (group, to), payload, (ticket, timeout))
     }
 
