@@ -568,6 +568,22 @@ enum {
 #define SEAFOAM_DEFAULT_TAGS ""
 
 /**
+ * Metadata of this node at its start, which all members see: bytes in code, text elsewhere. `set_meta` changes it later.
+ * Takes a text of 0 to 512 bytes; fixed at start.
+ */
+#define SEAFOAM_KEY_META "meta"
+#define SEAFOAM_ENV_META "SEAFOAM_META"
+#define SEAFOAM_DEFAULT_META ""
+
+/**
+ * Name and version of this program, as the admin endpoint and the command show it. Default: the name of the executable.
+ * Takes a text of 1 to 128 bytes; fixed at start.
+ */
+#define SEAFOAM_KEY_PROGRAM "program"
+#define SEAFOAM_ENV_PROGRAM "SEAFOAM_PROGRAM"
+#define SEAFOAM_DEFAULT_PROGRAM ""
+
+/**
  * Number of events that wait for a slow reader, per subscription.
  * Takes a whole number from 1 to 1048576; fixed at start.
  */
