@@ -230,6 +230,8 @@ RELEASES = (
         },
         adapted={
             **_LEADERLESS,
+            # An answer of the admin endpoint can gain fields.
+            "core/tests/net_admin.rs": ("NODE_FIELDS, &[])", 'NODE_FIELDS, &["about"])'),
             "cpp/groups.cpp": (
                 "[&] { b.share_exclusively(keys); }",
                 '[&] { Cluster plain(config("plain", "a").fallback(true));'

@@ -5,10 +5,11 @@
 mod net_support;
 
 use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
+use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
 use net_support::{LONG, address, cluster_name, config, crash, join, ready, start};
+use seafoam::limits::ADMIN_CONNECTIONS;
 use seafoam::{Cluster, Config, ErrorCode, Event, EventKind, EventKinds, EventOptions, GroupEvent};
 use serde_json::{Value, json};
 
@@ -41,13 +42,18 @@ fn connect(at: &str) -> TcpStream {
 
 /// Sends one request. `headers` end with a line end each.
 fn send(at: &str, line: &str, headers: &str, body: &[u8]) -> Answer {
-    let mut stream = connect(at);
     let host = if headers.contains("Host:") { String::new() } else { format!("Host: {at}\r\n") };
     let length = body.len();
     let head = format!(
         "{line} HTTP/1.1\r\n{host}{headers}Connection: close\r\nContent-Length: {length}\r\n\r\n"
     );
-    stream.write_all(&[head.as_bytes(), body].concat()).expect("the endpoint reads");
+    exchange(at, &[head.as_bytes(), body].concat())
+}
+
+/// Sends a request as it is, and reads until the endpoint closes the connection.
+fn exchange(at: &str, request: &[u8]) -> Answer {
+    let mut stream = connect(at);
+    stream.write_all(request).expect("the endpoint reads");
     let mut text = String::new();
     stream.read_to_string(&mut text).expect("an answer");
     let (head, body) = text.split_once("\r\n\r\n").expect("a head");
@@ -77,16 +83,90 @@ fn a_failed_start_releases_the_address() {
     let address = format!("127.0.0.1:{port}");
     let first = start(config(&cluster_name()).admin_address(address.as_str()));
     let taken = Cluster::start(config(&cluster_name()).admin_address(address.as_str())).wait();
-    assert_eq!(taken.expect_err("it is taken").code(), ErrorCode::AddressInUse);
+    let taken = taken.expect_err("it is taken");
+    assert_eq!(taken.code(), ErrorCode::AddressInUse);
+    assert!(taken.message().contains(&format!("range of ports such as {address}-")), "{taken}");
     crash(first);
     crash(start(config(&cluster_name()).admin_address(address.as_str())));
+}
+
+#[test]
+fn nodes_share_a_range_of_ports() {
+    let first = start(with_endpoint(&cluster_name()));
+    let port = |of: &Cluster| endpoint(of).parse::<SocketAddr>().expect("one address").port();
+    let ports = port(&first)..=port(&first).saturating_add(40);
+    let range = format!("localhost:{}-{}", ports.start(), ports.end());
+    let second = start(config(&cluster_name()).name("second").admin_address(range.as_str()));
+    assert!(ports.contains(&port(&second)), "{}", endpoint(&second));
+    assert_eq!(get(&endpoint(&second), "/members").json()["local"], "second");
+    crash(first);
+    crash(second);
+}
+
+#[test]
+fn a_long_list_of_members_arrives_in_pieces() {
+    let cluster = start(with_endpoint(&cluster_name()).name("first"));
+    let port = cluster.local_node().expect("it is open").port;
+    for number in 0..400 {
+        let address = format!("127.1.{}.{}:{port}", number / 200, number % 200 + 1);
+        cluster.add_node(&address).expect("the table has room");
+    }
+    // HTTP/1.0 has no chunks to decode.
+    let ask =
+        |path| exchange(&endpoint(&cluster), format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes());
+    let (long, short) = (ask("/members"), ask("/members?status=alive"));
+    assert!(!long.head.contains("content-length") && short.head.contains("content-length"));
+    let (mut long, mut short) = (long.json(), short.json());
+    let (listed, nodes) = (long["members"].take(), cluster.all_nodes().expect("it is open"));
+    let names = listed.as_array().expect("a list").iter().map(|node| node["name"].as_str());
+    assert!(names.eq(nodes.iter().map(|node| Some(&*node.name))));
+    short["members"].take();
+    assert_eq!((nodes.len(), long), (401, short));
+    crash(cluster);
+}
+
+#[test]
+fn probes_are_answered_with_any_host_and_beside_idle_connections() {
+    let cluster = start(with_endpoint(&cluster_name()));
+    let at = endpoint(&cluster);
+    let idle: Vec<_> = (0..ADMIN_CONNECTIONS + 80).map(|_| connect(&at)).collect();
+    for request in [
+        "GET /healthz HTTP/1.0",
+        "OPTIONS / HTTP/1.0",
+        "OPTIONS /readyz?members=1 HTTP/1.0",
+        "GET /readyz HTTP/1.1\r\nConnection: close",
+        "HEAD /healthz HTTP/1.0\r\nHost: balancer.example",
+    ] {
+        assert_eq!(exchange(&at, format!("{request}\r\n\r\n").as_bytes()).status, 200, "{request}");
+    }
+    drop(idle);
+    crash(cluster);
+}
+
+#[test]
+fn a_full_endpoint_sends_a_complete_refusal() {
+    let cluster = start(with_endpoint(&cluster_name()));
+    let at = endpoint(&cluster);
+    let head = "POST /broadcast HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n";
+    let unfinished = |_| {
+        let mut stream = connect(&at);
+        stream.write_all(head.as_bytes()).expect("it reads");
+        stream
+    };
+    let busy: Vec<_> = (0..ADMIN_CONNECTIONS).map(unfinished).collect();
+    let answer = send(&at, "POST /broadcast", "", &vec![b'x'; 8 << 20]);
+    assert_eq!((answer.status, answer.code().as_str()), (503, "busy"));
+    assert!(answer.head.contains(&format!("content-length: {}\r\n", answer.body.len())));
+    drop(busy);
+    crash(cluster);
 }
 
 #[test]
 fn members_are_listed_and_a_dead_one_is_explained() {
     let name = cluster_name();
     let first = start(with_endpoint(&name).name("first").tags("role=api"));
-    let second = start(config(&name).name("second").initial_hosts([address(&first).as_str()]));
+    let second = config(&name).name("second").program("shop 2");
+    let second = start(second.initial_hosts([address(&first).as_str()]));
     ready(&[&first, &second], 2);
     let at = endpoint(&first);
     let all = get(&at, "/members").json();
@@ -101,6 +181,11 @@ fn members_are_listed_and_a_dead_one_is_explained() {
     let by_address = format!("/members/{}", address(&second));
     assert_eq!(get(&at, &by_address).json()["why"], Value::Null);
     assert!(send(&at, "POST /members/second/ping", "", b"").json()["millis"].as_f64() > Some(0.0));
+    let about = || get(&at, "/members").json()["members"][1]["about"].take();
+    net_support::eventually("a description", || about()["program"] == "shop 2");
+    assert_eq!(about()["pid"], std::process::id());
+    assert_eq!(get(&at, &by_address).json()["about"], about());
+    assert_eq!(send(&at, "POST /members/second/forget", "", b"").status, 400, "it is alive");
 
     crash(second);
     let stream = connect(&at);
@@ -115,6 +200,9 @@ fn members_are_listed_and_a_dead_one_is_explained() {
     assert_eq!(dead.next().expect("an event")["kind"], "status");
     let why = get(&at, "/members/second").json()["why"].take();
     assert_eq!(why["own_hint"], "gone");
+    assert_eq!(send(&at, "POST /members/second/forget", "", b"").json()["status"], "dead");
+    assert_eq!(names(&get(&at, "/members").json()), ["first"]);
+    assert_eq!(send(&at, "POST /members/second/forget", "", b"").code(), "unknown_node");
     crash(first);
 }
 
@@ -284,6 +372,8 @@ fn the_state_of_a_node_is_readable() {
     assert!(lines.iter().all(|line| metrics.contains(line)), "{metrics}");
     let document = get(&at, "/openapi.json").json();
     assert_eq!(document["paths"]["/members/{name}"]["get"]["parameters"][0]["name"], "name");
+    let body = &document["paths"]["/broadcast"]["post"]["requestBody"]["content"];
+    assert_eq!(body["application/octet-stream"]["schema"]["format"], "binary");
     crash(cluster);
 }
 
@@ -308,8 +398,13 @@ fn wrong_requests_get_an_error_that_helps() {
         let message = answer.json()["error"]["message"].as_str().expect("a message").to_owned();
         assert!(message.contains(part), "{line}: {message}");
     }
-    let long = send(&at, "POST /broadcast", "", &vec![b'x'; 70_000]);
-    assert_eq!((long.status, long.code().as_str()), (413, "payload_too_large"));
+    for length in [70_000, 20 << 20] {
+        let long = send(&at, "POST /broadcast", "", &vec![b'x'; length]);
+        assert_eq!((long.status, long.code().as_str()), (413, "payload_too_large"));
+    }
+    assert!(send(&at, "DELETE /tags", "", b"").head.contains("allow: GET, PUT, PATCH, HEAD\r\n"));
+    assert_eq!(send(&at, "GET /tags", "Host: localhost\r\nHost: localhost\r\n", b"").status, 400);
+    assert_eq!(exchange(&at, b"GET /tags HTTP/1.1\r\nConnection: close\r\n\r\n").status, 400);
     crash(cluster);
 }
 
@@ -512,7 +607,7 @@ fn fields_have_the_names_of_the_api() {
         wanted.sort_unstable();
         assert_eq!(has.collect::<Vec<_>>(), wanted);
     };
-    check(&get(&at, "/members").json()["members"][0], seafoam::NODE_FIELDS, &[]);
+    check(&get(&at, "/members").json()["members"][0], seafoam::NODE_FIELDS, &["about"]);
     check(&get(&at, "/quorum").json(), seafoam::VALIDITY_FIELDS, &["is_valid"]);
     check(&get(&at, "/keys").json()[0], seafoam::KEY_INFO_FIELDS, &[]);
     check(&get(&at, "/keys/report").json()[0], seafoam::MEMBER_KEYS_FIELDS, &[]);

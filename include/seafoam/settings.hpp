@@ -292,8 +292,10 @@ public:
   }
 
   /// Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live
-  /// page. Not set by default. Port 0 takes any free port.
-  /// Takes ip:port, [ipv6]:port, localhost:port or unix:path; no default; fixed at start.
+  /// page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7390`
+  /// its first free port; `admin_address` then returns the address in use.
+  /// Takes ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most 64
+  /// ports such as 7373-7390; no default; fixed at start.
   Self& admin_address(std::string_view value) {
     return self().set("admin_address", value);
   }

@@ -4,10 +4,9 @@ use std::convert::Infallible;
 
 use http_body_util::{BodyExt, Full, combinators::UnsyncBoxBody};
 use hyper::body::Bytes;
-use hyper::header::{self, HeaderValue};
+use hyper::header::{self, HeaderName, HeaderValue};
 use hyper::{Response, StatusCode};
 
-use super::events::EventBody;
 use super::value::{Value, object};
 use crate::api::error::{Error, ErrorCode};
 
@@ -20,7 +19,17 @@ pub(super) enum Answer {
     Text(&'static str, String),
     /// A file, with its media type.
     File(&'static str, &'static str),
-    Events(Box<EventBody>),
+    /// A body of unknown length, with its media type.
+    Stream(&'static str, Body),
+}
+
+impl Answer {
+    pub(super) fn stream(
+        kind: &'static str,
+        body: impl hyper::body::Body<Data = Bytes, Error = Infallible> + Send + 'static,
+    ) -> Self {
+        Self::Stream(kind, body.boxed_unsync())
+    }
 }
 
 /// Why a request failed. The client receives it as JSON.
@@ -29,11 +38,23 @@ pub(super) struct Failure {
     pub(super) status: StatusCode,
     code: &'static str,
     message: String,
+    /// The header `Allow`, for status 405.
+    allow: Option<HeaderValue>,
 }
 
 impl Failure {
     pub(super) fn new(status: StatusCode, code: &'static str, message: impl Into<String>) -> Self {
-        Self { status, code, message: message.into() }
+        Self { status, code, message: message.into(), allow: None }
+    }
+
+    /// Returns the failure for a path that accepts only these `methods`.
+    pub(super) fn wrong_method(methods: &[&str], message: impl Into<String>) -> Self {
+        let allow = HeaderValue::from_str(&methods.join(", ")).ok();
+        Self { allow, ..Self::new(StatusCode::METHOD_NOT_ALLOWED, "bad_request", message) }
+    }
+
+    pub(super) fn busy(message: &str) -> Self {
+        Self::new(StatusCode::SERVICE_UNAVAILABLE, "busy", message)
     }
 
     pub(super) fn bad_request(message: impl Into<String>) -> Self {
@@ -75,13 +96,20 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; i
 /// Turns the outcome of a request into a response.
 pub(super) fn response(outcome: Result<Answer, Failure>) -> Response<Body> {
     let mut status = StatusCode::OK;
+    let mut more = None;
     let (kind, body) = match outcome {
         Ok(Answer::Json(value)) => (JSON, whole(value.text() + "\n")),
         Ok(Answer::Text(kind, text)) => (kind, whole(text)),
         Ok(Answer::File(kind, text)) => (kind, whole(text)),
-        Ok(Answer::Events(events)) => ("text/event-stream", events.boxed_unsync()),
-        Err(Failure { status: failed, code, message }) => {
+        Ok(Answer::Stream(kind, body)) => {
+            // Without this header, nginx holds events back until its buffer is full.
+            let name = HeaderName::from_static("x-accel-buffering");
+            more = Some((name, HeaderValue::from_static("no")));
+            (kind, body)
+        }
+        Err(Failure { status: failed, code, message, allow }) => {
             status = failed;
+            more = allow.map(|methods| (header::ALLOW, methods));
             let error = object!({"error": object!({"code": code, "message": message})});
             (JSON, whole(error.text() + "\n"))
         }
@@ -99,6 +127,7 @@ pub(super) fn response(outcome: Result<Answer, Failure>) -> Response<Body> {
     for (name, value) in fixed {
         headers.insert(name, HeaderValue::from_static(value));
     }
+    headers.extend(more);
     if status == StatusCode::UNAUTHORIZED {
         headers.insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
     }

@@ -5,7 +5,7 @@ use std::future::{Future, poll_fn};
 use std::pin::pin;
 use std::sync::Arc;
 use std::task::Poll;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use http_body_util::{BodyExt, Limited};
 use hyper::body::{Bytes, Incoming};
@@ -13,17 +13,18 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, copy, sink};
 use tokio::sync::{Semaphore, oneshot};
-use tokio::task::JoinSet;
+use tokio::task::{JoinSet, yield_now};
 use tokio::time::{sleep, timeout};
 use tokio_io_timeout::TimeoutStream;
 
 use super::answer::{Answer, Body, Failure, JSON, response};
-use super::guard::Guard;
+use super::guard::{Guard, check_one_host};
 use super::listener::{Listener, Stream};
+use super::places::{Activity, Busy, Place, Places};
 use super::routes::{self, Asked};
-use super::source::{Simulation, Source};
+use super::source::{Reopen, Simulation, Source};
 use crate::limits;
 
 /// Time in which a client must send a request, and the time for which a connection may be idle.
@@ -34,14 +35,13 @@ const WRITE_TIME: Duration = Duration::from_secs(30);
 const HEAD_BYTES: usize = 16 << 10;
 /// Delay after the system could not accept a connection.
 const PAUSE: Duration = Duration::from_millis(100);
-
-const FULL: &[u8] = b"HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nContent-Type: application/json\r\n\
-                      Content-Length: 74\r\n\r\n\
-                      {\"error\": {\"code\": \"busy\", \"message\": \"too many connections are open\"}}\r\n";
+/// Limits of what is read and dropped after the last answer.
+const LINGER_TIME: Duration = Duration::from_secs(5);
+const LINGER_BYTES: u64 = 64 << 20;
 
 /// What all connections share.
 pub(super) struct State {
-    pub(super) source: Box<dyn Source>,
+    pub(super) source: Arc<dyn Source>,
     pub(super) guard: Guard,
     /// Places for event streams.
     pub(super) streams: Arc<Semaphore>,
@@ -49,7 +49,7 @@ pub(super) struct State {
 
 /// Serves clients until `stopped` ends.
 pub(super) async fn accept(listener: Listener, state: Arc<State>, stopped: oneshot::Receiver<()>) {
-    let places = Arc::new(Semaphore::new(limits::ADMIN_CONNECTIONS));
+    let mut places = Places::default();
     let mut connections = JoinSet::new();
     let serve = async {
         loop {
@@ -58,18 +58,12 @@ pub(super) async fn accept(listener: Listener, state: Arc<State>, stopped: onesh
                 sleep(PAUSE).await;
                 continue;
             };
-            match Arc::clone(&places).try_acquire_owned() {
-                Ok(place) => {
-                    let state = Arc::clone(&state);
-                    connections.spawn(async move {
-                        serve(stream, state).await;
-                        drop(place);
-                    });
-                }
-                Err(_) => {
-                    let mut stream = Box::into_pin(stream);
-                    let _ = timeout(PAUSE, stream.write_all(FULL)).await;
-                }
+            let (place, activity) = (places.make_room(Instant::now()), Activity::new());
+            let connection = serve(stream, Arc::clone(&state), place, Arc::clone(&activity));
+            places.add(place, activity, connections.spawn(connection));
+            if place == Place::Spare {
+                // The connection reads its request before later ones can replace it.
+                yield_now().await;
             }
         }
     };
@@ -81,51 +75,76 @@ pub(super) async fn accept(listener: Listener, state: Arc<State>, stopped: onesh
     .await;
 }
 
-async fn serve(stream: Box<dyn Stream>, state: Arc<State>) {
+async fn serve(stream: Box<dyn Stream>, state: Arc<State>, place: Place, activity: Arc<Activity>) {
     let mut stream = TimeoutStream::new(Box::into_pin(stream));
     stream.set_write_timeout(Some(WRITE_TIME));
+    let mut stream = Box::pin(stream);
     let answer = service_fn(|request| {
-        let state = Arc::clone(&state);
-        async move { Ok::<_, Infallible>(answer(&state, request).await) }
+        let (state, busy) = (Arc::clone(&state), activity.begin());
+        async move { Ok::<_, Infallible>(holding(response(run(&state, place, request).await), busy)) }
     });
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
         .header_read_timeout(REQUEST_TIME)
         .max_buf_size(HEAD_BYTES)
-        .serve_connection(TokioIo::new(Box::pin(stream)), answer);
+        .keep_alive(place == Place::Regular)
+        .serve_connection(TokioIo::new(&mut stream), answer);
     let _ = connection.await; // a client that breaks off has no answer to read
+    let _ = timeout(LINGER_TIME, linger(stream)).await;
 }
 
-async fn answer(state: &State, request: Request<Incoming>) -> Response<Body> {
-    response(run(state, request).await)
+/// Reads until the client closes. Closing a socket with unread data sends a reset, which can
+/// overtake the answer (RFC 9112, 9.6).
+async fn linger(mut stream: impl AsyncRead + AsyncWrite + Unpin) {
+    let _ = stream.shutdown().await;
+    let _ = copy(&mut stream.take(LINGER_BYTES), &mut sink()).await;
 }
 
-async fn run(state: &State, request: Request<Incoming>) -> Result<Answer, Failure> {
-    state.guard.check(&request)?;
-    let (mut member, mut path) = ("", request.uri().path());
+/// Keeps a connection busy until the body of its response has ended.
+fn holding(response: Response<Body>, busy: Busy) -> Response<Body> {
+    // `map_frame` would lose the length of the body.
+    let hold = move |never| {
+        let _busy = &busy;
+        never
+    };
+    response.map(|body| body.map_err(hold).boxed_unsync())
+}
+
+async fn run(state: &State, place: Place, request: Request<Incoming>) -> Result<Answer, Failure> {
+    let (mut name, mut method, mut path) = ("", request.method(), request.uri().path());
+    check_one_host(&request)?;
+    if let Some(probe) = routes::probe(method, path) {
+        // Load balancers send any `Host` or none, and a probe reveals nothing to a web page.
+        (method, path) = (&Method::GET, probe);
+    } else if place == Place::Spare && !state.guard.has_token(&request) {
+        return Err(Failure::busy("too many connections are open"));
+    } else {
+        state.guard.check(&request)?;
+    }
     let simulation = state.source.simulation();
     if let Some(simulation) = simulation {
-        (member, path) = chosen(path);
+        (name, path) = chosen(path);
         if path == "/play" {
             return play(simulation, request).await;
         }
     }
-    let (route, segment) = routes::find(request.method(), path)?;
+    let (route, segment) = routes::find(method, path)?;
     if !route.open {
         state.guard.check_token(&request)?;
     }
-    let member = state.source.member(member)?;
+    let reopen = Reopen { source: Arc::clone(&state.source), name: name.to_owned() };
+    let member = reopen.member()?;
     // The page keeps its filter in its own address.
     let parameters = request.uri().query().filter(|_| route.returns != "page");
     let query = route.query(parameters.unwrap_or_default())?;
     // Also a body that is not used must be well-formed before anything changes.
-    let body = match *request.method() {
+    let body = match *method {
         Method::GET | Method::HEAD => Bytes::new(),
         _ => read(request.into_body()).await?,
     };
     let streams = Arc::clone(&state.streams);
     let files = simulation.map_or(&[][..], Simulation::files);
-    (route.run)(Asked { member, segment, query, body, streams, files }).await
+    (route.run)(Asked { member, reopen, segment, query, body, streams, files }).await
 }
 
 /// Splits `/from/NAME/members` into the name of the member that is asked, and the rest.
@@ -139,10 +158,7 @@ async fn play(simulation: &dyn Simulation, request: Request<Incoming>) -> Result
     let body = match *request.method() {
         Method::GET => None,
         Method::POST => Some(read(request.into_body()).await?),
-        _ => {
-            let text = "/play accepts GET and POST";
-            return Err(Failure::new(StatusCode::METHOD_NOT_ALLOWED, "bad_request", text));
-        }
+        _ => return Err(Failure::wrong_method(&["GET", "POST"], "/play accepts GET and POST")),
     };
     Ok(Answer::Text(JSON, simulation.play(body.as_deref())?))
 }

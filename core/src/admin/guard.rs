@@ -2,11 +2,14 @@
 //!
 //! A browser sends requests of any web page to loopback addresses, also under a name of the attacker
 //! that resolves to one (DNS rebinding). The checks of `Host` and `Origin` reject both.
+//!
+//! A proxy may replace `Host`, as nginx does by default. `Origin` then differs from it, and a request
+//! needs other proof that it comes from the endpoint's own page.
 
 use std::net::IpAddr;
 
 use hyper::header::{AUTHORIZATION, HOST, HeaderName, ORIGIN};
-use hyper::{Request, StatusCode};
+use hyper::{Request, StatusCode, Version};
 use zeroize::Zeroizing;
 
 use super::answer::Failure;
@@ -16,6 +19,10 @@ use crate::api::error::{Error, ErrorCode, Result};
 
 /// Shortest token, in bytes.
 const TOKEN_BYTES: usize = 16;
+/// Set by browsers, but only for HTTPS and loopback, where DNS rebinding does not work.
+const FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
+/// Set by the live page. A page of another origin needs permission for it (CORS), and gets none.
+const REQUESTED_WITH: HeaderName = HeaderName::from_static("x-requested-with");
 
 /// The checks of one endpoint.
 pub(super) struct Guard {
@@ -43,17 +50,45 @@ impl Guard {
     /// Rejects requests that a browser sends for another site.
     pub(super) fn check<B>(&self, request: &Request<B>) -> std::result::Result<(), Failure> {
         let forbidden = |why: String| Failure::new(StatusCode::FORBIDDEN, "forbidden", why);
-        let host = text(request, &HOST).unwrap_or_default();
-        if self.local_hosts_only && !is_local(host) {
-            return Err(forbidden(format!(
-                "the header `Host: {host}` does not name this machine: use localhost or a loopback address"
-            )));
+        let host = text(request, &HOST);
+        match host {
+            _ if !self.local_hosts_only => {}
+            Some(host) if !is_local(host) => {
+                return Err(forbidden(format!(
+                    "the header `Host: {host}` does not name this machine: use localhost or a \
+                     loopback address, or set admin_token_file, which allows any name"
+                )));
+            }
+            None if request.version() > Version::HTTP_10 => {
+                return Err(Failure::bad_request("the header `Host` is missing"));
+            }
+            Some(_) | None => {}
         }
-        let origin = text(request, &ORIGIN);
-        if let Some(origin) = origin.filter(|origin| !is_origin_of(origin, host)) {
-            return Err(forbidden(format!("requests of the web page {origin} are not accepted")));
+        let (Some(origin), host) = (text(request, &ORIGIN), host.unwrap_or_default()) else {
+            return Ok(());
+        };
+        if is_origin_of(origin, host) || self.is_own_page(request) {
+            return Ok(());
         }
-        Ok(())
+        Err(forbidden(format!(
+            "requests of the web page {origin} are not accepted for `Host: {host}`; behind a proxy, \
+             set admin_token_file, or let the proxy keep the header (nginx: `proxy_set_header Host \
+             $http_host;`)"
+        )))
+    }
+
+    /// Returns whether a request comes from the live page, behind a proxy that replaces `Host`.
+    fn is_own_page<B>(&self, request: &Request<B>) -> bool {
+        match text(request, &FETCH_SITE) {
+            Some(site) => site == "same-origin",
+            // After DNS rebinding, another site can set this header too, but it has no token.
+            None => self.token.is_some() && request.headers().contains_key(REQUESTED_WITH),
+        }
+    }
+
+    /// Returns whether the endpoint has a token, and the request has it too.
+    pub(super) fn has_token<B>(&self, request: &Request<B>) -> bool {
+        self.token.is_some() && self.check_token(request).is_ok()
     }
 
     /// Rejects requests without the token, if there is one.
@@ -67,6 +102,16 @@ impl Guard {
             Some(given) if is_equal(given.as_bytes(), token) => Ok(()),
             Some(_) => Err(unauthorized("the token is wrong")),
             None => Err(unauthorized("send the token as `Authorization: Bearer TOKEN`")),
+        }
+    }
+}
+
+/// Rejects a request with several headers `Host` (RFC 9112, 3.2).
+pub(super) fn check_one_host<B>(request: &Request<B>) -> std::result::Result<(), Failure> {
+    match request.headers().get_all(HOST).iter().count() {
+        0 | 1 => Ok(()),
+        count => {
+            Err(Failure::bad_request(format!("the request has {count} headers `Host`: send one")))
         }
     }
 }
@@ -105,7 +150,8 @@ fn is_equal(one: &[u8], other: &[u8]) -> bool {
 fn read_token(path: &str) -> Result<Zeroizing<Vec<u8>>> {
     let what = format!("admin_token_file = {path:?}");
     let bytes = crate::runtime::read_secret(path, &what)?;
-    let text = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&bytes).trim_ascii();
+    let text = narrow(&bytes);
+    let text = text.trim_ascii();
     if text.len() < TOKEN_BYTES || !text.iter().all(u8::is_ascii_graphic) {
         return Err(Error::new(
             ErrorCode::InvalidConfig,
@@ -118,12 +164,25 @@ fn read_token(path: &str) -> Result<Zeroizing<Vec<u8>>> {
     Ok(Zeroizing::new(text.to_vec()))
 }
 
+/// Removes a byte-order mark, and converts ASCII text in UTF-16, as PowerShell writes it, to bytes.
+fn narrow(bytes: &[u8]) -> Zeroizing<Vec<u8>> {
+    let marks: [&[u8]; 3] = [b"\xef\xbb\xbf", b"\xff\xfe", b"\xfe\xff"];
+    let bytes = marks.iter().find_map(|mark| bytes.strip_prefix(*mark)).unwrap_or(bytes);
+    let (units, odd) = bytes.as_chunks::<2>();
+    let is_wide = odd.is_empty() && units.iter().all(|unit| unit.contains(&0));
+    Zeroizing::new(if is_wide {
+        units.iter().map(|[a, b]| a | b).collect()
+    } else {
+        bytes.to_vec()
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use hyper::Request;
     use zeroize::Zeroizing;
 
-    use super::{Guard, is_local};
+    use super::{Guard, is_local, narrow};
 
     fn request(headers: &[(&str, &str)]) -> Request<()> {
         let mut builder = Request::builder();
@@ -164,6 +223,33 @@ mod tests {
         assert!(!accepted(&[("host", "localhost:1"), ("origin", "null")]));
         assert!(!accepted(&[("host", "example.com"), ("origin", "http://example.com")]));
         assert!(!accepted(&[]));
+    }
+
+    #[test]
+    fn only_the_own_page_passes_a_proxy_that_replaces_the_host() {
+        let accepted = |token: Option<&[u8]>, more: &[(&str, &str)]| {
+            let token = token.map(|token| Zeroizing::new(token.to_vec()));
+            let guard = Guard { local_hosts_only: token.is_none(), token };
+            let proxied = [("host", "127.0.0.1:1"), ("origin", "http://ops.example")];
+            guard.check(&request(&[&proxied, more].concat())).is_ok()
+        };
+        let (token, marked) = (Some(&b"0123456789abcdef"[..]), ("x-requested-with", "seafoam"));
+        assert!(accepted(None, &[("sec-fetch-site", "same-origin")]));
+        assert!(accepted(token, &[marked]));
+        assert!(!accepted(None, &[marked]));
+        assert!(!accepted(token, &[("authorization", "Bearer 0123456789abcdef")]));
+        assert!(!accepted(token, &[marked, ("sec-fetch-site", "same-site")]));
+    }
+
+    #[test]
+    fn a_token_can_be_saved_in_utf_16() {
+        for order in [u16::to_le_bytes, u16::to_be_bytes] {
+            let saved = |text: &str| text.encode_utf16().flat_map(order).collect::<Vec<_>>();
+            for text in ["\u{feff}token\r\n", "token\r\n"] {
+                assert_eq!(*narrow(&saved(text)), b"token\r\n");
+            }
+            assert!(narrow(&saved("to\u{4142}")).contains(&0), "it is not ASCII, and is refused");
+        }
     }
 
     #[test]

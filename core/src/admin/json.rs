@@ -7,6 +7,7 @@ use std::sync::Arc;
 use base64ct::{Base64, Encoding};
 
 use super::value::{Value, list, members, object, with};
+use crate::api::about::About;
 use crate::api::error::Error;
 use crate::api::event::Event;
 use crate::api::keys::{KeyInfo, MemberKeys};
@@ -34,6 +35,17 @@ pub(super) fn node(node: &Node) -> Value {
         "status_source": &node.status_source,
         "tags": tags(node),
         "meta": Base64::encode_string(&node.meta()),
+    })
+}
+
+pub(super) fn about(about: &About) -> Value {
+    object!({
+        "program": &about.program,
+        "language": &about.language,
+        "version": &about.version,
+        "host": &about.host,
+        "pid": about.pid,
+        "started_millis": about.started_millis,
     })
 }
 

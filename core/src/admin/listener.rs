@@ -1,7 +1,7 @@
 //! The socket of the endpoint: TCP, or a Unix socket.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
 
 use seafoam_os::{Inherited, LocalListener, inherited};
@@ -23,19 +23,47 @@ pub(super) enum Listener {
 }
 
 impl Listener {
-    /// Must be called within the runtime of the endpoint.
-    pub(super) fn bind(address: &str) -> Result<Self> {
-        let bound = match Address::parse(address) {
-            Some(Address::Tcp(address)) => bind_tcp(address),
-            Some(Address::Unix(path)) => LocalListener::bind(Path::new(path))
-                .map(|listener| Self::Local { listener, address: address.to_owned() }),
-            None => Err(io::ErrorKind::InvalidInput.into()),
+    /// Takes the first free address of `admin_address`. Must be called within the runtime of the
+    /// endpoint.
+    pub(super) fn bind(text: &str) -> Result<Self> {
+        let addresses = Address::parse_all(text).unwrap_or_default();
+        let mut last = io::Error::from(io::ErrorKind::InvalidInput);
+        for address in &addresses {
+            match Self::bind_one(*address) {
+                Ok(listener) => return Ok(listener),
+                Err(error) if error.kind() == io::ErrorKind::AddrInUse => last = error,
+                Err(error) => return Err(refused(text, &error, "")),
+            }
+        }
+        let advice = match addresses[..] {
+            [Address::Tcp(address)] => format!(
+                "; if several processes share this setting, give them a range of ports such as {address}-{}",
+                address.port().saturating_add(31)
+            ),
+            [Address::Unix(_)] => "; give each process a path of its own".to_owned(),
+            [] => String::new(),
+            _ => " on every port: set a wider range".to_owned(),
         };
-        bound.map_err(|error| {
-            let in_use = error.kind() == io::ErrorKind::AddrInUse;
-            let code = if in_use { ErrorCode::AddressInUse } else { ErrorCode::InvalidAddress };
-            Error::new(code, format!("admin_address = {address}: {error}"))
-        })
+        Err(refused(text, &last, &advice))
+    }
+
+    pub(super) fn bind_one(address: Address<'_>) -> io::Result<Self> {
+        match address {
+            Address::Tcp(address) => bind_tcp(address),
+            Address::Unix(path) => LocalListener::bind(Path::new(path))
+                .map(|listener| Self::Local { listener, address: format!("unix:{path}") }),
+        }
+    }
+
+    /// Returns the link to the live page for a browser on this machine, or `None` for a Unix socket.
+    pub(super) fn url(&self) -> Option<String> {
+        let Self::Tcp { address, .. } = self else { return None };
+        let ip = match address.ip() {
+            IpAddr::V4(Ipv4Addr::UNSPECIFIED) => Ipv4Addr::LOCALHOST.into(),
+            IpAddr::V6(Ipv6Addr::UNSPECIFIED) => Ipv6Addr::LOCALHOST.into(),
+            ip @ (IpAddr::V4(_) | IpAddr::V6(_)) => ip,
+        };
+        Some(format!("http://{}/", SocketAddr::new(ip, address.port())))
     }
 
     /// Returns the address in the form of `admin_address`.
@@ -56,6 +84,13 @@ impl Listener {
             Self::Local { listener, .. } => Ok(Box::new(listener.accept().await?)),
         }
     }
+}
+
+/// Returns the error for an address that cannot be bound.
+pub(super) fn refused(address: &str, error: &io::Error, advice: &str) -> Error {
+    let in_use = error.kind() == io::ErrorKind::AddrInUse;
+    let code = if in_use { ErrorCode::AddressInUse } else { ErrorCode::InvalidAddress };
+    Error::new(code, format!("admin_address = {address}: {error}{advice}"))
 }
 
 fn bind_tcp(address: SocketAddr) -> io::Result<Listener> {

@@ -10,9 +10,11 @@ mod events;
 mod guard;
 mod json;
 mod listener;
+mod listing;
 mod metrics;
 mod openapi;
 mod page;
+mod places;
 pub mod play;
 mod query;
 mod routes;
@@ -85,10 +87,12 @@ impl Prepared {
     pub(crate) fn start(self, cluster: Weak<Handle>) -> Result<Endpoint> {
         let Self { runtime, listener, guard } = self;
         let streams = Arc::new(Semaphore::new(limits::ADMIN_STREAMS));
-        let state = Arc::new(State { source: Box::new(Running(cluster)), guard, streams });
+        let state = Arc::new(State { source: Arc::new(Running(cluster)), guard, streams });
         let (stop, stopped) = oneshot::channel::<()>();
         let (end, ended) = oneshot::channel::<()>();
         let address = listener.address();
+        let page =
+            listener.url().map(|url| format!("; the live page is {url}")).unwrap_or_default();
         let run = move || {
             leave_signals();
             runtime.run(|runtime| runtime.block_on(connection::accept(listener, state, stopped)));
@@ -99,7 +103,7 @@ impl Prepared {
             .name("seafoam-admin".to_owned())
             .spawn(run)
             .map_err(|error| no_thread(&error))?;
-        logged!(Info, "the admin endpoint answers on {address}");
+        logged!(Info, "the admin endpoint answers on {address}{page}");
         Ok(Endpoint { stop, ended })
     }
 }

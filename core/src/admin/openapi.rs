@@ -29,6 +29,17 @@ const OWN: &[(&str, Fields)] = &[
             ("stuck_groups", "map of text to list of text"),
         ],
     ),
+    (
+        "About",
+        &[
+            ("program", "text"),
+            ("language", "text"),
+            ("version", "text"),
+            ("host", "text"),
+            ("pid", "u32"),
+            ("started_millis", "u64"),
+        ],
+    ),
     ("Ping", &[("millis", "f64")]),
     (
         "Leader",
@@ -98,8 +109,12 @@ fn operation(route: &Route) -> Value {
         }),
     });
     let Some(about) = route.body else { return operation };
-    let kind = if about.contains("JSON") { "application/json" } else { "application/octet-stream" };
-    let body = content(kind, object!({}));
+    let body = if about.contains("JSON") {
+        content("application/json", schema("map"))
+    } else {
+        // Generators of clients need the format, although OpenAPI 3.1 does not.
+        content("application/octet-stream", with(text(), "format", "binary"))
+    };
     with(
         operation,
         "requestBody",
@@ -112,14 +127,15 @@ fn content(kind: &str, schema: Value) -> Value {
 }
 
 fn schemas() -> Value {
-    let tables: [(&str, Fields); 5] = [
-        ("Node", NODE_FIELDS),
+    let tables: [(&str, Fields); 4] = [
         ("Why", WHY_FIELDS),
         ("Validity", VALIDITY_FIELDS),
         ("KeyInfo", KEY_INFO_FIELDS),
         ("MemberKeys", MEMBER_KEYS_FIELDS),
     ];
-    let extended = |fields: Fields, more: Fields| record(fields.iter().chain(more).copied());
+    let extended = |fields: Fields, more: &[(&'static str, &'static str)]| {
+        record(fields.iter().chain(more).copied())
+    };
     let stats = Stats::ROWS.iter().map(|(name, _, about)| {
         ((*name).to_owned(), object!({"type": "integer", "description": *about}))
     });
@@ -130,10 +146,15 @@ fn schemas() -> Value {
             record(fields.iter().copied()),
         ]})
     });
+    let about = ("about", "About or none");
     let single = [
+        ("Node", extended(NODE_FIELDS, &[about])),
         (
             "Member",
-            extended(NODE_FIELDS, &[("why", "Why or none"), ("stuck_groups", "list of text")]),
+            extended(
+                NODE_FIELDS,
+                &[about, ("why", "Why or none"), ("stuck_groups", "list of text")],
+            ),
         ),
         ("Quorum", extended(VALIDITY_FIELDS, &[("is_valid", "bool")])),
         ("Stats", object!({"type": "object", "properties": members(stats)})),

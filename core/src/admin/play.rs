@@ -13,7 +13,8 @@ pub use crate::links::Links;
 
 use super::connection::{State, accept};
 use super::guard::Guard;
-use super::listener::Listener;
+use super::listener::{Listener, refused};
+use crate::api::endpoint::Address;
 use crate::api::error::Result;
 use crate::limits;
 
@@ -26,19 +27,21 @@ impl Endpoint {
     /// # Errors
     /// `address_in_use`, `invalid_address`.
     pub fn bind(port: u16) -> Result<Self> {
-        Listener::bind(&SocketAddr::from(([127, 0, 0, 1], port)).to_string()).map(Self)
+        let address = SocketAddr::from(([127, 0, 0, 1], port));
+        let bound = Listener::bind_one(Address::Tcp(address));
+        bound.map(Self).map_err(|error| refused(&address.to_string(), &error, ""))
     }
 
     /// Returns the address of the page.
     #[must_use]
     pub fn url(&self) -> String {
-        format!("http://{}/", self.0.address())
+        self.0.url().unwrap_or_default()
     }
 
     /// Answers until the future is dropped.
     pub async fn serve(self, source: impl Source) {
         let state = State {
-            source: Box::new(source),
+            source: Arc::new(source),
             guard: Guard::of_this_machine(),
             streams: Arc::new(Semaphore::new(limits::ADMIN_STREAMS)),
         };

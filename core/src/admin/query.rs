@@ -50,6 +50,28 @@ impl Query {
         parse(text).map(Some).ok_or_else(refused)
     }
 
+    /// Reads a parameter with words of a table, separated by commas.
+    pub(super) fn words<T: Copy + std::fmt::Display>(
+        &self,
+        name: &str,
+        all: &[T],
+    ) -> Result<Vec<T>, Failure> {
+        let known = || all.iter().map(T::to_string).collect::<Vec<_>>().join(", ");
+        let given = self
+            .all(name)
+            .flat_map(|text| text.split(','))
+            .map(str::trim)
+            .filter(|text| !text.is_empty());
+        let word = |text: &str| {
+            let found =
+                all.iter().copied().find(|word| word.to_string().eq_ignore_ascii_case(text));
+            found.ok_or_else(|| {
+                Failure::bad_request(format!("{name} = {text:?}: accepted are {}", known()))
+            })
+        };
+        given.map(word).collect()
+    }
+
     /// Returns a duration in seconds, at most a minute.
     pub(super) fn seconds(&self, name: &str) -> Result<Option<Duration>, Failure> {
         self.value(name, "a number of seconds from 0 to 60", |text| {

@@ -15,9 +15,9 @@ use tokio::sync::Semaphore;
 use super::answer::{Answer, Failure};
 use super::events::EventBody;
 use super::query::{Parameter, Query};
-use super::source::{File, Leader, Member};
+use super::source::{File, Leader, Member, Reopen};
 use super::value::{ToJson, list, members, object, read_texts, with};
-use super::{json, metrics, openapi, page, work};
+use super::{json, listing, metrics, openapi, page, work};
 use crate::api::config::{CONFIG_KEYS, ConfigKey};
 use crate::api::event::{EventKind, EventKinds, GroupEvent};
 use crate::api::node::{Node, NodeStatus};
@@ -38,6 +38,7 @@ const EARLIEST_MILLIS: u64 = 1_577_836_800_000;
 /// A request that has passed all checks.
 pub(super) struct Asked {
     pub(super) member: Box<dyn Member>,
+    pub(super) reopen: Reopen,
     /// The part of the path that the client chose, decoded.
     pub(super) segment: String,
     pub(super) query: Query,
@@ -90,6 +91,16 @@ impl Route {
     }
 }
 
+/// Returns the path of the probe that a request asks for, or `None` for any other request. The
+/// health checks of HAProxy send `OPTIONS`, by default to `/`.
+pub(super) fn probe<'a>(method: &Method, path: &'a str) -> Option<&'a str> {
+    match (method.as_str(), path) {
+        ("GET" | "HEAD" | "OPTIONS", "/healthz" | "/readyz") => Some(path),
+        ("OPTIONS", "/") => Some("/healthz"),
+        _ => None,
+    }
+}
+
 /// Finds the route of a request, and the part of its path that the client chose.
 pub(super) fn find(method: &Method, path: &str) -> Result<(&'static Route, String), Failure> {
     let matching = || ROUTES.iter().filter_map(|route| Some((route, route.segment(path)?)));
@@ -97,13 +108,15 @@ pub(super) fn find(method: &Method, path: &str) -> Result<(&'static Route, Strin
     if let Some(found) = matching().find(|(route, _)| route.method == *wanted) {
         return Ok(found);
     }
-    let others: Vec<_> = matching().map(|(route, _)| route.method.as_str()).collect();
+    let mut others: Vec<_> = matching().map(|(route, _)| route.method.as_str()).collect();
     if others.is_empty() {
         let text = format!("there is no {path:?} here: GET /openapi.json lists everything");
         return Err(Failure::new(StatusCode::NOT_FOUND, "not_found", text));
     }
     let text = format!("{path} does not accept {method}, but {}", others.join(", "));
-    Err(Failure::new(StatusCode::METHOD_NOT_ALLOWED, "bad_request", text))
+    others.extend(others.contains(&"GET").then_some("HEAD"));
+    others.extend(probe(&Method::OPTIONS, path).map(|_| "OPTIONS"));
+    Err(Failure::wrong_method(&others, text))
 }
 
 macro_rules! routes {
@@ -138,6 +151,7 @@ routes! {
     } -> "Members" = list_members;
     GET "/members/{name}", "Describes one node, and explains why it is suspected or dead, or from which groups its program does not read." {} -> "Member" = member;
     POST "/members/{name}/ping", "Pings a node and returns the round-trip time." {} -> "Ping" = ping;
+    POST "/members/{name}/forget", "Removes a dead member, or one that has left, from the tables of all members." {} -> "Node" = forget;
     POST "/members/{name}/send", "Sends a message to one node. Answers when the node has acknowledged it." {}
         body "The payload, at most 64 KiB." -> "nothing" = send;
     GET "/groups", "Returns all groups, with the names of their healthy members." {} -> "map of text to list of text" = groups;
@@ -200,41 +214,17 @@ routes! {
 }
 
 async fn list_members(asked: Asked) -> Outcome {
-    let statuses = words(&asked.query, "status", NodeStatus::ALL)?;
-    let datacenter = asked
-        .query
-        .value("datacenter", "a number from 0 to 255", |text| text.parse::<u8>().ok())?;
-    let mut wanted = Vec::new();
-    for tag in asked.query.all("tag") {
-        let pair = tag.split_once('=');
-        wanted.push(pair.ok_or_else(|| {
-            Failure::bad_request(format!("tag = {tag:?}: accepted is key=value"))
-        })?);
-    }
-    let groups = asked.member.groups()?;
-    let group = asked.query.get("group").map(|name| groups.get(name).map_or(&[][..], |it| &it[..]));
-    let chosen = |node: &&Arc<Node>| {
-        (statuses.is_empty() || statuses.contains(&node.status))
-            && datacenter.is_none_or(|number| number == node.datacenter)
-            && group.is_none_or(|names| names.contains(&node.name))
-            && wanted.iter().all(|(key, value)| node.tags.get(*key).is_some_and(|own| own == value))
-    };
-    let nodes = asked.member.all_nodes()?;
-    let nodes: Vec<_> = nodes.iter().filter(chosen).map(|node| json::node(node)).collect();
-    Ok(Answer::Json(object!({
-        "local": &asked.member.local_node()?.name,
-        "members": nodes,
-        "links": json::links(&asked.member.links()?),
-        "groups": json::names(&groups),
-        "stuck_groups": json::names(&asked.member.stuck_groups()?),
-    })))
+    listing::collect_abouts(&*asked.member).await?;
+    listing::answer(&*asked.member, asked.reopen, &asked.query)
 }
 
 async fn member(asked: Asked) -> Outcome {
+    listing::collect_abouts(&*asked.member).await?;
     let node = find_node(&asked)?;
     let why = asked.member.why(&node.name)?;
     let is_explained = matches!(node.status, NodeStatus::Suspected | NodeStatus::Dead);
-    let value = with(json::node(&node), "stuck_groups", list(&why.stuck_groups));
+    let value =
+        with(listing::described(&*asked.member, &node), "stuck_groups", list(&why.stuck_groups));
     Ok(Answer::Json(with(value, "why", is_explained.then(|| json::why(&why)))))
 }
 
@@ -253,6 +243,10 @@ async fn ping(asked: Asked) -> Outcome {
     // Only members: a client must not make this node send packets to any address it likes.
     let node = find_node(&asked)?;
     Ok(Answer::Json(object!({"millis": asked.member.cluster()?.ping_node(&node.name).await?})))
+}
+
+async fn forget(asked: Asked) -> Outcome {
+    Ok(Answer::Json(json::node(&*asked.member.cluster()?.forget(&asked.segment)?)))
 }
 
 async fn send(asked: Asked) -> Outcome {
@@ -426,15 +420,14 @@ async fn leave(asked: Asked) -> Outcome {
 }
 
 async fn events(asked: Asked) -> Outcome {
-    let kinds = words(&asked.query, "kinds", EventKind::ALL)?;
+    let kinds = asked.query.words("kinds", EventKind::ALL)?;
     let kinds = if kinds.is_empty() { EventKinds::ALL } else { EventKinds::of(&kinds) };
     let initial = asked.query.flag("initial")?;
     let Ok(place) = Arc::clone(&asked.streams).try_acquire_owned() else {
-        let text = "too many event streams are open";
-        return Err(Failure::new(StatusCode::SERVICE_UNAVAILABLE, "busy", text));
+        return Err(Failure::busy("too many event streams are open"));
     };
     let events = asked.member.events(EventOptions { kinds, initial, ..EventOptions::default() })?;
-    Ok(Answer::Events(Box::new(EventBody::new(events, place))))
+    Ok(Answer::stream("text/event-stream", EventBody::new(events, place)))
 }
 
 async fn health(asked: Asked) -> Outcome {
@@ -486,25 +479,4 @@ fn plain(text: &str) -> Answer {
 
 fn text(body: &[u8]) -> Result<&str, Failure> {
     std::str::from_utf8(body).map_err(|_| Failure::bad_request("the body is not a text in UTF-8"))
-}
-
-/// Reads a parameter with words of a table, separated by commas.
-fn words<T: Copy + std::fmt::Display>(
-    query: &Query,
-    name: &str,
-    all: &[T],
-) -> Result<Vec<T>, Failure> {
-    let known = || all.iter().map(T::to_string).collect::<Vec<_>>().join(", ");
-    let given = query
-        .all(name)
-        .flat_map(|text| text.split(','))
-        .map(str::trim)
-        .filter(|text| !text.is_empty());
-    let word = |text: &str| {
-        let found = all.iter().copied().find(|word| word.to_string().eq_ignore_ascii_case(text));
-        found.ok_or_else(|| {
-            Failure::bad_request(format!("{name} = {text:?}: accepted are {}", known()))
-        })
-    };
-    given.map(word).collect()
 }

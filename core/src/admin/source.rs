@@ -130,6 +130,18 @@ pub trait Source: Send + Sync + 'static {
     }
 }
 
+/// Finds the member of a request again. Unlike the member itself, it does not keep a cluster open.
+pub(super) struct Reopen {
+    pub(super) source: Arc<dyn Source>,
+    pub(super) name: String,
+}
+
+impl Reopen {
+    pub(super) fn member(&self) -> Result<Box<dyn Member>> {
+        self.source.member(&self.name)
+    }
+}
+
 /// What the page of a simulated cluster has in addition.
 pub trait Simulation: Sync {
     /// Returns more files of the page. `play.js` and `play.css` are loaded with it.

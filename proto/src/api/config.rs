@@ -250,7 +250,7 @@ config_table! {
     profile: Profile = "fast", "SEAFOAM_PROFILE", Accepts::OneOf(&["fast", "patient", "one_second"]), start, stands,
         "Set of defaults for the timing of the failure detector.";
     admin_address: Option<String> = "", "SEAFOAM_ADMIN_ADDRESS", Accepts::Endpoint, start, stands,
-        "Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port.";
+        "Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7390` its first free port; `admin_address` then returns the address in use.";
     admin_token_file: Option<String> = "", "SEAFOAM_ADMIN_TOKEN_FILE", Accepts::Path, start, stands,
         "File with the token that clients of the admin endpoint must send. Required beyond loopback. Only its owner may be able to read it (mode 0600).";
 }

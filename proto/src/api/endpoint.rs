@@ -2,6 +2,8 @@
 
 use std::net::SocketAddr;
 
+use crate::limits;
+
 /// Prefix of the path of a Unix socket.
 const UNIX: &str = "unix:";
 
@@ -15,9 +17,33 @@ pub enum Address<'a> {
 }
 
 impl<'a> Address<'a> {
-    /// Parses `ip:port`, `localhost:port` or `unix:path`. Returns `None` for any other text.
+    /// Parses `ip:port`, `localhost:port` or `unix:path`. Returns the first address of a range of
+    /// ports, and `None` for any other text.
     #[must_use]
     pub fn parse(text: &'a str) -> Option<Self> {
+        Self::parse_all(text)?.first().copied()
+    }
+
+    /// Like [`parse`](Self::parse), but returns every address of a range such as
+    /// `127.0.0.1:7373-7390`.
+    #[must_use]
+    pub fn parse_all(text: &'a str) -> Option<Vec<Self>> {
+        if let Some(address) = Self::parse_one(text) {
+            return Some(vec![address]);
+        }
+        let (first, last) = text.rsplit_once('-')?;
+        let Self::Tcp(first) = Self::parse_one(first)? else { return None };
+        let ports = first.port()..=last.parse().ok()?;
+        let is_range = first.port() != 0 && (1..=limits::LISTEN_PORTS).contains(&ports.len());
+        let at = |port| {
+            let mut address = first;
+            address.set_port(port);
+            Self::Tcp(address)
+        };
+        is_range.then(|| ports.map(at).collect())
+    }
+
+    fn parse_one(text: &'a str) -> Option<Self> {
         if let Some(path) = text.strip_prefix(UNIX) {
             return (!path.is_empty() && !path.contains('\0')).then_some(Self::Unix(path));
         }
@@ -50,6 +76,17 @@ mod tests {
         assert_eq!(Address::parse("unix:/run/a b.sock"), Some(Address::Unix("/run/a b.sock")));
         for text in ["", "7373", "127.0.0.1", "example.com:7373", "unix:", "localhost:x", "::1:7"] {
             assert_eq!(Address::parse(text), None, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_range_has_an_address_for_each_port() {
+        let all = |texts: &[&'static str]| texts.iter().map(|text| Address::parse(text)).collect();
+        assert_eq!(Address::parse_all("localhost:7-8"), all(&["127.0.0.1:7", "127.0.0.1:8"]));
+        assert_eq!(Address::parse_all("[::1]:65535-65535"), all(&["[::1]:65535"]));
+        assert_eq!(Address::parse_all("unix:a:7-8"), Some(vec![Address::Unix("a:7-8")]));
+        for ports in ["0-9", "8-7", "7-", "-7", "1-65", "7-8-9", "65535-65536"] {
+            assert_eq!(Address::parse(&format!("127.0.0.1:{ports}")), None, "{ports}");
         }
     }
 

@@ -86,7 +86,11 @@ impl fmt::Display for Accepts {
             Self::Rule => f.write_str("majority, all, any, or a number from 1 to 15"),
             Self::OneOf(words) => write!(f, "one of {}", words.join(", ")),
             Self::Path => f.write_str("a path"),
-            Self::Endpoint => f.write_str("ip:port, [ipv6]:port, localhost:port or unix:path"),
+            Self::Endpoint => write!(
+                f,
+                "ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most {} ports such as 7373-7390",
+                crate::limits::LISTEN_PORTS
+            ),
             Self::Keys => f.write_str("32-byte keys in base64 or hexadecimal with commas between"),
         }
     }

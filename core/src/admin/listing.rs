@@ -1,0 +1,173 @@
+//! The answer to `GET /members`. A long list is written in pieces while the client reads it, so
+//! that slow clients take little memory and other requests are served in between.
+
+use std::collections::BTreeSet;
+use std::convert::Infallible;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::{Duration, Instant};
+
+use hyper::body::{Body, Bytes, Frame};
+use tokio::time::sleep;
+
+use super::answer::{Answer, Failure, JSON};
+use super::json;
+use super::query::Query;
+use super::source::{Member, Reopen};
+use super::value::{Value, list, object, with};
+use crate::api::error::Result;
+use crate::api::node::{Node, NodeStatus};
+
+/// Maximum number of members in a list that is written at once.
+const WHOLE: usize = 300;
+/// Number of members in one piece of a longer list.
+const PIECE: usize = 32;
+/// Maximum delay of an answer while members describe their processes.
+const ABOUT_TIME: Duration = Duration::from_secs(1);
+const ABOUT_CHECK: Duration = Duration::from_millis(10);
+
+/// Asks the members for missing descriptions of their processes, and waits briefly for them. Unlike
+/// `Cluster::abouts`, it does not copy all descriptions for each client.
+pub(super) async fn collect_abouts(member: &dyn Member) -> Result<()> {
+    let Ok(cluster) = member.cluster() else { return Ok(()) }; // simulated nodes have no process
+    let is_waiting = || {
+        cluster.shared.with_engine(|engine, now| {
+            engine.collect_abouts(now);
+            Ok(engine.awaits_abouts())
+        })
+    };
+    let began = Instant::now();
+    while is_waiting()? && began.elapsed() < ABOUT_TIME {
+        sleep(ABOUT_CHECK).await;
+    }
+    Ok(())
+}
+
+/// Returns a node with the description of its process.
+pub(super) fn described(member: &dyn Member, node: &Node) -> Value {
+    let about = member.cluster().and_then(|cluster| cluster.about(&node.name)).ok().flatten();
+    with(json::node(node), "about", about.as_ref().map(json::about))
+}
+
+/// The members that a client has asked for.
+struct Selection {
+    statuses: Vec<NodeStatus>,
+    datacenter: Option<u8>,
+    tags: Vec<(String, String)>,
+}
+
+impl Selection {
+    fn read(query: &Query) -> std::result::Result<Self, Failure> {
+        let tag = |tag: &str| match tag.split_once('=') {
+            Some((key, value)) => Ok((key.to_owned(), value.to_owned())),
+            None => Err(Failure::bad_request(format!("tag = {tag:?}: accepted is key=value"))),
+        };
+        let number = |text: &str| text.parse().ok();
+        Ok(Self {
+            statuses: query.words("status", NodeStatus::ALL)?,
+            datacenter: query.value("datacenter", "a number from 0 to 255", number)?,
+            tags: query.all("tag").map(tag).collect::<std::result::Result<_, _>>()?,
+        })
+    }
+
+    fn has(&self, node: &Node) -> bool {
+        (self.statuses.is_empty() || self.statuses.contains(&node.status))
+            && self.datacenter.is_none_or(|number| number == node.datacenter)
+            && self.tags.iter().all(|(key, value)| node.tags.get(key) == Some(value))
+    }
+}
+
+pub(super) fn answer(
+    member: &dyn Member,
+    reopen: Reopen,
+    query: &Query,
+) -> std::result::Result<Answer, Failure> {
+    let selection = Selection::read(query)?;
+    let mut nodes = member.all_nodes()?;
+    nodes.retain(|node| selection.has(node));
+    if let Some(group) = query.get("group") {
+        let names = BTreeSet::from_iter(member.groups()?.remove(group).unwrap_or_default());
+        nodes.retain(|node| names.contains(&node.name));
+    }
+    if nodes.len() <= WHOLE {
+        let members = list(nodes.iter().map(|node| described(member, node)));
+        return Ok(Answer::Json(with(rest(member)?, "members", members)));
+    }
+    let names: Vec<_> = nodes.iter().map(|node| Arc::clone(&node.name)).collect();
+    let pieces = Pieces {
+        reopen,
+        selection,
+        names: Some(names.into_iter()),
+        written: 0,
+        has_yielded: false,
+    };
+    Ok(Answer::stream(JSON, pieces))
+}
+
+/// Returns all fields of the answer except `members`.
+fn rest(member: &dyn Member) -> Result<Value> {
+    Ok(object!({
+        "local": &member.local_node()?.name,
+        "links": json::links(&member.links()?),
+        "groups": json::names(&member.groups()?),
+        "stuck_groups": json::names(&member.stuck_groups()?),
+    }))
+}
+
+/// A long list. Each member has the state of the moment at which its piece is written.
+struct Pieces {
+    reopen: Reopen,
+    selection: Selection,
+    /// The members that are not written yet. `None` after the last piece.
+    names: Option<std::vec::IntoIter<Arc<str>>>,
+    /// Number of members that are written.
+    written: usize,
+    /// Whether the other connections have run since the last piece.
+    has_yielded: bool,
+}
+
+impl Pieces {
+    const START: &str = "{\"members\":[";
+
+    /// Returns the next piece, or `None` after the last one.
+    fn piece(&mut self) -> Result<Option<String>> {
+        let Some(mut names) = self.names.take() else { return Ok(None) };
+        let member = self.reopen.member()?;
+        let mut text = String::new();
+        for name in names.by_ref().take(PIECE) {
+            let node = member.node(&name)?;
+            let node = node.filter(|node| node.name == name && self.selection.has(node));
+            let Some(node) = node else { continue };
+            text.push_str(if self.written == 0 { Self::START } else { "," });
+            text.push_str(&described(&*member, &node).text());
+            self.written += 1;
+        }
+        if names.len() > 0 {
+            self.names = Some(names);
+            return Ok(Some(text));
+        }
+        let start = if self.written == 0 { Self::START } else { "" };
+        let rest = rest(&*member)?.text();
+        Ok(Some(format!("{start}{text}],{}\n", rest.trim_start_matches('{'))))
+    }
+}
+
+impl Body for Pieces {
+    type Data = Bytes;
+    type Error = Infallible;
+
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<std::result::Result<Frame<Bytes>, Infallible>>> {
+        self.has_yielded = !self.has_yielded;
+        if self.has_yielded {
+            context.waker().wake_by_ref();
+            return Poll::Pending;
+        }
+        // If the cluster closes meanwhile, the client gets incomplete JSON.
+        let piece = self.piece().ok().flatten();
+        Poll::Ready(piece.map(|text| Ok(Frame::data(text.into()))))
+    }
+}
