@@ -13,9 +13,9 @@ macro_rules! files {
 }
 
 files! {
-    "index.html" "style.css" "icon.svg" "app.js" "connection.js" "datacenters.js" "details.js" "dialogs.js"
-    "dom.js" "filter.js" "health.js" "members.js" "model.js" "source.js" "summary.js" "theme.js"
-    "timeline.js" "why.js" "words.js" "work.js"
+    "index.html" "style.css" "icon.svg" "app.js" "connection.js" "details.js" "dialogs.js" "dom.js"
+    "filter.js" "grouping.js" "health.js" "members.js" "model.js" "source.js" "summary.js" "tabs.js"
+    "theme.js" "tiles.js" "timeline.js" "versions.js" "why.js" "words.js" "work.js"
 }
 
 /// Returns the page itself. With `more` files, it is the page of a simulated cluster.
@@ -27,7 +27,7 @@ pub(super) fn index(more: &[File]) -> Result<Answer, Failure> {
         Answer::File(kind, text) if !more.is_empty() => {
             Ok(Answer::Text(kind, text.replace("</head>", load)))
         }
-        Answer::File(..) | Answer::Json(_) | Answer::Text(..) | Answer::Events(_) => Ok(index),
+        Answer::File(..) | Answer::Json(_) | Answer::Text(..) | Answer::Stream(..) => Ok(index),
     }
 }
 
@@ -56,7 +56,7 @@ mod tests {
     #[test]
     fn the_page_is_small() {
         let bytes: usize = FILES.iter().map(|(_, text)| text.len()).sum();
-        assert!(bytes < 86_000, "{bytes}");
+        assert!(bytes < 105_000, "{bytes}");
     }
 
     #[test]

@@ -90,7 +90,7 @@ export class Controls {
     this.#frame = frame
     if (frame.speed) this.#last = frame.speed
     setText(this.#run, frame.speed ? '❚❚' : '▶')
-    this.#run.ariaLabel = frame.speed ? 'Stop the time' : 'Let the time pass'
+    this.#run.ariaLabel = frame.speed ? 'Stop the clock' : 'Start the clock'
     for (const { factor, element } of this.#speeds) element.ariaPressed = `${factor === frame.speed}`
     this.#step.hidden = frame.speed > 0
     setText(this.#clock, time.text(frame.wall))

@@ -34,7 +34,7 @@ export function describe({ state, has_left: hasLeft, unplugged, seen }, isLeader
   const opinions = [
     [gone, hasLeft ? 'gone' : 'dead'],
     [suspected, 'suspected'],
-  ].flatMap(([count, word]) => (count ? [`${word} for ${count} of ${others}`] : []))
+  ].flatMap(([count, word]) => (count ? [`seen as ${word} by ${count} of ${others} nodes`] : []))
   return [...parts, ...opinions].join(', ')
 }
 

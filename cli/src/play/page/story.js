@@ -19,7 +19,7 @@ function sentence(deed) {
     case 'pause':
       return `${deed.node} is paused`
     case 'resume':
-      return `${deed.node} goes on`
+      return `${deed.node} resumes`
     case 'unplug':
       return `${deed.node} is cut off`
     case 'plug':
@@ -31,7 +31,7 @@ function sentence(deed) {
     case 'heal':
       return 'The network heals'
     case 'loss':
-      return `${deed.percent} % of the packets are lost`
+      return `${deed.percent} % of packets are lost`
     case 'latency':
       return `Packets take ${deed.millis} ms`
   }

@@ -1,24 +1,26 @@
 // Connects the parts of the page.
 
-import { Connection } from './connection.js'
-import { writeTiles } from './datacenters.js'
+import { Connection, READ_MILLIS_FOR_MEMBER } from './connection.js'
 import { Details } from './details.js'
 import { Dialogs } from './dialogs.js'
-import { button, byId, setText } from './dom.js'
+import { button, byId, fill, h, setText, visible } from './dom.js'
 import { matcher, readFilter, writeFilter } from './filter.js'
+import { groupings, label } from './grouping.js'
 import { tally } from './health.js'
 import { MemberList } from './members.js'
 import { Model } from './model.js'
 import { httpSource, setToken } from './source.js'
 import { writeSummary } from './summary.js'
+import { shareStreams } from './tabs.js'
 import { startTheme } from './theme.js'
+import { writeTiles } from './tiles.js'
 import { writeTimeline } from './timeline.js'
+import { writeVersions } from './versions.js'
 import { time } from './words.js'
 
 const FRAME_MILLIS = 100
-/** A larger cluster is read less often, so that the work for each second stays the same. */
+const TICK_MILLIS = 1000
 const REFRESH_MILLIS = 5000
-const REFRESH_MILLIS_FOR_MEMBER = 30
 /** Suspected and dead members whose reasons are read for the first timeline. */
 const MOST_REASONS = 200
 
@@ -34,10 +36,11 @@ let timer = 0
 
 const { body } = document
 const search = /** @type {HTMLInputElement} */ (byId('search'))
+const grouping = /** @type {HTMLSelectElement} */ (byId('by'))
 const dialogs = new Dialogs(/** @type {HTMLDialogElement} */ (byId('dialog')), source, model)
 const members = new MemberList(byId('list'), open)
 const pause = byId('pause')
-const details = new Details(byId('details'), source, dialogs, () => open(''))
+const details = new Details(byId('details'), source, dialogs, () => open(''), forget)
 /** The buttons that show the members with a status. */
 const chips = /** @type {const} */ (['all', 'alive', 'suspected', 'dead', 'left', 'unknown']).map(
   (status) => {
@@ -48,13 +51,14 @@ const chips = /** @type {const} */ (['all', 'alive', 'suspected', 'dead', 'left'
 )
 const connection = new Connection(source, {
   connectivity(next) {
+    if (next.state === 'live' && connectivity.state !== 'live') readConfig()
     connectivity = next
     if (next.state === 'no token') askToken(next.reason)
-    if (next.state === 'live') readConfig()
     schedule()
   },
   begin: () => model.heard.clear(),
-  snapshot(snapshot) {
+  snapshot(snapshot, hasStream) {
+    if (!hasStream) model.catchUp(snapshot)
     model.replace(snapshot)
     seenAt = time.now()
     schedule()
@@ -78,8 +82,8 @@ function draw() {
   const { tone, title } = writeSummary(model, connectivity, seenAt, showStatus, open)
   body.dataset.tone = tone
   body.dataset.state = connectivity.state
-  document.title = tone === 'good' ? clusterName : `${title} · ${clusterName}`
-  setText(byId('connectivity'), connectivity.state)
+  document.title = visible(tone === 'good' ? clusterName : `${title} · ${clusterName}`)
+  setText(byId('connectivity'), 'isPolling' in connectivity ? 'polling' : connectivity.state)
   byId('retry').hidden = connectivity.state === 'live' || connectivity.state === 'connecting'
   setText(byId('cluster'), clusterName)
   setText(byId('viewpoint'), model.local && `seen by ${model.local}`)
@@ -92,22 +96,51 @@ function draw() {
 
 /** @param {Iterable<string>} names */
 function drawMembers(names) {
-  members.update(model, names, matcher(filter))
+  const all = [...model.members.values()]
+  const { choices, usual } = groupings(all)
+  const by = filter.by || usual
+  const changed = by === members.by ? names : [...names, ...model.members.keys()]
+  members.by = by
+  members.update(model, changed, matcher(filter))
   model.changed.clear()
-  writeTiles(byId('datacenters'), model, filter.datacenter, (datacenter) =>
-    change({ datacenter: filter.datacenter === datacenter ? null : datacenter }),
-  )
+  const options = [...new Set([...choices, by])]
+  fill(grouping, options, () => options.map((value) => h('option', { value }, label(value))))
+  if (grouping.value !== by) grouping.value = by
+  writeTiles(byId('tiles'), all, by, filter.group, (group) => showGroup(members.by, group))
+  writeVersions(byId('versions'), all, showGroup)
+  const dead = shownDead().length
+  setText(byId('forget'), `Forget ${dead} dead`)
+  byId('forget').hidden = !dead
   const counts = { all: model.members.size, ...tally(model) }
   for (const [status, element] of chips) {
     setText(element, `${status} ${counts[status]}`)
     element.ariaPressed = String(status === (filter.status || 'all'))
-    element.hidden = !counts[status] && element.ariaPressed === 'false'
+    element.hidden = !counts[status] && element.ariaPressed === 'false' && element !== document.activeElement
   }
   byId('nothing').hidden = !model.members.size || !!members.root.querySelector('.row:not([hidden])')
 }
 
+/** Returns the names of the dead members that the filter shows. */
+function shownDead() {
+  const dead = [...model.members.values()].filter(({ status }) => status === 'dead')
+  return dead.filter(matcher(filter)).map(({ name }) => name)
+}
+
+/** @param {string[]} names */
+function forget(names) {
+  dialogs.forget(names, async () => {
+    await connection.refresh()
+    if (names.includes(filter.member) && !model.members.has(filter.member)) change({ member: '' })
+    draw()
+  })
+}
+
+/** Shows only one group, or all of them if it is shown already. @type {(by: string, group: string) => void} */
+const showGroup = (by, group) =>
+  change({ by, group: filter.by === by && filter.group === group ? '' : group })
+
 /** @param {Status} status */
-const showStatus = (status) => change({ status, datacenter: null, search: '', member: '' })
+const showStatus = (status) => change({ status, group: '', search: '', member: '' })
 
 /** Changes the filter and the address of the page. @param {Partial<Filter>} changes */
 function change(changes) {
@@ -176,7 +209,7 @@ async function recall() {
 
 async function refresh() {
   if (!document.hidden) await connection.refresh()
-  setTimeout(refresh, Math.max(REFRESH_MILLIS, model.members.size * REFRESH_MILLIS_FOR_MEMBER))
+  setTimeout(refresh, Math.max(REFRESH_MILLIS, model.members.size * READ_MILLIS_FOR_MEMBER))
 }
 
 byId('menu').addEventListener('click', ({ target }) => {
@@ -188,7 +221,26 @@ byId('menu').addEventListener('beforetoggle', () => {
   byId('menu').querySelector('[name=resign]')?.toggleAttribute('disabled', !model.leads)
 })
 byId('show-work').addEventListener('click', () => dialogs.work())
-byId('show-all').addEventListener('click', () => change({ search: '', status: '', datacenter: null }))
+byId('show-all').addEventListener('click', () => {
+  change({ search: '', status: '', group: '' })
+  members.focus('')
+})
+byId('forget').addEventListener('click', () => forget(shownDead()))
+dialogs.dialog.addEventListener('close', () => {
+  // The button that opened the dialog may be gone.
+  const focused = document.activeElement
+  if (focused === body || dialogs.dialog.contains(focused)) members.focus('')
+})
+grouping.addEventListener('change', () => change({ by: grouping.value, group: '' }))
+addEventListener('keydown', (event) => {
+  const isTyping = document.querySelector('dialog[open], #search:focus')
+  if (event.key !== '/' || event.metaKey || event.ctrlKey !== event.altKey || isTyping) return
+  event.preventDefault()
+  if (byId('members').inert) change({ member: '' })
+  byId('show-members').click()
+  search.focus()
+  search.select()
+})
 search.addEventListener('input', () => change({ search: search.value }))
 pause.addEventListener('click', () => {
   pause.toggleAttribute('data-paused')
@@ -204,7 +256,13 @@ byId('retry').addEventListener('click', () =>
 addEventListener('online', () => connection.retry())
 startTheme(byId('theme'))
 follow()
+shareStreams((mayStream) => connection.allow(mayStream))
 connection.run()
+setInterval(() => {
+  if (document.hidden || connectivity.state !== 'live') return
+  members.tick(model)
+  schedule()
+}, TICK_MILLIS)
 
 export { connection, model, open, schedule, source }
 

@@ -5,6 +5,9 @@ import { time } from './words.js'
 
 const SHORTEST_WAIT_MILLIS = 500
 const LONGEST_WAIT_MILLIS = 15_000
+const POLL_MILLIS = 2000
+/** A larger cluster is read less often, so that the work for each second stays the same. */
+export const READ_MILLIS_FOR_MEMBER = 30
 
 /** Returns why the connection ended. @type {(error: unknown) => string} */
 function describe(error) {
@@ -16,6 +19,9 @@ function describe(error) {
 
 export class Connection {
   #isLive = false
+  #mayStream = true
+  /** Whether the stream ends because another tab needs its connection. */
+  #isYielding = false
   /** Ends the present wait for the next attempt. */
   retry = () => {}
 
@@ -25,9 +31,37 @@ export class Connection {
     this.listener = listener
   }
 
+  /** Returns the number of members. */
   async #read() {
     this.listener.begin()
-    this.listener.snapshot(await this.source.snapshot())
+    const snapshot = await this.source.snapshot()
+    this.listener.snapshot(snapshot, this.#isLive)
+    return snapshot.members.length
+  }
+
+  /** Switches between the event stream and polling. @param {boolean} mayStream */
+  allow(mayStream) {
+    if (mayStream === this.#mayStream) return
+    this.#mayStream = mayStream
+    if (mayStream) return this.retry()
+    this.#isYielding = true
+    this.source.stop()
+  }
+
+  /** Polls as long as this tab has no stream, and then follows the stream to its end. */
+  async #follow() {
+    const { listener } = this
+    for (let size = await this.#read(); !this.#mayStream; size = await this.#read()) {
+      this.#isYielding = false
+      listener.connectivity({ state: 'live', isPolling: true })
+      await this.#pause(Math.max(POLL_MILLIS, size * READ_MILLIS_FOR_MEMBER))
+    }
+    this.#isYielding = false
+    const opened = () => {
+      this.#isLive = true
+      listener.connectivity({ state: 'live' })
+    }
+    await this.source.follow(opened, listener.event)
   }
 
   /** Reads the members again: events do not report round trips and forgotten members. */
@@ -38,17 +72,15 @@ export class Connection {
 
   async run() {
     const { listener } = this
-    const opened = () => {
-      this.#isLive = true
-      listener.connectivity({ state: 'live' })
-    }
     let wait = SHORTEST_WAIT_MILLIS
     for (;;) {
       const began = Date.now()
-      const error = await this.#read()
-        .then(() => this.source.follow(opened, listener.event))
-        .catch((reason) => reason)
+      const error = await this.#follow().catch((reason) => reason)
       this.#isLive = false
+      if (this.#isYielding) {
+        this.#isYielding = false
+        continue
+      }
       const status = error instanceof AnswerError ? error.status : 0
       if (status === 401 || status === 403) {
         const state = status === 401 ? 'no token' : 'refused'

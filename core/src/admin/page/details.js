@@ -2,22 +2,42 @@
 
 import { button, fill, h, mark, setText } from './dom.js'
 import { explain, stuckWords } from './why.js'
-import { clock, count, datacenter, duration, LINK, predicate, roundTrip, tagList, time } from './words.js'
+import {
+  clock,
+  count,
+  datacenter,
+  duration,
+  LINK,
+  NO_DATACENTER,
+  predicate,
+  roundTrip,
+  short,
+  started,
+  tagList,
+  time,
+  uptime,
+} from './words.js'
 
 const MOST_EVENTS = 8
 
 /** @type {(member: Member, isLocal: boolean) => string[][]} */
 function facts(member, isLocal) {
-  const roles = [member.rank === 'leader' && 'leader', member.is_lighthouse && 'voter (lighthouse)'].filter(
-    Boolean,
-  )
+  const { about, status, age_millis: age, readAt = time.now() } = member
+  const voter = member.is_lighthouse ? 'voter (lighthouse)' : 'not a voter'
+  // Packets of a healthy member may have arrived since it was read.
+  const silence = status === 'alive' ? age : age + time.now() - readAt
   return [
-    ['Role', roles.join(', ') || 'no vote'],
-    ['Datacenter', datacenter(member.datacenter)],
+    ['Role', member.rank === 'leader' ? `leader, ${voter}` : voter],
+    ['Datacenter', member.datacenter === NO_DATACENTER ? '' : datacenter(member.datacenter)],
     ['Address', member.address],
+    ['Program', about?.program ?? ''],
+    ['Library', about ? `seafoam ${about.version}, ${about.language}` : ''],
+    ['Host', about?.host ?? ''],
+    ['Process', about ? `${about.pid}` : ''],
+    ['Started', started(member) ? clock(started(member)) : ''],
+    ['Uptime', uptime(member)],
     ['Round trip', isLocal ? '' : roundTrip(member.ping_millis)],
-    ['Last packet', isLocal ? '' : `${duration(member.age_millis)} ago`],
-    ['Started', `${clock(member.generation)} (${duration(time.now() - member.generation)} ago)`],
+    ['Last packet', isLocal || status === 'unknown' ? '' : `${duration(silence)} ago`],
     ['Tags', tagList(member.tags).join(', ')],
     ['Groups', member.groups?.join(', ') ?? ''],
     ['Refuted', member.incarnation ? count(member.incarnation, 'suspicion') : ''],
@@ -46,8 +66,9 @@ export class Details {
   /** The state that the reason explains. */
   #explained = ''
 
-  /** @param {HTMLElement} root @param {Source} source @param {Dialogs} dialogs @param {() => void} close */
-  constructor(root, source, dialogs, close) {
+  /** @param {HTMLElement} root @param {Source} source @param {Dialogs} dialogs @param {() => void} close @param {(names: string[]) => void} forget */
+  constructor(root, source, dialogs, close, forget) {
+    this.forget = forget
     this.root = root
     this.source = source
     this.dialogs = dialogs
@@ -74,7 +95,7 @@ export class Details {
     const { name, dialogs } = this
     const member = model.members.get(name)
     if (!member) {
-      fill(this.#state, name, () => [model.local && `${model.local} knows no member with this name.`])
+      fill(this.#state, name, () => [model.local && `${short(model.local)} knows no member with this name.`])
       for (const each of [this.#why, this.#stuck, this.#actions, this.#facts, this.#past])
         fill(each, null, () => [])
       return
@@ -83,18 +104,22 @@ export class Details {
     const link = model.links.get(name)
     const state = link ? `${member.status}, but it ${LINK[link]}` : member.status
     fill(this.#state, [member.status, state], () => [mark(member.status), state])
-    fill(this.#actions, [name, isLocal, model.leads], () => [
+    const isGone = member.status === 'dead' || member.status === 'left'
+    fill(this.#actions, [name, isLocal, isGone, model.leads], () => [
       isLocal && button('Edit tags', () => dialogs.tags()),
       !isLocal && button('Ping', () => this.#ping()),
-      !isLocal && button('Send a message', () => dialogs.send(name)),
-      !isLocal && model.leads && button('Hand over the lead', () => dialogs.transfer(name)),
+      !isLocal && isGone && button('Forget', () => this.forget([name])),
+      !isLocal && !isGone && button('Send a message', () => dialogs.send(name)),
+      !isLocal && !isGone && model.leads && button('Hand over the lead', () => dialogs.transfer(name)),
     ])
     const stuck = member.stuck_groups ?? []
     fill(this.#stuck, stuck, () => (stuck.length ? stuckWords(stuck).map((text) => h('p', {}, text)) : []))
     const rows = facts(member, isLocal)
-    fill(this.#facts, rows, () =>
-      rows.flatMap(([label = '', value = '']) => [h('dt', {}, label), h('dd', {}, value)]),
-    )
+    const labels = rows.map(([label]) => label)
+    fill(this.#facts, labels, () => labels.flatMap((label) => [h('dt', {}, label), h('dd')]))
+    // One by one, so that a running duration does not end the selection of another value.
+    for (const [index, element] of [...this.#facts.querySelectorAll('dd')].entries())
+      setText(element, rows[index]?.[1] ?? '')
     const past = model.entries.filter(({ names }) => names.includes(name)).slice(-MOST_EVENTS)
     fill(this.#past, [name, past.map(({ id }) => id)], () =>
       past.map((entry) =>

@@ -1,7 +1,8 @@
 // Everything that changes the cluster. Each action says what it will do before it is confirmed.
 
-import { button, h, setText } from './dom.js'
+import { button, h, setText, whileBusy } from './dom.js'
 import { tally } from './health.js'
+import { AnswerError } from './source.js'
 import { count, list, tagList } from './words.js'
 import { showWork } from './work.js'
 
@@ -31,21 +32,22 @@ export class Dialogs {
     const result = h('p', { role: 'status' })
     const submit = h('button', { class: 'primary', hidden: !confirm }, confirm)
     const close = button(confirm ? 'Cancel' : 'Close', () => this.dialog.close())
-    const send = async (/** @type {Event} */ event) => {
-      event.preventDefault()
-      submit.disabled = true
+    const send = async () => {
       setText(result, 'Working')
       const answer = await act().catch((error) => error)
-      submit.disabled = false
       if (typeof answer !== 'string' && !(answer instanceof Error)) return this.dialog.close()
       result.dataset.tone = answer instanceof Error ? 'bad' : 'good'
       setText(result, answer instanceof Error ? answer.message : answer)
       setText(close, 'Close')
     }
+    const submitted = (/** @type {Event} */ event) => {
+      event.preventDefault()
+      whileBusy(submit, send)
+    }
     const heading = h('h2', { id: 'dialog-title' }, title)
     const footer = h('footer', {}, close, submit)
     this.dialog.replaceChildren(
-      h('form', { submit: send }, heading, h('p', {}, explanation), ...fields, result, footer),
+      h('form', { submit: submitted }, heading, h('p', {}, explanation), ...fields, result, footer),
     )
     if (!this.dialog.open) this.dialog.showModal()
   }
@@ -100,6 +102,22 @@ export class Dialogs {
   transfer(name) {
     const effect = `${this.model.local} stops leading, and ${name} takes over.`
     this.#ask('Hand over the lead', effect, `Let ${name} lead`, () => this.source.actions.transfer(name))
+  }
+
+  /** @param {string[]} names of dead members, or of members that left @param {() => unknown} done */
+  forget(names, done) {
+    const effect = `All members will remove ${list(names, 5)} from their tables. A member that starts again joins as usual.`
+    this.#ask('Forget', effect, `Forget ${count(names.length, 'member')}`, async () => {
+      const failures = []
+      for (const name of names) {
+        const answer = await this.source.actions.forget(name).catch((error) => error)
+        // 404: it is forgotten already.
+        if (answer instanceof Error && !(answer instanceof AnswerError && answer.status === 404))
+          failures.push(answer)
+      }
+      await done()
+      if (failures[0]) throw new Error(`${failures.length} of ${names.length} failed. ${failures[0].message}`)
+    })
   }
 
   tags() {

@@ -1,5 +1,24 @@
 // Creates and changes elements. Text is always text: nothing here parses HTML.
 
+/** Characters that reorder or break the text behind them. */
+const CONTROLS = /[\u2028-\u202e\u2066-\u2069]/g
+const RIGHT_TO_LEFT =
+  '[\\u0590-\\u08ff\\u200f\\ufb1d-\\ufdff\\ufe70-\\ufefc\\u{10800}-\\u{10fff}\\u{1e800}-\\u{1efff}]'
+const PHRASE = new RegExp(`(${RIGHT_TO_LEFT}(?:[ \\u200c\\u200d]*${RIGHT_TO_LEFT})*)`, 'u')
+
+/** Replaces controls of the writing direction with their escapes. @type {(text: string) => string} */
+export const visible = (text) => text.replace(CONTROLS, (each) => `\\u${each.charCodeAt(0).toString(16)}`)
+
+/** Isolates right-to-left phrases, which would swap places with their neighbours. @type {(child: Child) => Node | string} */
+function isolated(child) {
+  if (typeof child !== 'string') return child || ''
+  const parts = visible(child).split(PHRASE)
+  if (parts.length === 1) return parts.join('')
+  const span = document.createElement('span')
+  span.append(...parts.map((part, index) => (index % 2 ? h('bdi', {}, new Text(part)) : part)))
+  return span
+}
+
 /**
  * Creates an element. Functions become event listeners; false and undefined leave an attribute out.
  * @template {keyof HTMLElementTagNameMap} Tag
@@ -14,7 +33,7 @@ export function h(tag, attributes = {}, ...children) {
     else if (value !== undefined && value !== false)
       element.setAttribute(name, value === true ? '' : `${value}`)
   }
-  element.append(...children.map((child) => child || ''))
+  element.append(...children.map(isolated))
   return element
 }
 
@@ -27,7 +46,34 @@ export function byId(id) {
 
 /** Sets a text, if it is another one. An unchanged text costs no layout. @type {(element: Element, text: string) => void} */
 export function setText(element, text) {
-  if (element.textContent !== text) element.textContent = text
+  if (element.textContent !== visible(text)) element.replaceChildren(isolated(text))
+}
+
+/**
+ * Runs `change`. If that takes the focus from an element in `root`, the focus returns to the element,
+ * or else goes to the button with the same text, or to the one in its place.
+ * @type {(root: Element, change: () => void) => void}
+ */
+export function keepFocus(root, change) {
+  const before = document.activeElement
+  if (!(before instanceof HTMLElement && root.contains(before))) return change()
+  const buttons = () => [...root.querySelectorAll('button')]
+  const index = buttons().indexOf(/** @type {HTMLButtonElement} */ (before))
+  change()
+  if (document.activeElement === before) return
+  const now = buttons()
+  const twin = now.find(({ textContent }) => textContent === before.textContent)
+  const next = before.isConnected ? before : (twin ?? now[index] ?? now.at(-1))
+  next?.focus({ preventScroll: true })
+}
+
+/** Disables a button while `work` runs. It keeps the focus, which `disabled` would take. @type {(button: HTMLElement, work: () => Promise<void>) => Promise<void>} */
+export async function whileBusy(button, work) {
+  if (button.ariaDisabled) return
+  button.ariaDisabled = 'true'
+  await work().finally(() => {
+    button.ariaDisabled = null
+  })
 }
 
 /** @type {WeakMap<Element, string>} */
@@ -41,7 +87,7 @@ export function fill(element, value, make) {
   const key = JSON.stringify(value)
   if (contents.get(element) === key) return
   contents.set(element, key)
-  element.replaceChildren(...make().map((child) => child || ''))
+  keepFocus(element, () => element.replaceChildren(...make().map(isolated)))
 }
 
 /** @type {(text: string, click: () => void, className?: string) => HTMLButtonElement} */

@@ -39,7 +39,7 @@ export function problems(model) {
   const named = (/** @type {Status} */ status) =>
     others.filter((each) => each.status === status).map(({ name }) => name)
   const dead = named('dead')
-  if (dead.length === 1) add('bad', `${dead[0]} is dead`, '', 'dead')
+  if (dead.length === 1) add('bad', `${list(dead)} is dead`, '', 'dead')
   else if (dead.length)
     add('bad', `${dead.length} of ${members.size} members are dead`, list(dead, 4), 'dead')
   const silent = named('suspected')
@@ -72,5 +72,5 @@ export function wellness(model) {
   const { alive } = tally(model)
   if (alive > 1) return { tone: 'good', title: `All ${alive} members are healthy`, detail: '' }
   const detail = 'No other member has joined yet. If some should have, check initial_hosts and the log.'
-  return { tone: 'quiet', title: `${model.local} is alone`, detail }
+  return { tone: 'quiet', title: `${list([model.local])} is alone`, detail }
 }

@@ -1,21 +1,36 @@
 // The list of members. Each member keeps its row, and only what changed is written.
 
-import { fill, h, mark, setText } from './dom.js'
-import { datacenter, duration, list, NO_DATACENTER, roundTrip, tagList, time } from './words.js'
+import { fill, h, keepFocus, mark, setText } from './dom.js'
+import { byName, groupOf } from './grouping.js'
+import { datacenter, duration, list, NO_DATACENTER, role, roundTrip, tagList, time, uptime } from './words.js'
 
 const COLUMNS = {
   name: 'Member',
   status: 'Status',
   role: 'Role',
   ping: 'Round trip',
+  uptime: 'Uptime',
   address: 'Address',
-  tags: 'Tags',
+  tags: 'Program and tags',
 }
-/** Key of the group of suspected and dead members, before all datacenters. */
-const ATTENTION = -1
-const byName = new Intl.Collator('en', { numeric: true }).compare
+/** Key of the group of members in trouble. It sorts before all titles. */
+const ATTENTION = ''
 /** @type {Record<string, number>} */
 const STEPS = { ArrowDown: 1, ArrowUp: -1, PageDown: 10, PageUp: -10, Home: -1e6, End: 1e6 }
+
+/** @type {(member: Member, model: Model) => boolean} */
+const isFailing = ({ name, status }, { links }) =>
+  status === 'suspected' || status === 'dead' || links.has(name)
+
+/** Writes the cells that change with time. @type {(row: Row, member: Member, model: Model) => void} */
+function writeTimes({ cells }, member, model) {
+  const { name, status, stuck_groups: stuck } = member
+  const since = isFailing(member, model) && model.since.get(name)
+  const lasted = since ? ` for ${duration(time.now() - since)}` : ''
+  const link = model.links.has(name) ? ', one way' : ''
+  setText(cells.status, status + lasted + link + (stuck?.length ? ', does not read' : ''))
+  setText(cells.uptime, uptime(member))
+}
 
 export class MemberList {
   /** @type {Map<string, Row>} */
@@ -24,11 +39,15 @@ export class MemberList {
   #groups = []
   /** The row that the Tab key reaches. @type {HTMLElement | undefined} */
   #current
+  /** The grouping of the rows. */
+  by = 'none'
 
   /** @param {HTMLElement} root @param {Open} open */
   constructor(root, open) {
     this.root = root
-    const headers = Object.values(COLUMNS).map((name) => h('span', { role: 'columnheader' }, name))
+    const headers = Object.entries(COLUMNS).map(([key, name]) =>
+      h('span', { role: 'columnheader', class: key }, name),
+    )
     root.append(h('div', { role: 'row', class: 'head' }, ...headers))
     root.addEventListener('click', ({ target }) => {
       const row = /** @type {HTMLElement} */ (target).closest('.row')
@@ -60,6 +79,25 @@ export class MemberList {
    * @param {Model} model @param {Iterable<string>} names @param {(member: Member) => boolean} matches
    */
   update(model, names, matches) {
+    const hadFocus = this.#current === document.activeElement
+    const place = hadFocus && this.#current ? this.shown.indexOf(this.#current) : 0
+    keepFocus(this.root, () => this.#update(model, names, matches))
+    if (this.#current?.isConnected && !this.#current.hidden) return
+    const { shown } = this
+    this.#reach(shown[place] ?? shown.at(-1))
+    if (hadFocus) this.focus('')
+  }
+
+  /** @param {Model} model */
+  tick(model) {
+    for (const row of this.#rows.values()) {
+      const member = model.members.get(row.name)
+      if (member && !row.element.hidden) writeTimes(row, member, model)
+    }
+  }
+
+  /** @param {Model} model @param {Iterable<string>} names @param {(member: Member) => boolean} matches */
+  #update(model, names, matches) {
     for (const name of names) {
       const member = model.members.get(name)
       const row = this.#rows.get(name) ?? (member && this.#create(name))
@@ -72,23 +110,22 @@ export class MemberList {
         this.#rows.delete(name)
       }
     }
-    const hasDatacenters = this.#groups.some(({ key }) => key !== ATTENTION && key !== NO_DATACENTER)
+    for (const { element, rows } of this.#groups) if (!rows.length) element.remove()
+    this.#groups = this.#groups.filter(({ rows }) => rows.length)
     for (const { key, element, title, rows } of this.#groups) {
       const shown = rows.filter((row) => !row.element.hidden).length
-      const name = key === ATTENTION ? 'Needs attention' : hasDatacenters ? datacenter(key) : 'Members'
-      if (title.textContent === `${name} · ${shown}`) continue
-      title.textContent = `${name} · ${shown}`
+      setText(title, `${key || 'Needs attention'} · ${shown}`)
       element.hidden = !shown
       // An estimate for the scroll bar, until the group is drawn.
       element.style.containIntrinsicBlockSize = `auto ${2 * shown}rem`
     }
-    if (!this.#current?.isConnected || this.#current.hidden) this.#reach(this.shown[0])
   }
 
-  /** @param {string} name */
+  /** Focuses a member's row, or another one if that is not shown. @param {string} name */
   focus(name) {
     const row = this.#rows.get(name)?.element
-    if (row && !row.hidden) this.#reach(row)?.focus()
+    const target = this.#reach(row && !row.hidden ? row : this.#current) ?? this.root
+    target.focus()
   }
 
   /** Marks the member whose details are open. @param {string} name */
@@ -118,14 +155,11 @@ export class MemberList {
 
   /** @param {Row} row @param {Member} member @param {Model} model */
   #write(row, member, model) {
-    const { name, status, rank, datacenter: number } = member
+    const { name, status, rank, address, about, datacenter: number } = member
     const { cells, element } = row
-    const link = model.links.has(name) ? ', one way' : ''
-    const hasChanged = status === 'suspected' || status === 'dead' || link !== ''
     const stuck = member.stuck_groups ?? []
-    const isTroubled = hasChanged || stuck.length > 0
-    this.#place(row, isTroubled ? ATTENTION : number)
-    const since = hasChanged && model.since.get(name)
+    const isTroubled = isFailing(member, model) || stuck.length > 0
+    this.#place(row, isTroubled ? ATTENTION : groupOf(this.by, member))
     const isLocal = name === model.local
     if (element.dataset.status !== status) element.dataset.status = status
     if (element.dataset.rank !== rank) element.dataset.rank = rank
@@ -134,18 +168,19 @@ export class MemberList {
       h('b', {}, name),
       isLocal && h('small', {}, 'this node'),
     ])
-    const lasted = since ? ` for ${duration(time.now() - since)}` : ''
-    setText(cells.status, status + link + lasted + (stuck.length ? ', does not read' : ''))
-    setText(cells.role, rank === 'leader' ? rank : member.is_lighthouse ? 'voter' : '')
+    writeTimes(row, member, model)
+    setText(cells.role, role(member))
     setText(cells.ping, isLocal ? '' : roundTrip(member.ping_millis))
-    setText(cells.address, member.address)
+    // A member without a name has its address as its name.
+    setText(cells.address, name === address && about ? `${about.host}, pid ${about.pid}` : address)
     const tags = tagList(member.tags)
+    if (about?.program) tags.unshift(about.program)
     if (isTroubled && number !== NO_DATACENTER) tags.unshift(datacenter(number))
     if (stuck.length) tags.unshift(`not read: ${list(stuck)}`)
     fill(cells.tags, tags, () => tags.map((tag) => h('span', {}, tag)))
   }
 
-  /** Puts a row into its place in its group. @param {Row} row @param {number} key */
+  /** Puts a row into its place in its group. @param {Row} row @param {string} key */
   #place(row, key) {
     if (row.group?.key === key) return
     this.#take(row)
@@ -157,7 +192,7 @@ export class MemberList {
     row.group = group
   }
 
-  /** @param {number} key */
+  /** @param {string} key */
   #createGroup(key) {
     const title = h('span', { role: 'rowheader' })
     const element = h(
@@ -165,12 +200,11 @@ export class MemberList {
       { role: 'rowgroup', class: 'group' },
       h('div', { role: 'row', class: 'title' }, title),
     )
-    const next = this.#groups.find((each) => each.key > key)
+    const next = this.#groups.find((each) => byName(each.key, key) > 0)
     this.root.insertBefore(element, next?.element ?? null)
     /** @type {Group} */
     const group = { key, element, title, rows: [] }
-    this.#groups.push(group)
-    this.#groups.sort((a, b) => a.key - b.key)
+    this.#groups.splice(next ? this.#groups.indexOf(next) : this.#groups.length, 0, group)
     return group
   }
 

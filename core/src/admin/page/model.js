@@ -44,7 +44,8 @@ export class Model {
       if (this.heard.has(name)) continue
       this.#put(member)
       this.links.delete(name)
-      if (links[name]) this.links.set(name, links[name])
+      const link = Object.hasOwn(links, name) && links[name]
+      if (link) this.links.set(name, link)
     }
     this.local = local
     this.leads = leads
@@ -52,11 +53,23 @@ export class Model {
     if (leader?.name !== this.leader?.name) this.leader = leader && { name: leader.name, term: null, since }
   }
 
+  /** Adds to the timeline what has changed while no event stream was open. @param {Snapshot} snapshot */
+  catchUp({ local, members, leader, quorum }) {
+    if (!this.quorum) return
+    for (const node of members)
+      this.apply({ kind: 'status', node, status: node.status, previous: 'unknown', source: local })
+    this.apply({ kind: 'validity', validity: quorum })
+    if (leader?.name !== this.leader?.name)
+      this.#tell({ kind: 'leader', leader, term: 0, scope: null }, time.now())
+    this.heard.clear()
+  }
+
   /** @param {Member} member */
   #put(member) {
-    // Events do not have the groups.
-    const { groups, stuck_groups } = this.members.get(member.name) ?? {}
-    this.members.set(member.name, { groups, stuck_groups, ...member })
+    // Events have neither the groups nor the process.
+    const { groups, stuck_groups, about, generation } = this.members.get(member.name) ?? {}
+    const kept = { groups, stuck_groups, about: generation === member.generation ? about : null }
+    this.members.set(member.name, { ...kept, readAt: time.now(), ...member })
     this.changed.add(member.name)
   }
 

@@ -43,7 +43,8 @@ export function httpSource(base) {
   /** @type {(path: string, options?: RequestInit) => Promise<Response>} */
   async function ask(path, options = {}) {
     const token = sessionStorage.getItem(TOKEN)
-    const headers = new Headers(token ? { Authorization: `Bearer ${token}` } : {})
+    // Behind a proxy, the endpoint recognises its own page by this header.
+    const headers = { 'X-Requested-With': 'seafoam', ...(token && { Authorization: `Bearer ${token}` }) }
     const answer = await fetch(base + path, { cache: 'no-store', headers, ...options })
     if (answer.ok) return answer
     if (answer.status === 401)
@@ -70,8 +71,9 @@ export function httpSource(base) {
         await Promise.all(['members', 'leader', 'quorum'].map((each) => json(each)))
       // A member can have the name of a property that each object has.
       const stuck = new Map(Object.entries(stuck_groups))
+      const sets = Object.keys(groups).map((name) => ({ name, names: new Set(groups[name]) }))
       for (const member of members) {
-        member.groups = Object.keys(groups).filter((name) => groups[name].includes(member.name))
+        member.groups = sets.filter(({ names }) => names.has(member.name)).map(({ name }) => name)
         member.stuck_groups = stuck.get(member.name) ?? []
       }
       return { local, members, links, leader, since, leads, quorum }
@@ -102,6 +104,7 @@ export function httpSource(base) {
     actions: {
       ping: (name) => post(`${path(name)}/ping`),
       send: (name, text) => post(`${path(name)}/send`, text),
+      forget: (name) => post(`${path(name)}/forget`),
       broadcast: (text) => post('broadcast?receipt=5', text),
       resign: () => post('leader/resign'),
       transfer: (name) => post(`leader/transfer?to=${encodeURIComponent(name)}`),

@@ -1,8 +1,8 @@
 // The top of the page: is everything well, who leads, and is there a quorum?
 
-import { button, byId, fill, h, mark } from './dom.js'
+import { button, byId, fill, h, mark, setText } from './dom.js'
 import { problems, wellness } from './health.js'
-import { clock, count, duration, time } from './words.js'
+import { clock, count, duration, short, time } from './words.js'
 
 /**
  * Returns what interrupts the data, or null if the page is live. `seenAt` is the time of the data.
@@ -30,18 +30,19 @@ function writeFacts(element, { leader, quorum }, open) {
   if (!quorum) return
   const { state, seen, needed, missing } = quorum
   const at = leader?.since
-  const since = at ? `since ${clock(at).slice(0, -3)} (${duration(time.now() - at)})` : ''
-  const link = (/** @type {string} */ name) => button(name, () => open(name), 'link')
-  fill(element, [leader?.name, since, quorum], () => {
+  const link = (/** @type {string} */ name) => button(short(name), () => open(name), 'link')
+  fill(element, [leader?.name, quorum], () => {
     if (state === 'fallback') return [fact('Leader', 'none'), fact('Quorum', 'not used', 'no voters')]
     const absent = missing.flatMap((name, index) => [index ? ', ' : 'missing: ', link(name)])
     const marks = [...seen.map(() => mark('alive')), ...missing.map(() => mark('dead'))]
     const voters = `${seen.length} of ${count(marks.length, 'voter')}`
     return [
-      fact('Leader', leader ? link(leader.name) : 'nobody', since),
+      fact('Leader', leader ? link(leader.name) : 'nobody', h('span', { id: 'tenure' })),
       fact('Quorum', voters, ...marks, ...(absent.length ? absent : [`${needed} needed`])),
     ]
   })
+  if (state === 'fallback') return
+  setText(byId('tenure'), at ? `since ${clock(at).slice(0, -3)} (${duration(time.now() - at)})` : '')
 }
 
 /**

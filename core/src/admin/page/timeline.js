@@ -1,14 +1,14 @@
 // The list of events, newest first.
 
-import { button, h, mark, setText } from './dom.js'
-import { clock, listParts, predicate } from './words.js'
+import { button, h, keepFocus, mark, setText, visible } from './dom.js'
+import { clock, listParts, predicate, short } from './words.js'
 
 /** @type {(entry: Entry, open: Open) => HTMLElement} */
 function line(entry, open) {
   const names = listParts(entry.names).map((part) =>
-    entry.names.includes(part) ? button(part, () => open(part), 'link') : part,
+    entry.names.includes(part) ? button(short(part), () => open(part), 'link') : part,
   )
-  const payload = entry.payload !== undefined && h('q', {}, entry.payload)
+  const payload = entry.payload !== undefined && h('q', { dir: 'auto' }, new Text(visible(entry.payload)))
   return h(
     'li',
     {},
@@ -34,12 +34,14 @@ export function writeTimeline(root, pause, entries, open) {
   if (isPaused) return
   newest = Math.max(0, ...entries.map(({ id }) => id))
   const next = new Map(entries.map((entry) => [entry, lines.get(entry) ?? line(entry, open)]))
-  for (const [entry, element] of lines) if (!next.has(entry)) element.remove()
+  keepFocus(root, () => {
+    for (const [entry, element] of lines) if (!next.has(entry)) element.remove()
+    // From the end, so that a line that is in its place is not touched.
+    let below = null
+    for (const element of next.values()) {
+      if (!element.isConnected || element.nextSibling !== below) root.insertBefore(element, below)
+      below = element
+    }
+  })
   lines = next
-  // From the end, so that a line that is in its place is not touched.
-  let below = null
-  for (const element of lines.values()) {
-    if (!element.isConnected || element.nextSibling !== below) root.insertBefore(element, below)
-    below = element
-  }
 }

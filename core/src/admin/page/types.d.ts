@@ -26,6 +26,20 @@ interface Member {
   groups?: string[] | undefined
   /** Groups from which its program does not read. Events do not have them. */
   stuck_groups?: string[] | undefined
+  /** Its process. Events do not have it, and nodes of earlier versions send none. */
+  about?: About | null | undefined
+  /** When the page received this state. */
+  readAt?: number
+}
+
+interface About {
+  program: string
+  language: string
+  /** Version of seafoam. */
+  version: string
+  host: string
+  pid: number
+  started_millis: number
 }
 
 interface Why {
@@ -136,6 +150,7 @@ interface Source {
 interface Actions {
   ping(name: string): Promise<{ millis: number }>
   send(name: string, text: string): Promise<unknown>
+  forget(name: string): Promise<unknown>
   /** Waits some seconds for the confirmations of the members. */
   broadcast(text: string): Promise<Receipt>
   resign(): Promise<unknown>
@@ -194,17 +209,21 @@ interface Leader {
 
 /** Which members are shown. The address of the page keeps it. */
 interface Filter {
-  /** Words that must all occur in name, address or tags. */
+  /** Words that must all occur in a member's name, address, status, tags or process. */
   search: string
   status: Status | ''
-  datacenter: number | null
+  /** The grouping. Empty: the usual one. */
+  by: string
+  /** Title of the only group that is shown. */
+  group: string
   /** The member whose details are open. */
   member: string
 }
 
 type Connectivity =
   | { state: 'connecting' }
-  | { state: 'live' }
+  /** `isPolling`: other tabs have the event streams. */
+  | { state: 'live'; isPolling?: true }
   /**
    * `reconnecting`: the page tries again at `retryAt`. `no token`: the endpoint wants another token. `refused`: a
    * new attempt does not change the answer.
@@ -225,7 +244,7 @@ interface Listener {
   connectivity(connectivity: Connectivity): void
   /** A snapshot is about to be requested. */
   begin(): void
-  snapshot(snapshot: Snapshot): void
+  snapshot(snapshot: Snapshot, hasStream: boolean): void
   event(event: ClusterEvent): void
 }
 
@@ -233,19 +252,19 @@ interface Listener {
 interface Row {
   name: string
   element: HTMLElement
-  cells: Record<'name' | 'status' | 'role' | 'ping' | 'address' | 'tags', HTMLElement>
+  cells: Record<'name' | 'status' | 'role' | 'ping' | 'uptime' | 'address' | 'tags', HTMLElement>
   group?: Group
 }
 
-/** The rows of a datacenter. */
+/** The rows of a group of members. */
 interface Group {
-  key: number
+  key: string
   element: HTMLElement
   title: HTMLElement
   rows: Row[]
 }
 
-/** The tile of a datacenter. */
+/** The tile of a group of members. */
 interface Tile {
   element: HTMLElement
   state: HTMLElement

@@ -23,8 +23,11 @@ export function listParts(names, most = 3) {
   return rest ? [...parts, ` and ${count(rest, 'other')}`] : parts
 }
 
+/** Cuts the middle out of a long name. @type {(name: string) => string} */
+export const short = (name) => name.replace(/^(.{28}).{4,}(.{16})$/su, '$1…$2')
+
 /** @type {(names: string[], most?: number) => string} */
-export const list = (names, most) => listParts(names, most).join('')
+export const list = (names, most) => listParts(names, most).map(short).join('')
 
 /** Returns a duration in its largest unit. @type {(millis: number) => string} */
 export function duration(millis) {
@@ -61,6 +64,18 @@ export const tagList = (tags) =>
   Object.entries(tags)
     .map(([name, value]) => (value ? `${name}=${value}` : name))
     .sort()
+
+/** @type {(member: Member) => string} */
+export const role = ({ rank, is_lighthouse }) => (rank === 'leader' ? rank : is_lighthouse ? 'voter' : '')
+
+/** Returns the start of a member's process, or 0 if it is not known. @type {(member: Member) => number} */
+export const started = ({ about, generation }) => about?.started_millis ?? generation
+
+/** Returns an empty text for a member that does not run. @type {(member: Member) => string} */
+export function uptime(member) {
+  const runs = member.status === 'alive' || member.status === 'suspected'
+  return runs && started(member) ? duration(time.now() - started(member)) : ''
+}
 
 export const LINK = {
   inbound: 'does not receive the packets of this node, although its own arrive here',

@@ -1,16 +1,15 @@
 // Who works on which keys and jobs. The node asks other members for this, so it loads on demand.
 
-import { button, h } from './dom.js'
+import { button, h, whileBusy } from './dom.js'
 import { count, duration, list } from './words.js'
 
 /** Opens the view and loads it. @type {(dialog: HTMLDialogElement, source: Source) => void} */
 export function showWork(dialog, source) {
   const content = h('div', { id: 'work', tabindex: 0 }, 'Asking the members')
-  const load = async () => {
-    refresh.disabled = true
-    content.replaceChildren(...(await source.work().then(parts, (error) => [problem(error.message)])))
-    refresh.disabled = false
-  }
+  const load = () =>
+    whileBusy(refresh, async () => {
+      content.replaceChildren(...(await source.work().then(parts, (error) => [problem(error.message)])))
+    })
   const refresh = button('Refresh', load)
   const close = button('Close', () => dialog.close())
   dialog.replaceChildren(h('h2', { id: 'dialog-title' }, 'Work'), content, h('footer', {}, close, refresh))

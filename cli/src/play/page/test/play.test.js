@@ -80,7 +80,7 @@ test('a killed node turns dead, the story says how fast, and a click says why', 
   await headline('All 7 members are healthy')
 })
 
-test('the page shows what another node knows, also if its own is killed', { skip }, async () => {
+test('the page shows what another node knows, even if its own is killed', { skip }, async () => {
   await viewpoint().selectOption('n4')
   await page.locator('.row[data-name=n4]', { hasText: 'this node' }).waitFor()
   assert.match(page.url(), /from\/n4/)
@@ -114,6 +114,7 @@ test('everything works by keyboard', { skip }, async () => {
   assert.equal(await page.evaluate(() => document.activeElement?.textContent), 'Kill')
   await page.keyboard.press('Enter')
   await headline('n6 is dead')
+  assert.equal(await page.evaluate(() => document.activeElement?.textContent), 'Start')
 })
 
 test('a replay repeats everything at the same times', { skip }, async () => {
@@ -121,7 +122,7 @@ test('a replay repeats everything at the same times', { skip }, async () => {
   await press('Pause')
   await node('n5: paused').waitFor()
   await press('Resume')
-  await story().getByText('n5 goes on').waitFor()
+  await story().getByText('n5 resumes').waitFor()
   const times = (/** @type {Frame} */ { deeds }) => deeds.map((deed) => [deed.at, deed.do, deed.suspected])
   const before = times(await frame())
   await press('Replay')
@@ -137,8 +138,8 @@ test('a hundred nodes fit a phone, and the time can stand still', { skip }, asyn
   await press('Start')
   await headline('All 100 members are healthy')
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= 360))
-  await press('Stop the time')
-  await page.getByRole('button', { name: 'Let the time pass' }).waitFor()
+  await press('Stop the clock')
+  await page.getByRole('button', { name: 'Start the clock' }).waitFor()
   const { now } = await frame()
   await press('+0.1 s')
   assert.equal((await frame()).now, now + 100)

@@ -217,12 +217,97 @@ test('the view of work loads on demand and keeps keys as text', { skip }, async 
   assert.deepEqual([requests, faults], [1, []])
 })
 
-test('a member whose program hangs is marked, with advice', { skip: skip || isReal }, async (t) => {
-  const mock = await startMock('--members', '6')
+/**
+ * Starts a mock for one test, and returns a function that changes its cluster.
+ * @type {(t: import('node:test').TestContext, ...options: string[]) => Promise<(action: string, name: string) => Promise<unknown>>}
+ */
+async function ownMock(t, ...options) {
+  const mock = await startMock(...options)
   t.after(mock.stop)
-  endpoint = { ...endpoint, url: mock.url }
-  await fetch(`${mock.url}mock/hang?name=worker-1`, { method: 'POST' })
-  await open(mock.url, '')
+  endpoint = { ...endpoint, url: mock.url, token: '' }
+  return (action, name) => fetch(`${mock.url}mock/${action}?name=${name}`, { method: 'POST' })
+}
+
+const focused = () => page.evaluate(() => document.activeElement?.getAttribute('data-name'))
+
+test('the dead are found by search, and forgotten', { skip }, async () => {
+  await open()
+  await endpoint.kill()
+  await row(endpoint.victim).filter({ hasText: 'dead' }).waitFor()
+  await page.keyboard.press('/')
+  await page.keyboard.type(`${endpoint.victim} dead`)
+  await page.getByRole('button', { name: 'Forget 1 dead' }).click()
+  await page.getByRole('button', { name: 'Forget 1 member' }).click()
+  await row(endpoint.victim).waitFor({ state: 'detached' })
+  assert.equal((await ask(`members/${endpoint.victim}`)).status, 404)
+  assert.deepEqual(faults, [])
+})
+
+test('a large cluster shows its zones and versions', { skip: skip || isReal }, async (t) => {
+  await ownMock(t, '--members', '48', '--datacenters', '0')
+  await open()
+  const shown = page.locator('.row:not([hidden])')
+  await page.getByRole('button', { name: /^zone=eu-2/ }).click()
+  assert.equal(await shown.count(), 12)
+  await page.getByRole('button', { name: 'shop 2.15' }).click()
+  assert.equal(await shown.count(), 16)
+  await shown.first().click()
+  await page
+    .locator('#details dl', { hasText: /shop 2.15.*python.*host-\d+Process40\d\d.*Uptime3 d/ })
+    .waitFor()
+  assert.deepEqual(faults, [])
+})
+
+test('a row keeps the focus when its member dies, and its duration runs', {
+  skip: skip || isReal,
+}, async (t) => {
+  const change = await ownMock(t, '--members', '6')
+  await open()
+  await page.route('**/members', () => {}) // no snapshot redraws the row
+  await row('db-1').focus()
+  await page.keyboard.press('ArrowDown')
+  const name = (await focused()) ?? ''
+  await change('kill', name)
+  await row(name)
+    .getByText(/dead for [1-9]/)
+    .waitFor()
+  assert.equal(await focused(), name)
+})
+
+test('long names and other writing directions stay in their place', { skip: skip || isReal }, async (t) => {
+  await ownMock(t, '--members', '9', '--story', 'names')
+  await open()
+  await row('constructor').getByText('constructor=a\\u202eb').waitFor()
+  const lefts = await page
+    .locator('#verdict bdi')
+    .evaluateAll((all) => all.map((each) => each.getBoundingClientRect().left))
+  assert.deepEqual([lefts.length, lefts], [2, [...lefts].sort((a, b) => a - b)])
+  await page.setViewportSize({ width: 360, height: 640 })
+  const long = row('x'.repeat(253))
+  assert.ok(await long.locator('.status').evaluate((cell) => cell.clientWidth >= cell.scrollWidth))
+  await long.click()
+  await page.getByText('The process has ended.').waitFor()
+  for (const part of ['html', '#details'])
+    assert.ok(await page.locator(part).evaluate(({ scrollWidth }) => scrollWidth <= 360), part)
+  assert.deepEqual(faults, [])
+})
+
+test('more tabs work than a browser has connections', { skip: skip || isReal }, async (t) => {
+  const change = await ownMock(t, '--members', '4')
+  const tabs = []
+  while (tabs.length < 7) {
+    if (tabs.length) page = await page.context().newPage()
+    await open()
+    tabs.push(page)
+  }
+  await change('kill', 'db-3')
+  for (const tab of tabs) await tab.locator('#timeline li', { hasText: 'db-3 is dead' }).waitFor()
+})
+
+test('a member whose program hangs is marked, with advice', { skip: skip || isReal }, async (t) => {
+  const change = await ownMock(t, '--members', '6')
+  await change('hang', 'worker-1')
+  await open()
   await page.getByRole('heading', { name: 'worker-1 does not read from a group' }).waitFor()
   await row('worker-1').getByText('alive, does not read').waitFor()
   await row('worker-1').getByText('not read: chat and <img src=x>').waitFor()

@@ -26,6 +26,19 @@ def now_ms() -> int:
     return int(time.time() * 1000)
 
 
+def about(node: Json) -> Json:
+    """Return the process of a member. A third of them is upgraded already."""
+    number = int(node["ip"].rpartition(".")[2])
+    return {
+        "program": "shop 2.15" if number % 3 == 0 else "shop 2.14",
+        "language": "python 3.12",
+        "version": "0.1.0",
+        "host": f"host-{number}",
+        "pid": 4000 + number,
+        "started_millis": node["generation"],
+    }
+
+
 class Cluster:
     """Members, leader and quorum, as one node sees them."""
 
@@ -72,7 +85,7 @@ class Cluster:
                     "timestamp_millis": now_ms(),
                     "emit_counter": 0,
                     "status_source": f"{kind}-{counts[kind]}",
-                    "tags": {"role": kind, "version": f"2.{14 + index % 2}"},
+                    "tags": {"role": kind, "zone": f"eu-{index // 3 % 4 + 1}"},
                 }
             )
         return nodes
@@ -99,7 +112,7 @@ class Cluster:
         """Answer GET /members."""
         with self.lock:
             nodes = sorted(self.nodes.values(), key=lambda node: str(node["name"]))
-            members = [dict(node) for node in nodes]
+            members = [{**node, "about": about(node)} for node in nodes]
             groups = {"chat": [node["name"] for node in members if node["status"] == "alive"][:3]}
             return {
                 "local": self.local,
@@ -256,6 +269,11 @@ class Cluster:
             self.emit({"kind": "node", "node": dict(node)})
             return dict(node["tags"])
 
+    def forget(self, name: str) -> Json:
+        """Answer POST /members/NAME/forget."""
+        with self.lock:
+            return self.nodes.pop(name)
+
     def play(self, action: str, name: str) -> None:
         """Do one thing of a story, by its name."""
         steps: dict[str, Callable[[], object]] = {
@@ -308,6 +326,16 @@ def invalid(cluster: Cluster) -> None:
     cluster.elect(None)
 
 
+def odd_names(cluster: Cluster) -> None:
+    """Members have unusual names and tags, and the one with the longest name is dead."""
+    unusual = ("constructor", "__proto__", "שלום", "עולם", "x" * 253)
+    for old, name in zip(list(cluster.nodes)[VOTERS:], unusual, strict=False):
+        tags = {"constructor": "a\u202eb", "z": "last"}
+        cluster.nodes[name] = {**cluster.nodes.pop(old), "name": name, "tags": tags}
+    for name in unusual[2:]:
+        cluster.set_status(name, "dead")
+
+
 def busy(cluster: Cluster) -> None:
     """One change each second."""
     names = [name for name in cluster.nodes if name != cluster.local]
@@ -325,7 +353,7 @@ def demo(cluster: Cluster) -> None:
     cluster.set_status(names[16], "dead", "gone", ago_ms=47_000)
     time.sleep(4)
     cluster.receive(names[4], "cache: drop products/*")
-    cluster.change_tags({"version": "2.16"}, names[7])
+    cluster.change_tags({"canary": "yes"}, names[7])
     cluster.set_status(names[22], "suspected", "hung")
 
 
@@ -335,6 +363,7 @@ STORIES: dict[str, Callable[[Cluster], None]] = {
     "lost": lost,
     "invalid": invalid,
     "leaderless": lambda cluster: cluster.elect(None),
+    "names": odd_names,
     "busy": busy,
     "demo": demo,
 }

@@ -156,8 +156,10 @@ class Handler(BaseHTTPRequestHandler):
     def route(self, path: str, query: dict[str, str], body: bytes) -> Json | list[Json]:
         """Answer a request in JSON."""
         cluster, asked = self.cluster, f"{self.command} {path}"
-        if found := re.fullmatch(r"(GET|POST) /members/([^/]+)(?:/(ping|send))?", asked):
+        if found := re.fullmatch(r"(GET|POST) /members/([^/]+)(?:/(ping|send|forget))?", asked):
             member = cluster.member(unquote(found[2]))
+            if found[3] == "forget":
+                return cluster.forget(member["name"])
             if found[3] == "ping":
                 if member["status"] == "dead":
                     raise RefusedError(504, "timeout", f"{member['name']} did not answer in time")

@@ -85,6 +85,21 @@ test('one-way links are known after a reload, and newer events count', () => {
   assert.deepEqual([...model.links.keys()], [])
 })
 
+test('a member can have the name of a property of every object', () => {
+  const model = modelOf(['constructor', 'toString', '__proto__'].map((name) => member(name)))
+  assert.deepEqual([model.members.size, titles(model)], [3, []])
+})
+
+test('without a stream, the timeline has the differences between snapshots', () => {
+  const model = modelOf([member('a'), member('b')])
+  const next = snapshot([member('a'), member('b', { status: 'dead' }), member('c')], { leader: member('a') })
+  for (let poll = 0; poll < 2; poll++) {
+    model.catchUp(next)
+    model.replace(next)
+  }
+  assert.deepEqual(lines(model), ['b is dead', 'c joined', 'a leads now'])
+})
+
 test('the leader of another datacenter is not the leader of this node', () => {
   const model = modelOf([member('a', { datacenter: 1 }), member('b', { datacenter: 2 })])
   model.apply({ kind: 'leader', leader: member('b', { datacenter: 2, rank: 'leader' }), term: 9, scope: 2 })

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { tagChanges } from '../dialogs.js'
 import { matcher, readFilter, writeFilter } from '../filter.js'
+import { groupings, groupOf } from '../grouping.js'
+import { versions } from '../versions.js'
 import { explain, verdict } from '../why.js'
 import { count, describe, duration, list, predicate, roundTrip } from '../words.js'
 import { changed, member, quorum, why } from './samples.js'
@@ -114,12 +116,13 @@ test('the filter survives in the address of the page', () => {
   const filter = {
     search: 'role=db 10.0',
     status: /** @type {const} */ ('dead'),
-    datacenter: 0,
+    by: 'tag:zone',
+    group: 'zone=eu-1',
     member: 'a b&c',
   }
   assert.deepEqual(readFilter(writeFilter(filter)), filter)
   assert.equal(writeFilter(readFilter('')), '')
-  assert.deepEqual(readFilter('?status=ill&datacenter=x'), readFilter(''))
+  assert.deepEqual(readFilter('?status=ill&datacenter=x&by=constructor&group=a'), readFilter(''))
 })
 
 test('all words of a search must occur in name, address or tags', () => {
@@ -130,6 +133,44 @@ test('all words of a search must occur in name, address or tags', () => {
   assert.ok(shows('?datacenter=3&status=alive'))
   assert.ok(!shows('?datacenter=2'))
   assert.ok(!shows('?status=dead'))
+})
+
+test('a search combines status, tags and the process', () => {
+  const about = {
+    program: 'shop 2',
+    language: 'go',
+    version: '0.2.0',
+    host: 'rack7',
+    pid: 41,
+    started_millis: 1,
+  }
+  const all = [
+    member('a', { status: 'dead', tags: { zone: 'eu-1' } }),
+    member('b', { status: 'dead', tags: { zone: 'eu-2' }, about }),
+    member('deadline', { tags: { zone: 'eu-1' } }),
+  ]
+  const found = (/** @type {string} */ query) =>
+    all.filter(matcher(readFilter(query))).map(({ name }) => name)
+  assert.deepEqual(found('?q=eu-1 dead'), ['a'])
+  assert.deepEqual(found('?q=rack7 shop'), ['b'])
+  assert.deepEqual(found('?by=tag:zone&group=zone=eu-1'), ['a', 'deadline'])
+})
+
+test('members without datacenters are grouped by a tag that divides them', () => {
+  const all = Array.from({ length: 20 }, (_, n) =>
+    member(`m${n}`, { tags: { id: `${n}`, env: 'live', role: `r${n % 2}`, zone: `eu-${n % 3}` } }),
+  )
+  assert.equal(groupings(all).usual, 'tag:zone')
+  assert.equal(groupings(all.slice(0, 5)).usual, 'none')
+  assert.equal(groupings([...all, member('d', { datacenter: 1 })]).usual, 'datacenter')
+  assert.equal(groupOf('tag:constructor', member('a')), 'Without constructor')
+})
+
+test('versions are counted while those of running members differ', () => {
+  const of = (/** @type {string} */ version) => member('a', { tags: { version } })
+  assert.deepEqual(versions([of('1'), { ...of('0'), status: 'dead' }, member('b')]), [])
+  const [found] = versions([of('1'), of('2'), of('2')])
+  assert.equal(found?.counts.join(' '), 'version=2,2 version=1,1')
 })
 
 test('only touched tags are changed', () => {
