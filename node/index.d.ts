@@ -3,6 +3,7 @@
 
 // The types are hand-kept; test/parity.test.mjs holds them against include/seafoam-api.json.
 
+import type { Cluster, StartConfig } from './types/cluster.js'
 import type { ErrorCodeWord, LogLevelWord } from './types/words.js'
 
 export * from './types/cluster.js'
@@ -36,6 +37,20 @@ export declare class SeafoamError extends Error {
   /** Kind of the failure. All languages have the same codes. */
   readonly code: ErrorCodeWord
 }
+
+/**
+ * Returns the cluster of this process, and starts it at the first call. All libraries get the same
+ * cluster, by `import` and by `require`. Each worker thread has its own.
+ *
+ * `listenPort` is 9999-10030 by default. Later calls can repeat settings or leave them out.
+ * The node leaves when the process exits, unless a
+ * signal without a handler kills it. `close` ends the cluster for all of its users; the next call
+ * starts a new one, with the earlier settings if it gives none.
+ *
+ * @throws {SeafoamError} `invalid_config` if a setting contradicts those of the running cluster, and
+ * what `Cluster.start` throws.
+ */
+export declare function shared(config?: StartConfig): Promise<Cluster>
 
 /** Returns this machine's address, or null if it has only loopback addresses. */
 export declare function localIp(): string | null

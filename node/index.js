@@ -4,6 +4,7 @@ const native = require('./native.js')
 const { Cluster } = require('./lib/cluster.js')
 const { SeafoamError, run } = require('./lib/errors.js')
 const log = require('./lib/log.js')
+const { shared } = require('./lib/shared.js')
 const tables = require('./lib/tables.js')
 
 /** This machine's address, or null where there is none but loopback. */
@@ -24,6 +25,7 @@ function nowMillis() {
 module.exports = {
   Cluster,
   SeafoamError,
+  shared,
   generateKey,
   localIp,
   nowMillis,

@@ -5,6 +5,7 @@ import seafoam from './index.js'
 export const {
   Cluster,
   SeafoamError,
+  shared,
   generateKey,
   localIp,
   nowMillis,

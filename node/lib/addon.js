@@ -8,6 +8,10 @@ const { LAYOUT } = require('./layout.js')
 /** Returns the name of the package with the addon for a platform, such as `linux-x64-gnu`. */
 const packageOf = (platform) => `@seafoam/${platform}`
 
+const BUNDLES =
+  'If the program is bundled, mark seafoam as external and install it beside the bundle (esbuild: ' +
+  "--external:seafoam; webpack: externals: [/^seafoam/], externalsType: 'commonjs'; ncc: --external seafoam)."
+
 const fail = (text, cause) => {
   throw new Error(`seafoam: ${text}`, cause && { cause })
 }
@@ -15,14 +19,17 @@ const fail = (text, cause) => {
 /**
  * Loads the addon for a platform and checks that it belongs to this version.
  *
- * @param {(name: string) => object} from `require` of a module in the package's root
+ * @param {(name: string) => { native?: object, cause?: Error }} attempt loads a module, or returns the error
  * @param {string} platform
  */
-function load(from, platform) {
+function load(attempt, platform) {
   const names = [`./seafoam.${platform}.node`, packageOf(platform)]
   for (const name of names) {
-    const native = attempt(from, name)
-    if (native === null) continue
+    const { native, cause } = attempt(name)
+    if (cause !== undefined && !isMissing(cause, name)) {
+      fail(`cannot load the addon ${name}: ${cause.message}. ${BUNDLES}`, cause)
+    }
+    if (native === undefined) continue
     check(native, name)
     return native
   }
@@ -30,24 +37,23 @@ function load(from, platform) {
     `there is no addon for ${platform}. Both the package ${names[1]}@${version} and the file ` +
       `${names[0].slice(2)} are missing. From packed files, install both in one command: ` +
       `npm install seafoam-${version}.tgz seafoam-${platform}-${version}.tgz. From a registry, install without ` +
-      '--omit=optional, on the platform where it will run. In a checkout, run `npm --prefix node run build`.',
+      '--omit=optional, on the platform where it will run. In a checkout, run `npm --prefix node run build`. ' +
+      BUNDLES,
   )
 }
 
-/** Returns the module with this name, or null if it does not exist. */
-function attempt(from, name) {
-  try {
-    return from(name)
-  } catch (cause) {
-    // If the module exists but another module or a system library is missing, report that instead.
-    if (cause.code === 'MODULE_NOT_FOUND' && cause.message.includes(name)) return null
-    return fail(`cannot load the addon ${name}: ${cause.message}`, cause)
-  }
+/** Returns whether an error says that this module is missing, and not another module or a system library. */
+function isMissing(cause, name) {
+  // The errors of esbuild have no code.
+  const isNotFound = cause.code === 'MODULE_NOT_FOUND' || cause.message.startsWith('Module not found')
+  return isNotFound && cause.message.includes(name)
 }
 
 /** Rejects an addon of another build, because its data would be decoded incorrectly. */
 function check(native, name) {
   const of = (version, layout) => `version ${version}, layout ${layout}`
+  // Some bundlers replace the addon by the path of its file.
+  if (typeof native === 'string' || native.default) fail(`${name} was not loaded as an addon. ${BUNDLES}`)
   const found = native.identity?.()
   const wanted = of(version, LAYOUT)
   if (found !== undefined && of(found.version, found.layout) === wanted) return

@@ -3,6 +3,8 @@
 // Converts arguments of the program for the addon. Checks only their types, because the core checks
 // the ranges.
 
+const { isUint8Array } = require('node:util').types
+
 const { SeafoamError, refused } = require('./errors.js')
 
 /** Returns the name of a node that is given by its name, its address or a snapshot. */
@@ -12,10 +14,18 @@ function nodeName(value) {
   throw refused('node', value, 'a name, an address or a node')
 }
 
+/** Returns the names of several nodes. */
+function nodeNames(name, value) {
+  if (typeof value === 'string' || typeof value?.[Symbol.iterator] !== 'function') {
+    throw refused(name, value, 'an array of names, addresses or nodes')
+  }
+  return Array.from(value, nodeName)
+}
+
 /** Returns bytes unchanged, and text as UTF-8. */
 function bytes(name, value) {
   if (typeof value === 'string') return Buffer.from(value)
-  if (value instanceof Uint8Array) return value
+  if (isUint8Array(value)) return value // also one of another realm, as in node:vm and jsdom
   throw refused(name, value, 'a string, a Buffer or a Uint8Array')
 }
 
@@ -92,4 +102,17 @@ function options(value, keys) {
   return value
 }
 
-module.exports = { nodeName, bytes, text, texts, number, flag, callback, signal, word, map, options }
+module.exports = {
+  nodeName,
+  nodeNames,
+  bytes,
+  text,
+  texts,
+  number,
+  flag,
+  callback,
+  signal,
+  word,
+  map,
+  options,
+}

@@ -8,16 +8,19 @@ const { apply, fromText, row, toText } = require('./config.js')
 const { decodeNode, decodeNodes } = require('./decode.js')
 const { SeafoamError, refused, run, translate } = require('./errors.js')
 const { EventStream } = require('./events.js')
+const { Ending } = require('./exit.js')
 const { Group } = require('./group.js')
 const { Keyring } = require('./keyring.js')
 const { CallbackHandle, Listeners } = require('./listeners.js')
 const { roleOf, tenures } = require('./leadership.js')
 const { LogReader, receiver } = require('./log.js')
-const { loop, settle } = require('./loop.js')
+const { loop, rest, settle } = require('./loop.js')
 const { passAll } = require('./outbox.js')
-const { camel, configKeys, statNames, words } = require('./tables.js')
+const { camel, clusterKinds, configKeys, statNames, words } = require('./tables.js')
 
 const kinds = words('EventKind')
+/** The statuses that a node can change to. */
+const statuses = words('NodeStatus').filter((word) => word !== 'unknown')
 
 /** Key under which the benchmark and the tests find the addon's own object. */
 const NATIVE = Symbol.for('seafoam.native')
@@ -30,13 +33,12 @@ const RECEIPT_MILLIS = 5_000
 /** Event that `once` and `on` of `node:events` also listen for. A cluster never emits it. */
 const NEVER = 'error'
 
-/** Open clusters. This prevents the garbage collector from closing a cluster without references. */
-const open = new Set()
-
 /** Returns one or several words as an array. */
 function listed(words) {
   return typeof words === 'string' ? [words] : Array.from(words)
 }
+
+native.setLanguage(`node ${process.versions.node}`)
 
 class Cluster {
   #native
@@ -45,6 +47,7 @@ class Cluster {
   #log
   /** Subscription that `ref()` reads to keep the process alive, or null. */
   #stay = null
+  #ending
 
   /** Only for `Cluster.start`. */
   constructor(handle, listeners, log) {
@@ -58,7 +61,7 @@ class Cluster {
     // that.
     markAsUncloneable?.(this)
     Object.defineProperty(this, NATIVE, { value: handle })
-    open.add(this)
+    this.#ending = new Ending(this, handle, listeners)
   }
 
   static async start(config = {}, options) {
@@ -80,6 +83,7 @@ class Cluster {
     } catch (error) {
       log?.close()
       listeners.abandon()
+      rest()
       throw error
     }
   }
@@ -92,13 +96,21 @@ class Cluster {
     const valid = args.flag('valid', all.valid ?? false)
     const timeout = args.number('timeoutMillis', all.timeoutMillis ?? READY_MILLIS)
     const signal = args.signal(all.signal)
-    await this.#settle(this.ready, (handle) => handle.ready(least, valid, timeout), signal)
+    if (all.minMembers != null || valid) {
+      await this.#settle(this.ready, (handle) => handle.ready(least, valid, timeout), signal)
+      return
+    }
+    // In version 0.1.0 this form never timed out, so programs do not expect that error.
+    await this.#settle(this.ready, (handle) => handle.settled(timeout), signal).catch((error) => {
+      if (error?.code !== 'timeout' || signal?.aborted) throw error
+    })
   }
 
   async leave(options) {
     passAll()
     const { timeoutMillis, signal } = args.options(options, ['timeoutMillis', 'signal'])
     const timeout = args.number('timeoutMillis', timeoutMillis ?? LEAVE_MILLIS)
+    this.#ending.isExpected = true
     await this.#settle(this.leave, (handle) => handle.leave(timeout), args.signal(signal))
   }
 
@@ -108,7 +120,8 @@ class Cluster {
     await this.#listeners.finish()
     this.#log?.close()
     this.#log = null
-    open.delete(this)
+    this.#ending.forget()
+    rest()
   }
 
   async [Symbol.asyncDispose]() {
@@ -133,6 +146,7 @@ class Cluster {
   unref() {
     this.#stay?.return()
     this.#stay = null
+    this.#ending.isExpected = true
     return this
   }
 
@@ -174,6 +188,11 @@ class Cluster {
   removeNode(node) {
     const name = args.nodeName(node)
     return decodeNode(this.#run(this.removeNode, (handle) => handle.removeNode(name)))
+  }
+
+  forget(node) {
+    const name = args.nodeName(node)
+    return decodeNode(this.#run(this.forget, (handle) => handle.forget(name)))
   }
 
   async pingNode(node, options) {
@@ -260,12 +279,14 @@ class Cluster {
 
   group(name, options) {
     const text = args.text('name', name)
-    const { sharesState } = args.options(options, ['sharesState'])
-    const shares = args.flag('sharesState', sharesState ?? false)
-    return new Group(
-      text,
-      this.#run(this.group, (handle) => handle.group(text, shares)),
-    )
+    const given = args.options(options, ['sharesState', 'reads'])
+    const shares = args.flag('sharesState', given.sharesState ?? false)
+    const reads = args.flag('reads', given.reads ?? true)
+    if (shares && !reads) throw refused('sharesState', shares, 'false in a group with reads = false')
+    const join = (handle) => (reads ? handle.group(text, shares) : handle.groupForSending(text))
+    const group = new Group(text, this.#run(this.group, join))
+    this.#ending.addGroup(group)
+    return group
   }
 
   setLogger(logger) {
@@ -315,7 +336,7 @@ class Cluster {
 
   off(type, callback) {
     args.callback(callback)
-    if (type !== NEVER) this.#listeners.removeLast(kindOf(type), callback)
+    if (type !== NEVER) this.#listeners.removeLast(typeOf(type), callback)
     return this
   }
 
@@ -413,7 +434,7 @@ class Cluster {
 
   #listen(from, type, callback, once) {
     args.callback(callback)
-    if (type !== NEVER) this.#install(from, { type: kindOf(type), callback, call: callback, once })
+    if (type !== NEVER) this.#install(from, { type: typeOf(type), callback, call: callback, once })
     return this
   }
 
@@ -459,8 +480,10 @@ function reading(handle, logger, from) {
 
 /** Adds the missing fields to an entry of `Listeners`. */
 function completed(entry) {
-  const { type = null, kinds = type === null ? null : new Set([type]) } = entry
-  return { callback: null, once: false, removed: false, ...entry, type, kinds }
+  const { type = null } = entry
+  const status = statuses.includes(type) ? type : null
+  const { kinds = type === null ? null : new Set([status === null ? type : 'status']) } = entry
+  return { callback: null, once: false, removed: false, ...entry, type, status, kinds }
 }
 
 /**
@@ -473,7 +496,7 @@ function entriesOf(on) {
   return Object.entries(on)
     .filter(([, callback]) => callback !== undefined && callback !== null)
     .map(([type, callback]) =>
-      completed({ type: kindOf(type), callback: args.callback(callback), call: callback }),
+      completed({ type: typeOf(type), callback: args.callback(callback), call: callback }),
     )
 }
 
@@ -485,11 +508,19 @@ const jobName = (job) => (job === undefined ? undefined : args.text('job', job))
 /** Returns the job of a call that has no other option. */
 const onlyJob = (options) => jobName(args.options(options, ['job']).job)
 
-function kindOf(type) {
-  const kind = typeof type === 'number' ? kinds[type] : type
-  if (kinds.includes(kind) && kind !== undefined) return kind
-  const known = kinds.filter((kind) => kind !== undefined).join(', ')
-  throw new SeafoamError('invalid_config', `${JSON.stringify(type)} is not an event; the events are ${known}`)
+/** Returns the word for a type of event, which must be one of `accepted`. */
+function wordOf(type, accepted) {
+  const word = typeof type === 'number' ? kinds[type] : type
+  if (accepted.includes(word)) return word
+  const ofGroup = word !== undefined && kinds.includes(word)
+  const problem = ofGroup ? 'is an event of groups, not of a cluster' : 'is not an event'
+  const text = `${JSON.stringify(type)} ${problem}; the events are ${accepted.join(', ')}`
+  throw new SeafoamError('invalid_config', text)
 }
+
+const kindOf = (type) => wordOf(type, clusterKinds)
+
+/** Returns a type that `on` accepts: a kind of event or a status. */
+const typeOf = (type) => wordOf(type, [...clusterKinds, ...statuses])
 
 module.exports = { Cluster }

@@ -2,6 +2,8 @@
 
 // Converts configuration values between JavaScript and the texts of the core.
 
+const { isUint8Array } = require('node:util').types
+
 const native = require('../native.js')
 const { SeafoamError, inJavaScript, refused, translate } = require('./errors.js')
 const { configKeys } = require('./tables.js')
@@ -28,6 +30,7 @@ function toText(key, value) {
     case 'boolean':
       return String(value)
     case 'object':
+      if (isMeta(key, value)) return Buffer.from(value).toString()
       if (Array.isArray(value)) {
         return value.map((item, index) => part(`${key}[${index}]`, item, accepts)).join(',')
       }
@@ -43,10 +46,17 @@ function toText(key, value) {
   throw refused(key, value, accepts)
 }
 
+const isMeta = (key, value) => key === 'meta' && isUint8Array(value)
+
 /** Puts a value in quotes if the core would otherwise remove quotes, white space or line ends. */
 const kept = (value) => (/^[\s\ufeff\u200b"']|[\s\ufeff\u200b"']$|[\r\n]/.test(value) ? `"${value}"` : value)
 
-const isPlain = (value) => value !== null && [Object.prototype, null].includes(Object.getPrototypeOf(value))
+/** Returns whether a value is an object without a class, in any realm. */
+function isPlain(value) {
+  if (value === null) return false
+  const prototype = Object.getPrototypeOf(value)
+  return prototype === null || Object.getPrototypeOf(prototype) === null
+}
 
 function part(name, value, accepts, alsoForbidden = ',') {
   const scalar = ['string', 'number', 'bigint', 'boolean'].includes(typeof value)
@@ -84,9 +94,9 @@ function apply(config, options) {
   for (const [key, value] of Object.entries(options)) {
     const { name } = row(key)
     if (value === undefined || value === null) continue
-    const text = toText(key, value)
     try {
-      config.set(name, text)
+      if (isMeta(key, value)) config.setMeta(value)
+      else config.set(name, toText(key, value))
     } catch (error) {
       throw translate(error)
     }

@@ -32,6 +32,7 @@ class EventStream {
   #finished = false
   #yielding = false
   #armed = false
+  #keepsAlive = true
   /** Time at which the event loop last ran, as far as this stream knows. */
   #since = performance.now()
   #looked = this.#since
@@ -88,6 +89,12 @@ class EventStream {
     if (this.#armed) return
     if (call === undefined || this.#finished) forget(this.#native.token)
     else listen(this.#native.token, call)
+  }
+
+  /** Lets the process end while a reader waits. */
+  unref() {
+    if (this.#armed && this.#keepsAlive) release()
+    this.#keepsAlive = false
   }
 
   /** Ends the subscription. Waiting readers resolve with `done`. */
@@ -165,7 +172,7 @@ class EventStream {
   #arm() {
     if (this.#armed) return
     this.#armed = true
-    hold()
+    if (this.#keepsAlive) hold()
     listen(this.#native.token, () => this.#serve())
   }
 
@@ -173,7 +180,7 @@ class EventStream {
     if (!this.#armed) return
     this.#armed = false
     forget(this.#native.token)
-    release()
+    if (this.#keepsAlive) release()
   }
 
   /** Passes events to waiting readers. */

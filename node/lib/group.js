@@ -1,7 +1,7 @@
 'use strict'
 
 const args = require('./args.js')
-const { decodeNodes } = require('./decode.js')
+const { decodeNode, decodeNodes } = require('./decode.js')
 const { run } = require('./errors.js')
 const { EventStream } = require('./events.js')
 const { onAbort, settle } = require('./loop.js')
@@ -34,27 +34,38 @@ class Group {
   }
 
   async ready(minMembers, options) {
-    const least = args.number('minMembers', minMembers)
-    const { timeoutMillis, signal } = args.options(options, ['timeoutMillis', 'signal'])
+    const [count, given] = typeof minMembers === 'object' ? [undefined, minMembers] : [minMembers, options]
+    const least = count === undefined ? undefined : args.number('minMembers', count)
+    const { timeoutMillis, signal } = args.options(given, ['timeoutMillis', 'signal'])
     const timeout = args.number('timeoutMillis', timeoutMillis ?? READY_MILLIS)
-    await this.#settle(this.ready, () => this.#native.ready(least, timeout), args.signal(signal))
+    const call = () =>
+      least === undefined ? this.#native.settled(timeout) : this.#native.ready(least, timeout)
+    await this.#settle(this.ready, call, args.signal(signal))
+  }
+
+  owner(key) {
+    const bytes = args.bytes('key', key)
+    return decodeNode(run(this.owner, () => this.#native.owner(bytes)))
   }
 
   publish(payload, options) {
     try {
       const bytes = args.bytes('payload', payload)
       if (options === undefined) return this.#outbox.publish(bytes, this.publish)
-      const { timeout, signal } = waitOptions(options)
-      return this.#outbox.publishNow(bytes, this.publish, timeout, signal)
+      const { to, ...others } = args.options(options, ['to', 'timeoutMillis', 'signal'])
+      const names = to === undefined ? undefined : args.nodeNames('to', to)
+      return this.#outbox.publishNow(bytes, this.publish, { names, ...waitOptions(others) })
     } catch (error) {
       return Promise.reject(error)
     }
   }
 
-  post(payload) {
+  post(payload, options) {
     const bytes = args.bytes('payload', payload)
+    const { to } = args.options(options, ['to'])
+    const names = to === undefined ? undefined : args.nodeNames('to', to)
     this.#outbox.pass()
-    run(this.post, () => this.#native.post(bytes))
+    run(this.post, () => (names === undefined ? this.#native.post(bytes) : this.#native.postTo(names, bytes)))
   }
 
   async send(node, payload, options) {
@@ -142,8 +153,13 @@ class Group {
 
   async serve(handlers, options) {
     const functions = args.options(handlers, HANDLERS)
-    const { signal, stopOnError = false } = args.options(options, ['signal', 'stopOnError'])
+    const {
+      signal,
+      stopOnError = false,
+      ref = true,
+    } = args.options(options, ['signal', 'stopOnError', 'ref'])
     const given = args.signal(signal)
+    if (!args.flag('ref', ref)) this.#events.unref()
     const server = new Server(this, this.#events, functions, args.flag('stopOnError', stopOnError))
     let timer
     let forgetAbort
@@ -163,6 +179,14 @@ class Group {
       forgetAbort?.()
       clearTimeout(timer)
       this.leave()
+    }
+  }
+
+  /** Discards what has arrived, and answers for a program that cannot handle events any more. */
+  static discard(group) {
+    for (let event = group.#events.take(); event !== undefined; event = group.#events.take()) {
+      if (event.type === 'work' && event.added.length === 0) group.reply(event.id, '')
+      else if (event.id !== undefined) group.refuse(event.id, 'its process ends')
     }
   }
 

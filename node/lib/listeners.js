@@ -93,6 +93,11 @@ class Listeners {
     return entry
   }
 
+  /** Whether a callback is installed. */
+  get hasCallbacks() {
+    return this.#entries.length > 0
+  }
+
   /** Removes the callback that was installed last with this type and function. */
   removeLast(type, callback) {
     const entry = this.#entries.findLast((entry) => entry.type === type && entry.callback === callback)
@@ -191,7 +196,7 @@ class Listeners {
   }
 
   #call(entry, event) {
-    if (entry.removed) return
+    if (entry.removed || (entry.status !== null && entry.status !== event.status)) return
     if (entry.once) this.remove(entry)
     try {
       const result = entry.call(event)
@@ -204,7 +209,7 @@ class Listeners {
   /** Reports the error of a callback. The callback stays installed. */
   #failed(event, error) {
     if (this.#onError === null) {
-      const text = error instanceof Error ? error.stack : String(error)
+      const text = String(error?.stack ?? error)
       native.log('error', `a callback threw on a ${event.type} event: ${text}`)
       return
     }

@@ -3,7 +3,7 @@
 const native = require('../native.js')
 const { callback, text, word } = require('./args.js')
 const { refused, run } = require('./errors.js')
-const { SLICE_MILLIS, loop, listen, forget, soon } = require('./loop.js')
+const { SLICE_MILLIS, loop, listen, forget, rest, soon } = require('./loop.js')
 
 /** Maximum number of lines that one call of the addon returns. No more lines can wait. */
 const BATCH = 1024
@@ -46,6 +46,7 @@ class LogReader {
     this.#lines.close()
     readers.delete(this)
     if (readers.size === 0) process.off('exit', deliverAll)
+    rest()
   }
 
   #slice() {

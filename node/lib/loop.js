@@ -19,14 +19,37 @@ const waiting = new Map()
 let later = []
 let scheduled = false
 
+let isConnected = false
+let mayDisconnect = false
+
+const loop = new native.Loop()
+
 // Node runs this callback up to a thousand times before the loop continues if notifications keep
 // arriving. Therefore it only schedules the work, and no notification arrives until the work has
 // run.
-const loop = new native.Loop(() => {
+function notified() {
   if (scheduled) return
   scheduled = true
   setImmediate(serve).unref()
-})
+}
+
+function connect() {
+  if (isConnected) return
+  loop.connect(notified)
+  isConnected = true
+}
+
+/**
+ * Releases the handle for notifications as soon as nothing waits for one. Test runners such as Jest report
+ * handles that remain after the last cluster has closed.
+ */
+function rest() {
+  mayDisconnect = true
+  if (waiting.size > 0 || later.length > 0) return
+  loop.disconnect()
+  isConnected = false
+  mayDisconnect = false
+}
 
 function serve() {
   scheduled = false
@@ -34,10 +57,12 @@ function serve() {
   later = []
   for (const work of put) work()
   for (const token of loop.take()) waiting.get(token)?.()
+  if (mayDisconnect) rest()
 }
 
 /** Calls `work` after the event loop has run. Does not keep the process alive. */
 function soon(work) {
+  connect()
   later.push(work)
   loop.poke()
 }
@@ -61,11 +86,13 @@ function release() {
 
 /** Calls `ready` each time that the source with this token has a result or events. */
 function listen(token, ready) {
+  connect()
   waiting.set(token, ready)
 }
 
 function forget(token) {
   waiting.delete(token)
+  if (mayDisconnect) rest()
 }
 
 /**
@@ -171,6 +198,7 @@ module.exports = {
   loop,
   hold,
   release,
+  rest,
   listen,
   forget,
   onAbort,

@@ -42,10 +42,14 @@ class Outbox {
     return batch.receipt.then((receipt) => receiptOf(receipt, batch.count - 1 - index))
   }
 
-  /** Publishes a message by itself, after the collected ones. */
-  async publishNow(bytes, from, timeout, signal) {
+  /** Publishes a message by itself, after the collected ones. `names` limits it to some members. */
+  async publishNow(bytes, from, { names, timeout, signal } = {}) {
     this.pass()
-    return receiptOf(await this.#send(() => this.#native.publish(bytes, timeout), callSite(from), signal), 0)
+    const call = () =>
+      names === undefined
+        ? this.#native.publish(bytes, timeout)
+        : this.#native.publishTo(names, bytes, timeout)
+    return receiptOf(await this.#send(call, callSite(from), signal), 0)
   }
 
   #makeRoom(length) {

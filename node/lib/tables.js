@@ -37,6 +37,7 @@ const statNames = tables.stats.map(camel)
 
 module.exports = {
   camel,
+  clusterKinds: tables.clusterKinds,
   configKeys,
   constants,
   words,

@@ -39,6 +39,11 @@ impl NativeConfig {
         guard(|| self.config.set(&name, &value))
     }
 
+    #[napi]
+    pub fn set_meta(&mut self, bytes: &[u8]) {
+        self.config = std::mem::take(&mut self.config).meta(bytes);
+    }
+
     /// A cluster to start later, whose subscriptions and results ring the bell of `host`.
     #[napi]
     pub fn prepare(&self, host: &NativeLoop) -> Result<NativePrepared, Failure> {
@@ -111,6 +116,14 @@ impl NativeCluster {
     }
 
     #[napi]
+    pub fn settled(&self, timeout: f64) -> Result<NativePending, Failure> {
+        guard(|| {
+            let pending = self.cluster.settled(parse::millis("timeoutMillis", timeout)?);
+            Ok(NativePending::done(pending, &self.bell))
+        })
+    }
+
+    #[napi]
     pub fn leave(&self, timeout: f64) -> Result<NativePending, Failure> {
         guard(|| {
             let timeout = parse::millis("timeoutMillis", timeout)?;
@@ -169,6 +182,11 @@ impl NativeCluster {
     #[napi]
     pub fn remove_node(&self, name: String) -> Result<Buffer, Failure> {
         guard(|| Ok(nodes(&[self.cluster.remove_node(&name)?])))
+    }
+
+    #[napi]
+    pub fn forget(&self, name: String) -> Result<Buffer, Failure> {
+        guard(|| Ok(nodes(&[self.cluster.forget(&name)?])))
     }
 
     #[napi]
@@ -300,6 +318,14 @@ impl NativeCluster {
     pub fn group(&self, name: String, shares_state: bool) -> Result<NativeGroup, Failure> {
         guard(|| {
             let group = self.cluster.group_with(&name, GroupOptions { shares_state })?;
+            Ok(NativeGroup::new(group, Arc::clone(&self.bell)))
+        })
+    }
+
+    #[napi]
+    pub fn group_for_sending(&self, name: String) -> Result<NativeGroup, Failure> {
+        guard(|| {
+            let group = self.cluster.group_for_sending(&name)?;
             Ok(NativeGroup::new(group, Arc::clone(&self.bell)))
         })
     }

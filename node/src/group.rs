@@ -11,6 +11,7 @@ use crate::event::NativeEvents;
 use crate::pack::nodes;
 use crate::parse;
 use crate::pending::NativePending;
+use crate::snapshot::node;
 use crate::wake::Bell;
 
 /// One membership in a group. Dropping it leaves the group.
@@ -48,6 +49,19 @@ impl NativeGroup {
     }
 
     #[napi]
+    pub fn settled(&self, timeout: f64) -> Result<NativePending, Failure> {
+        guard(|| {
+            let pending = self.group.settled(parse::millis("timeoutMillis", timeout)?);
+            Ok(NativePending::done(pending, &self.bell))
+        })
+    }
+
+    #[napi]
+    pub fn owner(&self, key: &[u8]) -> Result<Option<Buffer>, Failure> {
+        guard(|| Ok(node(self.group.owner(key)?)))
+    }
+
+    #[napi]
     pub fn publish(&self, bytes: &[u8], timeout: Option<f64>) -> Result<NativePending, Failure> {
         guard(|| {
             let receipt = match timeout {
@@ -63,6 +77,24 @@ impl NativeGroup {
     #[napi]
     pub fn post(&self, bytes: &[u8]) -> Result<(), Failure> {
         guard(|| self.group.post(bytes))
+    }
+
+    #[napi]
+    pub fn publish_to(
+        &self,
+        members: Vec<String>,
+        bytes: &[u8],
+        timeout: Option<f64>,
+    ) -> Result<NativePending, Failure> {
+        guard(|| {
+            let timeout = timeout.map(|it| parse::millis("timeoutMillis", it)).transpose()?;
+            Ok(NativePending::receipt(self.group.publish_to(&members, bytes, timeout), &self.bell))
+        })
+    }
+
+    #[napi]
+    pub fn post_to(&self, members: Vec<String>, bytes: &[u8]) -> Result<(), Failure> {
+        guard(|| self.group.post_to(&members, bytes))
     }
 
     /// Publishes the messages of a buffer, in which the length of each precedes it as a

@@ -164,3 +164,9 @@ pub fn set_log_level(level: String) -> Result<(), Failure> {
 pub fn log_level() -> String {
     seafoam::log_level().to_string()
 }
+
+/// Waits until the lines so far are written, for a process that is about to end.
+#[napi]
+pub fn flush_log() {
+    seafoam::flush_log(std::time::Duration::from_millis(200));
+}

@@ -2,7 +2,7 @@
 
 use napi_derive::napi;
 use seafoam::api::value::Accepts;
-use seafoam::{AnyEventKind, CONFIG_KEYS, ConfigKey, EVENT_FIELDS, Stats, batch};
+use seafoam::{AnyEventKind, CONFIG_KEYS, ConfigKey, EVENT_FIELDS, EventKind, Stats, batch};
 
 use crate::error::{Failure, guard};
 
@@ -127,6 +127,8 @@ pub struct Tables {
     pub config: Vec<ConfigRow>,
     pub words: Vec<WordRow>,
     pub events: Vec<EventRow>,
+    /// The kinds that a cluster emits. The others belong to groups.
+    pub cluster_kinds: Vec<String>,
     /// Names in the order of `Cluster.stats()`.
     pub stats: Vec<String>,
     pub ping_no_data: f64,
@@ -155,6 +157,7 @@ pub fn tables() -> Tables {
         config: CONFIG_KEYS.iter().map(ConfigRow::from).collect(),
         words: words(),
         events: EVENT_FIELDS.iter().map(EventRow::from).collect(),
+        cluster_kinds: EventKind::ALL.iter().map(|kind| kind.word().to_owned()).collect(),
         stats: stats.collect(),
         ping_no_data: seafoam::PING_NO_DATA,
         ping_timed_out: seafoam::PING_TIMED_OUT,
@@ -166,6 +169,11 @@ pub fn tables() -> Tables {
 #[napi]
 pub fn suggest_key(name: String) -> String {
     seafoam::api::config::suggest(&name)
+}
+
+#[napi]
+pub fn set_language(language: String) {
+    seafoam::set_language(&language);
 }
 
 #[napi]

@@ -18,8 +18,9 @@ use crate::error::{Failure, of_napi};
 type Ring = ThreadsafeFunction<(), (), (), napi::Status, false, true>;
 
 /// What all sources of one environment share.
+#[derive(Default)]
 pub struct Bell {
-    ring: Ring,
+    ring: Mutex<Option<Ring>>,
     ready: Mutex<Vec<Arc<Source>>>,
     tokens: AtomicU32,
 }
@@ -61,31 +62,47 @@ impl Bell {
     }
 
     fn ring(&self) {
-        // It fails only while the environment shuts down, where nobody listens any more.
-        let _ = self.ring.call((), ThreadsafeFunctionCallMode::NonBlocking);
+        if let Some(ring) = &*self.ring.lock() {
+            // It fails only while the environment shuts down, where nobody listens any more.
+            let _ = ring.call((), ThreadsafeFunctionCallMode::NonBlocking);
+        }
     }
 }
 
 /// The environment's bell as `lib/loop.js` holds it.
 #[napi(js_name = "Loop")]
+#[derive(Default)]
 pub struct NativeLoop {
     bell: Arc<Bell>,
 }
 
 #[napi]
 impl NativeLoop {
-    /// `wake` is called on the JavaScript thread when [`take`](Self::take) has something to give.
     #[napi(constructor)]
-    pub fn new(wake: Function<'_, (), ()>) -> Result<Self, Failure> {
+    #[must_use]
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// Calls `wake` on the JavaScript thread whenever [`take`](Self::take) has tokens, and once at first
+    /// for the sources that became ready earlier.
+    #[napi]
+    pub fn connect(&self, wake: Function<'_, (), ()>) -> Result<(), Failure> {
         let ring = wake
             .build_threadsafe_function()
             .callee_handled::<false>()
             .weak::<true>()
             .build()
             .map_err(|error| of_napi(&error))?;
-        Ok(Self {
-            bell: Arc::new(Bell { ring, ready: Mutex::new(Vec::new()), tokens: AtomicU32::new(1) }),
-        })
+        *self.bell.ring.lock() = Some(ring);
+        self.bell.ring();
+        Ok(())
+    }
+
+    /// Releases the function of [`connect`](Self::connect).
+    #[napi]
+    pub fn disconnect(&self) {
+        *self.bell.ring.lock() = None;
     }
 
     /// The tokens of the sources that became ready since the last call.

@@ -173,6 +173,7 @@ const given = {
   addNode: ['127.0.0.1:9'],
   join: [[]],
   removeNode: ['127.0.0.1:9'],
+  forget: ['nobody'],
   pingNode: ['nobody'],
   updateNodeStatus: ['nobody', 'dead'],
   touchNode: ['nobody'],

@@ -5,10 +5,22 @@ import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { runInNewContext } from 'node:vm'
 
 import { Cluster } from 'seafoam'
 
-import { cluster, first, freshName, handleOf, LONG, local, native, retried, within } from './helpers.mjs'
+import {
+  cluster,
+  first,
+  freshName,
+  handleOf,
+  LONG,
+  local,
+  native,
+  retried,
+  until,
+  within,
+} from './helpers.mjs'
 
 /** The first event that says that `name` became `status`. */
 const becomes = (stream, name, status) =>
@@ -302,4 +314,28 @@ retried('closing is fast, whatever is open', async (t) => {
   for (const last of await within('the end of all readers', Promise.all(readers))) {
     assert.deepEqual(last, { type: 'closed', error: null })
   }
+})
+
+test('bytes and objects of another realm are accepted', async (t) => {
+  const [one] = await cluster(t, 1, { tags: runInNewContext('({ role: "cache" })') })
+  one.setMeta(runInNewContext('new Uint8Array([104, 105])'))
+  const { tags, meta } = one.localNode()
+  assert.deepEqual([tags.role, String(meta)], ['cache', 'hi'])
+})
+
+test('the metadata at the start can be text or any bytes', async (t) => {
+  for (const meta of [' "text" ', Uint8Array.of(0, 255)]) {
+    const [one] = await cluster(t, 1, { meta })
+    assert.deepEqual(one.localNode().meta, Buffer.from(meta))
+  }
+  await assert.rejects(cluster(t, 1, { meta: Buffer.alloc(513, 255) }), { code: 'invalid_config' })
+})
+
+test('forget returns a member that has left, and refuses a healthy one', async (t) => {
+  const [one, two] = await cluster(t, 2)
+  const node = two.localNode()
+  assert.throws(() => one.forget(node), { name: 'SeafoamError', code: 'invalid_config' })
+  await two.leave()
+  await until('the leave', () => one.node(node).status === 'left')
+  assert.deepEqual([one.forget(node).name, one.node(node)], [node.name, null])
 })

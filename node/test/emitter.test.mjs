@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { on, once } from 'node:events'
 import { test } from 'node:test'
 
-import { cluster, handleOf, native, within } from './helpers.mjs'
+import { cluster, handleOf, native, until, within } from './helpers.mjs'
 
 const publish = (node, count) => native.benchPublish(handleOf(node), count, 8)
 
@@ -72,4 +72,33 @@ test('error is an event that may be asked for and never comes', async (t) => {
     assert.throws(() => one[call]('error', 7), { code: 'invalid_config' })
     assert.throws(() => one[call]('errors', never), { code: 'invalid_config' })
   }
+})
+
+test('a status is a type of event for on, once and off', async (t) => {
+  const [one, two, three] = await cluster(t, 3)
+  const names = [two, three].map((node) => node.localNode().name)
+  const seen = []
+  const removed = () => seen.push('removed')
+  one.on('left', removed).off('left', removed)
+  one.once('left', ({ node, status }) => seen.push(`${node.name} ${status}`))
+  const dead = once(one, 'dead')
+  await two.close()
+  assert.equal((await within('the death', dead))[0].node.name, names[0])
+  await three.leave()
+  await until('the leave', () => seen.length > 0)
+  assert.deepEqual(seen, [`${names[1]} left`])
+})
+
+test('the error for an unknown type lists exactly the types that are accepted', async (t) => {
+  const [one] = await cluster(t)
+  let listed
+  assert.throws(
+    () => one.on('stauts', () => {}),
+    ({ message }) => {
+      listed = message.split('the events are ')[1].split(', ')
+      return listed.includes('status') && listed.includes('dead')
+    },
+  )
+  for (const type of listed) one.on(type, () => {})
+  assert.throws(() => one.on('member', () => {}), /"member" is an event of groups, not of a cluster/)
 })

@@ -173,3 +173,20 @@ test('serve says why the cluster closed itself', async (t) => {
   const served = within('the end', other.group('jobs').serve({}))
   await assert.rejects(served, { code: 'closed', message: /conflict/ })
 })
+
+test('wrong recipients and contradicting options are refused', async (t) => {
+  const [one] = await cluster(t)
+  const group = one.group('chat')
+  assert.throws(() => group.post('x', { to: 'ada' }), /to = "ada" is refused: it takes an array of names/)
+  await assert.rejects(group.publish('x', { to: [7] }), /node = 7 is refused/)
+  assert.throws(
+    () => one.group('other', { reads: false, sharesState: true }),
+    /sharesState = true is refused/,
+  )
+})
+
+test('without a number, only the ready of a group times out', async (t) => {
+  const [one] = await cluster(t, 1, { multicastEnabled: true, heartbeatMillis: 60_000 })
+  await one.ready({ timeoutMillis: 0 })
+  await assert.rejects(one.group('chat').ready({ timeoutMillis: 0 }), { code: 'timeout' })
+})

@@ -63,6 +63,15 @@ export async function within(what, promise, millis = LONG) {
   }
 }
 
+/** Checks a condition again and again until it holds. */
+export async function until(what, isSo) {
+  const late = performance.now() + LONG
+  while (!(await within(what, isSo()))) {
+    if (performance.now() > late) throw new Error(`${what} did not come within ${LONG} ms`)
+    await new Promise((resolve) => setTimeout(resolve, 2))
+  }
+}
+
 /** The first event of a stream that fulfils the condition; the stream is ended. */
 export function first(stream, what, condition) {
   const search = async () => {

@@ -18,12 +18,15 @@ const { version } = require('../package.json')
 
 const LOCAL = './seafoam.linux-x64-gnu.node'
 const PACKAGE = '@seafoam/linux-x64-gnu'
+const BUNDLES =
+  'If the program is bundled, mark seafoam as external and install it beside the bundle (esbuild: ' +
+  "--external:seafoam; webpack: externals: [/^seafoam/], externalsType: 'commonjs'; ncc: --external seafoam)."
 const identity = () => ({ version, layout: LAYOUT })
 
-/** What `require` does where these modules are and no others. */
+/** Loads modules where these exist and no others. */
 const having = (modules) => (name) => {
-  if (name in modules) return modules[name]
-  throw Object.assign(new Error(`Cannot find module '${name}'`), { code: 'MODULE_NOT_FOUND' })
+  if (name in modules) return { native: modules[name] }
+  return { cause: Object.assign(new Error(`Cannot find module '${name}'`), { code: 'MODULE_NOT_FOUND' }) }
 }
 
 test('both ways to know the C library agree', { skip: process.platform !== 'linux' && 'Linux alone' }, () => {
@@ -46,17 +49,27 @@ test('where there is no addon, the platform, the package and the ways out are na
       `seafoam: there is no addon for plan9-mips. Both the package @seafoam/plan9-mips@${version} and the file ` +
       'seafoam.plan9-mips.node are missing. From packed files, install both in one command: npm install ' +
       `seafoam-${version}.tgz seafoam-plan9-mips-${version}.tgz. From a registry, install without ` +
-      '--omit=optional, on the platform where it will run. In a checkout, run `npm --prefix node run build`.',
+      '--omit=optional, on the platform where it will run. In a checkout, run `npm --prefix node run build`. ' +
+      BUNDLES,
   })
+})
+
+test('the loader names the package of each platform that is built', () => {
+  const read = (path) => readFileSync(new URL(path, import.meta.url), 'utf8')
+  const named = [...read('../native.js').matchAll(/here === '(.+)'\).*require\('@seafoam\/\1'\)/g)]
+  const built = read('../../packaging/builder/platforms.py').matchAll(
+    /"((?:linux-\w+-(?:gnu|musl)|(?:darwin|win32)-\w+))"/g,
+  )
+  const names = (found) => new Set([...found].map(([, name]) => name))
+  assert.deepEqual(names(named), names(built))
+  assert.ok(named.length >= 7)
 })
 
 test('an addon that is there but does not load says why', () => {
   const cause = Object.assign(new Error('libwanted.so.1: cannot open'), { code: 'ERR_DLOPEN_FAILED' })
-  const broken = () => {
-    throw cause
-  }
+  const broken = () => ({ cause })
   assert.throws(() => load(broken, 'linux-x64-gnu'), {
-    message: `seafoam: cannot load the addon ${LOCAL}: libwanted.so.1: cannot open`,
+    message: `seafoam: cannot load the addon ${LOCAL}: libwanted.so.1: cannot open. ${BUNDLES}`,
     cause,
   })
 })

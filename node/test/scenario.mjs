@@ -238,16 +238,18 @@ export class Run {
       broadcast: () => node.broadcast(payload(step)),
       send: () => (group ?? node).send(step.target, payload(step)),
       join_group: () => {
-        const joined = node.group(step.group, { sharesState: step.shares_state ?? false })
+        const joined = node.group(step.group, { sharesState: step.shares_state, reads: step.reads })
         this.#groups.set(step.as, joined)
         this.#streams.set(step.as, new Stream(joined[Symbol.asyncIterator]()))
       },
       publish: async () => {
-        const { missing } = await group.publish(payload(step), step.within_millis && limit)
+        const options = { to: step.to, timeoutMillis: step.within_millis }
+        const { missing } = await group.publish(payload(step), (step.to ?? step.within_millis) && options)
         const names = missing.map(({ name }) => name)
         assert.deepEqual(names, step.missing ?? [])
       },
-      post: () => group.post(payload(step)),
+      post: () => group.post(payload(step), { to: step.to }),
+      owner: () => assert.equal(group.owner(step.key)?.name, step.target),
       request: () => {
         const answer = group.request(step.target, payload(step), limit)
         answer.catch(() => {}) // the step `answer` reports it

@@ -29,6 +29,9 @@ export interface WaitOptions {
   signal?: AbortSignal | undefined
 }
 
+/** A status that a node can change to. */
+export type NewStatus = Exclude<NodeStatusWord, 'unknown'>
+
 /** Options of `claim`. */
 export interface ClaimOptions extends WaitOptions {
   /** Time for which the name stays claimed if the call wins: 1 s to 3650 days. Default: 35 days. */
@@ -43,7 +46,12 @@ export interface ClaimOptions extends WaitOptions {
  */
 export type StartConfig = Config & {
   /** Callbacks by type of event, as `on` installs them. */
-  on?: { [Type in EventKindWord]?: ((event: EventOf<Type>) => unknown) | null | undefined } | null | undefined
+  on?:
+    | ({ [Type in EventKindWord]?: ((event: EventOf<Type>) => unknown) | null | undefined } & {
+        [Status in NewStatus]?: ((event: StatusEvent) => unknown) | null | undefined
+      })
+    | null
+    | undefined
   /** Receives the log lines of this cluster, those of the start included, as `setLogger` does. */
   logger?: ClusterLogger | null | undefined
   /**
@@ -95,7 +103,7 @@ export interface ReceiptOptions extends WaitOptions {
 
 /** Options of `ready`. */
 export interface ReadyOptions extends WaitOptions {
-  /** Minimum number of healthy members, including this node. Default: 1. */
+  /** Minimum number of healthy members, including this node. */
   minMembers?: number | undefined
   /**
    * Whether to wait until `isValid()` returns true as well. The call fails with `not_valid`, at
@@ -138,8 +146,11 @@ export declare class Cluster {
   /**
    * Waits until the cluster has `minMembers` healthy members, including this node.
    *
-   * @throws {SeafoamError} `timeout`: the message contains the number of members and the missing
-   * lighthouses. `not_valid`, at once, if `valid` is set and the configuration does not allow the
+   * Without `minMembers` and `valid`, waits until the other members are found or it is clear that there
+   * are none: for 3 s after the start at most. This form also resolves at the timeout.
+   *
+   * @throws {SeafoamError} `timeout`: the message contains the number of members, the missing
+   * lighthouses, and what is known of each seed. `not_valid`, at once, if `valid` is set and the configuration does not allow the
    * cluster to become valid.
    */
   ready(options?: ReadyOptions): Promise<void>
@@ -187,7 +198,10 @@ export declare class Cluster {
    * cluster is closed. This is for programs that only use callbacks. Further calls change nothing.
    */
   ref(): this
-  /** Makes the cluster no longer keep the process alive. This is the initial state. */
+  /**
+   * Makes the cluster no longer keep the process alive. This is the initial state, but without this call
+   * the log warns if the process runs out of work while callbacks wait.
+   */
   unref(): this
 
   /** Returns whether the cluster was closed, by `close()` or by itself. */
@@ -234,6 +248,13 @@ export declare class Cluster {
    * @throws {SeafoamError} `unknown_node`; `invalid_address` for the local node.
    */
   removeNode(node: NodeArgument): Node
+  /**
+   * Removes a member that is dead or has left from the tables of all members, and returns it. A member
+   * that still runs joins again.
+   *
+   * @throws {SeafoamError} `unknown_node`; `invalid_config` if the member is healthy.
+   */
+  forget(node: NodeArgument): Node
   /**
    * Pings a node and returns the round-trip time in milliseconds. The node can be a member, or the
    * address of a node that is not a member.
@@ -437,6 +458,8 @@ export declare class Cluster {
    * installed. Callbacks do not keep the process alive, but `ref()` does.
    */
   on<Type extends EventKindWord>(type: Type, callback: (event: EventOf<Type>) => unknown): this
+  /** Installs a callback for the `status` events with this new status, such as `dead`. */
+  on(status: NewStatus, callback: (event: StatusEvent) => unknown): this
   /**
    * Does nothing: a cluster has no event `error`. `once` and `on` of `node:events` install a
    * callback for it.
@@ -444,6 +467,8 @@ export declare class Cluster {
   on(type: 'error', callback: (error: Error) => unknown): this
   /** Installs a callback for the next event of one type. Otherwise it works like `on`. */
   once<Type extends EventKindWord>(type: Type, callback: (event: EventOf<Type>) => unknown): this
+  /** Installs a callback for the next `status` event with this new status. */
+  once(status: NewStatus, callback: (event: StatusEvent) => unknown): this
   /** Does nothing: a cluster has no event `error`. */
   once(type: 'error', callback: (error: Error) => unknown): this
   /**
@@ -451,6 +476,8 @@ export declare class Cluster {
    * called any more.
    */
   off<Type extends EventKindWord>(type: Type, callback: (event: EventOf<Type>) => unknown): this
+  /** Removes the callback that `on` or `once` installed last with this status and function. */
+  off(status: NewStatus, callback: (event: StatusEvent) => unknown): this
   /** Does nothing: a cluster has no event `error`. */
   off(type: 'error', callback: (error: Error) => unknown): this
   /** Alias of `on`. */

@@ -70,6 +70,10 @@ export interface Settings {
   insecure: boolean
   /** Key and value pairs that all members see. Environment: `SEAFOAM_TAGS`. Default: `not set`. Takes key=value pairs with commas between, 512 bytes at most. */
   tags: Record<string, string>
+  /** Metadata of this node at its start, which all members see: bytes in code, text elsewhere. `set_meta` changes it later. Environment: `SEAFOAM_META`. Default: `not set`. Takes a text of 0 to 512 bytes. */
+  meta: string
+  /** Name and version of this program, as the admin endpoint and the command show it. Default: the name of the executable. Environment: `SEAFOAM_PROGRAM`. Default: `not set`. Takes a text of 1 to 128 bytes. */
+  program: string
   /** Number of events that wait for a slow reader, per subscription. Environment: `SEAFOAM_EVENT_CAPACITY`. Default: `1024`. Takes a whole number from 1 to 1048576. */
   eventCapacity: number
   /** Shortest time between the suspicion of a member and its death, in milliseconds. Default by `profile`: fast 1200, patient 3000, one_second 600. Environment: `SEAFOAM_SUSPICION_FLOOR`. Default: `not set`. Takes a whole number from 50 to 600000. */
@@ -97,7 +101,15 @@ export interface Settings {
  * Every key also accepts a text in the form that the environment uses. In a worker, changes to
  * `process.env` have no effect, because it is a copy.
  */
-export type Config = { [Key in keyof Settings]?: Settings[Key] | string | number | null | undefined }
+export type Config = {
+  [Key in keyof Settings]?:
+    | Settings[Key]
+    | (Key extends 'meta' ? Uint8Array : never)
+    | string
+    | number
+    | null
+    | undefined
+}
 
 /** Keys that can be changed while the cluster runs. */
 export type LiveKey =

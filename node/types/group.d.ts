@@ -21,6 +21,17 @@ export interface GroupOptions {
    * Default: false.
    */
   sharesState?: boolean | undefined
+  /**
+   * False for a program that only sends. It need not read: other members send it nothing, nobody waits for
+   * it, and it owns no keys. Default: true.
+   */
+  reads?: boolean | undefined
+}
+
+/** Options of `Group.post` and `Group.publish`. */
+export interface RecipientOptions {
+  /** The members that get the message. This node and nodes that are no members are skipped. Default: all. */
+  to?: Iterable<NodeArgument> | undefined
 }
 
 /** Options of calls that wait for other members of a group. */
@@ -33,6 +44,8 @@ export interface GroupWaitOptions extends WaitOptions {
 export interface ServeOptions extends WaitOptions {
   /** Whether the exception of a function other than `request` ends `serve`. Default: false. */
   stopOnError?: boolean | undefined
+  /** Whether waiting for events of the group keeps the process alive. Default: true. */
+  ref?: boolean | undefined
 }
 
 /** An event of a group. Ignore types that you do not know, because later versions may add some. */
@@ -88,6 +101,16 @@ export interface Group {
    */
   ready(minMembers: number, options?: GroupWaitOptions): Promise<void>
   /**
+   * Waits until the other members are found, or it is clear that there are none: for 3 s after the start
+   * at most. If the group shares state, also waits for that. A later message reaches all members that were
+   * running when this node started.
+   *
+   * @throws {SeafoamError} `timeout`.
+   */
+  ready(options?: GroupWaitOptions): Promise<void>
+  /** Returns the owner of a key as `cluster.owner` does, among the members that read. Null if there is none. */
+  owner(key: string | Uint8Array): Node | null
+  /**
    * Sends a message to all other members. Resolves when the program of each member has room for it,
    * or the member is gone. The receipt names both. It also names as missing a member whose program has
    * not read for 0.1 s; the message still waits for it. With `timeoutMillis`, waits that long for every
@@ -98,13 +121,13 @@ export interface Group {
    * @throws {SeafoamError} `payload_too_large`, or `busy` if 64 MiB wait for a member: nothing was
    * sent.
    */
-  publish(payload: string | Uint8Array, options?: GroupWaitOptions): Promise<Receipt>
+  publish(payload: string | Uint8Array, options?: GroupWaitOptions & RecipientOptions): Promise<Receipt>
   /**
    * Sends a message to all other members and returns at once.
    *
    * @throws {SeafoamError} `payload_too_large`, `busy`, as `publish`.
    */
-  post(payload: string | Uint8Array): void
+  post(payload: string | Uint8Array, options?: RecipientOptions): void
   /**
    * Sends a message to one member. Resolves when its program has room for the message, or has not read for
    * 0.1 s; the message still waits for it. With `timeoutMillis`, waits that long for room, and rejects with

@@ -201,3 +201,8 @@ cluster.set('listenPort', 1)
 new Cluster()
 // @ts-expect-error: snapshots do not change
 cluster.localNode().name = 'other'
+
+const common: seafoam.Cluster = await seafoam.shared({ on: { dead: ({ node }) => node.name } })
+common.on('dead', ({ previous }) => previous).off('left', () => {})
+// @ts-expect-error: no node changes to this status
+common.on('unknown', () => {})

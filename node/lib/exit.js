@@ -1,0 +1,84 @@
+'use strict'
+
+// What happens to open clusters when the process ends.
+
+const native = require('../native.js')
+const { Group } = require('./group.js')
+const { passAll } = require('./outbox.js')
+
+/** Time for the leave at exit. PM2 kills a process 1600 ms after it has asked it to stop. */
+const LEAVE_MILLIS = 1500
+const POLL_MILLIS = 2
+
+const EARLY_END =
+  'the process ends, although the cluster has callbacks: they do not keep it alive. Call cluster.ref() to ' +
+  'keep it running, or cluster.unref() if this end is intended'
+
+/** Open clusters. This also prevents the garbage collector from closing a cluster without references. */
+const open = new Map()
+
+/** The end of one open cluster. */
+class Ending {
+  /** Whether the program has shown that it knows that the process can end. */
+  isExpected = false
+  #cluster
+  #native
+  #listeners
+  /** Weak references, because the program leaves a group by dropping it. */
+  #groups = []
+  #leaves = false
+
+  constructor(cluster, handle, listeners) {
+    this.#cluster = cluster
+    this.#native = handle
+    this.#listeners = listeners
+    if (open.size === 0) process.on('beforeExit', Ending.#warn).on('exit', Ending.#leaveAll)
+    open.set(cluster, this)
+  }
+
+  /** Makes an open cluster leave when the process exits. */
+  static leaveAtExit(cluster) {
+    open.get(cluster).#leaves = true
+  }
+
+  addGroup(group) {
+    this.#groups = [...this.#groups.filter((each) => each.deref() !== undefined), new WeakRef(group)]
+  }
+
+  /** Drops the cluster, which has closed. */
+  forget() {
+    open.delete(this.#cluster)
+    if (open.size === 0) process.off('beforeExit', Ending.#warn).off('exit', Ending.#leaveAll)
+  }
+
+  static #warn() {
+    for (const ending of open.values()) {
+      if (ending.isExpected || !ending.#listeners.hasCallbacks || ending.#native.isClosed()) continue
+      ending.isExpected = true
+      native.log('warn', EARLY_END)
+      native.flushLog()
+    }
+  }
+
+  static #leaveAll() {
+    passAll()
+    for (const ending of open.values()) if (ending.#leaves) ending.#leave()
+  }
+
+  /** Leaves without the event loop, which does not run again. The engine has its own thread. */
+  #leave() {
+    const cell = new Int32Array(new SharedArrayBuffer(4))
+    const groups = this.#groups.map((each) => each.deref()).filter(Boolean)
+    try {
+      const pending = this.#native.leave(LEAVE_MILLIS)
+      while (pending.take() === null) {
+        for (const group of groups) Group.discard(group)
+        Atomics.wait(cell, 0, 0, POLL_MILLIS)
+      }
+    } catch {
+      // The cluster has closed itself, or too few members answered. The process ends in either case.
+    }
+  }
+}
+
+module.exports = { Ending }
