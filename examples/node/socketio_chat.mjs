@@ -1,15 +1,14 @@
 // A chat over Socket.IO: browsers may connect to any of these processes, and all of them are in the same rooms.
 //
-//   npm install --prefix examples/node --no-save socket.io notepack.io
-//   SEAFOAM_LISTEN_PORT=0 PORT=8080 node examples/node/socketio_chat.mjs     # and again with another PORT
+//   npm install --prefix examples/node --no-save socket.io
+//   PORT=8080 node examples/node/socketio_chat.mjs     # and again with another PORT
 
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 
+import { shared } from 'seafoam'
+import { createAdapter } from 'seafoam/socket.io'
 import { Server } from 'socket.io'
-
-import { Cluster } from '../../node/index.mjs'
-import { createAdapter } from './socketio_adapter.mjs'
 
 const page = `<!doctype html><meta charset="utf-8"><title>Chat</title>
 <form><input autofocus aria-label="Your message"><button>Send</button></form><ol></ol>
@@ -30,21 +29,17 @@ const page = `<!doctype html><meta charset="utf-8"><title>Chat</title>
 const server = createServer((_, response) => response.writeHead(200, { 'content-type': 'text/html' }).end(page))
 
 // snippet
-const cluster = await Cluster.start() // configured by SEAFOAM_...
-const io = new Server(server, { adapter: createAdapter(cluster) })
+const io = new Server(server)
+io.adapter(createAdapter()) // from 'seafoam/socket.io'
 io.on('connection', (socket) => {
   socket.on('join', (room) => socket.join(room))
   socket.on('say', (room, text) => io.to(room).emit('said', text))
   socket.on('count', async (room, reply) => reply((await io.in(room).fetchSockets()).length))
 })
+process.once('SIGTERM', () => io.close()) // sends the last events; the node leaves at exit
 // end
 
 server.listen(Number(process.env.PORT ?? 8080), '127.0.0.1')
 await once(server, 'listening')
-console.log(`${cluster.localNode().address} answers at http://127.0.0.1:${server.address().port}`)
-
-process.once('SIGTERM', async () => {
-  await io.close()
-  await cluster.leave()
-  await cluster.close()
-})
+const { address } = (await shared()).localNode()
+console.log(`${address} answers at http://127.0.0.1:${server.address().port}`)

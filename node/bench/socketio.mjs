@@ -1,36 +1,40 @@
 // Socket.IO servers on seafoam and on Redis: how many events a second pass from a client of the first of three servers
-// to a client of the third one, and the processor time of all servers for each.
+// to a client of the third one, and the processor time of all servers for each. Then the longest delay of an event
+// while the second server on seafoam is stopped or killed. Needs `redis-server`, and takes less than a minute:
 //
-//   npm install --prefix examples/node --no-save socket.io socket.io-client notepack.io redis @socket.io/redis-adapter
-//   node node/bench/socketio.mjs 127.0.0.1:6379
+//   npm --prefix node run bench:socketio
 
-import { fork } from 'node:child_process'
-import { once } from 'node:events'
+import { fork, spawn } from 'node:child_process'
+import { on, once } from 'node:events'
 import { createServer } from 'node:http'
 import { createRequire } from 'node:module'
 import { loadavg } from 'node:os'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 
-import { Cluster } from '../index.mjs'
+import { shared } from 'seafoam'
+import { createAdapter } from 'seafoam/socket.io'
 
-const require = createRequire(new URL('../../examples/node/', import.meta.url))
+const require = createRequire(import.meta.url)
 const SERVERS = 3
-const RUNS = 7
+const RUNS = 2
 const ROUNDS = 4
-const MILLIS = 500
+const MILLIS = 300
 /** Lengths of the texts, and the number of events that are on their way at the same time. */
-const SIZES = [
-  [100, 256],
-  [2000, 256],
-  [50_000, 16],
+const LOADS = [
+  [100, 32],
+  [20_000, 32],
+  [100, 1],
+  [20_000, 1],
 ]
+/** Signals for the second server, each with a time that includes the report of its death. */
+const FAULTS = { SIGSTOP: 13_000, SIGKILL: 3000 }
 
 /** Returns an adapter, the address of the node, and a function that returns the processor time of the Redis server. */
 async function seafoam(name, seed) {
-  const { createAdapter } = await import('../../examples/node/socketio_adapter.mjs')
-  const settings = { clusterName: name, listenPort: 0, multicastEnabled: false, logLevel: 'warn' }
-  const cluster = await Cluster.start({ ...settings, initialHosts: seed ? [seed] : [] })
-  return [createAdapter(cluster), cluster.localNode().address, () => 0]
+  const settings = { clusterName: name, listenPort: 0, multicastEnabled: false, logLevel: 'error' }
+  const cluster = await shared({ ...settings, initialHosts: seed ? [seed] : [] })
+  return [createAdapter(), cluster.localNode().address, () => 0]
 }
 
 async function redis(address) {
@@ -115,37 +119,79 @@ async function measure(side, length, window) {
 
 const median = (values) => [...values].sort((a, b) => a - b)[values.length >> 1]
 
-/** Measures both kinds in turns, with new servers: two runs differ more than two rounds of one. */
-async function run(number, address, results) {
-  const sides = [await start('seafoam', `bench-${process.pid}-${number}`), await start('redis', address)]
-  for (const [length, window] of SIZES) {
-    for (const side of sides) await measure(side, length, window) // warm-up
-    for (let round = 0; round < ROUNDS; round += 1) {
-      for (const side of sides) results[length][side.kind].push(await measure(side, length, window))
-      sides.reverse()
-    }
-  }
-  for (const { child, client } of sides.flatMap(({ servers }) => servers)) {
+function stop({ servers }) {
+  for (const { child, client } of servers) {
     client.close()
-    child.disconnect()
+    child.kill('SIGKILL')
   }
 }
 
-async function compare(address) {
-  const results = Object.fromEntries(SIZES.map(([length]) => [length, { seafoam: [], redis: [] }]))
+/** Measures both kinds in turns, with new servers: two runs differ more than two rounds of one. */
+async function run(number, address, results) {
+  const sides = await Promise.all([
+    start('seafoam', `bench-${process.pid}-${number}`),
+    start('redis', address),
+  ])
+  for (const { length, window, ...measured } of results) {
+    for (const side of sides) await measure(side, length, window) // warm-up
+    for (let round = 0; round < ROUNDS; round += 1) {
+      for (const side of sides) measured[side.kind].push(await measure(side, length, window))
+      sides.reverse()
+    }
+  }
+  sides.forEach(stop)
+}
+
+/** Sends 200 events a second while the second server fails, and prints their longest delay. */
+async function disturb(signal, millis) {
+  const side = await start('seafoam', `bench-${process.pid}-${signal}`)
+  const delays = []
+  side.receiver.on('said', (sentAt) => delays.push(performance.now() - sentAt))
+  let sent = 0
+  const timer = setInterval(() => {
+    side.sender.emit('say', 'room', performance.now())
+    sent += 1
+  }, 5)
+  side.servers[1].child.kill(signal)
+  await sleep(millis)
+  clearInterval(timer)
+  await sleep(200)
+  console.log(
+    `${signal}: ${delays.length} of ${sent} events, longest delay ${Math.max(...delays).toFixed(0)} ms`,
+  )
+  stop(side)
+}
+
+/** Starts a Redis server that ends with this process, and returns its address. */
+async function startRedis() {
+  const probe = createServer().listen(0, '127.0.0.1')
+  await once(probe, 'listening')
+  const { port } = probe.address()
+  await once(probe.close(), 'close')
+  const child = spawn('redis-server', ['--bind', '127.0.0.1', '--port', port, '--save', ''])
+  await once(child, 'spawn')
+  process.on('exit', () => child.kill())
+  for await (const [text] of on(child.stdout, 'data')) if (text.includes('Ready to accept')) break
+  return `127.0.0.1:${port}`
+}
+
+async function compare() {
+  const address = await startRedis()
+  const results = LOADS.map(([length, window]) => ({ length, window, seafoam: [], redis: [] }))
   for (let number = 0; number < RUNS; number += 1) await run(number, address, results)
-  for (const [length, { seafoam, redis }] of Object.entries(results)) {
+  for (const { length, window, seafoam, redis } of results) {
     const text = (all) => {
       const [rate, micros] = ['rate', 'micros'].map((name) => median(all.map((one) => one[name])))
       return `${rate.toFixed(0)}/s, ${micros.toFixed(0)} us each`
     }
     const ratio = (name) => median(seafoam.map((own, index) => own[name] / redis[index][name])).toFixed(2)
     const ratios = `ratios ${ratio('rate')} and ${ratio('micros')}`
-    console.log(`${length} B: seafoam ${text(seafoam)}; redis ${text(redis)}; ${ratios}`)
+    console.log(`${length} B, ${window} at once: seafoam ${text(seafoam)}; redis ${text(redis)}; ${ratios}`)
   }
+  await Promise.all(Object.entries(FAULTS).map((fault) => disturb(...fault)))
   console.log(`load average ${loadavg()[0].toFixed(1)}`)
   process.exit()
 }
 
 if (process.send) await serve(...process.argv.slice(2))
-else await compare(process.argv[2] ?? '127.0.0.1:6379')
+else await compare()

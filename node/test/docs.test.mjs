@@ -66,13 +66,15 @@ test('every public item is documented', () => {
       'types/snapshots',
       'types/stats',
       'types/words',
+      'caches',
+      'socket.io',
     ]
     return of.map((name) => ({ name, ...check(program, join(root, `${name}.d.ts`)) }))
   })
   const bare = counted.flatMap(({ name, bare }) => bare.map((item) => `${name}: ${item}`))
   assert.deepEqual(bare, [])
   // It must have looked at something: every file has items, the class has all of its calls.
-  for (const { name, count } of counted) assert.ok(count >= 9, `${name} has ${count} items`)
+  for (const { name, count } of counted) assert.ok(count >= 4, `${name} has ${count} items`)
   assert.ok(counted[1].count > 50, `the cluster has ${counted[1].count} items`)
 })
 

@@ -3,9 +3,7 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { Readable } from 'node:stream'
 import { test } from 'node:test'
@@ -14,30 +12,8 @@ import { isDeepStrictEqual } from 'node:util'
 
 import { io as connect } from 'socket.io-client'
 
+import { example, withPackages } from './examples.mjs'
 import { cluster, first, freshName, turns, within } from './helpers.mjs'
-
-const examples = fileURLToPath(new URL('../../examples/node', import.meta.url))
-
-/** Starts an example as the node `name`. */
-function example(t, file, name, group, initialHosts = '', folder = examples) {
-  const path = join(folder, file)
-  const settings = {
-    SEAFOAM_NAME: name,
-    SEAFOAM_CLUSTER_NAME: group,
-    SEAFOAM_LISTEN_PORT: '0',
-    SEAFOAM_MULTICAST_ENABLED: 'false',
-    SEAFOAM_INITIAL_HOSTS: initialHosts,
-    SEAFOAM_LOG_LEVEL: 'off',
-  }
-  const child = spawn(process.execPath, [path], { env: { ...process.env, ...settings, PORT: '0' } })
-  t.after(() => child.kill('SIGKILL'))
-  let errors = ''
-  child.stderr.setEncoding('utf8').on('data', (text) => {
-    errors += text
-  })
-  const lines = createInterface(child.stdout)
-  return { lines, exit: once(child, 'exit'), stop: (signal) => child.kill(signal), errors: () => errors }
-}
 
 /** Starts the web service; resolves when it answers. */
 async function service(t, name, group, initialHosts) {
@@ -143,18 +119,6 @@ test('the processes of the chat show the same lines, and a new one the earlier o
   ada.stop('SIGTERM')
   assert.deepEqual(await within('the end', ada.exit), [0, null], ada.errors())
 })
-
-/** Copies the examples to a folder in which they find the packages that are installed for these tests. */
-function withPackages(t) {
-  const top = mkdtempSync(join(tmpdir(), 'seafoam-examples-'))
-  t.after(() => rmSync(top, { recursive: true }))
-  const folder = join(top, 'examples', 'node')
-  cpSync(examples, folder, { recursive: true, filter: (path) => !path.endsWith('node_modules') })
-  const node = fileURLToPath(new URL('..', import.meta.url))
-  symlinkSync(node, join(top, 'node'))
-  symlinkSync(join(node, 'node_modules'), join(top, 'node_modules'))
-  return folder
-}
 
 test('clients of two Socket.IO servers are in the same room', async (t) => {
   const [folder, group] = [withPackages(t), freshName()]

@@ -1,84 +1,33 @@
 // The packages as users get them: packed, installed without a network into an empty project, used.
 
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
-import { createRequire } from 'node:module'
-import { tmpdir } from 'node:os'
+import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { after, before, test } from 'node:test'
-import { fileURLToPath } from 'node:url'
+import { test } from 'node:test'
 
-const require = createRequire(import.meta.url)
-const { platform } = require('../lib/platform.js')
-const { version } = require('../package.json')
+import {
+  addon,
+  at,
+  emptyProject,
+  here,
+  packed,
+  root,
+  run,
+  succeed,
+  usePackages,
+  version,
+} from './packages.mjs'
 
-const root = fileURLToPath(new URL('..', import.meta.url))
-const here = platform()
-const addon = `seafoam.${here}.node`
-/** What stands for the program, unless packages were made before. */
-const PROGRAM = `#!/bin/sh\n[ "$*" = --version ] || exit 2\necho seafoam ${version}\n`
-const packed = { main: `seafoam-${version}.tgz`, addon: `seafoam-${here}-${version}.tgz` }
-
-let folder
-const at = (...names) => join(folder, ...names)
-
-/** Runs a command; resolves with how it ended and all that it said. */
-async function run(cwd, command, ...args) {
-  const child = spawn(command, args, { cwd, stdio: ['ignore', 'pipe', 'pipe'], timeout: 60_000 })
-  let said = ''
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.setEncoding('utf8').on('data', (text) => {
-      said += text
-    })
-  }
-  const [code] = await once(child, 'close')
-  return { code, said }
-}
+usePackages()
 
 /** A project that has these packages installed, and nothing else. */
 async function project(name, ...tarballs) {
-  const folder = at(name)
-  mkdirSync(folder)
-  writeFileSync(join(folder, 'package.json'), '{ "private": true }\n')
+  const folder = emptyProject(name)
   // A cache of its own, which is empty: whatever is not in the folder cannot be had.
   const flags = ['--offline', '--cache', at('cache'), '--no-audit', '--no-fund', '--loglevel=error']
-  const { code, said } = await run(folder, 'npm', 'install', ...flags, ...tarballs.map((name) => at(name)))
-  assert.equal(code, 0, said)
+  await succeed(folder, 'npm', 'install', ...flags, ...tarballs.map((name) => at(name)))
   return folder
 }
-
-before(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'seafoam-package-'))
-  const made = process.env.PACKAGES_DIR // those that `make wheels` made, else packed here
-  if (made) {
-    for (const name of Object.values(packed)) cpSync(join(made, name), at(name))
-    return
-  }
-  const script = join(root, 'scripts', 'pack.mjs')
-  writeFileSync(at('program'), PROGRAM)
-  const given = [
-    '--out',
-    folder,
-    '--addon',
-    `${here}=${join(root, addon)}`,
-    '--program',
-    `${here}=${at('program')}`,
-  ]
-  const { code, said } = await run(root, process.execPath, script, ...given)
-  assert.equal(code, 0, said)
-})
-after(() => rmSync(folder, { recursive: true }))
 
 test('a project with both packages: import, require, types', async (t) => {
   const consumer = await project('both', packed.addon, packed.main)
@@ -87,8 +36,8 @@ test('a project with both packages: import, require, types', async (t) => {
   await t.test('the packages have what they should, and nothing else', () => {
     const main = join(consumer, 'node_modules', 'seafoam')
     assert.deepEqual(readdirSync(main).sort(), [
-      ...['LICENSE', 'README.md', 'bin', 'index.d.mts', 'index.d.ts', 'index.js', 'index.mjs'],
-      ...['lib', 'native.js', 'package.json', 'types'],
+      ...['LICENSE', 'README.md', 'bin', 'caches.d.ts', 'caches.js', 'index.d.mts', 'index.d.ts', 'index.js'],
+      ...['index.mjs', 'lib', 'native.js', 'package.json', 'socket.io.d.ts', 'socket.io.js', 'types'],
     ])
     const binary = join(consumer, 'node_modules', '@seafoam', here)
     assert.deepEqual(readdirSync(binary).sort(), ['LICENSE', 'README.md', 'package.json', 'seafoam', addon])
@@ -122,6 +71,13 @@ test('a project with both packages: import, require, types', async (t) => {
     assert.deepEqual(required, { code: 0, said: 'ada says hello\n' })
   })
 
+  await t.test('only seafoam/socket.io needs Socket.IO', async () => {
+    await succeed(consumer, process.execPath, '-e', "require('seafoam/caches')")
+    const { code, said } = await run(consumer, process.execPath, '-e', "require('seafoam/socket.io')")
+    assert.equal(code, 1)
+    assert.match(said, /Cannot find module 'socket.io-adapter'/)
+  })
+
   await t.test('npx runs the command, and ends with its exit code', async () => {
     const answered = await run(consumer, 'npx', 'seafoam', '--version')
     assert.deepEqual(answered, { code: 0, said: `seafoam ${version}\n` })
@@ -130,7 +86,9 @@ test('a project with both packages: import, require, types', async (t) => {
 
   await t.test('programs in TypeScript compile with strict rules', async () => {
     const modules = join(root, 'node_modules')
-    symlinkSync(join(modules, '@types'), join(consumer, 'node_modules', '@types'))
+    for (const name of ['@types', 'socket.io', 'socket.io-adapter']) {
+      symlinkSync(join(modules, name), join(consumer, 'node_modules', name))
+    }
     cpSync(join(root, 'test', 'types'), join(consumer, 'types'), { recursive: true })
     const tsc = join(modules, 'typescript', 'bin', 'tsc')
     const right = await run(consumer, process.execPath, tsc, '-p', 'types')

@@ -80,6 +80,9 @@ LEFT_OUT: tuple[LeftOut, ...] = (
         "reads the interpreter, which is started by a script there",
         ("emulated", "musl"),
     ),
+    LeftOut("node", "loader.test.mjs: the loader names the package", "reads the source tree"),
+    LeftOut("node", "socketio.test.mjs", "needs packages of Socket.IO"),
+    LeftOut("node", "recipes.test.mjs", "needs the packages that the recipes use"),
     LeftOut("node", "docs.test.mjs", "needs the compiler of TypeScript"),
     LeftOut("node", "example.test.mjs", "needs packages of Socket.IO"),
 )

@@ -306,6 +306,14 @@ _BOUND = (
         timeout_s=_BUSY_S,
     ),
     Step(
+        "node with bundlers, npm, jest and pm2",
+        "bindings",
+        ("npm", "--prefix", "node", "run", "test:nightly"),
+        reads=node,
+        timeout_s=_BUSY_S,
+        nightly=True,
+    ),
+    Step(
         "go",
         "bindings",
         ("make", "--no-print-directory", "-C", "go", "check"),

@@ -1,0 +1,154 @@
+// The adapter for Socket.IO.
+
+import assert from 'node:assert/strict'
+import { fork } from 'node:child_process'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import { describe, test } from 'node:test'
+
+import { createAdapter } from 'seafoam/socket.io'
+import { Server } from 'socket.io'
+import { io as connect } from 'socket.io-client'
+
+import { decode, encode } from '../lib/envelope.js'
+import { cluster, freshName, LONG, until, within } from './helpers.mjs'
+import { clientOfEach, next, talk } from './workers.mjs'
+
+/** Starts servers in this process, each with one client, and waits until they know each other. */
+async function servers(t, count) {
+  const start = async (node) => {
+    const server = createServer().listen(0, '127.0.0.1')
+    const io = new Server(server).adapter(createAdapter(node))
+    await once(server, 'listening')
+    const client = connect(`http://127.0.0.1:${server.address().port}`, { transports: ['websocket'] })
+    t.after(() => Promise.all([client.close(), io.close()]))
+    await within('the connection', once(client, 'connect'))
+    await until('all servers', async () => (await io.of('/').adapter.serverCount()) === count)
+    return { node, io, client }
+  }
+  return Promise.all((await cluster(t, count)).map(start))
+}
+
+describe('the adapter', { concurrency: true }, () => {
+  test('sends events to rooms, with binary data', async (t) => {
+    const [a, b, c] = await servers(t, 3)
+    const value = {
+      bytes: Buffer.of(1, 2),
+      list: [new Uint16Array([258])],
+      date: new Date(0),
+      text: 'ä'.repeat(2000),
+    }
+    const heard = [next(a.client, 'to', 2), next(b.client, 'to', 2), next(c.client, 'to', 2)]
+    a.io.in(b.client.id).socketsJoin('room')
+    a.io.to('room').emit('to', value)
+    a.io.local.emit('to', 'local')
+    a.io.except(['room', a.client.id]).emit('to', 'others')
+    a.io.socketsLeave('room')
+    a.io.to('room').emit('to', 'nobody')
+    a.io.emit('to', 'all')
+    const arrived = { ...value, list: [Buffer.of(2, 1)], date: value.date.toJSON() }
+    assert.deepEqual(await Promise.all(heard), [
+      ['local', 'all'],
+      [arrived, 'all'],
+      ['others', 'all'],
+    ])
+    a.io.in(c.client.id).disconnectSockets()
+    await within('the disconnection', once(c.client, 'disconnect'))
+  })
+
+  test('collects sockets and acknowledgements of all servers', async (t) => {
+    const all = await servers(t, 3)
+    for (const [index, { io, client }] of all.entries()) {
+      client.on('who', (reply) => reply(index))
+      io.on('who', (reply) => reply(index))
+      io.sockets.sockets.get(client.id).data = { index }
+    }
+    const [{ io }] = all
+    const sockets = await io.fetchSockets()
+    assert.deepEqual(sockets.map(({ data }) => data.index).sort(), [0, 1, 2])
+    assert.equal((await io.local.fetchSockets()).length, 1)
+    assert.equal(await sockets[2].timeout(LONG).emitWithAck('who'), sockets[2].data.index)
+    assert.deepEqual((await io.timeout(LONG).emitWithAck('who')).sort(), [0, 1, 2])
+    assert.deepEqual(await io.local.timeout(LONG).emitWithAck('who'), [0])
+    assert.deepEqual((await io.serverSideEmitWithAck('who')).sort(), [1, 2])
+    await assert.rejects(io.timeout(50).emitWithAck('unknown'), /timed out/)
+
+    const lonely = io.of('/only-here')
+    assert.deepEqual(await Promise.all([lonely.fetchSockets(), lonely.timeout(LONG).emitWithAck('who')]), [
+      [],
+      [],
+    ])
+    await all[2].node.close() // as in a crash
+    assert.equal((await io.timeout(LONG).fetchSockets()).length, 2)
+  })
+})
+
+describe('in trouble, the adapter', { concurrency: true }, () => {
+  test('loses only the message that is malformed, or whose listener fails', async (t) => {
+    const [a, b] = await servers(t, 2)
+    const { address } = a.node.localNode()
+    const [stranger] = await cluster(t, 1, {
+      clusterName: a.node.get('clusterName'),
+      initialHosts: [address],
+    })
+    const group = stranger.group('socket.io')
+    await group.ready(3)
+    const bad = ['', 'hello', encode(7), encode(['/', 'constructor']), encode(['/', 'broadcast', null, null])]
+    for (const bytes of bad) group.post(bytes)
+    b.io.on('bad', () => assert.fail('on purpose'))
+    a.io.serverSideEmit('bad')
+    await until('the failures', () => b.node.stats().groupFailures === bad.length + 1)
+    group.serve({ request: () => '' })
+    await assert.rejects(a.io.serverSideEmitWithAck('bad'), { code: 'not_available', message: /on purpose/ })
+    a.io.emit('good', 1)
+    assert.deepEqual(await next(b.client, 'good'), [1])
+  })
+
+  test('connects the workers of node:cluster, from the first event to the last', async (t) => {
+    const env = { ...process.env, SEAFOAM_CLUSTER_NAME: freshName(), SEAFOAM_LOG_LEVEL: 'off' }
+    const path = new URL('programs/socketio_server.cjs', import.meta.url)
+    const primary = fork(path, ['primary'], {
+      env,
+      execArgv: [],
+      stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
+    })
+    t.after(() => primary.kill('SIGKILL'))
+    const [line] = await within('the port', once(primary.stdout, 'data'))
+    const [a, b, c] = await clientOfEach(t, Number.parseInt(line, 10), 3)
+
+    primary.send('fork')
+    const [[newcomer]] = await Promise.all([a, b, c].map((client) => next(client, 'started')))
+    process.kill(newcomer, 'SIGSTOP')
+    await talk([a, b, c]).finally(() => process.kill(newcomer, 'SIGKILL'))
+    await talk([b, c, a])
+
+    const ended = next(a, 'ended', 2)
+    b.emit('exit')
+    process.kill(c.pid, 'SIGINT')
+    assert.deepEqual(new Set(await ended), new Set([b.pid, c.pid]))
+    a.close()
+    primary.send('disconnect') // the last worker ends only if the adapter does not keep it alive
+    assert.deepEqual(await within('the end', once(primary, 'exit')), [0, null])
+  })
+})
+
+test('wrong options are refused', () => {
+  assert.throws(
+    () => createAdapter({ grup: 'a' }),
+    /"grup" is not an option here; the options are cluster, group/,
+  )
+  assert.throws(() => createAdapter({ cluster: {} }), /cluster = an object of Object is refused/)
+})
+
+test('messages keep their values, and cannot reach a prototype', () => {
+  const value = JSON.parse(`{ "__proto__": ["${'x'.repeat(2000)}"], "lone": "${'\\ud800'.repeat(2000)}" }`)
+  assert.deepEqual(decode(encode(value)), value)
+  const whole = encode([Buffer.alloc(3), 'text'])
+  for (let length = 0; length < whole.length; length += 1)
+    assert.throws(() => decode(whole.subarray(0, length)))
+  const json = '[{},[[[0,"__proto__","toString"],0,true]]]'
+  assert.throws(
+    () => decode(Buffer.concat([Buffer.of(1, json.length, 0, 0, 0), Buffer.from(json)])),
+    /not in the format/,
+  )
+})
