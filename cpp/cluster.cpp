@@ -154,6 +154,19 @@ static void members_are_added_and_forgotten() {
   CHECK(removed.name() == "b");
 }
 
+static void a_forgotten_member_has_the_metadata_of_its_start() {
+  const std::string meta("\xff\0 ", 3);
+  const Cluster a = start("forget", "a");
+  Events events = a.events();
+  const Cluster b(config("forget", "b", a.local_node().address()).meta(meta));
+  CHECK(sees(events, "b", NodeStatus::alive));
+  THROWS(invalid_config, "b", a.forget("b"));
+  b.leave();
+  CHECK(sees(events, "b", NodeStatus::left));
+  CHECK(a.forget("b").meta() == meta);
+  CHECK(!a.node("b"));
+}
+
 static void keys_have_owners() {
   const Pair pair("owners");
   const auto at_a = pair.a.owner("some key"), at_b = pair.b.owner("some key");
@@ -289,6 +302,7 @@ int main() {
   RUN(a_join_says_who_answered);
   RUN(values_change_while_it_runs);
   RUN(members_are_added_and_forgotten);
+  RUN(a_forgotten_member_has_the_metadata_of_its_start);
   RUN(keys_have_owners);
   RUN(statistics_are_listed);
   RUN(a_closed_cluster_says_so);

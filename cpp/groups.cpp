@@ -52,6 +52,27 @@ static void members_exchange_messages_and_requests() {
   CHECK(pair.a.stats().get("group_failures") == 1);
 }
 
+static void a_sender_reaches_the_named_members() {
+  Pair pair("group-sending");
+  pair.a.ready();
+  const Group a = pair.a.group_for_sending("chat");
+  a.ready(check::deadline);
+  CHECK(!a.owner("key"));
+  Group b = pair.b.group("chat");
+  a.ready(2, check::deadline);
+  CHECK(a.owner("key").value().name() == "b");
+  CHECK(a.publish_to({"a", "nobody"}, "lost").confirmed.empty());
+  a.publish_to({"b"}, "1");
+  CHECK(a.publish_to({"b"}, "2", check::deadline).confirmed.size() == 1);
+  a.post_to({"b"}, "3");
+  std::string received;
+  CHECK(tells(b.events(), [&](const Event& event) {
+    received += event.bytes().value_or("");
+    return event.bytes() == "3";
+  }));
+  CHECK(received == "123");
+}
+
 static void members_divide_the_work() {
   Pair pair("group-work");
   Group a = pair.a.group("feeds");
@@ -84,6 +105,7 @@ static void members_divide_the_work() {
 
 int main() {
   RUN(members_exchange_messages_and_requests);
+  RUN(a_sender_reaches_the_named_members);
   RUN(members_divide_the_work);
   return check::report();
 }

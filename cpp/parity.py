@@ -75,6 +75,7 @@ VIEWS = {"text": "std::string_view", "text or none": "std::optional<std::string_
 # Public names that the manifest does not have: ways that do not throw, and what C++ asks for.
 CLUSTER_EXTRA = {
     "prepare",
+    "group_for_sending",
     "try_start",
     "try_ready",
     "try_leave",
@@ -83,6 +84,7 @@ CLUSTER_EXTRA = {
     "on_leadership",
     "raw",
 }
+GROUP_EXTRA = {"join", "join_for_sending", "publish_to", "post_to", "events", "raw"}
 JOB_EXTRA = {"on_leadership"}
 PROCESS_EXTRA = {"version_number", "flush_log"}
 NODE_EXTRA = {"is_healthy", "raw"}
@@ -218,7 +220,7 @@ def check_extras() -> None:
         (
             "group.hpp",
             "class Group {",
-            {row["name"] for row in MANIFEST["group_calls"]} | {"join", "events", "raw"},
+            {row["name"] for row in MANIFEST["group_calls"]} | GROUP_EXTRA,
         ),
         ("job.hpp", "class Job {", {row["name"] for row in MANIFEST["job_calls"]} | JOB_EXTRA),
         ("node.hpp", "class Node {", {row["name"] for row in MANIFEST["node_fields"]} | NODE_EXTRA),

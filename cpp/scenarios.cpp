@@ -333,11 +333,15 @@ private:
     const seafoam::Group& group = stream.group();
     switch (step.action) {
     case DO_READY:
-      return group.ready(static_cast<std::uint32_t>(step.number), limit_of(step));
+      return step.number < 0 ? group.ready(limit_of(step))
+                             : group.ready(static_cast<std::uint32_t>(step.number), limit_of(step));
     case DO_PUBLISH:
-      return publish(step, group);
+      return check_names(step, publish(step, group).missing);
     case DO_POST:
-      return group.post(payload_of(step));
+      return step.to == nullptr ? group.post(payload_of(step))
+                                : group.post_to(lines_of(step.to), payload_of(step));
+    case DO_OWNER:
+      return owner(step, group);
     case DO_SEND:
       return group.send(step.text, payload_of(step));
     case DO_REQUEST:
@@ -368,7 +372,9 @@ private:
   void make(const step& step, const Cluster& cluster) {
     switch (step.action) {
     case DO_READY:
-      return cluster.ready(static_cast<std::uint32_t>(step.number), limit_of(step));
+      return step.number < 0
+                 ? cluster.ready(limit_of(step))
+                 : cluster.ready(static_cast<std::uint32_t>(step.number), limit_of(step));
     case DO_HEALTHY:
       return check_names(step, cluster.healthy_nodes());
     case DO_BROADCAST:
@@ -376,8 +382,9 @@ private:
     case DO_SEND:
       return cluster.send(step.text, payload_of(step));
     case DO_JOIN_GROUP:
-      return static_cast<void>(
-          streams_.insert_or_assign(step.stream, Stream(cluster.group(step.text, step.flag == 1))));
+      return static_cast<void>(streams_.insert_or_assign(
+          step.stream, Stream(step.only_sends ? cluster.group_for_sending(step.text)
+                                              : cluster.group(step.text, step.flag == 1))));
     case DO_LEAD:
       return lead(step, cluster.job(step.text));
     case DO_LEADS:
@@ -420,11 +427,21 @@ private:
     streams_.insert_or_assign(step.node, Stream(everything(cluster)));
   }
 
-  static void publish(const step& step, const seafoam::Group& group) {
-    const seafoam::Receipt receipt = step.within_millis < 0
-                                         ? group.publish(payload_of(step))
-                                         : group.publish(payload_of(step), limit_of(step));
-    check_names(step, receipt.missing);
+  static seafoam::Receipt publish(const step& step, const seafoam::Group& group) {
+    const std::string_view bytes = payload_of(step);
+    if (step.to == nullptr) {
+      return step.within_millis < 0 ? group.publish(bytes) : group.publish(bytes, limit_of(step));
+    }
+    return step.within_millis < 0 ? group.publish_to(lines_of(step.to), bytes)
+                                  : group.publish_to(lines_of(step.to), bytes, limit_of(step));
+  }
+
+  static void owner(const step& step, const seafoam::Group& group) {
+    const auto node = group.owner(step.text);
+    const std::string_view name = node ? node->name() : "";
+    if (name != (step.value == nullptr ? "" : step.value)) {
+      throw Wrong{text_of("the owner is \"", name, '"')};
+    }
   }
 
   void answer(const step& step) {

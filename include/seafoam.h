@@ -992,6 +992,17 @@ const char *seafoam_version(void);
 int seafoam_version_number(void);
 
 /**
+ * Sets the language that the nodes of this process report to operators, such as `"lua 5.4"`. It is
+ * for bindings of other languages; the default is `"c"`. It applies to nodes that start later, and
+ * is cut to 32 bytes.
+ *
+ * Ownership: the string is copied.
+ * Threads: any.
+ * Errors: `SEAFOAM_INVALID_CONFIG` if `language` is NULL or not UTF-8.
+ */
+seafoam_code seafoam_set_language(const char *language, seafoam_error **error);
+
+/**
  * Returns the wall-clock time in milliseconds since the epoch.
  *
  * Threads: any.
@@ -1163,6 +1174,20 @@ seafoam_code seafoam_config_set(seafoam_config *config,
                                 seafoam_error **error);
 
 /**
+ * Sets the metadata with which a node starts, as `seafoam_cluster_set_meta` does for a running
+ * node. Unlike `seafoam_config_set` with `SEAFOAM_KEY_META`, this takes any bytes.
+ *
+ * Ownership: the bytes are copied.
+ * Threads: any.
+ * Errors: `SEAFOAM_INVALID_CONFIG` for more than `SEAFOAM_LIMIT_META_BYTES`. The configuration is
+ * unchanged.
+ */
+seafoam_code seafoam_config_set_meta(seafoam_config *config,
+                                     const void *bytes,
+                                     size_t length,
+                                     seafoam_error **error);
+
+/**
  * Makes clusters ignore the environment variables: a key that is not set gets its default.
  *
  * Threads: any.
@@ -1227,15 +1252,27 @@ seafoam_code seafoam_cluster_start_prepared(const seafoam_cluster *cluster, seaf
  *
  * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
  * Errors: `SEAFOAM_TIMEOUT` after `timeout_millis` (a negative value waits without limit): the
- * message contains the number of members and the missing lighthouses. `SEAFOAM_NOT_VALID`, at
- * once, if the configuration does not allow the cluster to become valid. `SEAFOAM_CLOSED`,
- * `SEAFOAM_FORKED`.
+ * message contains the number of members, the missing lighthouses, and what is known of each seed.
+ * `SEAFOAM_NOT_VALID`, at once, if the configuration does not allow the cluster to become valid.
+ * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_ready(const seafoam_cluster *cluster,
                                    size_t min_members,
                                    bool valid,
                                    int64_t timeout_millis,
                                    seafoam_error **error);
+
+/**
+ * Waits until this node has found the other members, or until it is clear that there are none. Use
+ * this instead of `seafoam_cluster_ready` if the number of members is not known.
+ *
+ * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
+ * Errors: `SEAFOAM_TIMEOUT` after `timeout_millis` (a negative value waits without limit),
+ * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_cluster_settled(const seafoam_cluster *cluster,
+                                     int64_t timeout_millis,
+                                     seafoam_error **error);
 
 /**
  * Announces to the other members that this node leaves. They report it as `SEAFOAM_STATUS_LEFT`
@@ -1601,6 +1638,20 @@ seafoam_code seafoam_cluster_remove_node(const seafoam_cluster *cluster,
                                          const char *node,
                                          seafoam_node **removed,
                                          seafoam_error **error);
+
+/**
+ * Removes a dead or left member, given by name or address, from the tables of all members.
+ *
+ * Ownership: `forgotten` receives the last snapshot of the member and can be NULL. Otherwise, free
+ * `*forgotten` with `seafoam_node_free`.
+ * Threads: any. Does not wait for the network.
+ * Errors: `SEAFOAM_UNKNOWN_NODE`, `SEAFOAM_INVALID_CONFIG` for a member that is alive or
+ * suspected, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_cluster_forget(const seafoam_cluster *cluster,
+                                    const char *node,
+                                    seafoam_node **forgotten,
+                                    seafoam_error **error);
 
 /**
  * Pings a node, waits for the answer, and stores the round-trip time in milliseconds in `*millis`.
@@ -2045,6 +2096,21 @@ seafoam_code seafoam_cluster_group(const seafoam_cluster *cluster,
                                    seafoam_error **error);
 
 /**
+ * Joins a group as a member that only sends. The program never has to read: other members send
+ * it nothing, nobody waits for it, and it owns no keys.
+ *
+ * Ownership: free `*group` with `seafoam_group_free`. `events` can be NULL. Otherwise it receives
+ * `SEAFOAM_EVENT_CLOSED` when the group ends; free `*events` with `seafoam_events_free`.
+ * Threads: any.
+ * Errors: those of `seafoam_cluster_group`.
+ */
+seafoam_code seafoam_cluster_group_for_sending(const seafoam_cluster *cluster,
+                                               const char *name,
+                                               seafoam_group **group,
+                                               seafoam_events **events,
+                                               seafoam_error **error);
+
+/**
  * Gets the members of a group, including this node, sorted by name.
  *
  * Ownership: free `*members` with `seafoam_nodes_free`.
@@ -2065,6 +2131,33 @@ seafoam_code seafoam_group_members(const seafoam_group *group,
 seafoam_code seafoam_group_ready(const seafoam_group *group,
                                  size_t min_members,
                                  int64_t timeout_millis,
+                                 seafoam_error **error);
+
+/**
+ * Waits until this node has found the other members of a group, or until it is clear that there
+ * are none. If the group shares state, also waits until this program has merged it. Use this
+ * instead of `seafoam_group_ready` if the number of members is not known.
+ *
+ * Threads: any.
+ * Errors: `SEAFOAM_TIMEOUT`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_group_settled(const seafoam_group *group,
+                                   int64_t timeout_millis,
+                                   seafoam_error **error);
+
+/**
+ * Gets the member of a group that owns a key, as `seafoam_cluster_owner` does for the cluster.
+ * Members that only send own no keys. If no member reads, `*owner` is NULL and the function returns
+ * `SEAFOAM_OK`.
+ *
+ * Ownership: free `*owner` with `seafoam_node_free`.
+ * Threads: any.
+ * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_group_owner(const seafoam_group *group,
+                                 const void *key,
+                                 size_t key_length,
+                                 seafoam_node **owner,
                                  seafoam_error **error);
 
 /**
@@ -2113,6 +2206,56 @@ seafoam_code seafoam_group_post(const seafoam_group *group,
                                 const void *bytes,
                                 size_t length,
                                 seafoam_error **error);
+
+/**
+ * Sends a message as `seafoam_group_publish` does, but only to some members, given by name or
+ * address. Skips this node, and names that are not those of members.
+ *
+ * Ownership: the `count` strings in `members` and the payload are copied. `members` can be NULL if
+ * `count` is 0. `receipt` can be NULL. Otherwise, free `*receipt` with `seafoam_receipt_free`.
+ * Threads: any.
+ * Errors: `SEAFOAM_INVALID_CONFIG` for more than 16,384 names, and those of
+ * `seafoam_group_publish`.
+ */
+seafoam_code seafoam_group_publish_to(const seafoam_group *group,
+                                      const char *const *members,
+                                      size_t count,
+                                      const void *bytes,
+                                      size_t length,
+                                      seafoam_receipt **receipt,
+                                      seafoam_error **error);
+
+/**
+ * Sends a message as `seafoam_group_publish_to` does, but waits for the members as
+ * `seafoam_group_publish_within` does.
+ *
+ * Ownership: that of `seafoam_group_publish_to`.
+ * Threads: any.
+ * Errors: those of `seafoam_group_publish_to`.
+ */
+seafoam_code seafoam_group_publish_to_within(const seafoam_group *group,
+                                             const char *const *members,
+                                             size_t count,
+                                             const void *bytes,
+                                             size_t length,
+                                             int64_t timeout_millis,
+                                             seafoam_receipt **receipt,
+                                             seafoam_error **error);
+
+/**
+ * Sends a message to the members with these names, as `seafoam_group_publish_to` does, and returns
+ * at once.
+ *
+ * Ownership: the `count` strings in `members` and the payload are copied.
+ * Threads: any.
+ * Errors: those of `seafoam_group_publish_to`.
+ */
+seafoam_code seafoam_group_post_to(const seafoam_group *group,
+                                   const char *const *members,
+                                   size_t count,
+                                   const void *bytes,
+                                   size_t length,
+                                   seafoam_error **error);
 
 /**
  * Sends a message of at most 64 MiB to one member, given by name or address. Returns when its

@@ -10,6 +10,7 @@ use seafoam_core::{
 use crate::abi::{Out, fallible, handle, maybe_handle, out, plain, take, timeout};
 use crate::config::seafoam_config;
 use crate::error::{seafoam_code, seafoam_error};
+use crate::version::set_default_language;
 
 /// A node and its membership in one cluster. A process can have any number of them. All functions
 /// can be called from any thread and from callbacks.
@@ -20,6 +21,7 @@ pub struct seafoam_cluster {
 
 impl seafoam_cluster {
     fn prepare(config: Option<&seafoam_config>) -> Self {
+        set_default_language();
         let config = config.map_or_else(Config::new, seafoam_config::copy);
         Self { prepared: Cluster::prepare(config), running: OnceLock::new() }
     }
@@ -149,9 +151,9 @@ pub unsafe extern "C" fn seafoam_cluster_start_prepared(
 ///
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 /// Errors: `SEAFOAM_TIMEOUT` after `timeout_millis` (a negative value waits without limit): the
-/// message contains the number of members and the missing lighthouses. `SEAFOAM_NOT_VALID`, at
-/// once, if the configuration does not allow the cluster to become valid. `SEAFOAM_CLOSED`,
-/// `SEAFOAM_FORKED`.
+/// message contains the number of members, the missing lighthouses, and what is known of each seed.
+/// `SEAFOAM_NOT_VALID`, at once, if the configuration does not allow the cluster to become valid.
+/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_ready(
     cluster: *const seafoam_cluster,
@@ -164,6 +166,21 @@ pub unsafe extern "C" fn seafoam_cluster_ready(
         let cluster = handle!(cluster).running()?;
         cluster.ready(min_members, valid, timeout(timeout_millis)).wait()
     })
+}
+
+/// Waits until this node has found the other members, or until it is clear that there are none. Use
+/// this instead of `seafoam_cluster_ready` if the number of members is not known.
+///
+/// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
+/// Errors: `SEAFOAM_TIMEOUT` after `timeout_millis` (a negative value waits without limit),
+/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_cluster_settled(
+    cluster: *const seafoam_cluster,
+    timeout_millis: i64,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, { handle!(cluster).running()?.settled(timeout(timeout_millis)).wait() })
 }
 
 /// Announces to the other members that this node leaves. They report it as `SEAFOAM_STATUS_LEFT`
@@ -235,4 +252,37 @@ pub unsafe extern "C" fn seafoam_cluster_free(cluster: *mut seafoam_cluster) {
             let _ = cluster.close().wait();
         }
     });
+}
+
+#[cfg(test)]
+mod tests {
+    use std::ptr::null_mut;
+
+    use super::*;
+    use crate::config::{seafoam_config_free, seafoam_config_new, seafoam_config_set};
+    use crate::version::seafoam_set_language;
+
+    fn language_of_a_new_node() -> String {
+        let config = seafoam_config_new();
+        // SAFETY: the configuration is used until it is freed, and the strings end in NUL.
+        let cluster = unsafe {
+            for (key, value) in [(c"listen_port", c"0"), (c"multicast_enabled", c"false")] {
+                assert_eq!(seafoam_config_set(config, key.as_ptr(), value.as_ptr(), null_mut()), 0);
+            }
+            let cluster = seafoam_cluster::prepare(config.as_ref());
+            seafoam_config_free(config);
+            cluster
+        };
+        cluster.start().unwrap();
+        let cluster = cluster.running().unwrap();
+        cluster.about(&cluster.local_node().unwrap().name).unwrap().unwrap().language
+    }
+
+    #[test]
+    fn the_language_is_c_until_a_binding_sets_another() {
+        assert_eq!(language_of_a_new_node(), "c");
+        // SAFETY: the string ends in NUL.
+        assert_eq!(unsafe { seafoam_set_language(c"lua 5.4".as_ptr(), null_mut()) }, 0);
+        assert_eq!(language_of_a_new_node(), "lua 5.4");
+    }
 }

@@ -1,12 +1,12 @@
 //! Configuration of a cluster. Keys and values are strings, so that a new key needs no new
 //! function.
 
-use std::ffi::c_char;
+use std::ffi::{c_char, c_void};
 use std::sync::Mutex;
 
-use seafoam_core::Config;
+use seafoam_core::{Config, limits};
 
-use crate::abi::{fallible, give, handle, lock, plain, take, text};
+use crate::abi::{bad_argument, bytes, fallible, give, handle, lock, plain, take, text};
 use crate::error::{seafoam_code, seafoam_error};
 
 /// Configuration for starting clusters. One configuration can start any number of clusters and can
@@ -50,6 +50,32 @@ pub unsafe extern "C" fn seafoam_config_set(
         let config = handle!(config);
         let (key, value) = (text!(key), text!(value));
         lock(&config.config).set(key, value)
+    })
+}
+
+/// Sets the metadata with which a node starts, as `seafoam_cluster_set_meta` does for a running
+/// node. Unlike `seafoam_config_set` with `SEAFOAM_KEY_META`, this takes any bytes.
+///
+/// Ownership: the bytes are copied.
+/// Threads: any.
+/// Errors: `SEAFOAM_INVALID_CONFIG` for more than `SEAFOAM_LIMIT_META_BYTES`. The configuration is
+/// unchanged.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_config_set_meta(
+    config: *mut seafoam_config,
+    bytes: *const c_void,
+    length: usize,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let (config, meta) = (handle!(config), bytes!(bytes, length));
+        if length > limits::META_BYTES {
+            let most = limits::META_BYTES;
+            return Err(bad_argument("length", &format!("= {length} of meta is over {most}")));
+        }
+        let mut config = lock(&config.config);
+        *config = std::mem::take(&mut *config).meta(meta);
+        Ok(())
     })
 }
 

@@ -2,7 +2,7 @@
 
 use std::ffi::{c_char, c_void};
 
-use seafoam_core::{Group, GroupEvent, GroupOptions, limits};
+use seafoam_core::{Group, GroupEvent, GroupOptions, Pending, Receipt, Result, limits};
 
 use crate::abi::{
     Out, bytes, fallible, handle, maybe_handle, maybe_out, out, plain, take, text, texts, timeout,
@@ -11,8 +11,11 @@ use crate::cluster::seafoam_cluster;
 use crate::error::{seafoam_code, seafoam_error};
 use crate::event::seafoam_event;
 use crate::events::seafoam_events;
-use crate::node::seafoam_nodes;
+use crate::node::{seafoam_node, seafoam_nodes};
 use crate::receipt::seafoam_receipt;
+
+/// Maximum number of recipients of one call: the size of the largest cluster.
+const MOST_NAMES: usize = 16_384;
 
 /// This program's membership in a group, such as the processes that run the same service.
 ///
@@ -20,6 +23,15 @@ use crate::receipt::seafoam_receipt;
 /// program that does not read for too long misses messages, and gets a lagged event with their number.
 pub struct seafoam_group {
     group: Group,
+}
+
+/// Waits for a receipt, and gives it to the caller if the caller wants it.
+fn give_receipt(out: Option<Out<*mut seafoam_receipt>>, receipt: Pending<Receipt>) -> Result<()> {
+    let receipt = receipt.wait()?;
+    if let Some(out) = out {
+        out.give(seafoam_receipt::new(receipt));
+    }
+    Ok(())
 }
 
 /// Joins the group with this name: 1 to 64 letters, digits and `._:/@-`. The names of all groups of
@@ -59,6 +71,33 @@ pub unsafe extern "C" fn seafoam_cluster_group(
     })
 }
 
+/// Joins a group as a member that only sends. The program never has to read: other members send
+/// it nothing, nobody waits for it, and it owns no keys.
+///
+/// Ownership: free `*group` with `seafoam_group_free`. `events` can be NULL. Otherwise it receives
+/// `SEAFOAM_EVENT_CLOSED` when the group ends; free `*events` with `seafoam_events_free`.
+/// Threads: any.
+/// Errors: those of `seafoam_cluster_group`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_cluster_group_for_sending(
+    cluster: *const seafoam_cluster,
+    name: *const c_char,
+    group: *mut *mut seafoam_group,
+    events: *mut *mut seafoam_events,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out: Out<*mut seafoam_group> = out!(group);
+        let events: Option<Out<*mut seafoam_events>> = maybe_out!(events);
+        let group = handle!(cluster).running()?.group_for_sending(text!(name))?;
+        if let Some(events) = events {
+            events.give(seafoam_events::new(group.any_events()));
+        }
+        out.give(seafoam_group { group });
+        Ok(())
+    })
+}
+
 /// Gets the members of a group, including this node, sorted by name.
 ///
 /// Ownership: free `*members` with `seafoam_nodes_free`.
@@ -92,6 +131,45 @@ pub unsafe extern "C" fn seafoam_group_ready(
     fallible!(error, { handle!(group).group.ready(min_members, timeout(timeout_millis)).wait() })
 }
 
+/// Waits until this node has found the other members of a group, or until it is clear that there
+/// are none. If the group shares state, also waits until this program has merged it. Use this
+/// instead of `seafoam_group_ready` if the number of members is not known.
+///
+/// Threads: any.
+/// Errors: `SEAFOAM_TIMEOUT`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_settled(
+    group: *const seafoam_group,
+    timeout_millis: i64,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, { handle!(group).group.settled(timeout(timeout_millis)).wait() })
+}
+
+/// Gets the member of a group that owns a key, as `seafoam_cluster_owner` does for the cluster.
+/// Members that only send own no keys. If no member reads, `*owner` is NULL and the function returns
+/// `SEAFOAM_OK`.
+///
+/// Ownership: free `*owner` with `seafoam_node_free`.
+/// Threads: any.
+/// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_owner(
+    group: *const seafoam_group,
+    key: *const c_void,
+    key_length: usize,
+    owner: *mut *mut seafoam_node,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out: Out<*mut seafoam_node> = out!(owner);
+        if let Some(owner) = handle!(group).group.owner(bytes!(key, key_length))? {
+            out.give(seafoam_node::new(owner));
+        }
+        Ok(())
+    })
+}
+
 /// Sends a message of at most 64 MiB to all other members. Returns when the program of each member
 /// has room for it, or the member is gone. The receipt names both.
 ///
@@ -112,12 +190,8 @@ pub unsafe extern "C" fn seafoam_group_publish(
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
     fallible!(error, {
-        let out: Option<Out<*mut seafoam_receipt>> = maybe_out!(receipt);
-        let receipt = handle!(group).group.publish(bytes!(bytes, length)).wait()?;
-        if let Some(out) = out {
-            out.give(seafoam_receipt::new(receipt));
-        }
-        Ok(())
+        let out = maybe_out!(receipt);
+        give_receipt(out, handle!(group).group.publish(bytes!(bytes, length)))
     })
 }
 
@@ -138,13 +212,9 @@ pub unsafe extern "C" fn seafoam_group_publish_within(
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
     fallible!(error, {
-        let out: Option<Out<*mut seafoam_receipt>> = maybe_out!(receipt);
+        let out = maybe_out!(receipt);
         let (group, payload) = (&handle!(group).group, bytes!(bytes, length));
-        let receipt = group.publish_within(payload, timeout(timeout_millis)).wait()?;
-        if let Some(out) = out {
-            out.give(seafoam_receipt::new(receipt));
-        }
-        Ok(())
+        give_receipt(out, group.publish_within(payload, timeout(timeout_millis)))
     })
 }
 
@@ -161,6 +231,77 @@ pub unsafe extern "C" fn seafoam_group_post(
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
     fallible!(error, { handle!(group).group.post(bytes!(bytes, length)) })
+}
+
+/// Sends a message as `seafoam_group_publish` does, but only to some members, given by name or
+/// address. Skips this node, and names that are not those of members.
+///
+/// Ownership: the `count` strings in `members` and the payload are copied. `members` can be NULL if
+/// `count` is 0. `receipt` can be NULL. Otherwise, free `*receipt` with `seafoam_receipt_free`.
+/// Threads: any.
+/// Errors: `SEAFOAM_INVALID_CONFIG` for more than 16,384 names, and those of
+/// `seafoam_group_publish`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_publish_to(
+    group: *const seafoam_group,
+    members: *const *const c_char,
+    count: usize,
+    bytes: *const c_void,
+    length: usize,
+    receipt: *mut *mut seafoam_receipt,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = maybe_out!(receipt);
+        let (group, members) = (&handle!(group).group, texts!(members, count, MOST_NAMES));
+        give_receipt(out, group.publish_to(&members, bytes!(bytes, length), None))
+    })
+}
+
+/// Sends a message as `seafoam_group_publish_to` does, but waits for the members as
+/// `seafoam_group_publish_within` does.
+///
+/// Ownership: that of `seafoam_group_publish_to`.
+/// Threads: any.
+/// Errors: those of `seafoam_group_publish_to`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_publish_to_within(
+    group: *const seafoam_group,
+    members: *const *const c_char,
+    count: usize,
+    bytes: *const c_void,
+    length: usize,
+    timeout_millis: i64,
+    receipt: *mut *mut seafoam_receipt,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = maybe_out!(receipt);
+        let (group, members) = (&handle!(group).group, texts!(members, count, MOST_NAMES));
+        let timeout = Some(timeout(timeout_millis));
+        give_receipt(out, group.publish_to(&members, bytes!(bytes, length), timeout))
+    })
+}
+
+/// Sends a message to the members with these names, as `seafoam_group_publish_to` does, and returns
+/// at once.
+///
+/// Ownership: the `count` strings in `members` and the payload are copied.
+/// Threads: any.
+/// Errors: those of `seafoam_group_publish_to`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_post_to(
+    group: *const seafoam_group,
+    members: *const *const c_char,
+    count: usize,
+    bytes: *const c_void,
+    length: usize,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let (group, members) = (&handle!(group).group, texts!(members, count, MOST_NAMES));
+        group.post_to(&members, bytes!(bytes, length))
+    })
 }
 
 /// Sends a message of at most 64 MiB to one member, given by name or address. Returns when its

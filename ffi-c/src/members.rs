@@ -146,6 +146,30 @@ pub unsafe extern "C" fn seafoam_cluster_remove_node(
     })
 }
 
+/// Removes a dead or left member, given by name or address, from the tables of all members.
+///
+/// Ownership: `forgotten` receives the last snapshot of the member and can be NULL. Otherwise, free
+/// `*forgotten` with `seafoam_node_free`.
+/// Threads: any. Does not wait for the network.
+/// Errors: `SEAFOAM_UNKNOWN_NODE`, `SEAFOAM_INVALID_CONFIG` for a member that is alive or
+/// suspected, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_cluster_forget(
+    cluster: *const seafoam_cluster,
+    node: *const c_char,
+    forgotten: *mut *mut seafoam_node,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let forgotten: Option<Out<*mut seafoam_node>> = maybe_out!(forgotten);
+        let node = handle!(cluster).running()?.forget(text!(node))?;
+        if let Some(out) = forgotten {
+            out.give(seafoam_node::new(node));
+        }
+        Ok(())
+    })
+}
+
 /// Pings a node, waits for the answer, and stores the round-trip time in milliseconds in `*millis`.
 /// `node` is the name or address of a member, or the address of a node that is not a member.
 ///

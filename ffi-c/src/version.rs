@@ -1,8 +1,9 @@
-//! Version of the library, and the clock and the address of this machine.
+//! Version of the library, language of the program, and the clock and the address of this machine.
 
 use std::ffi::{c_char, c_int};
+use std::sync::Once;
 
-use crate::abi::{Out, fallible, free_text, out, plain};
+use crate::abi::{Out, fallible, free_text, out, plain, text};
 use crate::error::{seafoam_code, seafoam_error};
 
 /// Returns the version of the loaded library, `major.minor.patch`. `SEAFOAM_VERSION` is the version
@@ -25,6 +26,32 @@ pub extern "C" fn seafoam_version_number() -> c_int {
     let mut next = || parts.next().and_then(|part| part.parse::<c_int>().ok());
     let (major, minor, patch) = (next(), next(), next());
     major.unwrap_or(0) * 1_000_000 + minor.unwrap_or(0) * 1_000 + patch.unwrap_or(0)
+}
+
+/// Sets the language to C at the first call.
+pub(crate) fn set_default_language() {
+    static ONCE: Once = Once::new();
+    ONCE.call_once(|| seafoam_core::set_language("c"));
+}
+
+/// Sets the language that the nodes of this process report to operators, such as `"lua 5.4"`. It is
+/// for bindings of other languages; the default is `"c"`. It applies to nodes that start later, and
+/// is cut to 32 bytes.
+///
+/// Ownership: the string is copied.
+/// Threads: any.
+/// Errors: `SEAFOAM_INVALID_CONFIG` if `language` is NULL or not UTF-8.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_set_language(
+    language: *const c_char,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let language = text!(language);
+        set_default_language(); // so that no later start replaces this one
+        seafoam_core::set_language(language);
+        Ok(())
+    })
 }
 
 /// Returns the wall-clock time in milliseconds since the epoch.

@@ -504,6 +504,24 @@ static void closing_twice_is_fine(void) {
   seafoam_cluster_free(cluster);
 }
 
+static void a_member_that_has_left_can_be_forgotten(void) {
+  struct pair pair = start_pair("forget");
+  seafoam_events* events = open_events(pair.a, false);
+  seafoam_node* node = NULL;
+  seafoam_error* error = NULL;
+  CHECK(failed_with(seafoam_cluster_forget(pair.a, "b", &node, &error), SEAFOAM_INVALID_CONFIG,
+                    &error, "b"));
+  CHECK(worked(seafoam_cluster_leave(pair.b, DEADLINE, &error), &error));
+  CHECK(sees(events, "b", SEAFOAM_STATUS_LEFT));
+  CHECK(worked(seafoam_cluster_forget(pair.a, "b", &node, &error), &error));
+  CHECK(seafoam_node_status(node) == SEAFOAM_STATUS_LEFT);
+  seafoam_node_free(node);
+  CHECK(failed_with(seafoam_cluster_forget(pair.a, "b", NULL, &error), SEAFOAM_UNKNOWN_NODE, &error,
+                    "b"));
+  seafoam_events_free(events);
+  free_pair(pair);
+}
+
 int main(void) {
   cluster = start_node("cluster", "solo", "");
   RUN(local_node_is_as_configured);
@@ -527,5 +545,6 @@ int main(void) {
   RUN(closing_under_the_feet_of_threads);
   RUN(a_closed_handle_says_so);
   RUN(closing_twice_is_fine);
+  RUN(a_member_that_has_left_can_be_forgotten);
   return REPORT();
 }

@@ -117,6 +117,59 @@ static void calls_take_a_timeout_or_do_not_wait(void) {
   seafoam_cluster_free(pair.b);
 }
 
+static void messages_go_to_the_named_members(void) {
+  struct pair pair = start_pair("group-recipients");
+  struct member a = join(pair.a, "chat", false), b = join(pair.b, "chat", false);
+  seafoam_error* error = NULL;
+  CHECK(worked(seafoam_group_ready(a.group, 2, DEADLINE, &error), &error));
+  const char* names[] = {"a", "nobody", "b"};
+  seafoam_receipt* receipt = NULL;
+  CHECK(worked(seafoam_group_publish_to(a.group, NULL, 0, "0", 1, NULL, &error), &error));
+  CHECK(worked(seafoam_group_post_to(a.group, names, 2, "0", 1, &error), &error));
+  CHECK(worked(seafoam_group_publish_to(a.group, names, 3, "1", 1, NULL, &error), &error));
+  CHECK(
+      worked(seafoam_group_publish_to_within(a.group, names, 3, "2", 1, DEADLINE, &receipt, &error),
+             &error));
+  CHECK(seafoam_receipt_confirmed_length(receipt) == 1 && seafoam_receipt_is_complete(receipt));
+  seafoam_receipt_free(receipt);
+  CHECK(worked(seafoam_group_post_to(a.group, names, 3, "3", 1, &error), &error));
+  for (uint8_t expected = '1'; expected <= '3'; expected++) {
+    const seafoam_event* event = next_of_kind(b.events, SEAFOAM_EVENT_MESSAGE);
+    REQUIRE(event != NULL);
+    size_t length = 0;
+    CHECK(seafoam_event_bytes(event, &length)[0] == expected && length == 1);
+  }
+  CHECK(failed_with(seafoam_group_post_to(a.group, NULL, 1, "", 0, &error), SEAFOAM_INVALID_CONFIG,
+                    &error, "members"));
+  CHECK(failed_with(seafoam_group_publish_to(a.group, names, 16385, "", 0, &receipt, &error),
+                    SEAFOAM_INVALID_CONFIG, &error, "16384"));
+  CHECK(receipt == NULL);
+  end(&a);
+  end(&b);
+  free_pair(pair);
+}
+
+static void a_member_that_only_sends_owns_no_key(void) {
+  struct pair pair = start_pair("group-sending");
+  seafoam_group* sender = NULL;
+  seafoam_node* owner = NULL;
+  seafoam_error* error = NULL;
+  CHECK(worked(seafoam_cluster_settled(pair.a, DEADLINE, &error), &error));
+  CHECK(worked(seafoam_cluster_group_for_sending(pair.a, "chat", &sender, NULL, &error), &error));
+  CHECK(worked(seafoam_group_settled(sender, DEADLINE, &error), &error));
+  CHECK(worked(seafoam_group_owner(sender, "key", 3, &owner, &error), &error) && owner == NULL);
+  struct member b = join(pair.b, "chat", false);
+  CHECK(worked(seafoam_group_ready(sender, 2, DEADLINE, &error), &error));
+  CHECK(worked(seafoam_group_owner(sender, "key", 3, &owner, &error), &error));
+  CHECK(owner != NULL && strcmp(seafoam_node_name(owner), "b") == 0);
+  seafoam_node_free(owner);
+  CHECK(worked(seafoam_group_post(sender, "x", 1, &error), &error));
+  CHECK(next_of_kind(b.events, SEAFOAM_EVENT_MESSAGE) != NULL);
+  seafoam_group_free(sender);
+  end(&b);
+  free_pair(pair);
+}
+
 static void requests_get_answers(void) {
   struct pair pair = start_pair("group-requests");
   struct member a = join(pair.a, "sums", false), b = join(pair.b, "sums", false);
@@ -240,6 +293,8 @@ static void wrong_input_is_refused(void) {
 int main(void) {
   RUN(members_exchange_large_messages);
   RUN(calls_take_a_timeout_or_do_not_wait);
+  RUN(messages_go_to_the_named_members);
+  RUN(a_member_that_only_sends_owns_no_key);
   RUN(requests_get_answers);
   RUN(a_newcomer_gets_the_state);
   RUN(members_divide_the_work);

@@ -132,6 +132,8 @@ static void null_handles_of_acting_calls(void) {
   NULL_HANDLE(seafoam_cluster_close(NULL, &error));
   NULL_HANDLE(seafoam_cluster_add_node(NULL, "a:1", NULL, &error));
   NULL_HANDLE(seafoam_cluster_remove_node(NULL, "a", NULL, &error));
+  NULL_HANDLE(seafoam_cluster_forget(NULL, "a", NULL, &error));
+  NULL_HANDLE(seafoam_cluster_settled(NULL, 0, &error));
   NULL_HANDLE(seafoam_cluster_update_node_status(NULL, "a", 1, -1, -1, &error));
   NULL_HANDLE(seafoam_cluster_touch_node(NULL, "a", &error));
   NULL_HANDLE(seafoam_cluster_broadcast(NULL, "a", 1, NULL, &error));

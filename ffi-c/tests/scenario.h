@@ -19,6 +19,7 @@ enum action {
   DO_JOIN_GROUP,
   DO_PUBLISH,
   DO_POST,
+  DO_OWNER,
   DO_REQUEST,
   DO_ANSWER,
   DO_ASK,
@@ -50,18 +51,20 @@ struct setting {
 
 struct step {
   enum action action;
-  const char* node;               /* the label of the node that makes the call */
-  const char* stream;             /* `on` or `as` */
-  const char* text;               /* `line`, `target`, `address`, `call`, `key`, `group` or `job` */
-  const char* value;              /* `value` of a setting, `target` of add_node, `as` beside `on` */
-  const char* const* texts;       /* `join`, `names`, `missing` or `keys` */
+  const char* node;         /* the label of the node that makes the call */
+  const char* stream;       /* `on` or `as` */
+  const char* text;         /* `line`, `target`, `address`, `call`, `key`, `group` or `job` */
+  const char* value;        /* `value`, `target` of add_node and owner, `as` beside `on` */
+  const char* const* texts; /* `join`, `names`, `missing` or `keys` */
+  const char* const* to;
   const struct setting* settings; /* all that a start sets, in order, or tags; ends with NULL */
   const char* payload; /* `filled` if the step says how long it is; ends with a zero otherwise */
   size_t payload_length;
   uint32_t kinds;
   int status;
-  int flag;       /* `initial`, `shares_state` or `held` */
-  int64_t number; /* `members`, `capacity` or `winners` */
+  int flag;        /* `initial`, `shares_state` or `held` */
+  bool only_sends; /* `reads` is false */
+  int64_t number;  /* `members`, `capacity` or `winners` */
   int64_t within_millis;
   int64_t remember_millis;
   const char* above;

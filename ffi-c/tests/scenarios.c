@@ -261,7 +261,9 @@ static seafoam_code join_group(struct run* run, const struct step* step, seafoam
   seafoam_group* group = NULL;
   seafoam_events* events = NULL;
   seafoam_code code =
-      seafoam_cluster_group(cluster, step->text, step->flag == 1, &group, &events, error);
+      step->only_sends
+          ? seafoam_cluster_group_for_sending(cluster, step->text, &group, &events, error)
+          : seafoam_cluster_group(cluster, step->text, step->flag == 1, &group, &events, error);
   if (code == SEAFOAM_OK) {
     struct stream* stream = find_stream(run, step->stream);
     stream->group = group;
@@ -270,14 +272,46 @@ static seafoam_code join_group(struct run* run, const struct step* step, seafoam
   return code;
 }
 
+static size_t length_of(const char* const* texts) {
+  size_t count = 0;
+  while (texts != NULL && texts[count] != NULL) {
+    count++;
+  }
+  return count;
+}
+
+/* Calls the form of `publish` that has the arguments of the step. */
+static seafoam_code call_publish(const struct step* step, const seafoam_group* group,
+                                 seafoam_receipt** receipt, seafoam_error** error) {
+  const char* bytes = step->payload;
+  size_t length = step->payload_length, count = length_of(step->to);
+  int64_t millis = step->within_millis;
+  if (step->to == NULL) {
+    return millis < 0 ? seafoam_group_publish(group, bytes, length, receipt, error)
+                      : seafoam_group_publish_within(group, bytes, length, millis, receipt, error);
+  }
+  return millis < 0
+             ? seafoam_group_publish_to(group, step->to, count, bytes, length, receipt, error)
+             : seafoam_group_publish_to_within(group, step->to, count, bytes, length, millis,
+                                               receipt, error);
+}
+
+static seafoam_code owner(struct run* run, const struct step* step, const seafoam_group* group,
+                          seafoam_error** error) {
+  seafoam_node* node = NULL;
+  seafoam_code code = seafoam_group_owner(group, step->text, strlen(step->text), &node, error);
+  const char* name = node == NULL ? "" : seafoam_node_name(node);
+  if (code == SEAFOAM_OK && strcmp(name, step->value == NULL ? "" : step->value) != 0) {
+    FAIL(run, "the owner of %s is \"%s\"", step->text, name);
+  }
+  seafoam_node_free(node);
+  return code;
+}
+
 static seafoam_code publish(struct run* run, const struct step* step, const seafoam_group* group,
                             seafoam_error** error) {
   seafoam_receipt* receipt = NULL;
-  seafoam_code code =
-      step->within_millis < 0
-          ? seafoam_group_publish(group, step->payload, step->payload_length, &receipt, error)
-          : seafoam_group_publish_within(group, step->payload, step->payload_length,
-                                         step->within_millis, &receipt, error);
+  seafoam_code code = call_publish(step, group, &receipt, error);
   size_t count = 0;
   for (; code == SEAFOAM_OK && step->texts != NULL && step->texts[count] != NULL; count++) {
     check_name(run, step, count, seafoam_receipt_missing(receipt, count));
@@ -443,17 +477,20 @@ static seafoam_code claim_at_once(struct run* run, const struct step* step, seaf
 static seafoam_code make_in_group(struct run* run, const struct step* step, seafoam_error** error) {
   const struct stream* stream = find_stream(run, step->stream);
   const seafoam_group* group = stream->group;
-  size_t count = 0;
-  while (step->texts != NULL && step->texts[count] != NULL) {
-    count++;
-  }
+  size_t count = length_of(step->texts);
   switch (step->action) {
   case DO_READY:
-    return seafoam_group_ready(group, (size_t)step->number, limit_of(step), error);
+    return step->number < 0
+               ? seafoam_group_settled(group, limit_of(step), error)
+               : seafoam_group_ready(group, (size_t)step->number, limit_of(step), error);
   case DO_PUBLISH:
     return publish(run, step, group, error);
   case DO_POST:
-    return seafoam_group_post(group, step->payload, step->payload_length, error);
+    return step->to == NULL ? seafoam_group_post(group, step->payload, step->payload_length, error)
+                            : seafoam_group_post_to(group, step->to, length_of(step->to),
+                                                    step->payload, step->payload_length, error);
+  case DO_OWNER:
+    return owner(run, step, group, error);
   case DO_SEND:
     return seafoam_group_send(group, step->text, step->payload, step->payload_length, error);
   case DO_REQUEST:
@@ -497,7 +534,9 @@ static seafoam_code make(struct run* run, const struct step* step, seafoam_error
     await_line(run, find_stream(run, step->stream), step->text);
     return SEAFOAM_OK;
   case DO_READY:
-    return seafoam_cluster_ready(cluster, (size_t)step->number, false, limit_of(step), error);
+    return step->number < 0
+               ? seafoam_cluster_settled(cluster, limit_of(step), error)
+               : seafoam_cluster_ready(cluster, (size_t)step->number, false, limit_of(step), error);
   case DO_HEALTHY:
     return healthy(run, step, cluster, error);
   case DO_BROADCAST:

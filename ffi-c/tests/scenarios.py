@@ -71,8 +71,8 @@ class Tables:
         text = next((step[key] for key in TEXTS if key in step and not adds_known), None)
         kinds = [f"SEAFOAM_EVENT_BIT({word('EVENT_', kind)})" for kind in step.get("kinds", [])]
         value = step.get("as") if "on" in step else step.get("value")
-        if adds_known:
-            value = step["target"]
+        if adds_known or step["do"] == "owner":
+            value = step.get("target")
         data = payload(step)
         settings = "NULL"
         if step["do"] == "start":
@@ -86,12 +86,14 @@ class Tables:
             quoted(text),
             quoted(value),
             self.texts(next((step[key] for key in LISTS if key in step), None)),
+            self.texts(step.get("to")),
             settings,
             "filled" if "fill" in step else quoted(data),
             str(step.get("fill", len(data or b""))),
             " | ".join(kinds) or "0",
             word("STATUS_", step["status"]) if "status" in step else "-1",
             str(next((int(step[key]) for key in FLAGS if key in step), -1)),
+            "false" if step.get("reads", True) else "true",
             str(next((step[key] for key in NUMBERS if key in step), -1)),
             str(step.get("within_millis", -1)),
             str(step.get("remember_millis", -1)),

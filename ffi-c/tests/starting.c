@@ -92,10 +92,32 @@ static void without_a_configuration_the_environment_and_the_defaults_apply(void)
   seafoam_cluster_free(cluster);
 }
 
+static void a_node_starts_with_any_bytes_as_metadata(void) {
+  static const uint8_t meta[] = {0xff, 0, ' '}, large[SEAFOAM_LIMIT_META_BYTES + 1] = {0};
+  seafoam_config* config = test_config("meta", "a", "");
+  seafoam_cluster* cluster = NULL;
+  seafoam_node* node = NULL;
+  seafoam_error* error = NULL;
+  CHECK(worked(seafoam_config_set_meta(config, meta, sizeof meta, &error), &error));
+  CHECK(failed_with(seafoam_config_set_meta(config, large, sizeof large, &error),
+                    SEAFOAM_INVALID_CONFIG, &error, "513"));
+  CHECK(worked(seafoam_cluster_start(config, &cluster, &error), &error));
+  CHECK(worked(seafoam_cluster_local_node(cluster, &node, &error), &error));
+  size_t length = 0;
+  const uint8_t* bytes = seafoam_node_meta(node, &length);
+  CHECK(length == sizeof meta && memcmp(bytes, meta, length) == 0);
+  CHECK(
+      failed_with(seafoam_set_language(NULL, &error), SEAFOAM_INVALID_CONFIG, &error, "language"));
+  seafoam_node_free(node);
+  seafoam_cluster_free(cluster);
+  seafoam_config_free(config);
+}
+
 int main(void) {
   RUN(acknowledged_payloads_wait_for_the_first_subscription);
   RUN(a_prepared_cluster_misses_nothing);
   RUN(a_stream_ends_with_a_cluster_that_never_starts);
   RUN(without_a_configuration_the_environment_and_the_defaults_apply);
+  RUN(a_node_starts_with_any_bytes_as_metadata);
   return REPORT();
 }

@@ -13,6 +13,11 @@
 
 namespace seafoam {
 
+namespace detail {
+/// Initialised before `main`, and before the static objects of files that include this header.
+inline const seafoam_code language_set = seafoam_set_language("c++", nullptr);
+} // namespace detail
+
 /// A node and its membership in one cluster. A process can have any number of them.
 ///
 /// The destructor leaves the cluster, waits up to `scope_leave` for the other members, and closes
@@ -88,6 +93,11 @@ public:
   }
   void ready(std::uint32_t min_members, Millis timeout) const {
     ready(min_members, false, timeout);
+  }
+  /// Waits until this node has found the other members, or until it is clear that there are none.
+  /// Use this if the number of members is not known. Throws `timeout`.
+  void ready(Millis timeout = Millis(30000)) const {
+    detail::must(seafoam_cluster_settled, raw(), detail::millis(timeout));
   }
   /// Waits as `ready` does. Returns false and sets `error` instead of throwing.
   bool try_ready(Error& error, std::uint32_t min_members, bool valid, Millis timeout) const {
@@ -173,6 +183,11 @@ public:
   Node remove_node(const NodeArgument& node) const {
     return Node(
         detail::obtain<detail::OwnedNode>(seafoam_cluster_remove_node, raw(), node.c_str()));
+  }
+  /// Removes a dead or left member from the tables of all members, and returns it. Throws
+  /// `unknown_node`, and `invalid_config` for a member that is alive or suspected.
+  Node forget(const NodeArgument& node) const {
+    return Node(detail::obtain<detail::OwnedNode>(seafoam_cluster_forget, raw(), node.c_str()));
   }
   /// Pings a node, waits for the answer, and returns the round-trip time in milliseconds. The node
   /// can be a member, or the address of a node that is not a member. Throws `timeout`,
@@ -470,6 +485,11 @@ public:
   /// the group, and `busy` if the names are too long.
   Group group(std::string_view name, bool shares_state = false) const {
     return Group::join(raw(), name, shares_state);
+  }
+  /// Joins a group as a member that only sends. The program never has to read: other members send
+  /// it nothing, nobody waits for it, and it owns no keys. Throws what `group` throws.
+  Group group_for_sending(std::string_view name) const {
+    return Group::join_for_sending(raw(), name);
   }
 
   /// Returns the keyring, which manages the encryption keys of the cluster.

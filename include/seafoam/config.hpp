@@ -18,8 +18,13 @@ public:
   Config() : handle_(seafoam_config_new()) {}
 
   /// Sets a configuration key. The value is a string: a decimal number, `true` or `false`, or a
-  /// list separated by commas.
+  /// list separated by commas. The value of `meta` can be any bytes.
   Config& set(std::string_view key, std::string_view value) {
+    if (key == SEAFOAM_KEY_META) {
+      detail::must(seafoam_config_set_meta, handle_.get(), static_cast<const void*>(value.data()),
+                   value.size());
+      return *this;
+    }
     const detail::Text key_text("key", key), value_text("value", value);
     detail::must(seafoam_config_set, handle_.get(), key_text.c_str(), value_text.c_str());
     return *this;

@@ -28,12 +28,11 @@ public:
 
   /// Joins a group, as `Cluster::group` does.
   static Group join(const seafoam_cluster* cluster, std::string_view name, bool shares_state) {
-    const detail::Text text("name", name);
-    seafoam_events* events = nullptr;
-    Owned group = detail::obtain<Owned>([&](seafoam_group** out, seafoam_error** error) {
-      return seafoam_cluster_group(cluster, text.c_str(), shares_state, out, &events, error);
-    });
-    return Group(std::move(group), Events(Events::Owned(events)));
+    return join_with(seafoam_cluster_group, cluster, name, shares_state);
+  }
+  /// Joins a group, as `Cluster::group_for_sending` does.
+  static Group join_for_sending(const seafoam_cluster* cluster, std::string_view name) {
+    return join_with(seafoam_cluster_group_for_sending, cluster, name);
   }
 
   /// Returns what arrives: `message`, `request` and `work` events, `state` events if the group
@@ -51,6 +50,18 @@ public:
   /// `timeout`.
   void ready(std::uint32_t min_members, Millis timeout) const {
     detail::must(seafoam_group_ready, raw(), std::size_t{min_members}, detail::millis(timeout));
+  }
+  /// Waits until this node has found the other members, or until it is clear that there are none.
+  /// If the group shares state, also waits until this program has merged it. Throws `timeout`.
+  void ready(Millis timeout = Millis(30000)) const {
+    detail::must(seafoam_group_settled, raw(), detail::millis(timeout));
+  }
+
+  /// Returns the member that owns a key, as `Cluster::owner` does for the cluster. Members that
+  /// only send own no keys. Returns `nullopt` if no member reads.
+  std::optional<Node> owner(std::string_view key) const {
+    return detail::maybe_node(
+        detail::obtain<detail::OwnedNode>(seafoam_group_owner, raw(), payload(key), key.size()));
   }
 
   /// Sends a message to all other members. Returns when the program of each member has room for it,
@@ -72,6 +83,30 @@ public:
   /// Sends a message to all other members and returns at once. Throws what `publish` throws.
   void post(std::string_view bytes) const {
     detail::must(seafoam_group_post, raw(), payload(bytes), bytes.size());
+  }
+
+  /// Sends a message as `publish` does, but only to the members with these names. The name of this
+  /// node, and names that are not those of members, are skipped.
+  Receipt publish_to(const std::vector<std::string>& members, std::string_view bytes) const {
+    const detail::TextArray names("members", members);
+    return receipt(seafoam_group_publish_to, names.data(), names.size(), payload(bytes),
+                   bytes.size());
+  }
+
+  /// Sends a message to the members with these names, and waits up to `timeout` for each, even if
+  /// its program does not read.
+  Receipt publish_to(const std::vector<std::string>& members, std::string_view bytes,
+                     Millis timeout) const {
+    const detail::TextArray names("members", members);
+    return receipt(seafoam_group_publish_to_within, names.data(), names.size(), payload(bytes),
+                   bytes.size(), detail::millis(timeout));
+  }
+
+  /// Sends a message to the members with these names, as `publish_to` does, and returns at once.
+  void post_to(const std::vector<std::string>& members, std::string_view bytes) const {
+    const detail::TextArray names("members", members);
+    detail::must(seafoam_group_post_to, raw(), names.data(), names.size(), payload(bytes),
+                 bytes.size());
   }
 
   /// Sends a message to one member. Returns when its program has room for the message, or has not
@@ -182,6 +217,17 @@ public:
   const seafoam_group* raw() const noexcept { return handle_.get(); }
 
 private:
+  template <class Join, class... Options>
+  static Group join_with(Join call, const seafoam_cluster* cluster, std::string_view name,
+                         Options... options) {
+    const detail::Text text("name", name);
+    seafoam_events* events = nullptr;
+    Owned group = detail::obtain<Owned>([&](seafoam_group** out, seafoam_error** error) {
+      return call(cluster, text.c_str(), options..., out, &events, error);
+    });
+    return Group(std::move(group), Events(Events::Owned(events)));
+  }
+
   template <class Publish, class... Arguments>
   Receipt receipt(Publish call, Arguments... arguments) const {
     using Result = detail::Handle<seafoam_receipt, seafoam_receipt_free>;
