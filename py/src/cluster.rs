@@ -12,7 +12,7 @@ use seafoam::{Cluster, Error, ErrorCode, EventKind, EventOptions, Events, GroupO
 
 use crate::config::{Tags, bytes_of, text, texts};
 use crate::error::raise;
-use crate::group::NativeGroup;
+use crate::group::{NativeGroup, check_role};
 use crate::job::NativeJob;
 use crate::keyring::NativeKeyring;
 use crate::log::LogReader;
@@ -170,6 +170,11 @@ impl ClusterBase {
         Ok(Pending::nothing(pending))
     }
 
+    fn _settled(&self, py: Python<'_>, timeout: Option<f64>) -> PyResult<Pending> {
+        let timeout = seconds(py, timeout)?;
+        Ok(Pending::nothing(self.cluster(py)?.settled(timeout)))
+    }
+
     fn _leave(&self, py: Python<'_>, timeout: Option<f64>) -> PyResult<Pending> {
         let timeout = seconds(py, timeout)?;
         Ok(Pending::nothing(self.cluster(py)?.leave(timeout)))
@@ -243,9 +248,22 @@ impl ClusterBase {
         Ok(NativeKeyring::new(self.cluster(py)?.keyring()))
     }
 
-    fn _group(&self, py: Python<'_>, name: &str, shares_state: bool) -> PyResult<NativeGroup> {
-        let options = GroupOptions { shares_state };
-        self.call(py, |cluster| cluster.group_with(name, options)).map(NativeGroup::new)
+    fn _group(
+        &self,
+        py: Python<'_>,
+        name: &str,
+        shares_state: bool,
+        reads: bool,
+    ) -> PyResult<NativeGroup> {
+        check_role(py, shares_state, reads)?;
+        let join = |cluster: &Cluster| {
+            if reads {
+                cluster.group_with(name, GroupOptions { shares_state })
+            } else {
+                cluster.group_for_sending(name)
+            }
+        };
+        self.call(py, join).map(NativeGroup::new)
     }
 
     fn _transfer_leadership(&self, py: Python<'_>, node: &Bound<'_, PyAny>) -> PyResult<Pending> {
@@ -390,6 +408,14 @@ impl ClusterBase {
     fn remove_node(&self, py: Python<'_>, node: &Bound<'_, PyAny>) -> PyResult<Node> {
         let name = name_of(node)?;
         self.call(py, |cluster| cluster.remove_node(&name)).map(Node)
+    }
+
+    /// Remove a DEAD or LEFT member from the tables of all members, and return it.
+    ///
+    /// Raises `unknown_node`, and `invalid_config` for a member that is healthy.
+    fn forget(&self, py: Python<'_>, node: &Bound<'_, PyAny>) -> PyResult<Node> {
+        let name = name_of(node)?;
+        self.call(py, |cluster| cluster.forget(&name)).map(Node)
     }
 
     /// Report the status of a member to the cluster.

@@ -9,10 +9,13 @@ use pyo3::types::{
 };
 use seafoam::api::config::find;
 use seafoam::api::value::{Accepts, Setting};
-use seafoam::{CONFIG_KEYS, Config, Settings};
+use seafoam::{CONFIG_KEYS, Config, Settings, limits};
 
 use crate::error::{raise, refused};
 use crate::record::record;
+
+/// The only key whose value can be bytes.
+const META: &str = "meta";
 
 record! {
     /// A configuration key.
@@ -93,10 +96,24 @@ pub(crate) fn config(py: Python<'_>, given: Option<&Bound<'_, PyDict>>) -> PyRes
         if value.is_none() {
             continue;
         }
+        if key == META {
+            let bytes = bytes_of(META, &value).map_err(|_| wrong_meta(&value))?;
+            if bytes.len() > limits::META_BYTES {
+                let (length, most) = (bytes.len(), limits::META_BYTES);
+                let text = format!("{META} of {length} bytes is refused: it takes up to {most}");
+                return Err(refused(py, text));
+            }
+            config = config.meta(bytes);
+            continue;
+        }
         let text = text(&key, &value)?;
         config.set(&key, &text).map_err(|error| raise(py, error))?;
     }
     Ok(config)
+}
+
+fn wrong_meta(value: &Bound<'_, PyAny>) -> PyErr {
+    refused(value.py(), format!("{META} takes bytes or text, not {}", value.get_type()))
 }
 
 /// Converts a value to text. Accepts text, integers, booleans, paths, IP addresses, mappings, and

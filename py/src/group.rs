@@ -6,8 +6,8 @@ use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 
 use crate::config::bytes_of;
-use crate::error::raise;
-use crate::node::{Node, Receipt, name_of};
+use crate::error::{raise, refused};
+use crate::node::{Node, Receipt, name_of, names_of};
 use crate::pending::{Pending, seconds};
 use crate::process::Home;
 use crate::subscription::{BlockingEvents, Subscription, limit};
@@ -23,6 +23,15 @@ impl NativeGroup {
     pub(crate) fn new(group: seafoam::Group) -> Self {
         Self { home: Home::here(), group }
     }
+}
+
+/// Refuses a member that shares state but does not read.
+pub(crate) fn check_role(py: Python<'_>, shares_state: bool, reads: bool) -> PyResult<()> {
+    if shares_state && !reads {
+        let text = "shares_state = True is refused with reads = False: state must be read";
+        return Err(refused(py, text.to_owned()));
+    }
+    Ok(())
 }
 
 #[pymethods]
@@ -44,22 +53,43 @@ impl NativeGroup {
         Ok(Pending::nothing(self.group.ready(members, seconds(py, timeout)?)))
     }
 
+    fn settled(&self, py: Python<'_>, timeout: Option<f64>) -> PyResult<Pending> {
+        Ok(Pending::nothing(self.group.settled(seconds(py, timeout)?)))
+    }
+
+    fn owner(&self, py: Python<'_>, key: &Bound<'_, PyAny>) -> PyResult<Option<Node>> {
+        let owner = self.group.owner(&bytes_of("key", key)?);
+        Ok(owner.map_err(|error| raise(py, error))?.map(Node))
+    }
+
     fn publish(
         &self,
         py: Python<'_>,
         bytes: &Bound<'_, PyAny>,
         timeout: Option<f64>,
+        to: Option<&Bound<'_, PyAny>>,
     ) -> PyResult<Pending> {
         let payload = bytes_of("bytes", bytes)?;
-        let pending = match timeout {
-            None => self.group.publish(&payload),
-            given => self.group.publish_within(&payload, seconds(py, given)?),
+        let pending = match (to, limit(py, timeout)?) {
+            (Some(to), timeout) => self.group.publish_to(&names_of(to)?, &payload, timeout),
+            (None, Some(timeout)) => self.group.publish_within(&payload, timeout),
+            (None, None) => self.group.publish(&payload),
         };
         Ok(Pending::new(pending, |py, receipt| Ok(Py::new(py, Receipt(receipt))?.into_any())))
     }
 
-    fn post(&self, py: Python<'_>, bytes: &Bound<'_, PyAny>) -> PyResult<()> {
-        self.group.post(&bytes_of("bytes", bytes)?).map_err(|error| raise(py, error))
+    fn post(
+        &self,
+        py: Python<'_>,
+        bytes: &Bound<'_, PyAny>,
+        to: Option<&Bound<'_, PyAny>>,
+    ) -> PyResult<()> {
+        let payload = bytes_of("bytes", bytes)?;
+        let posted = match to {
+            Some(to) => self.group.post_to(&names_of(to)?, &payload),
+            None => self.group.post(&payload),
+        };
+        posted.map_err(|error| raise(py, error))
     }
 
     fn send(

@@ -85,6 +85,8 @@ fn check_interpreter() -> PyResult<()> {
 #[pymodule(gil_used = false)]
 fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     check_interpreter()?;
+    let python = module.py().version_info();
+    seafoam::set_language(&format!("python {}.{}", python.major, python.minor));
     module.add("VERSION", seafoam::VERSION)?;
     module.add("PING_NO_DATA", seafoam::PING_NO_DATA)?;
     module.add("PING_TIMED_OUT", seafoam::PING_TIMED_OUT)?;

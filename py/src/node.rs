@@ -267,3 +267,11 @@ pub(crate) fn name_of(node: &Bound<'_, PyAny>) -> PyResult<String> {
     let text = format!("a node is a Node, or its name or address as str, not {class}");
     Err(PyTypeError::new_err(text))
 }
+
+/// Returns the names in an argument that is one node, one name, or an iterable of these.
+pub(crate) fn names_of(nodes: &Bound<'_, PyAny>) -> PyResult<Vec<String>> {
+    if nodes.is_instance_of::<PyString>() || nodes.is_instance_of::<Node>() {
+        return Ok(vec![name_of(nodes)?]);
+    }
+    nodes.try_iter()?.map(|node| name_of(&node?)).collect()
+}

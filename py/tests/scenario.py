@@ -376,7 +376,7 @@ class Run:
         self.streams[step["on"]].find(step["line"])
 
     def do_ready(self, step: Step) -> None:
-        self.made(step, "ready", step["members"], timeout=seconds_of(step))
+        self.made(step, "ready", step.get("members"), timeout=seconds_of(step))
 
     def do_healthy(self, step: Step) -> None:
         names = [node.name for node in self.made(step, "healthy_nodes")]
@@ -389,17 +389,22 @@ class Run:
         self.made(step, "send", step["target"], payload_of(step))
 
     def do_join_group(self, step: Step) -> None:
-        group = self.made(step, "group", step["group"], step.get("shares_state", False))
+        options = {key: step[key] for key in ("shares_state", "reads") if key in step}
+        group = self.made(step, "group", step["group"], **options)
         self.groups[step["as"]] = group
         self.streams[step["as"]] = Stream(self.driver, group.events())
 
     def do_publish(self, step: Step) -> None:
         limit = {"timeout": seconds_of(step)} if "within_millis" in step else {}
-        receipt = self.made(step, "publish", payload_of(step), **limit)
+        receipt = self.made(step, "publish", payload_of(step), to=step.get("to"), **limit)
         assert [node.name for node in receipt.missing] == step.get("missing", [])
 
     def do_post(self, step: Step) -> None:
-        self.made(step, "post", payload_of(step))
+        self.made(step, "post", payload_of(step), to=step.get("to"))
+
+    def do_owner(self, step: Step) -> None:
+        owner = self.made(step, "owner", step["key"])
+        assert (owner and owner.name) == step.get("target")
 
     def do_request(self, step: Step) -> None:
         given = (step["target"], payload_of(step), seconds_of(step))

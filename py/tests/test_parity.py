@@ -48,7 +48,9 @@ OWN_CALLS = {"settings", *FORMS}
 # Names of arguments that Python has in another way.
 OWN_ARGUMENTS = {"start": {"config"}}
 # What Python adds: a receipt is asked for by an argument too, and a lead may be kept.
-MORE_ARGUMENTS = {"broadcast": {"receipt", "timeout"}, "leadership": {"resign"}}
+# `reads` and `to` stand for calls of their own in Rust and C.
+MORE_ARGUMENTS = {"broadcast": {"receipt", "timeout"}, "leadership": {"resign"}, "group": {"reads"}}
+MORE_GROUP_ARGUMENTS = {"publish": {"to"}, "post": {"to"}}
 
 
 def fields(rows: list[dict[str, str]]) -> tuple[str, ...]:
@@ -173,6 +175,7 @@ def test_every_call_of_a_group(cls: type[Any]) -> None:
     assert made - own - FORMS == set(calls)
     for name, row in calls.items():
         arguments = {argument["name"] for argument in row["arguments"]}
+        arguments |= MORE_GROUP_ARGUMENTS.get(name, set())
         assert set(inspect.signature(getattr(cls, name)).parameters) - {"self"} == arguments
         is_coroutine = inspect.iscoroutinefunction(getattr(cls, name))
         assert is_coroutine == (row["waits"] and cls is seafoam.Group)

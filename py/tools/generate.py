@@ -144,7 +144,8 @@ def options(module: ModuleType) -> str:
     for key in keys:
         default = f" Default: {key.default}." if key.default else ""
         about = f"Environment: {key.environment}.{default}"
-        lines += [f"    {key.name}: {TYPES[key.shape]} | None", *docstring(key.doc, about)]
+        kind = "bytes | bytearray | memoryview | str" if key.name == "meta" else TYPES[key.shape]
+        lines += [f"    {key.name}: {kind} | None", *docstring(key.doc, about)]
     lines += ["    logger: ClusterLogger | None", *docstring(LOGGER)]
     function = "Callable[[BaseException], object] | None"
     lines += [f"    on_callback_error: {function}", *docstring(ON_CALLBACK_ERROR)]

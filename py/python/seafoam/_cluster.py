@@ -149,9 +149,12 @@ class Cluster(OwnLogger, LiveSetters):
                 await self.close()
 
     async def ready(
-        self, min_members: int, *, valid: bool = False, timeout: float | None = 30.0
+        self, min_members: int | None = None, *, valid: bool = False, timeout: float | None = 30.0
     ) -> None:
         """Wait until the cluster has `min_members` healthy members, including this node.
+
+        Without a number, wait until the other members are found, or it is clear that there are
+        none.
 
         With `valid`, also wait until `is_valid()` returns true, that is until this side has a
         quorum of the lighthouses (voters). `timeout` is in seconds; None waits without a limit.
@@ -159,7 +162,12 @@ class Cluster(OwnLogger, LiveSetters):
         Raises `timeout`, with the number of members and the missing lighthouses in the message.
         Raises `not_valid` at once if the configuration does not allow the cluster to become valid.
         """
-        await result(self._ready(min_members, valid, timeout))
+        if min_members is not None:
+            await result(self._ready(min_members, valid, timeout))
+        else:
+            validity = self._ready(1, valid, timeout)
+            await result(self._settled(timeout))
+            await result(validity)
 
     async def leave(self, timeout: float | None = 5.0) -> None:
         """Announce to the other members that this node leaves. They report it as LEFT, not DEAD.
@@ -278,17 +286,20 @@ class Cluster(OwnLogger, LiveSetters):
         """
         await result(self._resign())
 
-    def group(self, name: str, shares_state: bool = False) -> Group:
+    def group(self, name: str, shares_state: bool = False, *, reads: bool = True) -> Group:
         """Join the group with this name: 1 to 64 letters, digits and `._:/@-`.
 
         With `shares_state`, this program exchanges its state with other members that do so: when it
         joins, after the network was cut, and once a minute. `Group.serve` then needs the functions
         `state` and `merge`.
 
+        With `reads=False`, this program only sends. It gets no messages or requests, and no member
+        waits for it.
+
         Raises `invalid_config` for a name that is not accepted, `conflict` if this cluster has
         joined the group, and `busy` if the names of all groups take more than 200 bytes.
         """
-        return Group(name, self._group(name, shares_state))
+        return Group(name, self._group(name, shares_state, reads))
 
     def keyring(self) -> Keyring:
         """Return the keys that encrypt the traffic of this cluster."""

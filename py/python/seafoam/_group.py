@@ -20,9 +20,10 @@ if TYPE_CHECKING:
 
     from seafoam import Event
     from seafoam._native import Events as BlockingEvents
-    from seafoam._native import NativeGroup
+    from seafoam._native import NativeGroup, Pending
 
 Payload = bytes | bytearray | memoryview | str
+Receivers = Iterable[Node | str] | Node | str
 
 
 class GroupCalls:
@@ -57,12 +58,19 @@ class GroupCalls:
         """
         self._native.refuse(id, reason)
 
-    def post(self, bytes: Payload) -> None:
-        """Send a message to all other members and return at once, on any thread.
+    def owner(self, key: Payload) -> Node | None:
+        """Return the member that owns `key`, among the members of the group that read.
+
+        Nodes that see the same members return the same owner. Returns None if no member reads.
+        """
+        return self._native.owner(key)
+
+    def post(self, bytes: Payload, *, to: Receivers | None = None) -> None:
+        """Send a message to all other members, or to those in `to`, and return at once.
 
         Raises `payload_too_large` and `busy`, as `publish` does.
         """
-        self._native.post(bytes)
+        self._native.post(bytes, to)
 
     def count_failure(self) -> None:
         """Count an event that this program could not handle, for the statistic `group_failures`.
@@ -125,6 +133,11 @@ class GroupCalls:
         """
         self._native.leave()
 
+    def _ready(self, min_members: int | None, timeout: float | None) -> Pending:
+        if min_members is None:
+            return self._native.settled(timeout)
+        return self._native.ready(min_members, timeout)
+
     def __repr__(self) -> str:
         return f"<{type(self).__module__}.Group {self.name}>"
 
@@ -178,16 +191,23 @@ class Group(GroupCalls):
         """Return the reader of what arrives, whose `__anext__` can be cancelled without a loss."""
         return self._events
 
-    async def ready(self, min_members: int, timeout: float | None = 30.0) -> None:
+    async def ready(self, min_members: int | None = None, timeout: float | None = 30.0) -> None:
         """Wait until the group has `min_members` members, including this node.
+
+        Without a number, wait until the other members are found, or it is clear that there are
+        none.
 
         If the group shares state and has other members, also wait until this program has merged the
         state of one. Raises `timeout`.
         """
-        await result(self._native.ready(min_members, timeout))
+        await result(self._ready(min_members, timeout))
 
-    async def publish(self, bytes: Payload, timeout: float | None = None) -> Receipt:
-        """Send a message to all other members.
+    async def publish(
+        self, bytes: Payload, timeout: float | None = None, *, to: Receivers | None = None
+    ) -> Receipt:
+        """Send a message to all other members, or to those in `to`.
+
+        `to` has names or nodes. This node and nodes that are not members are skipped.
 
         Completes when the program of each member has room for it, or the member is gone. The
         receipt names both. It also names as missing a member whose program has not read for 0.1 s;
@@ -196,7 +216,7 @@ class Group(GroupCalls):
         Cancelling the call does not stop the message. Raises `payload_too_large`, and `busy` if
         64 MiB wait for a member. Nothing was sent then.
         """
-        receipt: Receipt = await result(self._native.publish(bytes, timeout))
+        receipt: Receipt = await result(self._native.publish(bytes, timeout, to))
         return receipt
 
     async def send(self, node: Node | str, bytes: Payload, timeout: float | None = None) -> None:
@@ -319,16 +339,23 @@ class BlockingGroup(GroupCalls):
         """Return what arrives. An iteration raises `timeout` if no event comes for that long."""
         return self._native.events_blocking(timeout)
 
-    def ready(self, min_members: int, timeout: float | None = 30.0) -> None:
+    def ready(self, min_members: int | None = None, timeout: float | None = 30.0) -> None:
         """Wait until the group has `min_members` members, including this node.
+
+        Without a number, wait until the other members are found, or it is clear that there are
+        none.
 
         If the group shares state and has other members, also wait until this program has merged the
         state of one. Raises `timeout`.
         """
-        self._native.ready(min_members, timeout).wait()
+        self._ready(min_members, timeout).wait()
 
-    def publish(self, bytes: Payload, timeout: float | None = None) -> Receipt:
-        """Send a message to all other members.
+    def publish(
+        self, bytes: Payload, timeout: float | None = None, *, to: Receivers | None = None
+    ) -> Receipt:
+        """Send a message to all other members, or to those in `to`.
+
+        `to` has names or nodes. This node and nodes that are not members are skipped.
 
         Returns when the program of each member has room for it, or the member is gone. The receipt
         names both. It also names as missing a member whose program has not read for 0.1 s; the
@@ -336,7 +363,7 @@ class BlockingGroup(GroupCalls):
 
         Raises `payload_too_large`, and `busy` if 64 MiB wait for a member. Nothing was sent then.
         """
-        receipt: Receipt = self._native.publish(bytes, timeout).wait()
+        receipt: Receipt = self._native.publish(bytes, timeout, to).wait()
         return receipt
 
     def send(self, node: Node | str, bytes: Payload, timeout: float | None = None) -> None:

@@ -105,7 +105,10 @@ def running_hub() -> LoopHub:
 
 
 async def result(pending: Pending) -> Any:  # noqa: ANN401 - depends on the operation
-    """Wait for a result of the engine. If the task is cancelled, the operation is cancelled too."""
+    """Wait for a result of the engine.
+
+    Cancelling the task ends the wait. It does not take back what the engine has already sent.
+    """
     try:
         done = pending.take()
         while done is None:
@@ -116,17 +119,26 @@ async def result(pending: Pending) -> Any:  # noqa: ANN401 - depends on the oper
         pending.give_up()
 
 
-async def _arrival(pending: Pending) -> None:
-    hub = running_hub()
-    arrived = asyncio.get_running_loop().create_future()
+async def arrival_within(pending: Pending, seconds: float) -> tuple[Any] | None:
+    """Return `(value,)` if the result arrives in time. Otherwise the caller can take it later."""
+    await _arrival(pending, seconds)
+    return pending.take()
+
+
+async def _arrival(pending: Pending, seconds: float | None = None) -> None:
+    hub, loop = running_hub(), asyncio.get_running_loop()
+    arrived = loop.create_future()
 
     def rung() -> None:
         if not arrived.done():
             arrived.set_result(None)
 
     token = hub.add(rung)
+    timer = None if seconds is None else loop.call_later(seconds, rung)
     try:
         pending.wake(hub.native, token)
         await arrived
     finally:
         hub.discard(token)
+        if timer is not None:
+            timer.cancel()

@@ -204,6 +204,18 @@ class Options(TypedDict, total=False):
 
     Environment: SEAFOAM_TAGS.
     """
+    meta: bytes | bytearray | memoryview | str | None
+    """Metadata of this node at its start, which all members see: bytes in code, text elsewhere.
+    `set_meta` changes it later.
+
+    Environment: SEAFOAM_META.
+    """
+    program: str | None
+    """Name and version of this program, as the admin endpoint and the command show it. Default: the
+    name of the executable.
+
+    Environment: SEAFOAM_PROGRAM.
+    """
     event_capacity: int | str | None
     """Number of events that wait for a slow reader, per subscription.
 

@@ -1,0 +1,65 @@
+"""How the binding converts the arguments for a part of a group, for senders and for metadata."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+from typing import Any
+
+import pytest
+import seafoam
+from seafoam import blocking
+from support import SECONDS, joined_blocking, own, run, until
+
+
+def test_receivers_are_names_or_nodes_one_or_several() -> None:
+    with ExitStack() as stack:
+        clusters = joined_blocking(stack, 3)
+        sender, *_ = groups = [cluster.group("chat") for cluster in clusters]
+        for group in groups:
+            group.ready(3, SECONDS)
+        node = clusters[1].local_node()
+        for to in ("n1", node, [node], {"n0", "n1", "stranger"}, iter(["n1"])):
+            assert [each.name for each in sender.publish("a", to=to).confirmed] == ["n1"]
+        assert sender.publish("a", to=[]).confirmed == []
+        wrong: Any = [1]
+        with pytest.raises(TypeError, match="not int"):
+            sender.post("a", to=wrong)
+
+
+def test_a_member_that_only_sends_cannot_share_state() -> None:
+    with blocking.Cluster(**own()) as cluster:
+        with pytest.raises(seafoam.SeafoamValueError, match="reads = False"):
+            cluster.group("chat", shares_state=True, reads=False)
+        assert cluster.group("chat", reads=False).owner("key") is None
+
+
+def test_ready_without_a_number_can_demand_a_quorum() -> None:
+    with blocking.Cluster(**own(fallback=True)) as cluster:
+        cluster.ready()
+        with pytest.raises(seafoam.SeafoamError, match="not_valid"):
+            cluster.ready(valid=True)
+        with pytest.raises(seafoam.SeafoamError, match="not_valid"):
+            run(cluster.asyncio.ready(valid=True))
+
+
+@pytest.mark.parametrize("meta", [b"\xff\x00", bytearray(b"\xff\x00"), ' "text" '])
+def test_metadata_at_the_start_stays_as_it_is(meta: bytes | bytearray | str) -> None:
+    with blocking.Cluster(**own(meta=meta)) as cluster:
+        assert cluster.local_node().meta == (meta.encode() if isinstance(meta, str) else meta)
+
+
+@pytest.mark.parametrize(("meta", "message"), [(b"\xff" * 513, "513 bytes"), (5, "int")])
+def test_wrong_metadata_is_refused(meta: Any, message: str) -> None:  # noqa: ANN401
+    with pytest.raises(seafoam.SeafoamValueError, match=f"meta .*{message}"):
+        blocking.Cluster(meta=meta)
+
+
+def test_forget_returns_the_node() -> None:
+    with ExitStack() as stack:
+        first, second = joined_blocking(stack, 2)
+        with pytest.raises(seafoam.SeafoamValueError, match="n1"):
+            first.forget("n1")
+        second.leave()
+        assert until(lambda: len(first.healthy_nodes()) == 1)
+        assert first.forget("n1").status == "left"
+        assert first.node("n1") is None
