@@ -245,6 +245,7 @@ RELEASES = (
                 "        self.process.wait()\n",
             ),
         },
+        replaced={"node/test/callbacks.test.mjs": "it makes every call of today's manifest"},
     ),
 )
 # The releases that have groups, the admin endpoint and the command `seafoam`.

@@ -10,7 +10,7 @@ export interface InvalidatorOptions {
   evict(key: string): unknown
   /**
    * Empties the cache of this process. It is also called whenever entries may be stale: when the other processes
-   * have been found, after this process has missed messages or was cut off, for a message that cannot be read or
+   * have been found, after this process has missed messages or was cut off, when another one has died, for a message that cannot be read or
    * for which `evict` has failed, and when the cluster closes.
    */
   clear(): unknown

@@ -49,11 +49,23 @@ describe('an invalidator', { concurrency: true }, () => {
     for (const bytes of ['\x01ä', '\x00', '', '\x02later', Buffer.of(1, 0xff), '\x01fails', '\x01last'])
       group.post(bytes)
     await until('the last key', () => calls.includes('last'))
-    assert.deepEqual(calls.splice(0), ['ä', 'clear', 'clear', 'clear', 'clear', 'clear', 'last'])
+    assert.deepEqual(calls.splice(0), ['ä', 'clear', 'clear', 'clear', 'clear', 'last'])
+    await one.close() // as in a crash
+    await until('clear after the death', () => calls.splice(0).includes('clear'))
     await two.close()
     await until('clear at the end of the cluster', () => calls.includes('clear'))
   })
 
+  test('repeats its invalidations for a member that it finds later', async (t) => {
+    const [one, two] = await cluster(t, 2)
+    const { invalidator } = recording(t, one)
+    await invalidator.invalidate('apple')
+    const { bytes } = await first(two.group('cache:prices'), 'the message', ({ type }) => type === 'message')
+    assert.equal(String(bytes), '\x01apple')
+  })
+})
+
+describe('in trouble, an invalidator', { concurrency: true }, () => {
   test('clears when the cluster reports missed events', async (t) => {
     const [one] = await cluster(t, 1, { eventCapacity: 1 })
     const { invalidator, calls } = recording(t, one)

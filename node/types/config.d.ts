@@ -88,7 +88,7 @@ export interface Settings {
   logLevel: LogLevelWord
   /** Set of defaults for the timing of the failure detector. Environment: `SEAFOAM_PROFILE`. Default: `fast`. Takes one of fast, patient, one_second. */
   profile: ProfileWord
-  /** Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port. Environment: `SEAFOAM_ADMIN_ADDRESS`. Default: `not set`. Takes ip:port, [ipv6]:port, localhost:port or unix:path. */
+  /** Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7390` its first free port; `admin_address` then returns the address in use. Environment: `SEAFOAM_ADMIN_ADDRESS`. Default: `not set`. Takes ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most 64 ports such as 7373-7390. */
   adminAddress: string
   /** File with the token that clients of the admin endpoint must send. Required beyond loopback. Only its owner may be able to read it (mode 0600). Environment: `SEAFOAM_ADMIN_TOKEN_FILE`. Default: `not set`. Takes a path. */
   adminTokenFile: string

@@ -32,12 +32,15 @@ async function repository() {
 
 test('the newest npm', async (t) => {
   const tools = emptyProject('tools')
-  await succeed(tools, 'npm', 'install', '--no-audit', '--no-fund', 'npm@latest')
+  // It needs a recent Node, which the registry has for Linux.
+  const recent = process.platform === 'linux' ? [`node-linux-${process.arch}`] : []
+  await succeed(tools, 'npm', 'install', '--no-audit', '--no-fund', 'npm@latest', ...recent)
+  const node = recent.length > 0 ? join(tools, 'node_modules', ...recent, 'bin', 'node') : process.execPath
   const cli = join(tools, 'node_modules', 'npm', 'bin', 'npm-cli.js')
-  const npm = (project, ...words) => succeed(project, process.execPath, cli, ...words)
+  const npm = (project, ...words) => succeed(project, node, cli, ...words)
   const use = async (project) => {
     cpSync(join(root, 'test', 'consumer'), project, { recursive: true })
-    assert.equal(await succeed(project, process.execPath, 'meet.mjs'), 'ada says hello\none package\n')
+    assert.equal(await succeed(project, node, 'meet.mjs'), 'ada says hello\none package\n')
     await succeed(
       project,
       process.execPath,
