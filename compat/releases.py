@@ -232,6 +232,8 @@ RELEASES = (
             **_LEADERLESS,
             # An answer of the admin endpoint can gain fields.
             "core/tests/net_admin.rs": ("NODE_FIELDS, &[])", 'NODE_FIELDS, &["about"])'),
+            # The sentence for people had wrong grammar. It still begins with the status.
+            "cli/tests/test_agent.py": ('"b is dead for "', '"b is dead (for "'),
             "cpp/groups.cpp": (
                 "[&] { b.share_exclusively(keys); }",
                 '[&] { Cluster plain(config("plain", "a").fallback(true));'

@@ -4,6 +4,8 @@ mod agent;
 mod client;
 mod config;
 mod doctor;
+mod incident;
+mod input;
 #[cfg(unix)]
 mod lead;
 mod manual;
@@ -14,14 +16,17 @@ mod play;
 mod query;
 mod show;
 mod signals;
+mod stdio;
 #[cfg(unix)]
 mod system;
+mod tripwire;
 
+use std::ffi::OsString;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
 
-use outcome::{Failure, Outcome, REFUSED};
+use outcome::{Failure, Outcome, REFUSED, USAGE};
 
 /// Cluster membership from the command line
 #[derive(Parser)]
@@ -46,21 +51,29 @@ enum Action {
     #[command(after_help = once::HELP, display_order = 2)]
     Once(Box<once::Once>),
 
+    /// Report in one line whether the cluster is healthy
+    #[command(after_help = manual::STATUS, display_order = 0)]
+    Status(incident::Status),
+
     /// List the members
     #[command(display_order = 3)]
-    Members(query::Members),
+    Members(incident::Members),
 
     /// Show the members, and update the table when they change
     #[command(display_order = 4)]
-    Watch(query::Watch),
+    Watch(incident::Watch),
 
     /// Print each event as it happens
     #[command(display_order = 5)]
     Events(query::Events),
 
-    /// Explain why a member is suspected or dead
+    /// Explain why members are suspected or dead
     #[command(display_order = 6)]
-    Why(query::Why),
+    Why(incident::Why),
+
+    /// Remove dead members from the tables of all members
+    #[command(display_order = 7)]
+    Forget(incident::Forget),
 
     /// Measure the round-trip time to a member
     #[command(display_order = 7)]
@@ -110,7 +123,7 @@ enum Action {
     #[command(display_order = 17)]
     Leave(query::Leave),
 
-    /// Find out why nodes do not meet
+    /// Test whether the node on this host can reach the others
     #[command(after_help = manual::DOCTOR, display_order = 18)]
     Doctor(Box<doctor::Doctor>),
 
@@ -134,6 +147,8 @@ impl Action {
             #[cfg(unix)]
             Self::Lead(command) => command.run().await,
             Self::Once(command) => command.run().await,
+            Self::Status(command) => command.run().await,
+            Self::Forget(command) => command.run().await,
             Self::Members(command) => command.run().await,
             Self::Watch(command) => command.run().await,
             Self::Events(command) => command.run().await,
@@ -158,22 +173,51 @@ impl Action {
     }
 }
 
+/// Moves the options that name a node from before the command to its other options. They cannot be
+/// global options of clap, because not every command has them.
+fn with_target_last(mut words: Vec<OsString>) -> Vec<OsString> {
+    let mut end = 1;
+    while let Some(word) = words.get(end).and_then(|word| word.to_str()) {
+        let option = word.split('=').next().unwrap_or(word);
+        if !["--admin", "--token-file"].contains(&option) {
+            break;
+        }
+        end += if option == word { 2 } else { 1 };
+    }
+    let last = words.iter().position(|word| word == "--").unwrap_or(words.len());
+    if end < last {
+        words[1..last].rotate_left(end - 1);
+    }
+    words
+}
+
 fn run() -> Outcome {
     // `lead` starts this program again. That is no command for people, so clap does not know it.
     #[cfg(unix)]
     if std::env::args_os().nth(1).is_some_and(|word| word == lead::GUARD) {
         return lead::Guard::parse_from(std::env::args_os().skip(1)).run();
     }
-    let action = CommandLine::parse().action;
+    let action = match CommandLine::try_parse_from(with_target_last(std::env::args_os().collect()))
+    {
+        Ok(line) => line.action,
+        Err(error) if error.use_stderr() => {
+            show::complain(&error.to_string());
+            return Ok(USAGE);
+        }
+        Err(help) => return show::print(&help.to_string()).map(|()| 0),
+    };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| Failure::new(REFUSED, error.to_string()))?;
-    runtime.block_on(action.run())
+    let outcome = runtime.block_on(action.run());
+    member::flush_log();
+    runtime.shutdown_background(); // a name lookup that hangs must not delay the end
+    outcome
 }
 
 fn main() -> ExitCode {
     let code = run().unwrap_or_else(|failure| {
         if !failure.message.is_empty() {
-            eprintln!("seafoam: {failure}");
+            show::complain(&format!("seafoam: {failure}"));
         }
         failure.exit
     });

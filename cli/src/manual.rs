@@ -1,6 +1,5 @@
 //! Completions for shells, manual pages, and the longer texts of the help.
 
-use std::io::stdout;
 use std::path::PathBuf;
 
 use clap::{Args, CommandFactory};
@@ -8,12 +7,15 @@ use clap_complete::Shell;
 
 use crate::CommandLine;
 use crate::outcome::{Failure, Outcome};
+use crate::show::write;
 
 /// Shown below the help of the program.
 pub const EXIT_CODES: &str = "\
+--admin and --token-file name the node to ask, before or after the command.
+
 Exit codes:
   0  success
-  1  the answer is no: no such member, no leader, no confirmation in time
+  1  the answer is no: a problem, no such member, no leader, no confirmation in time
   2  wrong usage or configuration
   3  no node answers at the address of the endpoint
   4  the node refuses or fails to do it";
@@ -43,11 +45,15 @@ Exit codes: that of the command, 128 and the number of the signal that ended it,
   126  the command cannot be run
   127  the command was not found";
 
+/// Shown below the help of `status`.
+pub const STATUS: &str = "\
+Exit codes: 0 ok, 1 a warning or a problem, 2 wrong usage, 3 no node answers";
+
 /// Shown below the help of `doctor`.
 pub const DOCTOR: &str = "\
-Use the configuration of the node that does not join: the same options, environment or file (--help
-lists them). Only the members that you name here or in the configuration are contacted. A member
-named doctor-... joins them for some seconds, which the others see as a member that joins and leaves.
+If a node runs here and has an endpoint, the checks use its settings, and it sends the pings from its
+own port. Otherwise give the configuration of the node: the same options, environment or file (--help
+lists them). A member named doctor-... then joins for some seconds, which the others see.
 
 Exit codes: 0 no problem, 1 at least one, 2 wrong usage";
 
@@ -61,7 +67,7 @@ impl Completions {
     pub fn run(self) -> Outcome {
         let mut text = Vec::new();
         clap_complete::generate(self.shell, &mut CommandLine::command(), "seafoam", &mut text);
-        std::io::Write::write_all(&mut stdout(), &text)?;
+        write(&text)?;
         Ok(0)
     }
 }
@@ -96,7 +102,7 @@ impl Manual {
         };
         let mut text = Vec::new();
         clap_mangen::Man::new(page).render(&mut text)?;
-        std::io::Write::write_all(&mut stdout(), &text)?;
+        write(&text)?;
         Ok(0)
     }
 }

@@ -40,6 +40,18 @@ fn set_handler(signal: i32, handler: libc::sighandler_t) {
     unsafe { libc::signal(signal, handler) };
 }
 
+/// Returns a child that has ended, without reaping it.
+pub fn ended_child() -> Option<Pid> {
+    let options = libc::WEXITED | libc::WNOHANG | libc::WNOWAIT;
+    // SAFETY: an all-zero `siginfo_t` is valid, and the call only writes to it. The process id stays 0
+    // if no child has ended (waitid(2)).
+    let pid = unsafe {
+        let mut info: libc::siginfo_t = std::mem::zeroed();
+        (libc::waitid(libc::P_ALL, 0, &raw mut info, options) == 0).then(|| info.si_pid())
+    };
+    Pid::from_raw(pid?)
+}
+
 /// Takes over a descriptor that the parent process has passed.
 ///
 /// # Errors

@@ -38,6 +38,14 @@ def until(what: str, holds: Callable[[], T], within_s: float = LONG_S) -> T:
     return result
 
 
+def is_running(pid: int) -> bool:
+    """Return whether a process exists and is no zombie."""
+    try:
+        return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
+    except OSError:
+        return False
+
+
 def run(*words: str, stdin: str = "", env: Mapping[str, str] | None = None) -> tuple[int, str, str]:
     """Run the program to its end; return exit code, output and errors."""
     done = subprocess.run(

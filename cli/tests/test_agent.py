@@ -217,7 +217,7 @@ def test_reload_and_programs_on_events(
 
     agents["b"].kill()
     assert written(folder / "b-dead")["status"] == "dead"
-    assert answer("why", "b").startswith("b is dead for ")
+    assert answer("why", "b").startswith("b is dead (for ")
 
 
 def test_errors_of_the_configuration() -> None:

@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import os
 import re
+import shutil
 import signal
 import subprocess
 import time
@@ -13,7 +14,7 @@ from pathlib import Path
 
 import pytest
 from hosts import HARMS, hosts, repair, resigned
-from program import PROGRAM, environment, run, running, until
+from program import PROGRAM, environment, is_running, run, running, until
 
 
 def test_the_command_runs_again_whatever_happens_to_the_leader(tmp_path: Path) -> None:
@@ -82,6 +83,22 @@ def test_the_first_process_of_a_container_ends_with_the_code_of_the_signal() -> 
         first = Path(f"/proc/{outside.pid}/task/{outside.pid}/children").read_text()
         os.kill(int(first), signal.SIGTERM)
         assert outside.wait(30) == 128 + signal.SIGTERM
+
+
+def test_a_command_without_a_death_signal_ends_with_member_and_guard(tmp_path: Path) -> None:
+    if not shutil.which("setpriv"):
+        pytest.skip("this machine has no setpriv")
+    # The kernel also clears that signal for a program with a file capability.
+    command = ("setpriv", "--pdeathsig=clear", "sh", "-c", "sleep 600 & echo ids $PPID $$ $!; wait")
+    log = tmp_path / "log"
+    with running(*only_voter(), "--", *command, log=log) as member:
+        found = until("the command", lambda: re.search(r"ids (.*)\n", log.read_text()))
+        assert found is not None
+        guard, *pids = map(int, found[1].split())
+        member.send_signal(signal.SIGSTOP)
+        os.kill(guard, signal.SIGKILL)
+        member.kill()
+        until("its end", lambda: not any(map(is_running, pids)))
 
 
 def test_it_gives_up_in_time() -> None:

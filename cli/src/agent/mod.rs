@@ -1,5 +1,8 @@
 //! `seafoam agent`: a member of the cluster as a service.
 
+#[cfg_attr(windows, path = "no_orphans.rs")]
+mod orphans;
+mod program;
 mod reactions;
 mod reload;
 #[cfg_attr(target_os = "linux", path = "systemd.rs")]
@@ -12,15 +15,18 @@ use std::time::Duration;
 
 use clap::Args;
 use futures_core::Stream;
-use seafoam::{Cluster, Event, EventOptions, Events, LogLevel, log};
+use seafoam::{Cluster, Event, EventOptions, Events, LogLevel, Prepared, Settings, log};
 
 use crate::client;
-use crate::config::{Loaded, Reaction, Source};
+use crate::config::{ENDPOINT_KEY, Loaded, Reaction, Source};
 use crate::member;
 use crate::outcome::{Failure, Outcome, REFUSED};
 use crate::query::seconds;
 use crate::signals::{HUP, INT, Signals, TERM};
 use reactions::Reactions;
+
+/// Endpoint of an agent beside another node that has the usual one.
+const ANY_PORT: &str = "127.0.0.1:0";
 
 /// Options of `seafoam agent`.
 #[derive(Args, Debug)]
@@ -41,49 +47,71 @@ pub struct Agent {
 impl Agent {
     /// Runs until a signal asks it to end, or until the member closes by itself.
     pub async fn run(self) -> Outcome {
-        let Loaded { config, reactions } = self.load()?;
-        let mut signals = Signals::open(&[HUP, INT, TERM])?;
-        let mut reactions = Reactions::new(self.reactions(reactions)?, self.on_timeout);
-        let prepared = Cluster::prepare(config.clone());
-        // All kinds, because a reload can add reactions.
-        let mut events = prepared.events(EventOptions::default())?;
-        let cluster = prepared.start().await?;
+        let Loaded { config, reactions, spare_endpoint } = self.load()?;
+        let mut signals = Signals::open(&[INT, TERM])?;
+        let mut reloads = Signals::open(&[HUP])?;
+        let mut reactions = Reactions::new(self.reactions(reactions)?, self.on_timeout)?;
         let mut settings = config.resolve()?;
+        // All kinds, because a reload can add reactions. A whole table can arrive at once.
+        let capacity = Some(reactions::WAITING.max(settings.event_capacity as usize));
+        let subscribe =
+            |prepared: &Prepared| prepared.events(EventOptions { capacity, ..Default::default() });
+        let starting = member::start_beside(config, spare_endpoint, subscribe);
+        let Ok((cluster, mut events)) = member::unless(starting, signals.next()).await? else {
+            return Ok(0);
+        };
         service::ready(&cluster);
-        loop {
+        let outcome = loop {
             tokio::select! {
-                event = next(&mut events) => match event.as_deref() {
-                    Some(Event::Closed { error }) => return Err(closed(error.as_deref())),
-                    Some(event) => reactions.on_event(event),
-                    None => return Err(closed(None)),
+                event = next(&mut events), if reactions.has_room() => match event {
+                    Ok(event) => reactions.on_event(&event),
+                    Err(failure) => break Err(failure),
                 },
-                number = signals.next() => {
-                    if number != HUP {
-                        break;
-                    }
-                    service::reloading();
-                    match self.load().and_then(|loaded| {
-                        let changed = self.reactions(loaded.reactions)?;
-                        reload::apply(&cluster, &mut settings, loaded.config.resolve()?);
-                        Ok(changed)
-                    }) {
-                        Ok(changed) => reactions.replace(changed),
-                        Err(error) => log(LogLevel::Error, &format!("not reloaded: {error}")),
-                    }
-                    service::ready(&cluster);
-                }
+                () = reactions.tend() => {}
+                _ = reloads.next() => self.reload(&cluster, &mut settings, &mut reactions),
+                _ = signals.next() => break Ok(0),
             }
-        }
+        };
         service::stopping();
-        member::stop(&cluster).await;
-        Ok(0)
+        while reactions.has_room()
+            && let Ok(Some(event)) = events.try_next()
+        {
+            reactions.on_event(&event);
+        }
+        // The programs may still need the endpoint.
+        reactions.finish(signals.next()).await;
+        if outcome.is_ok() {
+            member::stop(&cluster).await;
+        }
+        outcome
     }
 
-    /// Reads the configuration. The agent has an endpoint unless another one is set.
+    fn reload(&self, cluster: &Cluster, settings: &mut Settings, reactions: &mut Reactions) {
+        service::reloading();
+        let reloaded = self.load().and_then(|loaded| {
+            let changed = self.reactions(loaded.reactions)?;
+            reload::apply(cluster, settings, loaded.config.resolve()?);
+            reactions.replace(changed);
+            Ok(())
+        });
+        if let Err(error) = reloaded {
+            log(LogLevel::Error, &format!("not reloaded: {error}"));
+        }
+        service::ready(cluster);
+    }
+
+    /// Reads the configuration. The agent has an endpoint unless an option or the file turns it off.
     fn load(&self) -> Outcome<Loaded> {
         let mut loaded = self.source.load()?;
-        if !loaded.config.is_given("admin_address") {
-            loaded.config.set("admin_address", client::DEFAULT)?;
+        let Loaded { config, spare_endpoint, .. } = &mut loaded;
+        let lacks_spare = spare_endpoint.as_ref().is_some_and(String::is_empty);
+        let lacks_own = !config.is_given(ENDPOINT_KEY)
+            || (lacks_spare && config.resolve()?.admin_address.is_none());
+        if lacks_own {
+            config.set(ENDPOINT_KEY, client::DEFAULT)?;
+        }
+        if lacks_own || lacks_spare {
+            *spare_endpoint = Some(ANY_PORT.to_owned());
         }
         Ok(loaded)
     }
@@ -100,11 +128,13 @@ impl Agent {
     }
 }
 
-async fn next(events: &mut Events) -> Option<Arc<Event>> {
-    std::future::poll_fn(|context| Pin::new(&mut *events).poll_next(context)).await
-}
-
-fn closed(error: Option<&seafoam::Error>) -> Failure {
-    let why = error.map_or("the member has closed", |error| error.message());
-    Failure::new(REFUSED, why)
+/// Returns the next event. Fails if the member has closed.
+async fn next(events: &mut Events) -> Outcome<Arc<Event>> {
+    let event = std::future::poll_fn(|context| Pin::new(&mut *events).poll_next(context)).await;
+    match event.as_deref() {
+        Some(Event::Closed { error: Some(error) }) => Err(Failure::new(REFUSED, error.message())),
+        _ => event
+            .filter(|event| !matches!(**event, Event::Closed { .. }))
+            .ok_or_else(|| Failure::new(REFUSED, "the member has closed")),
+    }
 }

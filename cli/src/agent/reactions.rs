@@ -1,116 +1,142 @@
-//! Runs programs on events.
+//! The queue of the programs that run on events.
 
-use std::process::{ExitStatus, Stdio};
+use std::collections::VecDeque;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use seafoam::{Event, LogLevel, event_json, log};
-use tokio::io::AsyncWriteExt;
-use tokio::process::{Child, Command};
-use tokio::sync::Semaphore;
+use seafoam::{Event, LogLevel, log};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
 
+use super::orphans::Orphans;
+use super::program::Program;
 use crate::config::Reaction;
+use crate::outcome::{Failure, Outcome, REFUSED};
+use crate::show::count;
 
-/// Programs that run at the same time.
+/// Maximum number of programs that run at the same time.
 const RUNNING: usize = 4;
-/// Programs that run or wait for their turn. Further events are logged and skipped.
-const WAITING: usize = 256;
-/// Time between SIGTERM and SIGKILL.
-const GRACE: Duration = Duration::from_secs(2);
+/// Maximum number of waiting runs: four for each member of the largest cluster.
+pub const WAITING: usize = 65_536;
+/// Maximum size of the payloads of their events.
+const WAITING_BYTES: usize = 64 << 20;
+/// Time for the remaining runs when the agent ends.
+const LAST_RUNS: Duration = Duration::from_secs(3);
 
-/// The programs that run on events.
+/// The programs that run on events. They start in the order of the events.
 pub struct Reactions {
-    all: Vec<Reaction>,
+    all: Vec<Arc<Reaction>>,
     timeout: Duration,
-    slots: Arc<Semaphore>,
-    waiting: Arc<AtomicUsize>,
+    waiting: VecDeque<(Arc<Reaction>, Arc<Event>)>,
+    waiting_bytes: usize,
+    /// Each task returns the process id of its program.
+    running: JoinSet<u32>,
+    pids: Vec<u32>,
+    is_ending: watch::Sender<bool>,
+    orphans: Orphans,
 }
 
 impl Reactions {
-    pub fn new(all: Vec<Reaction>, timeout: Duration) -> Self {
-        Self { all, timeout, slots: Arc::new(Semaphore::new(RUNNING)), waiting: Arc::default() }
+    pub fn new(all: Vec<Reaction>, timeout: Duration) -> Outcome<Self> {
+        let orphans = Orphans::watch()
+            .map_err(|error| Failure::new(REFUSED, format!("cannot receive signals: {error}")))?;
+        Ok(Self {
+            all: all.into_iter().map(Arc::new).collect(),
+            timeout,
+            waiting: VecDeque::new(),
+            waiting_bytes: 0,
+            running: JoinSet::new(),
+            pids: Vec::new(),
+            is_ending: watch::Sender::new(false),
+            orphans,
+        })
     }
 
     pub fn replace(&mut self, all: Vec<Reaction>) {
-        self.all = all;
+        self.all = all.into_iter().map(Arc::new).collect();
     }
 
-    /// Starts the programs for an event, without waiting for them. They can overtake each other.
-    pub fn on_event(&self, event: &Event) {
+    /// Returns whether the queue takes another event. Until it does, events wait in the subscription,
+    /// which always keeps the last status of each member.
+    pub fn has_room(&self) -> bool {
+        self.waiting.len() < WAITING && self.waiting_bytes < WAITING_BYTES
+    }
+
+    pub fn on_event(&mut self, event: &Arc<Event>) {
+        if let Event::Lagged { missed: missed @ 1.. } = **event {
+            log(LogLevel::Warn, &format!("{missed} events were lost before a program could run"));
+        }
         for reaction in self.all.iter().filter(|reaction| reaction.trigger.matches(event)) {
-            let program = reaction.command.join(" ");
-            if self.waiting.load(Ordering::Relaxed) >= WAITING {
-                let kind = event.kind();
-                log(
-                    LogLevel::Warn,
-                    &format!("{program}: skips an event of kind {kind}: {WAITING} wait"),
-                );
-                continue;
+            self.waiting_bytes += payload_bytes(event);
+            self.waiting.push_back((Arc::clone(reaction), Arc::clone(event)));
+        }
+        self.start_waiting();
+    }
+
+    /// Waits until a child has ended, and starts the next programs. It can be cancelled.
+    pub async fn tend(&mut self) {
+        tokio::select! {
+            Some(Ok(pid)) = self.running.join_next() => self.pids.retain(|other| *other != pid),
+            () = self.orphans.changed() => {}
+        }
+        Orphans::reap(&self.pids);
+        self.start_waiting();
+    }
+
+    /// Gives the remaining runs a moment, unless `interrupted` completes, and then ends all programs.
+    pub async fn finish(mut self, interrupted: impl Future) {
+        let drained = async {
+            while !self.running.is_empty() {
+                self.tend().await;
             }
-            self.waiting.fetch_add(1, Ordering::Relaxed);
-            let (slots, waiting) = (Arc::clone(&self.slots), Arc::clone(&self.waiting));
-            let (command, timeout) = (command(reaction, event), self.timeout);
-            let input = event_json(event);
-            tokio::spawn(async move {
-                let slot = slots.acquire().await; // fails only if the semaphore is closed
-                if let Err(why) = run(command, input, timeout).await {
-                    log(LogLevel::Warn, &format!("{program}: {why}"));
+        };
+        tokio::select! {
+            _ = tokio::time::timeout(LAST_RUNS, drained) => {}
+            _ = interrupted => {}
+        }
+        if !self.waiting.is_empty() {
+            let runs = count(self.waiting.len(), "run");
+            log(LogLevel::Warn, &format!("the agent ends, and skips {runs} of programs on events"));
+        }
+        self.is_ending.send_replace(true);
+        while self.running.join_next().await.is_some() {}
+    }
+
+    fn start_waiting(&mut self) {
+        while self.running.len() < RUNNING
+            && let Some((reaction, event)) = self.waiting.pop_front()
+        {
+            self.waiting_bytes -= payload_bytes(&event);
+            let name = reaction.command.join(" ");
+            let report = move |why: &str| log(LogLevel::Warn, &format!("{name}: {why}"));
+            let program = match Program::start(&reaction.command, &event) {
+                Ok(program) => program,
+                Err(error) => {
+                    report(&format!("cannot run it: {error}"));
+                    continue;
                 }
-                drop(slot);
-                waiting.fetch_sub(1, Ordering::Relaxed);
+            };
+            let (pid, cancelled) =
+                (program.id(), cancelled(self.timeout, self.is_ending.subscribe()));
+            self.pids.push(pid);
+            self.running.spawn(async move {
+                if let Err(why) = program.finish(cancelled).await {
+                    report(&why);
+                }
+                pid
             });
         }
     }
 }
 
-fn command(reaction: &Reaction, event: &Event) -> Command {
-    let mut words = reaction.command.iter();
-    let mut command = Command::new(words.next().map_or("", String::as_str));
-    let word =
-        if let Event::Status { status, .. } = event { status.word() } else { event.kind().word() };
-    command.args(words).stdin(Stdio::piped()).env("SEAFOAM_EVENT", word);
-    if let Some(node) = event.node() {
-        command.env("SEAFOAM_NODE", &*node.name);
-    }
-    seafoam_os::start_group(command.as_std_mut());
-    command
+fn payload_bytes(event: &Event) -> usize {
+    event.payload().map_or(0, <[u8]>::len)
 }
 
-/// Runs a program to its end. Fails with the reason if it was not successful.
-async fn run(mut command: Command, input: String, timeout: Duration) -> Result<(), String> {
-    let mut child = command.spawn().map_err(|error| format!("cannot run it: {error}"))?;
-    let stdin = child.stdin.take();
-    let work = async {
-        if let Some(mut stdin) = stdin {
-            let _ = stdin.write_all(input.as_bytes()).await; // it need not read its input
-        }
-        child.wait().await
-    };
-    match tokio::time::timeout(timeout, work).await {
-        Ok(Ok(status)) if status.success() => Ok(()),
-        Ok(Ok(status)) => Err(shown(status)),
-        Ok(Err(error)) => Err(error.to_string()),
-        Err(_) => {
-            end(&mut child).await;
-            Err(format!("was ended, because it took longer than {} s", timeout.as_secs_f64()))
-        }
+/// Completes with the reason when a program has to end.
+async fn cancelled(timeout: Duration, mut is_ending: watch::Receiver<bool>) -> String {
+    match tokio::time::timeout(timeout, is_ending.changed()).await {
+        Ok(_) => "the agent ends".to_owned(),
+        Err(_) => format!("it took longer than {} s", timeout.as_secs_f64()),
     }
-}
-
-fn shown(status: ExitStatus) -> String {
-    match status.code() {
-        Some(code) => format!("failed with exit code {code}"),
-        None => format!("failed: {status}"),
-    }
-}
-
-/// Ends a program and its process group.
-async fn end(child: &mut Child) {
-    let Some(group) = child.id() else { return };
-    if seafoam_os::end_group(group, false) {
-        let _ = tokio::time::timeout(GRACE, child.wait()).await;
-        seafoam_os::end_group(group, true);
-    }
-    let _ = child.kill().await; // fails if the program has ended
 }

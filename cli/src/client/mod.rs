@@ -4,16 +4,17 @@ mod address;
 mod connection;
 mod model;
 mod stream;
+mod target;
 
-pub use address::{Address, DEFAULT};
+pub use address::{Address, DEFAULT, Endpoints};
 pub use model::*;
 pub use stream::EventStream;
+pub use target::{ADDRESS_VARIABLE, Target, variable};
 
-use std::path::{Path, PathBuf};
+use std::fmt::Display;
 use std::time::Duration;
 
-use clap::Args;
-use http_body_util::BodyExt;
+use http_body_util::{BodyExt, LengthLimitError, Limited};
 use hyper::body::{Bytes, Incoming};
 use hyper::{Method, Response, StatusCode};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -24,46 +25,16 @@ use crate::outcome::{Failure, Outcome, REFUSED, UNREACHABLE, exit_of};
 /// Time for an answer, besides the time that the node itself may take for the request.
 const PATIENCE: Duration = Duration::from_secs(10);
 
+/// Maximum size of an answer. A full table of members with the longest tags takes about half of it.
+const MAX_ANSWER_BYTES: usize = 64 << 20;
+
 /// Bytes of a path segment or a query value that stand for themselves (RFC 3986, 2.3).
 const PLAIN: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
-/// Options of every command that asks a running node.
-#[derive(Args, Debug)]
-#[command(next_help_heading = "Node")]
-pub struct Target {
-    /// The node's endpoint: host:port or unix:/path/of/socket
-    #[arg(long, value_name = "ADDRESS", env = "SEAFOAM_ADMIN_ADDRESS", default_value = DEFAULT)]
-    admin: Address,
-
-    /// File with the token of the endpoint, which a node beyond loopback asks for
-    #[arg(long, value_name = "FILE", env = "SEAFOAM_ADMIN_TOKEN_FILE")]
-    token_file: Option<PathBuf>,
-}
-
-impl Target {
-    pub fn new(admin: Address, token_file: Option<&Path>) -> Self {
-        Self { admin, token_file: token_file.map(Path::to_path_buf) }
-    }
-
-    pub fn client(&self) -> Outcome<Client> {
-        let token = self.token_file.as_ref().map(|path| {
-            let text = std::fs::read_to_string(path).map_err(|error| {
-                Failure::usage(format!("cannot read the token in {}: {error}", path.display()))
-            })?;
-            let token = seafoam::api::text::trimmed(&text).to_owned();
-            let is_sound = !token.is_empty() && token.bytes().all(|byte| byte.is_ascii_graphic());
-            let refused = || {
-                Failure::usage(format!("{} does not hold one line with a token", path.display()))
-            };
-            is_sound.then_some(token).ok_or_else(refused)
-        });
-        Ok(Client { address: self.admin.clone(), token: token.transpose()? })
-    }
-}
-
 /// Sends requests to one endpoint, each on a connection of its own.
+#[derive(Clone)]
 pub struct Client {
-    address: Address,
+    pub address: Address,
     token: Option<String>,
 }
 
@@ -78,6 +49,11 @@ pub struct Request {
 impl Request {
     pub fn get(path: impl Into<String>) -> Self {
         Self::new(Method::GET, path)
+    }
+
+    /// Asks for one member and its troubles.
+    pub fn member(name: &str) -> Self {
+        Self::get(format!("/members/{}", encoded(name)))
     }
 
     pub fn post(path: impl Into<String>) -> Self {
@@ -112,14 +88,8 @@ impl Client {
     /// `UNREACHABLE` without an answer; otherwise by the code of the error in the answer.
     pub async fn ask(&self, request: Request) -> Outcome<Bytes> {
         let patience = request.patience;
-        let answer = async {
-            let response = self.respond(request).await?;
-            response.into_body().collect().await.map_err(|error| self.broken(&error))
-        };
-        match tokio::time::timeout(patience, answer).await {
-            Ok(answer) => Ok(answer?.to_bytes()),
-            Err(_) => Err(self.silent(patience)),
-        }
+        let answer = async { self.body(self.respond(request).await?).await };
+        tokio::time::timeout(patience, answer).await.map_err(|_| self.silent(patience))?
     }
 
     /// Sends a request and reads the answer as JSON.
@@ -146,13 +116,27 @@ impl Client {
     /// Sends a request and returns a successful answer whose body may still be arriving.
     async fn respond(&self, request: Request) -> Outcome<Response<Incoming>> {
         let sent = connection::send(&self.address, self.token.as_deref(), request);
-        let response = sent.await.map_err(|error| self.unreachable(&*error))?;
+        let response = sent.await.map_err(|error| unreachable(&self.address, &error))?;
         let status = response.status();
         if status.is_success() {
             return Ok(response);
         }
-        let body = response.into_body().collect().await.map_err(|error| self.broken(&error))?;
-        Err(self.refused(status, &body.to_bytes()))
+        Err(self.refused(status, &self.body(response).await?))
+    }
+
+    async fn body(&self, response: Response<Incoming>) -> Outcome<Bytes> {
+        let body = Limited::new(response.into_body(), MAX_ANSWER_BYTES).collect().await;
+        body.map(|body| body.to_bytes()).map_err(|error| {
+            let what = if error.is::<LengthLimitError>() {
+                format!(
+                    "answers with more than {} MiB: is it a seafoam node?",
+                    MAX_ANSWER_BYTES >> 20
+                )
+            } else {
+                format!("broke the connection: {error}")
+            };
+            Failure::new(UNREACHABLE, format!("{} {what}", self.address))
+        })
     }
 
     fn refused(&self, status: StatusCode, body: &[u8]) -> Failure {
@@ -163,26 +147,22 @@ impl Client {
         let cure = match (status, &self.token) {
             (StatusCode::UNAUTHORIZED, None) => "; name the file with its token in --token-file",
             (StatusCode::UNAUTHORIZED, Some(_)) => "; the token in --token-file is not the node's",
+            _ if error.code == "not_found" => "; the node may be older than this command",
             _ => "",
         };
         Failure::new(exit_of(&error.code), format!("{}{cure}", error.message))
-    }
-
-    fn unreachable(&self, error: &(dyn std::error::Error + Send + Sync)) -> Failure {
-        let text = format!(
-            "no node answers at {}: {error}\n`seafoam agent` starts one; other programs open an \
-             endpoint if admin_address is set; --admin names another address",
-            self.address
-        );
-        Failure::new(UNREACHABLE, text)
     }
 
     fn silent(&self, patience: Duration) -> Failure {
         let text = format!("{} did not answer within {} s", self.address, patience.as_secs());
         Failure::new(UNREACHABLE, text)
     }
+}
 
-    fn broken(&self, error: &hyper::Error) -> Failure {
-        Failure::new(UNREACHABLE, format!("{} broke the connection: {error}", self.address))
-    }
+fn unreachable(address: &impl Display, why: &impl Display) -> Failure {
+    let text = format!(
+        "no node answers at {address}: {why}\n`seafoam agent` starts one; other programs open an \
+         endpoint if admin_address is set; --admin names another address"
+    );
+    Failure::new(UNREACHABLE, text)
 }

@@ -2,6 +2,7 @@
 //! than this command.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 
 use serde::Deserialize;
 
@@ -12,6 +13,7 @@ pub struct Node {
     pub name: String,
     pub address: String,
     pub ip: Option<String>,
+    pub port: u16,
     pub status: String,
     pub rank: String,
     pub is_lighthouse: bool,
@@ -20,6 +22,42 @@ pub struct Node {
     pub age_millis: u64,
     pub status_source: String,
     pub tags: BTreeMap<String, String>,
+    pub about: Option<About>,
+}
+
+impl Node {
+    pub fn is_healthy(&self) -> bool {
+        ["alive", "suspected"].contains(&&*self.status)
+    }
+
+    /// Returns whether the member has stopped answering.
+    pub fn is_silent(&self) -> bool {
+        ["dead", "suspected"].contains(&&*self.status)
+    }
+
+    /// Returns the address to which packets are sent.
+    pub fn socket(&self) -> Option<SocketAddr> {
+        Some(SocketAddr::new(self.ip.as_ref()?.parse().ok()?, self.port))
+    }
+}
+
+/// The process of a member. The fields are those of `seafoam::About`.
+#[derive(Clone, PartialEq, Eq, Debug, Default, Deserialize)]
+#[serde(default)]
+pub struct About {
+    pub program: String,
+    pub language: String,
+    pub version: String,
+    pub host: String,
+    pub pid: u32,
+    pub started_millis: u64,
+}
+
+impl About {
+    /// Returns the time since the start, which is only as exact as the clocks of both machines.
+    pub fn uptime_millis(&self) -> u64 {
+        seafoam::now_millis().saturating_sub(self.started_millis)
+    }
 }
 
 /// Answer to `GET /members`.
@@ -27,6 +65,39 @@ pub struct Node {
 pub struct Members {
     pub local: String,
     pub members: Vec<Node>,
+    /// The direction that works, by the member at the other end of a one-way link.
+    #[serde(default)]
+    pub links: BTreeMap<String, String>,
+    #[serde(default)]
+    stuck_groups: BTreeMap<String, Vec<String>>,
+}
+
+impl Members {
+    /// Returns the groups from which the program of a member does not read.
+    pub fn stuck_groups_of(&self, node: &Node) -> &[String] {
+        self.stuck_groups.get(&node.name).map_or(&[], Vec::as_slice)
+    }
+
+    pub fn is_troubled(&self, node: &Node) -> bool {
+        node.is_silent()
+            || self.links.contains_key(&node.name)
+            || !self.stuck_groups_of(node).is_empty()
+    }
+
+    /// Moves the members in trouble to the front, and those that have left to the end. Suspicions
+    /// precede deaths, which can be old.
+    pub fn sort_by_urgency(&mut self) {
+        let mut members = std::mem::take(&mut self.members);
+        members.sort_by_cached_key(|node| match &*node.status {
+            "suspected" => 0,
+            "dead" => 1,
+            _ if self.is_troubled(node) => 2,
+            "left" => 5,
+            _ if node.rank == "leader" || node.is_lighthouse => 3,
+            _ => 4,
+        });
+        self.members = members;
+    }
 }
 
 /// Answer to `GET /members/NAME`.
@@ -60,6 +131,16 @@ pub struct Why {
     pub helpers_silent: Vec<String>,
 }
 
+impl Why {
+    /// Returns the most frequent result of the TCP probes. In a tie, an answer outweighs silence.
+    pub fn verdict(&self) -> &'static str {
+        let hints = || self.witness_hints.iter().chain([&self.own_hint]);
+        let votes = |hint: &&str| hints().filter(|each| each == hint).count();
+        let found = ["silent", "hung", "gone"].into_iter().filter(|hint| votes(hint) > 0);
+        found.max_by_key(votes).unwrap_or("none")
+    }
+}
+
 /// Answer to `GET /leader`.
 #[derive(Debug, Deserialize)]
 pub struct Leader {
@@ -73,6 +154,8 @@ pub struct Leader {
 #[serde(default)]
 pub struct Quorum {
     pub state: String,
+    pub basis: String,
+    pub needed: u32,
     pub seen: Vec<String>,
     pub missing: Vec<String>,
 }

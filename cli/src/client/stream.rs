@@ -11,8 +11,8 @@ use crate::outcome::{Failure, Outcome, UNREACHABLE};
 /// Longest silence of a living endpoint, which sends a comment every 10 s.
 const SILENCE: Duration = Duration::from_secs(30);
 
-/// Longest line that is kept. The largest event is a message of 64 KiB in base64 and as text.
-const MAX_LINE_BYTES: usize = 1 << 20;
+/// Maximum size of an event. The largest one is a message of 64 KiB in base64 and as text.
+const MAX_EVENT_BYTES: usize = 1 << 20;
 
 /// The events that follow on one connection.
 pub struct EventStream {
@@ -51,7 +51,8 @@ impl EventStream {
 #[derive(Default)]
 struct Lines {
     buffer: Vec<u8>,
-    data: Vec<String>,
+    /// The lines of data, each with a line end.
+    data: String,
 }
 
 impl Lines {
@@ -62,12 +63,12 @@ impl Lines {
             let line = String::from_utf8_lossy(&line);
             let line = line.trim_end_matches(['\r', '\n']);
             if let Some(data) = line.strip_prefix("data:") {
-                self.data.push(data.strip_prefix(' ').unwrap_or(data).to_owned());
-            } else if line.is_empty() && !self.data.is_empty() {
-                return Ok(Some(std::mem::take(&mut self.data).join("\n")));
+                self.data.extend([data.strip_prefix(' ').unwrap_or(data), "\n"]);
+            } else if line.is_empty() && self.data.pop().is_some() {
+                return Ok(Some(std::mem::take(&mut self.data)));
             }
         }
-        if self.buffer.len() > MAX_LINE_BYTES {
+        if self.buffer.len() + self.data.len() > MAX_EVENT_BYTES {
             return Err(Failure::new(UNREACHABLE, "this is not a stream of seafoam's events"));
         }
         Ok(None)
@@ -95,8 +96,14 @@ mod tests {
     }
 
     #[test]
-    fn an_endless_line_is_refused() {
-        let mut lines = Lines { buffer: vec![b'x'; MAX_LINE_BYTES + 1], data: Vec::new() };
-        assert!(lines.event().is_err());
+    fn an_endless_event_is_refused() {
+        for piece in ["x".repeat(1 << 16), format!("data:{}\n", "x".repeat(1 << 16))] {
+            let mut lines = Lines::default();
+            let is_refused = (0..20).any(|_| {
+                lines.buffer.extend_from_slice(piece.as_bytes());
+                lines.event().is_err()
+            });
+            assert!(is_refused);
+        }
     }
 }

@@ -1,35 +1,19 @@
-//! The configuration file: TOML, as any editor on any system saves it.
+//! The configuration file: TOML.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
-use seafoam::Config;
+use seafoam::api::rules::tags_text;
+use seafoam::{CONFIG_KEYS, Config, LogLevel, log};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::reaction::Reaction;
+use super::syntax;
 use crate::outcome::{Failure, Outcome};
 
 /// Key of the table with programs that run on events.
 const REACTIONS: &str = "on";
-
-/// Reads a text in UTF-8, or in UTF-16 with a byte-order mark, as PowerShell writes it.
-pub fn read(path: &Path) -> Outcome<String> {
-    let refused = |why: &str| Failure::usage(format!("cannot read {}: {why}", path.display()));
-    let bytes = std::fs::read(path).map_err(|error| refused(&error.to_string()))?;
-    let wide = match bytes.as_slice() {
-        [0xff, 0xfe, rest @ ..] => Some((rest, u16::from_le_bytes as fn([u8; 2]) -> u16)),
-        [0xfe, 0xff, rest @ ..] => Some((rest, u16::from_be_bytes as fn([u8; 2]) -> u16)),
-        _ => None,
-    };
-    let text = if let Some((rest, unit)) = wide {
-        let units: Vec<u16> = rest.as_chunks().0.iter().map(|pair| unit(*pair)).collect();
-        String::from_utf16(&units).ok()
-    } else {
-        String::from_utf8(bytes).ok()
-    };
-    let text = text.ok_or_else(|| refused("it is not text in UTF-8"))?;
-    Ok(text.strip_prefix('\u{feff}').map(str::to_owned).unwrap_or(text))
-}
 
 /// A parsed file.
 pub struct File<'text> {
@@ -43,9 +27,16 @@ impl<'text> File<'text> {
     pub fn parse(name: &'text str, text: &'text str, path: &'text Path) -> Outcome<Self> {
         let table = DeTable::parse(text).map_err(|error| {
             let at = error.span().map_or(0, |span| span.start);
-            Failure::usage(format!("{name}:{}: {}", line(text, at), error.message()))
+            let (number, message) = (line(text, at), error.message());
+            let why = text.lines().nth(number - 1).and_then(|line| syntax::explain(line, message));
+            Failure::usage(format!("{name}:{number}: {}", why.as_deref().unwrap_or(message)))
         })?;
         Ok(Self { name, text, path, table: table.into_inner() })
+    }
+
+    /// Returns the value of a key if it is a text.
+    pub fn string(&self, key: &str) -> Option<&str> {
+        self.table.get(key)?.get_ref().as_str()
     }
 
     /// Adds the values of all keys that neither an option nor the environment sets. Returns the
@@ -61,8 +52,7 @@ impl<'text> File<'text> {
                 continue;
             }
             let at = key.span().start;
-            let text = text(name, value.get_ref())
-                .map_err(|why| self.refused(at, &format!("{name} {why}")))?;
+            let text = self.text(name, value)?;
             let mut checked = Config::new();
             checked.set(name, &text).map_err(|error| self.refused(at, error.message()))?;
             if name == "keys" {
@@ -74,6 +64,57 @@ impl<'text> File<'text> {
             }
         }
         Ok(reactions)
+    }
+
+    /// Returns a value in the form that the environment has.
+    fn text(&self, name: &str, value: &Spanned<DeValue<'_>>) -> Outcome<String> {
+        let refused = |why: &str| Err(self.refused(value.span().start, why));
+        match value.get_ref() {
+            // In "C:\temp\new", both escapes are valid.
+            DeValue::String(text) if is_broken_path(text) => refused(&syntax::backslashes(name)),
+            // A text in TOML has quotes already, so further ones belong to it.
+            DeValue::String(text) => Ok(text.to_string()),
+            DeValue::Integer(number) if number.radix() == 10 => {
+                Ok(number.as_str().replace('_', ""))
+            }
+            DeValue::Boolean(flag) => Ok(flag.to_string()),
+            DeValue::Array(items) => {
+                let items = items.iter().map(|item| self.text(name, item));
+                Ok(items.collect::<Outcome<Vec<_>>>()?.join(","))
+            }
+            DeValue::Table(pairs) if name == "tags" => self.tags(pairs),
+            DeValue::Table(_) => {
+                refused(&format!("{name} is a table, but only tags and on are tables"))
+            }
+            other @ (DeValue::Integer(_) | DeValue::Float(_) | DeValue::Datetime(_)) => {
+                refused(&format!(
+                    "{name} has a value of type {}, which no key takes: write a whole decimal number, \
+                     or a text in quotes",
+                    other.type_str()
+                ))
+            }
+        }
+    }
+
+    fn tags(&self, pairs: &DeTable<'_>) -> Outcome<String> {
+        let (mut tags, mut all) = (BTreeMap::new(), String::new());
+        for (key, value) in pairs {
+            let (at, key) = (key.span().start, key.get_ref().to_string());
+            // Short names such as `name` are usual tags.
+            if key.contains('_') && CONFIG_KEYS.iter().any(|known| known.name == key) {
+                let why = format!("{key} is a tag here; to set the key, move it above [tags]");
+                log(LogLevel::Warn, &self.refused(at, &why).message);
+            }
+            let text = self.text(&format!("tags.{key}"), value)?;
+            if text.contains(',') {
+                let why =
+                    format!("tags.{key} = {text:?} is refused: a value cannot contain a comma");
+                return Err(self.refused(at, &why));
+            }
+            tags.insert(key, text);
+            all = tags_text(&tags).map_err(|error| self.refused(at, error.message()))?;
+        }
+        Ok(all)
     }
 
     /// Checks that other users cannot read the keys in this file.
@@ -119,30 +160,10 @@ fn line(text: &str, at: usize) -> usize {
     1 + text.bytes().take(at).filter(|byte| *byte == b'\n').count()
 }
 
-/// Returns a value in the form that the environment has.
-fn text(name: &str, value: &DeValue<'_>) -> Result<String, String> {
-    match value {
-        // A text in TOML has quotes already, so further ones belong to it.
-        DeValue::String(text) => Ok(text.to_string()),
-        DeValue::Integer(number) if number.radix() == 10 => Ok(number.as_str().replace('_', "")),
-        DeValue::Boolean(flag) => Ok(flag.to_string()),
-        DeValue::Array(items) => {
-            let items: Result<Vec<_>, _> =
-                items.iter().map(|item| text(name, item.get_ref())).collect();
-            Ok(items?.join(","))
-        }
-        DeValue::Table(pairs) if name == "tags" => {
-            let pairs = pairs
-                .iter()
-                .map(|(key, value)| Ok((key.get_ref().to_string(), text(name, value.get_ref())?)));
-            let pairs: Result<_, String> = pairs.collect();
-            seafoam::api::rules::tags_text(&pairs?).map_err(|error| format!(": {error}"))
-        }
-        DeValue::Table(_) => Err("is a table, but only tags and on are tables".to_owned()),
-        DeValue::Integer(_) | DeValue::Float(_) | DeValue::Datetime(_) => {
-            Err(format!("has a value of type {}, which no key takes", value.type_str()))
-        }
-    }
+/// Returns whether a text begins with the letter of a drive, and the backslash after it became an
+/// escape.
+fn is_broken_path(text: &str) -> bool {
+    matches!(text.as_bytes(), [drive, b':', next, ..] if drive.is_ascii_uppercase() && next.is_ascii_control())
 }
 
 #[cfg(test)]
@@ -194,23 +215,31 @@ mod tests {
     }
 
     #[test]
-    fn files_of_windows_are_read() {
-        let path = std::env::temp_dir().join(format!("seafoam-bom-{}", std::process::id()));
-        let text = "name = \"north\"\r\n";
-        let wide = |mark: [u8; 2], unit: fn(u16) -> [u8; 2]| {
-            mark.into_iter().chain(text.encode_utf16().flat_map(unit)).collect::<Vec<u8>>()
-        };
-        for bytes in [
-            format!("\u{feff}{text}").into_bytes(),
-            wide([0xff, 0xfe], u16::to_le_bytes),
-            wide([0xfe, 0xff], u16::to_be_bytes),
+    fn usual_mistakes_get_their_own_reason() {
+        for (text, expected) in [
+            ("log_level = info", "a text needs quotes: write log_level = \"info\""),
+            ("name = node-1 # mine", "a text needs quotes: write name = \"node-1\""),
+            ("listen_ip = 0.0.0.0\r\n", "a text needs quotes: write listen_ip = \"0.0.0.0\""),
+            ("listen_port = 1-9", "a text needs quotes: write listen_port = \"1-9\""),
+            ("state_dir = C:\\data", "a text needs quotes: write state_dir = 'C:\\data'"),
+            ("kyes = c2VjcmV0=", "a text needs quotes: write kyes = \"...\""),
+            ("initial_hosts = [10.0.0.1, b]", "initial_hosts: each text needs quotes"),
+            ("initial_hosts = [\n\"a\",\n10.0.0.2,\n]", "each text needs quotes"),
+            ("tags = { role = front }", "tags: each text needs quotes"),
+            ("insecure = True", "insecure = True is refused: write true or false"),
+            ("heartbeat_millis = 5ms", "heartbeat_millis = \"5ms\" is refused: it takes a whole"),
+            ("name =\u{a0}\"a\"", "the character U+00A0 is a special space"),
+            ("name = \u{201c}a\u{201d}", "the character U+201C is a typographic quote"),
+            ("state_dir = \"C:\\data\"", "state_dir: a backslash between double quotes"),
+            ("state_dir = \"C:\\Utils\"", "state_dir: a backslash between double quotes"),
+            ("state_dir = \"C:\\temp\"", "state_dir: a backslash between double quotes"),
+            ("[tags]\nzone = \"a,b\"", "tags.zone = \"a,b\" is refused: a value cannot contain"),
+            ("[tags]\nversion = 1.2", "tags.version has a value of type float"),
+            ("datacenter = 1\ndatacenter = 2", "duplicate key"),
         ] {
-            std::fs::write(&path, bytes).expect("a file");
-            assert_eq!(read(&path).as_deref(), Ok(text));
+            let refused = load(text).map(drop).expect_err(text);
+            let why = refused.split_once(": ").map_or("", |(_, why)| why);
+            assert!(why.starts_with(expected), "{text}: {refused}");
         }
-        std::fs::write(&path, [0xe9]).expect("a file");
-        assert!(read(&path).is_err(), "neither UTF-8 nor UTF-16");
-        std::fs::remove_file(&path).expect("the file");
-        assert!(read(&path).expect_err("no file").message.contains("seafoam-bom"));
     }
 }

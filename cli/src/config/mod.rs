@@ -1,10 +1,13 @@
 //! The configuration of a node that this command runs. An option takes precedence over the
 //! environment, the environment over the file, and the file over the default.
 
+mod endpoint;
 mod file;
 mod flags;
 mod reaction;
+mod syntax;
 
+pub use endpoint::KEY as ENDPOINT_KEY;
 pub use reaction::Reaction;
 
 use std::path::PathBuf;
@@ -12,6 +15,8 @@ use std::path::PathBuf;
 use clap::Args;
 use seafoam::Config;
 
+use crate::client::{ADDRESS_VARIABLE, variable};
+use crate::input;
 use crate::outcome::{Failure, Outcome};
 use flags::Flags;
 
@@ -31,6 +36,9 @@ pub struct Loaded {
     pub config: Config,
     /// Programs that the file wants to run on events.
     pub reactions: Vec<Reaction>,
+    /// Set if `admin_address` comes from the environment, and so may be that of another node: the
+    /// value of the file, or an empty text.
+    pub spare_endpoint: Option<String>,
 }
 
 impl Source {
@@ -40,14 +48,28 @@ impl Source {
     /// `USAGE`. The message names the option, the variable, or the file, line and key.
     pub fn load(&self) -> Outcome<Loaded> {
         let mut config = self.flags.config()?;
-        let mut reactions = Vec::new();
+        let has_option = config.given().any(|key| key == ENDPOINT_KEY);
+        let (mut reactions, mut own_endpoint) = (Vec::new(), String::new());
         if let Some(path) = &self.config {
-            let text = file::read(path)?;
             let shown = path.display().to_string();
-            reactions = file::File::parse(&shown, &text, path)?.apply(&mut config)?;
+            let text = input::file(path)
+                .map_err(|why| Failure::usage(format!("cannot read {shown}: {why}")))?;
+            let file = file::File::parse(&shown, &text, path)?;
+            reactions = file.apply(&mut config)?;
+            own_endpoint = file.string(ENDPOINT_KEY).unwrap_or_default().to_owned();
         }
-        Config::from_env().map_err(|error| Failure::usage(error.message()))?;
-        Ok(Loaded { config, reactions })
+        let shared = variable(ADDRESS_VARIABLE);
+        let is_foreign = shared.as_deref().is_some_and(endpoint::is_for_clients);
+        if is_foreign && !has_option {
+            config.set(ENDPOINT_KEY, &own_endpoint)?;
+        }
+        if let Err(error) = Config::from_env()
+            && !(is_foreign && error.message().starts_with(ENDPOINT_KEY))
+        {
+            return Err(Failure::usage(error.message()));
+        }
+        let spare_endpoint = (shared.is_some() && !has_option).then_some(own_endpoint);
+        Ok(Loaded { config, reactions, spare_endpoint })
     }
 }
 

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::show::{Screen, Style};
+use crate::show::{Screen, Style, printable};
 
 /// Result of one check.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -21,7 +21,7 @@ pub struct Finding {
 #[serde(rename_all = "snake_case")]
 pub enum Verdict {
     Ok,
-    /// Not a problem by itself, but worth comparing with other nodes.
+    /// Not a problem by itself, but worth knowing: a setting, or something that was not tested.
     Note,
     Problem,
 }
@@ -57,7 +57,7 @@ impl Finding {
 
 fn wrapped(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
-    for word in text.split(' ') {
+    for word in printable(text).split(' ') {
         let Some(line) = lines.last_mut() else { continue };
         if !line.is_empty() && line.chars().count() + 1 + word.chars().count() > width {
             lines.push(word.to_owned());
@@ -77,7 +77,7 @@ mod tests {
 
     #[test]
     fn findings_are_wrapped_and_indented() {
-        let screen = Screen { width: Some(60), has_colour: false, is_terminal: false };
+        let screen = Screen { width: Some(60), ..Screen::PLAIN };
         let cure = "open this port for UDP, in both directions, in the firewall";
         let shown =
             Finding::problem("udp", "10.0.0.2:9999 does not answer on UDP", cure).render(screen);

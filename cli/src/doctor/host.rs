@@ -1,47 +1,33 @@
 //! Checks of this host and its configuration. They send nothing.
 
-use std::net::{IpAddr, SocketAddr, TcpListener, UdpSocket};
+use std::net::{SocketAddr, TcpListener, UdpSocket};
 
 use seafoam::Settings;
-use seafoam::api::value::split_host;
 
 use super::finding::Finding;
+use super::subject::Subject;
 
-pub fn check(settings: &Settings, members: &[String]) -> Vec<Finding> {
-    let name = &settings.cluster_name;
-    vec![
-        addresses(settings, members),
-        port(settings),
-        keys(settings),
-        multicast(settings),
-        Finding::note(
-            "cluster_name",
-            format!("the cluster is {name:?}; all nodes need the same cluster_name"),
-        ),
-    ]
+/// Returns the settings that all nodes must agree on.
+pub fn settings(subject: &Subject) -> [Finding; 3] {
+    let name = subject.get("cluster_name");
+    let text = format!("the cluster is {name:?}; all nodes need the same cluster_name");
+    [keys(subject), multicast(subject), Finding::note("cluster_name", text)]
 }
 
-/// Returns whether a member is on this machine, as far as its text shows.
-fn is_here(member: &str) -> bool {
-    let host = split_host(member).map_or(member, |(host, _)| host);
-    host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
-}
-
-fn addresses(settings: &Settings, members: &[String]) -> Finding {
+/// Checks whether the members at these addresses can address this node.
+pub fn addresses(subject: &Subject, members: &[SocketAddr], is_running: bool) -> Finding {
     let check = "addresses";
-    let listen = settings.listen_ip;
-    if listen.is_loopback() && !members.is_empty() && members.iter().all(|member| is_here(member)) {
-        return Finding::ok(
-            check,
-            format!("listen_ip = {listen}, as all members are on this machine"),
-        );
-    }
+    let listen = subject.listen_ip();
     if listen.is_loopback() {
-        return Finding::problem(
-            check,
-            format!("listen_ip = {listen}: other machines cannot reach this node"),
-            "set listen_ip to 0.0.0.0, unless all members run on this machine",
-        );
+        let text = format!("listen_ip = {listen}: other machines cannot reach this node");
+        let is_intended = (is_running || !members.is_empty())
+            && members.iter().all(|member| member.ip().is_loopback());
+        let cure = "set listen_ip to 0.0.0.0, unless all members run on this machine";
+        return if is_intended {
+            Finding::note(check, text)
+        } else {
+            Finding::problem(check, text, cure)
+        };
     }
     let all = match if_addrs::get_if_addrs() {
         Ok(all) => all,
@@ -64,48 +50,53 @@ fn addresses(settings: &Settings, members: &[String]) -> Finding {
             "connect it to a network; the node finds its address by itself",
         );
     }
-    let advertised = match (&settings.advertise_address, seafoam::local_ip()) {
-        (Some(address), _) => format!("; the others use {address}"),
-        (None, Ok(Some(ip))) if listen.is_unspecified() && ip.is_ipv4() == listen.is_ipv4() => {
+    let advertised = match (subject.get("advertise_address"), seafoam::local_ip()) {
+        ("", Ok(Some(ip))) if listen.is_unspecified() && ip.is_ipv4() == listen.is_ipv4() => {
             format!("; the others probably use {ip}")
         }
-        _ => String::new(),
+        ("", _) => String::new(),
+        (address, _) => format!("; the node advertises {address}"),
     };
     Finding::ok(check, format!("this machine has {}{advertised}", shown.join(", ")))
 }
 
-/// Returns whether nothing uses this address for UDP or TCP.
-pub fn is_free(ip: IpAddr, port: u16) -> bool {
-    let at = SocketAddr::new(ip, port);
-    UdpSocket::bind(at).is_ok() && TcpListener::bind(at).is_ok()
+/// Returns the port that a node would take now.
+pub fn free_port(settings: &Settings) -> Option<u16> {
+    settings.listen_ports.clone().find(|port| {
+        let at = SocketAddr::new(settings.listen_ip, *port);
+        UdpSocket::bind(at).is_ok() && TcpListener::bind(at).is_ok()
+    })
 }
 
-fn port(settings: &Settings) -> Finding {
-    let ports = settings.listen_ports.clone();
-    if ports.clone().any(|port| is_free(settings.listen_ip, port)) {
-        return Finding::ok("port", format!("port {} is free for the node", settings.listen_port));
-    }
-    let text = format!("port {} is in use, probably by the running node", settings.listen_port);
-    Finding::note("port", text)
-}
-
-fn keys(settings: &Settings) -> Finding {
-    let check = "keys";
-    if let Some(path) = &settings.keys_file {
-        return Finding::note(check, format!("the traffic is encrypted with the keys in {path}"));
-    }
-    match settings.get("keys") {
-        Ok(keys) if !settings.keys.0.is_empty() => {
-            Finding::note(check, format!("the traffic is encrypted: {keys}; compare the ids"))
+/// Checks the port of a node that does not run, or that has no endpoint.
+pub fn port(settings: &Settings) -> Finding {
+    match free_port(settings) {
+        Some(0) => {
+            Finding::note("port", "the node takes any free port, which a firewall must allow")
         }
-        _ => {
-            Finding::note(check, "the traffic is not encrypted; then no other node may have a key")
-        }
+        Some(port) => Finding::ok("port", format!("port {port} is free for the node")),
+        None => Finding::note(
+            "port",
+            format!(
+                "not tested: the firewall's rules for port {0}, because it is in use. If the node \
+                 has it, name its endpoint with --admin; it has one if admin_address is set",
+                settings.listen_port
+            ),
+        ),
     }
 }
 
-fn multicast(settings: &Settings) -> Finding {
-    let text = if settings.multicast_enabled {
+fn keys(subject: &Subject) -> Finding {
+    let text = match (subject.get("keys_file"), subject.get("keys")) {
+        ("", "") => "the traffic is not encrypted, so no other node may have a key".to_owned(),
+        ("", keys) => format!("the traffic is encrypted: {keys}; compare the ids"),
+        (path, _) => format!("the traffic is encrypted with the keys in {path}"),
+    };
+    Finding::note("keys", text)
+}
+
+fn multicast(subject: &Subject) -> Finding {
+    let text = if subject.get("multicast_enabled") == "true" {
         "nodes on one network find each other by multicast, which most clouds do not carry"
     } else {
         "multicast is off: nodes find each other only by initial_hosts and lighthouses"

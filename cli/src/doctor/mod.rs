@@ -2,40 +2,47 @@
 
 mod finding;
 mod host;
+mod pings;
 mod reach;
 mod running;
+mod subject;
+mod targets;
 mod trial;
 
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use seafoam::Settings;
+use seafoam::{Config, Settings};
 
-use crate::client::Address;
-use crate::config::Source;
-use crate::outcome::{NO, Outcome};
+use crate::client::{ADDRESS_VARIABLE, DEFAULT, Endpoints, Node, Target, variable};
+use crate::config::{Loaded, Source};
+use crate::outcome::{NO, Outcome, UNREACHABLE};
 use crate::query::seconds;
-use crate::show::{Screen, print};
+use crate::show::{Screen, print, print_json};
 use finding::{Finding, Verdict};
+use subject::{Running, Subject};
+use targets::Targets;
 
 /// Options of `seafoam doctor`.
 #[derive(Args, Debug)]
 pub struct Doctor {
-    /// Members that this host should reach: host or host:port [default: the seeds and lighthouses of
-    /// the configuration]
+    /// Members that this host should reach: name, host or host:port [default: the seeds, the
+    /// lighthouses, the members in trouble and some others]
     members: Vec<String>,
 
-    /// Time for which a member of its own watches the cluster
+    /// Time for which a trial member watches the cluster
     #[arg(long, value_name = "SECONDS", default_value = "4", value_parser = seconds)]
     time: Duration,
 
-    /// Also look at the statistics of a running node, at this endpoint
+    /// Endpoint of the running node [default: admin_address, or 127.0.0.1:7373]
     #[arg(long, value_name = "ADDRESS")]
-    admin: Option<Address>,
+    admin: Option<Endpoints>,
 
-    /// File with the token of that endpoint
-    #[arg(long, value_name = "FILE", requires = "admin")]
-    token_file: Option<std::path::PathBuf>,
+    /// File with the token of that endpoint [default: admin_token_file]
+    #[arg(long, value_name = "FILE")]
+    token_file: Option<PathBuf>,
 
     /// Print each finding as one line of JSON
     #[arg(long)]
@@ -48,7 +55,10 @@ pub struct Doctor {
 impl Doctor {
     pub async fn run(self) -> Outcome {
         let mut report = Report { json: self.json, screen: Screen::of_stdout(), problems: 0 };
-        let config = self.source.load()?.config;
+        let Loaded { mut config, spare_endpoint, .. } = self.source.load()?;
+        if let Some(path) = self.token_file.as_deref().and_then(Path::to_str) {
+            config.set("admin_token_file", path)?;
+        }
         let settings = match config.resolve() {
             Ok(settings) => settings,
             Err(error) => {
@@ -57,42 +67,140 @@ impl Doctor {
                 return Ok(NO);
             }
         };
-        let members = self.members(&settings);
-        report.add(host::check(&settings, &members))?;
-        if members.is_empty() {
+        let nodes = self.running_nodes(&settings, spare_endpoint, &mut report).await?;
+        if let Some(node) = nodes.iter().find(|node| node.is_described_by(&config, &settings)) {
+            self.examine_running(node, &mut report).await?;
+            report.add(running::differences(node, &config, &Subject::of(&settings)))?;
+        } else {
+            let neighbour =
+                nodes.iter().find(|it| it.subject.get("cluster_name") == settings.cluster_name);
+            let table = neighbour.map_or(&[][..], |node| &node.table.members);
+            self.examine_configuration(&config, &settings, table, &mut report).await?;
+            if let Some(node) = nodes.first().filter(|_| self.admin.is_some()) {
+                report.add(running::check(node).await)?;
+            }
+        }
+        Ok(if report.problems == 0 { 0 } else { NO })
+    }
+
+    /// Returns the nodes at the endpoints that the options and the configuration name.
+    async fn running_nodes(
+        &self,
+        settings: &Settings,
+        of_file: Option<String>,
+        report: &mut Report,
+    ) -> Outcome<Vec<Running>> {
+        let mut texts = match &self.admin {
+            Some(admin) => vec![admin.to_string()],
+            None => {
+                let all = [of_file, settings.admin_address.clone(), variable(ADDRESS_VARIABLE)];
+                all.into_iter().flatten().filter(|text| !text.is_empty()).collect()
+            }
+        };
+        texts.dedup();
+        if texts.is_empty() {
+            texts.push(DEFAULT.to_owned());
+        }
+        let token_file = settings.admin_token_file.as_deref().map(Path::new);
+        let mut nodes = Vec::new();
+        for endpoints in texts.iter().filter_map(|text| text.parse::<Endpoints>().ok()) {
+            let asked = async {
+                for client in Target::new(endpoints, token_file).clients().await? {
+                    nodes.push(Running::ask(client).await?);
+                }
+                Ok(())
+            };
+            let asked: Outcome<()> = asked.await;
+            let Err(failure) = asked else { continue };
+            let text = failure.message.lines().next().unwrap_or_default();
+            report.add([if self.admin.is_none() && failure.exit == UNREACHABLE {
+                Finding::note("running node", text)
+            } else {
+                let cure = "start the node with admin_address, or correct --admin and --token-file";
+                Finding::problem("running node", text, cure)
+            }])?;
+        }
+        Ok(nodes)
+    }
+
+    async fn examine_running(&self, node: &Running, report: &mut Report) -> Outcome<()> {
+        let Running { client, subject, table } = node;
+        let (name, is_here) = (&table.local, client.address.is_here());
+        let listen = SocketAddr::new(subject.listen_ip(), subject.port());
+        let text = format!("testing the running node {name} on {listen}, at {}", client.address);
+        report.add([Finding::note("subject", text)])?;
+        let own = table.members.iter().find(|member| member.name == *name).and_then(Node::socket);
+        let mut targets = self.targets(subject, &table.members).await;
+        targets.addresses.retain(|at| Some(*at) != own && !(is_here && subject.listens_on(*at)));
+        let Targets { addresses, findings, .. } = targets;
+        report.add(is_here.then(|| host::addresses(subject, &addresses, true)))?;
+        report.add(host::settings(subject).into_iter().chain(findings))?;
+        let mut reached = None;
+        if is_here {
+            let (findings, accepting) = reach::check(&addresses, subject).await;
+            report.add(findings)?;
+            reached = Some(accepting);
+        }
+        let with_tcp = |at: &SocketAddr| (*at, reached.as_ref().map(|all| all.contains(at)));
+        report.add(pings::check(node, &Vec::from_iter(addresses.iter().map(with_tcp))).await)?;
+        report.add(running::check(node).await)?;
+        let untested = match (addresses.is_empty(), is_here) {
+            (true, _) => "the network, because there is no other member to contact".to_owned(),
+            (false, true) => {
+                format!(
+                    "whether other hosts can begin a contact: run `seafoam doctor {name}` there"
+                )
+            }
+            (false, false) => "addresses and TCP, because the node runs on another host".to_owned(),
+        };
+        report.add([Finding::note("untested", format!("not tested: {untested}"))])
+    }
+
+    /// `table` has the members that another node of the cluster knows, to look up names.
+    async fn examine_configuration(
+        &self,
+        config: &Config,
+        settings: &Settings,
+        table: &[Node],
+        report: &mut Report,
+    ) -> Outcome<()> {
+        let subject = Subject::of(settings);
+        let text = "testing the configuration, because no running node that has it was found";
+        report.add([Finding::note("subject", text)])?;
+        let table = if self.members.is_empty() { &[] } else { table };
+        let Targets { mut addresses, services, findings, .. } = self.targets(&subject, table).await;
+        report.add([host::addresses(&subject, &addresses, false), host::port(settings)])?;
+        report.add(host::settings(&subject).into_iter().chain(findings))?;
+        if self.members.is_empty() && subject.seeds().is_empty() {
             report.add([Finding::problem(
                 "seeds",
                 "no member is named, so nodes find each other only by multicast on one network",
                 "set initial_hosts, or name a member: seafoam doctor HOST:PORT",
             )])?;
         }
-        let mut reached = Vec::new();
-        for member in &members {
-            let (findings, addresses) = reach::check(member, &settings).await;
-            report.add(findings)?;
-            reached.extend(addresses);
+        if self.members.is_empty() && host::free_port(settings) == Some(subject.port()) {
+            addresses.retain(|at| !subject.listens_on(*at)); // the node is one of its own seeds
         }
-        if !reached.is_empty() {
-            report.add(trial::check(&config, &settings, &reached, self.time).await)?;
+        let (findings, reached) = reach::check(&addresses, &subject).await;
+        report.add(findings)?;
+        if reached.is_empty() && services.is_empty() {
+            let text =
+                "not tested: UDP, keys and cluster name, because no other member was reached";
+            return report.add([Finding::note("untested", text)]);
         }
-        if let Some(admin) = &self.admin {
-            report.add(running::check(admin, self.token_file.as_deref()).await)?;
-        }
-        Ok(if report.problems == 0 { 0 } else { NO })
+        report.add(trial::check(config, settings, (&reached, &services), self.time).await)
     }
 
-    /// Returns the members that the user names, here or in the configuration.
-    fn members(&self, settings: &Settings) -> Vec<String> {
-        if !self.members.is_empty() {
-            return self.members.clone();
+    async fn targets<'a>(&self, subject: &'a Subject, table: &'a [Node]) -> Targets<'a> {
+        let mut targets = Targets::new(subject, table);
+        for member in &self.members {
+            targets.add_named(member).await;
         }
-        let lighthouses = settings.lighthouse_entries();
-        let lighthouses = lighthouses.iter().map(|entry| entry.host.clone());
-        let mut members: Vec<_> =
-            settings.initial_hosts.iter().cloned().chain(lighthouses).collect();
-        members.sort_unstable();
-        members.dedup();
-        members
+        if self.members.is_empty() {
+            targets.add_usual().await;
+        }
+        targets.limit();
+        targets
     }
 }
 
@@ -108,7 +216,7 @@ impl Report {
         for finding in findings {
             self.problems += usize::from(finding.result == Verdict::Problem);
             if self.json {
-                print(&serde_json::to_string(&finding).unwrap_or_default())?;
+                print_json(&serde_json::to_vec(&finding).unwrap_or_default())?;
             } else {
                 print(&finding.render(self.screen))?;
             }

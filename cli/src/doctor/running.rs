@@ -1,11 +1,13 @@
 //! The statistics of a running node, which show whose packets it drops and which programs hang.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+
+use seafoam::Config;
 
 use super::finding::Finding;
-use crate::client::{Address, Request, Target};
-use crate::outcome::Outcome;
+use super::subject::{Running, Subject};
+use crate::client::Request;
+use crate::show::{count as counted, list};
 
 /// Counters that rise when nodes do not meet, with the reason and the cure.
 const TELLING: [(&str, &str, &str); 6] = [
@@ -37,26 +39,37 @@ const TELLING: [(&str, &str, &str); 6] = [
     ),
 ];
 
-pub async fn check(admin: &Address, token_file: Option<&Path>) -> Vec<Finding> {
-    let answers = async {
-        let client = Target::new(admin.clone(), token_file).client()?;
-        let stats = client.read::<BTreeMap<String, u64>>(Request::get("/stats")).await?;
-        let config = client.read::<BTreeMap<String, String>>(Request::get("/config")).await?;
-        Ok((stats, config))
+pub async fn check(node: &Running) -> Vec<Finding> {
+    let stats = match node.client.read::<BTreeMap<String, u64>>(Request::get("/stats")).await {
+        Ok(stats) => stats,
+        Err(error) => return vec![Finding::problem("running node", error.message, "read its log")],
     };
-    let answers: Outcome<_> = answers.await;
-    match answers {
-        Ok((stats, config)) => {
-            let max_members = config.get("max_members").and_then(|text| text.parse().ok());
-            let mut findings = read(&stats);
-            findings.extend(max_members.and_then(|most| full_table(&stats, most)));
-            findings
-        }
-        Err(error) => {
-            let cure = "start the node with admin_address, or leave out --admin";
-            vec![Finding::problem("running node", error.message, cure)]
-        }
+    let mut findings = read(&stats);
+    let max_members = node.subject.number("max_members");
+    findings.extend(max_members.and_then(|most| full_table(&stats, most.into())));
+    let linked = Vec::from_iter(node.table.links.keys());
+    if !linked.is_empty() {
+        let text = format!("the running node has a one-way link to {}", list(&linked, 4));
+        findings.push(Finding::problem("links", text, "check firewalls and routes on both hosts"));
     }
+    findings
+}
+
+/// Reports the given keys that the running node has with other values.
+pub fn differences(node: &Running, config: &Config, given: &Subject) -> Vec<Finding> {
+    // A node reports these in another form than its configuration has them.
+    let is_resolved = |key: &str| {
+        ["listen_port", "advertise_address", "admin_address", "state_dir"].contains(&key)
+            || key.ends_with("_file")
+    };
+    let keys = config.given().filter(|key| !is_resolved(key));
+    keys.map(|key| (key, node.subject.get(key), given.get(key)))
+        .filter(|(_, running, given)| running != given)
+        .map(|(key, running, given)| {
+            let text = format!("the node runs with {key} = {running:?}; not tested: {given:?}");
+            Finding::note("configuration", text)
+        })
+        .collect()
 }
 
 /// Returns a problem if the running node has no room for another member. DEAD members and those that
@@ -80,15 +93,24 @@ fn read(stats: &BTreeMap<String, u64>) -> Vec<Finding> {
     let telling = TELLING.iter().filter(|(name, ..)| count(name) > 0);
     let mut findings: Vec<_> = telling
         .map(|(name, what, cure)| {
-            let text = format!("the running node has seen {} {what} ({name})", count(name));
+            let text = format!(
+                "since its start, the running node has seen {} {what} ({name})",
+                count(name)
+            );
             Finding::problem("running node", text, *cure)
         })
         .collect();
     if findings.is_empty() {
         findings.push(Finding::ok(
             "running node",
-            "the running node has dropped no other node's packets",
+            "the running node has seen no packets with another cluster name or key",
         ));
+    }
+    if let refuted @ 1.. = count("refutations") {
+        let times = counted(usize::try_from(refuted).unwrap_or(usize::MAX), "time");
+        let text =
+            format!("since its start, other members have suspected the running node {times}");
+        findings.push(Finding::note("inbound", text));
     }
     let stuck = count("group_members_stuck");
     if stuck > 0 {

@@ -3,10 +3,10 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use seafoam::{Cluster, Config, Node, NodeStatus, Settings};
+use seafoam::{Cluster, Config, Error, Node, NodeStatus, Settings};
 
 use super::finding::Finding;
-use super::host::is_free;
+use super::host::free_port;
 use crate::member;
 
 /// Time to join. Seeds are tried at once, and again after 0.5, 1 and 2 s.
@@ -14,51 +14,85 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(4);
 /// Difference between clocks that is not reported.
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(5);
 
-/// Joins the members at these addresses.
+/// Joins the members at these addresses, and those that the `srv:` seeds in `services` list.
 pub async fn check(
     config: &Config,
     settings: &Settings,
-    members: &[SocketAddr],
+    (members, services): (&[SocketAddr], &[String]),
     time: Duration,
 ) -> Vec<Finding> {
-    let cluster = match member::start(of_trial(config, settings, members)).await {
+    let seeds = members.iter().map(SocketAddr::to_string).chain(services.iter().cloned());
+    let cluster = match member::start(of_trial(config, settings, seeds.collect())).await {
         Ok(cluster) => cluster,
         Err(error) => {
             let cure = "correct it; the node does not start with this configuration";
             return vec![Finding::problem("start", error.message, cure)];
         }
     };
-    let joined = cluster.ready(2, false, JOIN_TIMEOUT).await.is_ok();
+    let joined = cluster.ready(2, false, JOIN_TIMEOUT).await;
+    let port = cluster.local_node().map_or(0, |node| node.port);
+    let pings: Vec<_> =
+        members.iter().map(|at| (*at, cluster.ping_node(&at.to_string()))).collect();
     let mut findings = Vec::new();
-    for at in members {
-        let answered = cluster.ping_node(&at.to_string()).await.ok();
-        findings.push(udp(*at, answered, joined));
+    for (at, ping) in pings {
+        findings.push(udp(at, port, ping.await.ok(), joined.is_ok()));
     }
-    if joined {
-        tokio::time::sleep(time).await;
-        findings.extend(inbound(&cluster));
-        let nodes = cluster.all_nodes().unwrap_or_default();
-        let nodes: Vec<&Node> = nodes.iter().map(AsRef::as_ref).collect();
-        findings.push(own_name(settings, &nodes));
-        findings.extend(shared_addresses(&nodes));
-        findings.push(clocks(&nodes));
+    match joined {
+        Ok(()) => {
+            tokio::time::sleep(time).await;
+            findings.extend(observed(&cluster, settings, port, time).await);
+        }
+        Err(error) if members.is_empty() || is_refusal(&error) => {
+            findings.push(not_joined(&error));
+        }
+        Err(_) => {}
     }
     member::stop(&cluster).await;
     findings
 }
 
+/// Returns what the trial has learned as a member.
+async fn observed(
+    cluster: &Cluster,
+    settings: &Settings,
+    port: u16,
+    time: Duration,
+) -> Vec<Finding> {
+    let nodes = cluster.all_nodes().unwrap_or_default();
+    let nodes: Vec<&Node> = nodes.iter().map(AsRef::as_ref).collect();
+    // Only the error of `ready` shows that others refuse this node.
+    let refusal = cluster.ready(nodes.len() + 1, false, Duration::ZERO).await.err();
+    let mut findings = match refusal.filter(is_refusal) {
+        Some(error) => vec![not_joined(&error)],
+        None => Vec::from_iter(inbound(cluster, port, time)),
+    };
+    findings.extend(own_name(settings, &nodes));
+    findings.extend(shared_addresses(&nodes));
+    findings.push(clocks(&nodes));
+    findings
+}
+
+fn is_refusal(error: &Error) -> bool {
+    error.message().contains("table is full")
+}
+
+fn not_joined(error: &Error) -> Finding {
+    let text = format!("the trial member has not joined: {}", error.message());
+    if is_refusal(error) {
+        return Finding::problem("member table", text, "raise max_members on all nodes");
+    }
+    Finding::problem("membership", text, "check the seeds, cluster_name and the keys")
+}
+
 /// Returns the configuration of the trial: as the node's, but without anything that others rely on.
-fn of_trial(config: &Config, settings: &Settings, members: &[SocketAddr]) -> Config {
-    let port =
-        if is_free(settings.listen_ip, settings.listen_port) { settings.listen_port } else { 0 };
-    let seeds: Vec<String> = members.iter().map(SocketAddr::to_string).collect();
+fn of_trial(config: &Config, settings: &Settings, seeds: Vec<String>) -> Config {
     let mut config = config.clone();
     for (key, value) in [("admin_address", ""), ("advertise_address", "")] {
         let _ = config.set(key, value); // an empty text is accepted
     }
     config
         .name(format!("doctor-{}", std::process::id()))
-        .listen_port(port)
+        .listen_port(free_port(settings).unwrap_or(0))
         .initial_hosts(seeds)
         .lighthouses(Vec::new())
         .is_lighthouse(false)
@@ -69,13 +103,17 @@ fn of_trial(config: &Config, settings: &Settings, members: &[SocketAddr]) -> Con
         .log_level("off")
 }
 
-fn udp(at: SocketAddr, answered: Option<f64>, joined: bool) -> Finding {
+fn udp(at: SocketAddr, port: u16, answered: Option<f64>, joined: bool) -> Finding {
     match (answered, joined) {
-        (Some(millis), _) => Finding::ok("udp", format!("{at} answers on UDP, in {millis:.1} ms")),
+        (Some(millis), _) => {
+            Finding::ok("udp", format!("{at} answers on UDP to port {port}, in {millis:.1} ms"))
+        }
         (None, true) => Finding::problem(
             "udp",
-            format!("{at} does not answer on UDP, but the cluster was joined by TCP"),
-            "open this port for UDP, in both directions",
+            format!(
+                "{at} does not answer on UDP to port {port}, but the cluster was joined by TCP"
+            ),
+            "open both ports for UDP, in both directions",
         ),
         (None, false) => Finding::problem(
             "membership",
@@ -87,32 +125,35 @@ fn udp(at: SocketAddr, answered: Option<f64>, joined: bool) -> Finding {
 }
 
 /// Reports whether other members could not reach the trial, which then had to refute its death.
-fn inbound(cluster: &Cluster) -> Option<Finding> {
+fn inbound(cluster: &Cluster, port: u16, time: Duration) -> Option<Finding> {
     let stats = cluster.stats().ok()?;
     if stats.refutations == 0 {
-        return Some(Finding::ok("inbound", "the other members reach this host by UDP"));
+        let seconds = time.as_secs_f64();
+        let text =
+            format!("no member has suspected the trial member on port {port} in {seconds} s");
+        return Some(Finding::ok("inbound", text));
     }
     Some(Finding::problem(
         "inbound",
-        "other members have suspected this host, because their packets did not arrive",
+        format!(
+            "other members have suspected the trial member: their packets do not reach port {port}"
+        ),
         "open listen_port on this host for UDP and TCP from all members",
     ))
 }
 
-fn own_name(settings: &Settings, nodes: &[&Node]) -> Finding {
-    let Some(name) = &settings.name else {
-        return Finding::ok("name", "the node is named after its address, which no other one has");
-    };
+fn own_name(settings: &Settings, nodes: &[&Node]) -> Option<Finding> {
+    let name = settings.name.as_ref()?;
     let own = if_addrs::get_if_addrs().unwrap_or_default();
     let user = nodes.iter().find(|node| *node.name == **name && node.status == NodeStatus::Alive);
-    match user {
+    Some(match user {
         Some(node) if !own.iter().any(|each| Some(each.ip()) == node.ip) => Finding::problem(
             "name",
             format!("the name {name} is used by a running node at {}", node.address),
             "give each node its own name, or none",
         ),
-        _ => Finding::ok("name", format!("no other node uses the name {name}")),
-    }
+        _ => Finding::ok("name", format!("no member on another host has the name {name}")),
+    })
 }
 
 /// Reports alive nodes that advertise the same address.
@@ -145,8 +186,6 @@ fn clocks(nodes: &[&Node]) -> Finding {
             ),
             "synchronise the clocks of both machines (NTP)",
         ),
-        None => {
-            Finding::ok("clocks", "no member has started in the future of this machine's clock")
-        }
+        None => Finding::ok("clocks", "no member reports a start time that is ahead of this clock"),
     }
 }

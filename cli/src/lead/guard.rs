@@ -1,4 +1,4 @@
-//! The guard: a process of its own that starts the command and ends it before the lease does, also if
+//! The guard: a process of its own that starts the command and ends it before the lease does, even if
 //! the member is stopped or killed.
 //!
 //! It has one thread, which waits for nothing but its inputs, so that a busy machine delays it as
@@ -24,6 +24,7 @@ use super::link::{BYTES, Order, Report};
 use super::times::Times;
 use crate::outcome::{Failure, Outcome, REFUSED};
 use crate::system;
+use crate::tripwire::Tripwire;
 
 /// Longest sleep. A sleeping process does not notice that the machine was suspended.
 const TICK: Duration = Duration::from_millis(100);
@@ -98,8 +99,8 @@ impl Guard {
         let (children, ended) = UnixStream::pair().map_err(broken)?;
         children.set_nonblocking(true).map_err(broken)?;
         signal_hook::low_level::pipe::register(libc::SIGCHLD, ended).map_err(broken)?;
-        let pid = match start(&self.command, restored, is_late) {
-            Ok(pid) => pid,
+        let (pid, _tripwire) = match start(&self.command, restored, is_late) {
+            Ok(started) => started,
             Err(error) => {
                 member.report(Report::Failed(error.raw_os_error().unwrap_or(0)));
                 member.report(Report::Over { by_guard: is_late() });
@@ -161,16 +162,17 @@ fn start(
     command: &[OsString],
     restored: Vec<i32>,
     is_late: impl Fn() -> bool + Send + Sync + 'static,
-) -> std::io::Result<Pid> {
+) -> std::io::Result<(Pid, Tripwire)> {
     let Some((program, arguments)) = command.split_first() else {
         return Err(std::io::ErrorKind::InvalidInput.into());
     };
     let mut command = Command::new(program);
     command.args(arguments).process_group(0);
     system::bind_to_this_thread(&mut command, restored, is_late);
+    let tripwire = Tripwire::attach(&mut command)?;
     let child = command.spawn()?;
     let pid = i32::try_from(child.id()).ok().and_then(Pid::from_raw);
-    pid.ok_or_else(|| Errno::SRCH.into())
+    Ok((pid.ok_or(Errno::SRCH)?, tripwire))
 }
 
 /// The running command.

@@ -3,7 +3,7 @@
 //! Two processes make sure that the command ends before the lease. The member (this process) knows the
 //! lease and renews it. The [guard] starts the command, learns from the member how long the lease
 //! lasts, and ends the command in time if it hears nothing new. If the guard fails, the member kills
-//! the command; if both are killed at once, the system kills its first process.
+//! the command; if both are killed at once, Linux kills its process group.
 
 mod clock;
 mod family;
@@ -23,7 +23,7 @@ use std::time::Duration;
 use clap::Args;
 use seafoam::{Cluster, Error, ErrorCode, Lease, LogLevel, log};
 
-use crate::config::Source;
+use crate::config::{Loaded, Source};
 use crate::member;
 use crate::outcome::{Failure, NO, Outcome, REFUSED, UNREACHABLE};
 use crate::query::seconds;
@@ -107,8 +107,8 @@ impl Lead {
     /// Starts the member, and stops it at the end.
     async fn member(&self) -> Outcome<End> {
         // The guard and the command outlive a member that is killed.
-        let config = self.source.load()?.config.last_will_awaits_children(true);
-        let config = machine::with_free_port(config)?;
+        let Loaded { config, spare_endpoint, .. } = self.source.load()?;
+        let config = machine::with_free_port(config.last_will_awaits_children(true))?;
         let millis = config.resolve()?.leader_lease_millis;
         let lease = Duration::from_millis(millis.into());
         let times = Times::of(lease, self.grace)?;
@@ -116,7 +116,11 @@ impl Lead {
         #[cfg(any(target_os = "linux", target_os = "android"))]
         rustix::process::set_child_subreaper(Some(rustix::process::getpid()))
             .map_err(|error| Failure::new(FAILED, format!("prctl: {error}")))?;
-        let cluster = member::start(config).await?;
+        let starting = member::start_beside(config, spare_endpoint, |_| Ok(()));
+        let cluster = match member::unless(starting, ending(&mut signals)).await? {
+            Ok((cluster, ())) => cluster,
+            Err(end) => return Ok(end),
+        };
         let end = match Role::of(&cluster, self.job.as_deref()) {
             Ok(role) => self.lead(&cluster, &role, lease, times, &mut signals).await,
             Err(error) => Err(error.into()),

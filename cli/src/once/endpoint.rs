@@ -10,7 +10,7 @@ use seafoam::{Config, Settings};
 use serde::Deserialize;
 
 use super::{Claim, folder};
-use crate::client::{Address, Client, DEFAULT, Request, Target};
+use crate::client::{Client, DEFAULT, Endpoints, Request, Target};
 use crate::outcome::{Failure, NO, Outcome, UNREACHABLE};
 
 /// The longest timeout that the endpoint accepts.
@@ -23,10 +23,6 @@ struct Answer {
     claimed: bool,
 }
 
-pub fn named(address: &Address, token_file: Option<&Path>) -> Outcome<Client> {
-    Target::new(address.clone(), token_file).client()
-}
-
 /// Returns the client of a running node that belongs to the configured cluster, if there is one.
 ///
 /// # Errors
@@ -35,19 +31,31 @@ pub fn named(address: &Address, token_file: Option<&Path>) -> Outcome<Client> {
 pub async fn find(config: &Config, token_file: Option<&Path>) -> Outcome<Option<Client>> {
     let settings = config.resolve()?;
     let address = settings.admin_address.as_deref().unwrap_or(DEFAULT);
-    let Ok(address) = address.parse::<Address>() else { return Ok(None) }; // port 0
-    let client =
-        named(&address, token_file.or(settings.admin_token_file.as_deref().map(Path::new)))?;
+    let Ok(address) = address.parse::<Endpoints>() else { return Ok(None) }; // port 0
+    let token_file = token_file.or(settings.admin_token_file.as_deref().map(Path::new));
+    let clients = match Target::new(address.clone(), token_file).clients().await {
+        Err(failure) if failure.exit != UNREACHABLE => return Err(failure),
+        clients => clients,
+    };
     let is_configured = config.is_given("cluster_name")
         || !settings.lighthouses.is_empty()
         || !settings.initial_hosts.is_empty()
         || !settings.listen_ip.is_loopback();
     let mark = folder::of(&settings.cluster_name).map(|folder| folder.join(MARK));
-    let found = client.read::<BTreeMap<String, String>>(Request::get("/config")).await;
-    match (found, mark) {
-        (Ok(node), _) if is_configured => Ok(is_same_cluster(&settings, &node).then_some(client)),
-        (Err(_), _) if is_configured => Ok(None),
-        (Ok(node), mark) => {
+    if is_configured {
+        for client in clients.unwrap_or_default() {
+            if config_of(&client).await.is_ok_and(|node| is_same_cluster(&settings, &node)) {
+                return Ok(Some(client));
+            }
+        }
+        return Ok(None);
+    }
+    let first = async {
+        let client = clients?.swap_remove(0);
+        Ok::<_, Failure>((config_of(&client).await?, client))
+    };
+    match (first.await, mark) {
+        (Ok((node, client)), mark) => {
             let ip = node.get("listen_ip").and_then(|ip| ip.parse::<IpAddr>().ok());
             if let Some(mark) = mark.filter(|_| ip.is_some_and(|ip| !ip.is_loopback())) {
                 // The claim does not depend on the mark, and the user may have no writable home.
@@ -67,6 +75,10 @@ pub async fn find(config: &Config, token_file: Option<&Path>) -> Outcome<Option<
         }
         (Err(_), _) => Ok(None),
     }
+}
+
+async fn config_of(client: &Client) -> Outcome<BTreeMap<String, String>> {
+    client.read(Request::get("/config")).await
 }
 
 /// Compares the names of the clusters, and looks for a common lighthouse: the list of the running

@@ -13,10 +13,11 @@ use std::time::Duration;
 use clap::Args;
 use tokio::time::Instant;
 
-use crate::client::Address;
+use crate::client::{ADDRESS_VARIABLE, Endpoints, Target, variable};
 use crate::config::Source;
 use crate::outcome::{Failure, NO, Outcome, REFUSED, UNREACHABLE};
 use crate::query::seconds;
+use crate::show::complain;
 use command::{FAILED, Signals};
 use own_member::OwnMember;
 
@@ -59,11 +60,13 @@ pub struct Once {
     linger: Duration,
 
     /// Ask the node with this endpoint, and start no member: host:port or unix:/path/of/socket
-    #[arg(long, value_name = "ADDRESS", env = "SEAFOAM_ADMIN_ADDRESS")]
-    admin: Option<Address>,
+    /// [env: SEAFOAM_ADMIN_ADDRESS]
+    #[arg(long, value_name = "ADDRESS")]
+    admin: Option<Endpoints>,
 
     /// File with the token of the endpoint, which a node beyond loopback asks for
-    #[arg(long, value_name = "FILE", env = "SEAFOAM_ADMIN_TOKEN_FILE")]
+    /// [env: SEAFOAM_ADMIN_TOKEN_FILE]
+    #[arg(long, value_name = "FILE")]
     token_file: Option<PathBuf>,
 
     #[command(flatten)]
@@ -117,8 +120,10 @@ impl Once {
         let deadline = Instant::now() + self.timeout;
         let claim = Claim { name: &self.claim, remember: self.remember, deadline };
         let token_file = self.token_file.as_deref();
-        if let Some(address) = &self.admin {
-            return endpoint::claim(&endpoint::named(address, token_file)?, &claim).await;
+        // With port 0, the variable names no node.
+        let admin = self.admin.clone().or_else(|| variable(ADDRESS_VARIABLE)?.parse().ok());
+        if let Some(admin) = admin {
+            return endpoint::claim(&Target::new(admin, token_file).client().await?, &claim).await;
         }
         let config = self.source.load()?.config;
         match endpoint::find(&config, token_file).await? {
@@ -133,10 +138,10 @@ impl Once {
         }
         // Cron sends all output by mail.
         if std::io::stderr().is_terminal() {
-            eprintln!(
-                "seafoam: {:?} is claimed already: the command does not run here",
-                self.claim
-            );
+            let name = &self.claim;
+            complain(&format!(
+                "seafoam: {name:?} is claimed already: the command does not run here"
+            ));
         }
         Ok(0)
     }

@@ -8,7 +8,7 @@ use super::payload::Payload;
 use super::seconds;
 use crate::client::{Reply, Request, Target, encoded};
 use crate::outcome::{NO, Outcome};
-use crate::show::{Cell, Screen, Style, Table, print, print_json, printable};
+use crate::show::{Cell, Screen, Style, Table, complain, print, print_json, printable};
 
 /// Options of `seafoam ask`.
 #[derive(Args, Debug)]
@@ -33,7 +33,7 @@ pub struct Ask {
 
 impl Ask {
     pub async fn run(self) -> Outcome {
-        let client = self.target.client()?;
+        let client = self.target.client().await?;
         let (group, timeout) = (encoded(&self.group), self.timeout);
         let path = format!("/groups/{group}/ask?timeout={}", timeout.as_secs_f64());
         let request = Request::post(path).body(self.payload.read()?).takes(timeout);
@@ -42,7 +42,7 @@ impl Ask {
         if self.json {
             print_json(&answer)?;
         } else if replies.is_empty() {
-            eprintln!("the group has no other members");
+            complain("the group has no other members");
         } else {
             print(&table(&replies).render(Screen::of_stdout()))?;
         }

@@ -40,7 +40,7 @@ pub fn print_receipt(Receipt { confirmed, missing }: &Receipt) -> Outcome<()> {
 
 impl Broadcast {
     pub async fn run(self) -> Outcome {
-        let client = self.target.client()?;
+        let client = self.target.client().await?;
         let time = self.receipt.unwrap_or_default();
         let path = match self.receipt {
             Some(time) => format!("/broadcast?receipt={}", time.as_secs_f64()),

@@ -4,7 +4,7 @@ use clap::Args;
 
 use crate::client::{Event, Node, Target, encoded};
 use crate::outcome::Outcome;
-use crate::show::{Screen, Style, print, printable, reader_gone, time_of_day};
+use crate::show::{Screen, Style, print, print_json, printable, reader_gone, time_of_day};
 
 /// Options of `seafoam events`.
 #[derive(Args, Debug)]
@@ -39,7 +39,7 @@ impl Events {
     }
 
     async fn follow(self) -> Outcome {
-        let client = self.target.client()?;
+        let client = self.target.client().await?;
         let kinds = self.kinds.as_ref().map(|kinds| format!("&kinds={}", encoded(kinds)));
         let path = format!("/events?initial={}{}", self.initial, kinds.unwrap_or_default());
         let mut events = client.events(path).await?;
@@ -48,7 +48,7 @@ impl Events {
         while self.count.is_none_or(|count| printed < count) {
             let data = events.next().await?;
             if self.json {
-                print(&data.replace('\n', ""))?;
+                print_json(data.as_bytes())?;
             } else {
                 print(&line(&client.parse(data.as_bytes())?, screen))?;
             }
@@ -67,14 +67,14 @@ fn line(event: &Event, screen: Screen) -> String {
     let node = name(event.node.as_ref());
     let text = match &*event.kind {
         "status" => {
-            let status = screen.paint(Style::of_status(&event.status), &event.status);
+            let status = screen.paint(Style::of_status(&event.status), &printable(&event.status));
             let is_own = event.node.as_ref().is_some_and(|node| node.name == event.source);
             let by = if is_own || event.source.is_empty() {
                 String::new()
             } else {
                 format!(", reported by {}", printable(&event.source))
             };
-            format!("{node} is {status}, was {}{by}", event.previous)
+            format!("{node} is {status}, was {}{by}", printable(&event.previous))
         }
         "broadcast" => format!("{}: {}", name(event.origin.as_ref()), payload(event)),
         "message" => format!("{} to this node: {}", name(event.sender.as_ref()), payload(event)),
@@ -89,13 +89,17 @@ fn line(event: &Event, screen: Screen) -> String {
             } else {
                 format!("; missing: {}", printable(&quorum.missing.join(", ")))
             };
-            format!("{}: {} of {count} lighthouses{missing}", quorum.state, quorum.seen.len())
+            format!(
+                "{}: {} of {count} lighthouses{missing}",
+                printable(&quorum.state),
+                quorum.seen.len()
+            )
         }),
         "node" => format!("{node} has changed its tags or its address"),
         "conflict" => {
             format!("{node} has a name that {} uses too", printable(&event.other_address))
         }
-        "link" => format!("the link to {node} works {}", event.direction),
+        "link" => format!("the link to {node} works {}", printable(&event.direction)),
         "merged" => format!("{} dead members have returned", event.members),
         "datacenter" if event.lost => format!("datacenter {} does not respond", event.number),
         "datacenter" => format!("datacenter {} responds again", event.number),
@@ -111,7 +115,7 @@ fn line(event: &Event, screen: Screen) -> String {
 fn payload(event: &Event) -> String {
     match &event.text {
         Some(text) => printable(text),
-        None => format!("{} (base64)", event.bytes),
+        None => format!("{} (base64)", printable(&event.bytes)),
     }
 }
 
@@ -121,7 +125,7 @@ mod tests {
 
     #[test]
     fn events_are_described() {
-        let screen = Screen { width: None, has_colour: false, is_terminal: false };
+        let screen = Screen::PLAIN;
         for (json, expected) in [
             (
                 r#"{"kind":"status","node":{"name":"b"},"status":"dead","previous":"suspected","source":"c"}"#,

@@ -6,7 +6,7 @@ use clap::Args;
 
 use crate::client::{Request, Target};
 use crate::outcome::{NO, Outcome};
-use crate::show::{Screen, Table, print, print_json, printable};
+use crate::show::{Screen, Table, complain, print, print_json, printable};
 
 /// Options of `seafoam groups`.
 #[derive(Args, Debug)]
@@ -21,13 +21,13 @@ pub struct Groups {
 
 impl Groups {
     pub async fn run(self) -> Outcome {
-        let client = self.target.client()?;
+        let client = self.target.client().await?;
         let answer = client.ask(Request::get("/groups")).await?;
         let groups: BTreeMap<String, Vec<String>> = client.parse(&answer)?;
         if self.json {
             print_json(&answer)?;
         } else if groups.is_empty() {
-            eprintln!("no member has joined a group");
+            complain("no member has joined a group");
         } else {
             let mut table = Table::new(&["GROUP", "SIZE", "MEMBERS"]);
             for (name, members) in &groups {

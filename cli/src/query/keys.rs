@@ -8,8 +8,10 @@ use hyper::Method;
 
 use super::seconds;
 use crate::client::{Key, MemberKeys, Request, Target, encoded};
+use crate::input;
 use crate::outcome::{Failure, NO, Outcome};
-use crate::show::{Cell, Screen, Style, Table, print, print_json, printable};
+use crate::show::{Cell, Screen, Style, Table, complain, print, print_json, printable};
+use crate::stdio::Blocking;
 
 /// Options of `seafoam keys`.
 #[derive(Args, Debug)]
@@ -83,7 +85,7 @@ impl Keys {
             }
             Some(Action::Retire { id, target }) => {
                 let path = format!("/keys/{}", encoded(&id));
-                target.client()?.ask(Request::new(Method::DELETE, path)).await?;
+                target.only_client().await?.ask(Request::new(Method::DELETE, path)).await?;
                 Ok(0)
             }
         }
@@ -91,13 +93,13 @@ impl Keys {
 }
 
 async fn list(plain: &Plain) -> Outcome {
-    let client = plain.target.client()?;
+    let client = plain.target.client().await?;
     let answer = client.ask(Request::get("/keys")).await?;
     let keys: Vec<Key> = client.parse(&answer)?;
     if plain.json {
         print_json(&answer)?;
     } else if keys.is_empty() {
-        eprintln!("the traffic of this cluster is not encrypted");
+        complain("the traffic of this cluster is not encrypted");
     } else {
         let mut table = Table::new(&["KEY", "USE"]);
         for key in &keys {
@@ -110,7 +112,7 @@ async fn list(plain: &Plain) -> Outcome {
 }
 
 async fn report(survey: &Survey, method: Method, path: &str) -> Outcome {
-    let client = survey.plain.target.client()?;
+    let client = survey.plain.target.client().await?;
     let path = format!("{path}?timeout={}", survey.timeout.as_secs_f64());
     let answer = client.ask(Request::new(method, path).takes(survey.timeout)).await?;
     let members: Vec<MemberKeys> = client.parse(&answer)?;
@@ -133,15 +135,17 @@ async fn report(survey: &Survey, method: Method, path: &str) -> Outcome {
 
 async fn install(file: &std::path::Path, plain: &Plain) -> Outcome {
     let read = if file.as_os_str() == "-" {
-        std::io::read_to_string(std::io::stdin())
+        input::text(Blocking(std::io::stdin()))
     } else {
-        std::fs::read_to_string(file)
+        input::file(file)
     };
-    let text = read.map_err(|error| {
-        Failure::usage(format!("cannot read the key in {}: {error}", file.display()))
-    })?;
-    let client = plain.target.client()?;
-    let key = seafoam::api::text::trimmed(&text);
+    let refused = |why| Failure::usage(format!("cannot read the key in {}: {why}", file.display()));
+    let text = read.map_err(refused)?;
+    let key = match *input::values(&text) {
+        [key] => key,
+        ref lines => return Err(refused(format!("expected one key, found {} lines", lines.len()))),
+    };
+    let client = plain.target.only_client().await?;
     let answer = client.ask(Request::post("/keys").body(key)).await?;
     if plain.json {
         print_json(&answer)?;

@@ -4,7 +4,7 @@ use clap::Args;
 
 use crate::client::{self, Request, Target};
 use crate::outcome::{NO, Outcome};
-use crate::show::{print, print_json, printable};
+use crate::show::{complain, print, print_json, printable};
 
 /// Options of `seafoam leader`.
 #[derive(Args, Debug)]
@@ -23,7 +23,8 @@ pub struct Leader {
 
 impl Leader {
     pub async fn run(self) -> Outcome {
-        let client = self.target.client()?;
+        let target = &self.target;
+        let client = if self.is_me { target.only_client().await? } else { target.client().await? };
         let answer = client.ask(Request::get("/leader")).await?;
         let leader: client::Leader = client.parse(&answer)?;
         if self.is_me {
@@ -34,7 +35,7 @@ impl Leader {
         } else if let Some(node) = &leader.leader {
             print(&printable(&node.name))?;
         } else {
-            eprintln!("nobody leads");
+            complain("nobody leads");
         }
         Ok(if leader.leader.is_some() { 0 } else { NO })
     }

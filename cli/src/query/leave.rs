@@ -22,7 +22,7 @@ pub struct Leave {
 impl Leave {
     pub async fn run(self) -> Outcome {
         let path = format!("/leave?timeout={}", self.timeout.as_secs_f64());
-        self.target.client()?.ask(Request::post(path).takes(self.timeout)).await?;
+        self.target.only_client().await?.ask(Request::post(path).takes(self.timeout)).await?;
         Ok(0)
     }
 }

@@ -8,15 +8,12 @@ mod groups;
 mod keys;
 mod leader;
 mod leave;
-mod members;
 mod payload;
 mod ping;
 mod publish;
 mod resign;
 mod send;
 mod tags;
-mod watch;
-mod why;
 mod work;
 
 pub use ask::Ask;
@@ -26,14 +23,11 @@ pub use groups::Groups;
 pub use keys::Keys;
 pub use leader::Leader;
 pub use leave::Leave;
-pub use members::Members;
 pub use ping::Ping;
 pub use publish::Publish;
 pub use resign::Resign;
 pub use send::Send;
 pub use tags::Tags;
-pub use watch::Watch;
-pub use why::Why;
 pub use work::Work;
 
 /// Reads a duration in seconds, such as `10`, `0.5` or `10s`.

@@ -5,6 +5,7 @@ use std::io::{Read, stdin};
 use clap::Args;
 
 use crate::outcome::{Failure, Outcome};
+use crate::stdio::Blocking;
 
 /// What to send.
 #[derive(Args, Debug)]
@@ -21,7 +22,7 @@ impl Payload {
         }
         let mut bytes = Vec::new();
         let most = seafoam::limits::MESSAGE_BYTES as u64 + 1; // the node refuses what is too long
-        let read = stdin().take(most).read_to_end(&mut bytes);
+        let read = Blocking(stdin()).take(most).read_to_end(&mut bytes);
         read.map_err(|error| Failure::usage(format!("cannot read standard input: {error}")))?;
         Ok(bytes)
     }

@@ -31,7 +31,7 @@ pub struct Ping {
 
 impl Ping {
     pub async fn run(self) -> Outcome {
-        let client = self.target.client()?;
+        let client = self.target.client().await?;
         for index in 0..self.count {
             if index > 0 {
                 tokio::time::sleep(INTERVAL).await;

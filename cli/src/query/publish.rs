@@ -28,7 +28,7 @@ pub struct Publish {
 impl Publish {
     /// Returns when all other members have the message, or are gone.
     pub async fn run(self) -> Outcome {
-        let client = self.target.client()?;
+        let client = self.target.client().await?;
         let path = format!("/groups/{}/publish", encoded(&self.group));
         let answer = client.ask(Request::post(path).body(self.payload.read()?)).await?;
         let receipt: Receipt = client.parse(&answer)?;

@@ -27,7 +27,7 @@ impl Resign {
             Some(member) => format!("/leader/transfer?to={}", encoded(member)),
             None => "/leader/resign".to_owned(),
         };
-        self.target.client()?.ask(Request::post(path).takes(TIME)).await?;
+        self.target.only_client().await?.ask(Request::post(path).takes(TIME)).await?;
         Ok(0)
     }
 }

@@ -27,7 +27,7 @@ impl Send {
         let path = format!("/members/{}/send", encoded(&self.member));
         let time = Duration::from_secs(seafoam::limits::MESSAGE_TIME.as_secs());
         let request = Request::post(path).body(self.payload.read()?).takes(time);
-        self.target.client()?.ask(request).await?;
+        self.target.client().await?.ask(request).await?;
         Ok(0)
     }
 }

@@ -34,7 +34,7 @@ pub struct Tags {
 
 impl Tags {
     pub async fn run(self) -> Outcome {
-        let client = self.target.client()?;
+        let client = self.target.only_client().await?;
         let answer = client.ask(self.request()?).await?;
         if self.json {
             print_json(&answer)?;

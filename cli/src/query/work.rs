@@ -8,7 +8,7 @@ use serde::Deserialize;
 use super::seconds;
 use crate::client::{Request, Target, encoded};
 use crate::outcome::{NO, Outcome};
-use crate::show::{Cell, Screen, Style, Table, print, print_json, printable, span};
+use crate::show::{Cell, Screen, Style, Table, complain, print, print_json, printable, span};
 
 /// Number of keys of each group in the tables of all groups.
 const FEW_KEYS: u32 = 20;
@@ -92,7 +92,7 @@ struct Idle {
 
 impl Work {
     pub async fn run(self) -> Outcome {
-        let client = self.target.client()?;
+        let client = self.target.client().await?;
         let mut path = format!("/work?timeout={}", self.timeout.as_secs_f64());
         if let Some(name) = &self.name {
             path.push_str(&format!("&name={}", encoded(name)));
@@ -109,13 +109,15 @@ impl Work {
         } else if !is_empty {
             print(&render(&report, Screen::of_stdout()))?;
         } else if let Some(name) = &self.name {
-            eprintln!("no member reports keys of a group or a job with the name {name:?}");
+            complain(&format!("no member reports keys of a group or a job with the name {name:?}"));
         } else {
-            eprintln!("no member reports shared keys or jobs");
+            complain("no member reports shared keys or jobs");
         }
         if !self.json && !report.unanswered.is_empty() {
             let names = printable(&report.unanswered.join(", "));
-            eprintln!("no answer from {names}: unreachable, paused, or of an earlier version");
+            complain(&format!(
+                "no answer from {names}: unreachable, paused, or of an earlier version"
+            ));
         }
         Ok(if is_empty || report.idle_count > 0 { NO } else { 0 })
     }
@@ -220,7 +222,7 @@ mod tests {
              ]}
         ]}"#;
         let report = serde_json::from_str(answer).expect("a report");
-        let screen = Screen { width: None, has_colour: false, is_terminal: false };
+        let screen = Screen::PLAIN;
         let expected = "\
 feeds: 5 exclusive keys, 1 without a worker, 1 with several workers; a has 4, b has 1 (hung)
 KEY         WORKER  TOKEN  SINCE  NOTE

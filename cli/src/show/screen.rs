@@ -1,29 +1,39 @@
-//! Standard output: whether it is a terminal, how wide, and whether it shows colours.
+//! Standard output: whether it is a terminal, how large, and whether it shows colours.
 
-use std::io::{IsTerminal, Write, stdout};
+use std::io::{IsTerminal, Write, stderr, stdout};
 
+use super::text::{printable, printable_json};
 use crate::outcome::Outcome;
+use crate::stdio::Blocking;
 
 /// Properties of standard output.
 #[derive(Clone, Copy, Debug)]
 pub struct Screen {
     /// Columns of the terminal, or of the variable COLUMNS. `None` if lines may have any length.
     pub width: Option<usize>,
+    /// Lines of the terminal, or of the variable LINES. `None` without a terminal.
+    pub height: Option<usize>,
     pub has_colour: bool,
     pub is_terminal: bool,
 }
 
 impl Screen {
+    /// A file or a pipe.
+    #[cfg(test)]
+    pub const PLAIN: Self =
+        Self { width: None, height: None, has_colour: false, is_terminal: false };
+
     pub fn of_stdout() -> Self {
         let is_terminal = stdout().is_terminal();
         let variable = |name| std::env::var(name).ok().filter(|value| !value.is_empty());
-        let chosen = variable("COLUMNS").and_then(|text| text.parse().ok());
-        let measured = || {
-            let size = is_terminal.then(terminal_size::terminal_size).flatten();
-            size.map(|(width, _)| usize::from(width.0))
+        let size = is_terminal.then(terminal_size::terminal_size).flatten();
+        let extent = |name, measured: Option<u16>| {
+            let chosen = variable(name).and_then(|text| text.parse().ok());
+            chosen.or(measured.map(usize::from)).filter(|extent| *extent > 0)
         };
         Self {
-            width: chosen.or_else(measured).filter(|width| *width > 0),
+            width: extent("COLUMNS", size.map(|(width, _)| width.0)),
+            height: extent("LINES", size.map(|(_, height)| height.0)).filter(|_| is_terminal),
             // https://no-color.org
             has_colour: is_terminal
                 && variable("NO_COLOR").is_none()
@@ -76,24 +86,27 @@ impl Style {
     }
 }
 
+/// Writes to standard output.
+pub fn write(bytes: &[u8]) -> Outcome<()> {
+    let mut out = Blocking(stdout().lock());
+    out.write_all(bytes)?;
+    Ok(out.flush()?)
+}
+
 /// Writes a text to standard output, followed by a line end if it has none.
 pub fn print(text: &str) -> Outcome<()> {
-    let mut out = stdout().lock();
-    out.write_all(text.as_bytes())?;
-    if !text.ends_with('\n') {
-        out.write_all(b"\n")?;
-    }
-    Ok(out.flush()?)
+    write(format!("{}\n", text.strip_suffix('\n').unwrap_or(text)).as_bytes())
 }
 
 /// Writes JSON to standard output, on one line.
 pub fn print_json(json: &[u8]) -> Outcome<()> {
-    // A line end is allowed between the tokens of JSON, and nowhere else.
-    let line: Vec<u8> = json.iter().copied().filter(|byte| !b"\r\n".contains(byte)).collect();
-    let mut out = stdout().lock();
-    out.write_all(&line)?;
-    out.write_all(b"\n")?;
-    Ok(out.flush()?)
+    print(&printable_json(&String::from_utf8_lossy(json)))
+}
+
+/// Writes a message to standard error. It can quote other members, so it is escaped.
+pub fn complain(text: &str) {
+    let lines: String = text.lines().map(|line| printable(line) + "\n").collect();
+    let _ = Blocking(stderr().lock()).write_all(lines.as_bytes()); // no other stream could report it
 }
 
 /// Completes when nobody reads standard output any more, as after `| head -1`. Writing would show it

@@ -1,9 +1,14 @@
 //! Tables with aligned columns that fit the terminal.
 
+use unicode_width::UnicodeWidthStr;
+
 use super::screen::{Screen, Style};
+use super::text::printable;
 
 /// Narrowest width to which a column is cut.
 const MIN_WIDTH: usize = 8;
+/// Width to which a column is cut before another one is omitted.
+const GENEROUS_WIDTH: usize = 24;
 const GAP: &str = "  ";
 
 /// One cell: its text and its style.
@@ -28,9 +33,34 @@ impl Table {
         Self { headings: headings.to_vec(), rows: Vec::new() }
     }
 
+    /// Adds a row, and escapes its texts.
     pub fn row<const N: usize>(&mut self, cells: [Cell; N]) {
         debug_assert_eq!(N, self.headings.len(), "a cell for each heading");
-        self.rows.push(cells.into());
+        self.rows.push(cells.map(|Cell(text, style)| Cell(printable(&text), style)).into());
+    }
+
+    /// Empties optional columns until the rest fits the screen, and returns their headings. Later
+    /// ones in `optional` get room first.
+    pub fn omit_to_fit(&mut self, optional: &[&'static str], screen: Screen) -> Vec<&'static str> {
+        let Some(most) = screen.width.filter(|_| !self.rows.is_empty()) else { return Vec::new() };
+        let needed =
+            |width: Option<usize>| width.map_or(0, |it| it.min(GENEROUS_WIDTH) + GAP.len());
+        let columns = self.headings.iter().copied().zip(self.widths(None).into_iter().map(needed));
+        let (mut spare, fixed): (Vec<_>, Vec<_>) =
+            columns.enumerate().partition(|(_, (heading, _))| optional.contains(heading));
+        spare.sort_by_key(|(_, (heading, _))| optional.iter().rev().position(|it| it == heading));
+        let taken = fixed.iter().map(|(_, (_, width))| width).sum();
+        let mut room = (most + GAP.len()).saturating_sub(taken);
+        let mut omitted = Vec::new();
+        for (column, (heading, width)) in spare {
+            if width <= room {
+                room -= width;
+                continue;
+            }
+            omitted.push(heading);
+            self.rows.iter_mut().filter_map(|row| row.get_mut(column)).for_each(|it| it.0.clear());
+        }
+        omitted
     }
 
     /// Returns the lines. On a terminal, long cells are cut so that each row takes one line; `…`
@@ -47,7 +77,7 @@ impl Table {
                 let Some(width) = *width else { continue };
                 line.extend(std::iter::repeat_n(' ', padding));
                 let shown = cut(cell, width);
-                padding = width - shown.chars().count() + GAP.len();
+                padding = width.saturating_sub(shown.width()) + GAP.len();
                 line.push_str(&screen.paint(*style, &shown));
             }
             text.push_str(line.trim_end());
@@ -62,7 +92,7 @@ impl Table {
         let mut widths: Vec<Option<usize>> = (0..self.headings.len())
             .map(|column| {
                 let cells = self.rows.iter().filter_map(|row| row.get(column));
-                let longest = cells.map(|cell| cell.0.chars().count()).max().unwrap_or(0);
+                let longest = cells.map(|cell| cell.0.width()).max().unwrap_or(0);
                 (longest > 0 || self.rows.is_empty())
                     .then(|| longest.max(self.headings.get(column).map_or(0, |text| text.len())))
             })
@@ -85,21 +115,21 @@ impl Table {
     }
 }
 
-/// Cuts a text to a number of characters.
-fn cut(text: &str, width: usize) -> String {
-    if text.chars().count() <= width {
+/// Cuts a text to a number of columns of the terminal.
+pub fn cut(text: &str, width: usize) -> String {
+    if text.width() <= width {
         return text.to_owned();
     }
-    let mut short: String = text.chars().take(width.saturating_sub(1)).collect();
-    short.push('…');
-    short
+    let starts = text.char_indices().filter_map(|(end, _)| text.get(..end));
+    let short = starts.take_while(|start| start.width() < width).last();
+    format!("{}…", short.unwrap_or_default())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    const PLAIN: Screen = Screen { width: None, has_colour: false, is_terminal: false };
+    const PLAIN: Screen = Screen::PLAIN;
 
     fn table() -> Table {
         let mut table = Table::new(&["NAME", "EMPTY", "STATUS", "TAGS"]);
@@ -129,6 +159,23 @@ mod tests {
             assert!(text.contains('…'));
         }
         assert!(!table().render(PLAIN).contains('…'));
+    }
+
+    #[test]
+    fn wide_characters_take_two_columns() {
+        let mut table = Table::new(&["A", "B"]);
+        table.row(["東京".into(), "x".into()]);
+        assert_eq!(table.render(PLAIN), "A     B\n東京  x\n");
+        assert_eq!(cut("東京東京", 6), "東京…");
+    }
+
+    #[test]
+    fn the_least_important_columns_are_omitted() {
+        let omitted = |width| {
+            table()
+                .omit_to_fit(&["TAGS", "EMPTY", "STATUS"], Screen { width: Some(width), ..PLAIN })
+        };
+        assert_eq!([58, 57, 31].map(omitted), [&[][..], &["TAGS"], &["STATUS", "TAGS"]]);
     }
 
     #[test]

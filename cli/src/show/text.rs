@@ -2,17 +2,60 @@
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// Returns a text of another member without control characters, which could change the terminal.
+/// Returns whether a character can control a terminal, break a line, or change the direction of text
+/// (Unicode Standard Annex 9).
+pub const fn is_unsafe(each: char) -> bool {
+    matches!(
+        each,
+        '\0'..='\x1f'
+            | '\x7f'..='\u{9f}'
+            | '\u{61c}'
+            | '\u{200e}'..='\u{200f}'
+            | '\u{2028}'..='\u{202e}'
+            | '\u{2066}'..='\u{206f}'
+            | '\u{fff9}'..='\u{fffb}'
+    )
+}
+
+/// Escapes the characters of a text that [are unsafe](is_unsafe).
 pub fn printable(text: &str) -> String {
     let mut shown = String::with_capacity(text.len());
     for each in text.chars() {
-        if each.is_control() || ('\u{202a}'..='\u{202e}').contains(&each) {
+        if is_unsafe(each) {
             shown.extend(each.escape_default());
         } else {
             shown.push(each);
         }
     }
     shown
+}
+
+/// Returns JSON as one line with the same value, in which unsafe characters are escaped.
+pub fn printable_json(json: &str) -> String {
+    let mut line = String::with_capacity(json.len());
+    // JSON allows these three only between its tokens.
+    for each in json.chars().filter(|each| !['\r', '\n', '\t'].contains(each)) {
+        if is_unsafe(each) {
+            line += &format!("\\u{:04x}", u32::from(each));
+        } else {
+            line.push(each);
+        }
+    }
+    line
+}
+
+/// Returns a number with its noun: `1 voter`, `2 voters`.
+pub fn count(number: usize, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
+/// Returns `a, b and c`, or the first `most` names and the number of the others.
+pub fn list(names: &[impl AsRef<str>], most: usize) -> String {
+    let shown = if names.len() > most + 1 { most } else { names.len() };
+    let mut parts: Vec<_> = names.iter().take(shown).map(|name| name.as_ref().to_owned()).collect();
+    parts.extend((shown < names.len()).then(|| count(names.len() - shown, "other")));
+    let last = parts.pop().unwrap_or_default();
+    if parts.is_empty() { last } else { format!("{} and {last}", parts.join(", ")) }
 }
 
 /// Returns a duration in its largest unit: `0.4 s`, `12 s`, `5 min`, `3 h`, `2 d`.
@@ -41,6 +84,15 @@ mod tests {
     #[test]
     fn a_text_cannot_control_the_terminal() {
         assert_eq!(printable("a\x1b[2Jb\n\u{9b}\u{202e}ü"), "a\\u{1b}[2Jb\\n\\u{9b}\\u{202e}ü");
+    }
+
+    #[test]
+    fn no_mark_of_direction_is_printed() {
+        let marks = "\u{7f}\u{85}\u{61c}\u{200e}\u{200f}\u{2028}\u{2029}\u{202a}\u{2066}\u{2069}";
+        assert!(printable(marks).is_ascii());
+        let line = printable_json(&format!("[\r\n\t\"{marks}\"]"));
+        assert!(line.bytes().all(|byte| byte.is_ascii_graphic()), "{line}");
+        assert_eq!(serde_json::from_str::<[String; 1]>(&line).expect("JSON"), [marks]);
     }
 
     #[test]

@@ -2,9 +2,10 @@
 
 use clap::{Args, ValueEnum};
 
+use super::overview::Overview;
 use crate::client::{self, Node, Request, Target, encoded};
 use crate::outcome::{NO, Outcome};
-use crate::show::{Cell, Screen, Style, Table, print, print_json, printable, span};
+use crate::show::{Screen, Table, print, print_json, printable, span};
 
 /// Options of `seafoam members`.
 #[derive(Args, Debug)]
@@ -15,6 +16,10 @@ pub struct Members {
     /// Print one value for each member instead of a table, for use in shell scripts
     #[arg(long, value_name = "FIELD", conflicts_with = "json")]
     only: Option<Field>,
+
+    /// Show all rows and columns, even if they do not fit the terminal
+    #[arg(long, conflicts_with_all = ["json", "only"])]
+    all: bool,
 
     /// Print the node's answer as one line of JSON
     #[arg(long)]
@@ -53,6 +58,14 @@ enum Field {
 }
 
 impl Filter {
+    /// Returns whether all members are selected.
+    pub const fn is_empty(&self) -> bool {
+        self.status.is_none()
+            && self.datacenter.is_none()
+            && self.tag.is_empty()
+            && self.group.is_none()
+    }
+
     /// Returns the request for the selected members.
     pub fn request(&self) -> Request {
         let status = self.status.iter().map(|status| format!("status={}", encoded(status)));
@@ -70,7 +83,16 @@ impl Filter {
 
 impl Members {
     pub async fn run(self) -> Outcome {
-        let client = self.target.client()?;
+        let client = self.target.client().await?;
+        let mut screen = Screen::of_stdout();
+        if self.all {
+            (screen.width, screen.height) = (None, None);
+        }
+        if self.all || (screen.is_terminal && !self.json && self.only.is_none()) {
+            let overview = Overview::ask(&client, &self.filter).await?;
+            print(&overview.render(screen))?;
+            return Ok(if overview.is_empty() { NO } else { 0 });
+        }
         let answer = client.ask(self.filter.request()).await?;
         let all: client::Members = client.parse(&answer)?;
         if self.json {
@@ -78,7 +100,7 @@ impl Members {
         } else if let Some(field) = self.only {
             print_field(&all.members, field)?;
         } else {
-            print(&table(&all).render(Screen::of_stdout()))?;
+            print(&plain_table(&all).render(screen))?;
         }
         Ok(if all.members.is_empty() { NO } else { 0 })
     }
@@ -92,32 +114,28 @@ fn print_field(members: &[Node], field: Field) -> Outcome<()> {
             Field::Address => Some(&*node.address),
             Field::Ip => node.ip.as_deref(),
         })
+        .map(printable)
         .collect();
     if lines.is_empty() { Ok(()) } else { print(&lines.join("\n")) }
 }
 
-/// Returns the table of the members.
-pub fn table(all: &client::Members) -> Table {
+/// Returns the table for files and pipes. Scripts read it, so its columns and its order are fixed.
+pub fn plain_table(all: &client::Members) -> Table {
     let mut table =
         Table::new(&["NAME", "STATUS", "ROLE", "ADDRESS", "DC", "PING", "HEARD", "TAGS"]);
     // A node without a configured name is named after its address.
     let are_named = all.members.iter().any(|node| node.name != node.address);
     for node in &all.members {
         let is_local = node.name == all.local;
-        let tags: Vec<_> = node.tags.iter().map(|(key, value)| format!("{key}={value}")).collect();
         table.row([
-            printable(&node.name).into(),
-            Cell(node.status.clone(), Style::of_status(&node.status)),
+            node.name.as_str().into(),
+            node.status.as_str().into(),
             role(node).into(),
-            if are_named { printable(&node.address).into() } else { "".into() },
-            if node.datacenter == seafoam::DATACENTER_NONE {
-                "".into()
-            } else {
-                node.datacenter.to_string().into()
-            },
-            if is_local { "local".into() } else { ping(node.ping_millis).into() },
+            if are_named { &node.address } else { "" }.into(),
+            datacenter(node).into(),
+            ping(node, is_local).into(),
             if is_local { "".into() } else { span(node.age_millis).into() },
-            printable(&tags.join(",")).into(),
+            tags(node).into(),
         ]);
     }
     table
@@ -131,7 +149,23 @@ fn role(node: &Node) -> &'static str {
     }
 }
 
-fn ping(millis: f64) -> String {
+pub fn datacenter(node: &Node) -> String {
+    if node.datacenter == seafoam::DATACENTER_NONE {
+        String::new()
+    } else {
+        node.datacenter.to_string()
+    }
+}
+
+pub fn tags(node: &Node) -> String {
+    Vec::from_iter(node.tags.iter().map(|(key, value)| format!("{key}={value}"))).join(",")
+}
+
+pub fn ping(node: &Node, is_local: bool) -> String {
+    let millis = node.ping_millis;
+    if is_local {
+        return "local".to_owned();
+    }
     if millis < 0.0 {
         return if millis <= seafoam::PING_TIMED_OUT { "timeout" } else { "" }.to_owned();
     }

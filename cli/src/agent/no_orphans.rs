@@ -1,0 +1,15 @@
+//! The type of `orphans.rs` for Windows, which has no zombies.
+
+pub struct Orphans;
+
+impl Orphans {
+    pub const fn watch() -> std::io::Result<Self> {
+        Ok(Self)
+    }
+
+    pub async fn changed(&mut self) {
+        std::future::pending().await
+    }
+
+    pub const fn reap(_: &[u32]) {}
+}

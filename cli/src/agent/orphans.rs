@@ -1,0 +1,29 @@
+//! Children that the agent has not started. The first process of a container adopts every process whose
+//! parent ends, and each one remains a zombie until it is reaped.
+
+use std::io;
+
+use tokio::signal::unix::{Signal, SignalKind, signal};
+
+pub struct Orphans(Signal);
+
+impl Orphans {
+    pub fn watch() -> io::Result<Self> {
+        signal(SignalKind::child()).map(Self)
+    }
+
+    /// Completes when a child may have ended.
+    pub async fn changed(&mut self) {
+        self.0.recv().await;
+    }
+
+    /// Reaps the children that have ended, and stops at the first one in `own`, whose status Tokio
+    /// needs. Call it again when Tokio has reaped that one.
+    pub fn reap(own: &[u32]) {
+        while let Some(pid) = crate::system::ended_child()
+            && !own.contains(&pid.as_raw_nonzero().get().unsigned_abs())
+            && rustix::process::waitpid(Some(pid), rustix::process::WaitOptions::NOHANG).is_ok()
+        {
+        }
+    }
+}

@@ -1,0 +1,88 @@
+//! One run of a program on an event.
+
+use std::io;
+use std::process::{ExitStatus, Stdio};
+use std::time::Duration;
+
+use seafoam::{Event, event_json};
+use tokio::io::AsyncWriteExt;
+use tokio::process::{Child, Command};
+
+use crate::tripwire::Tripwire;
+
+/// Time between SIGTERM and SIGKILL.
+const GRACE: Duration = Duration::from_secs(2);
+
+/// A running program, in a process group of its own.
+pub struct Program {
+    child: Child,
+    input: String,
+    tripwire: Tripwire,
+}
+
+impl Program {
+    pub fn start(words: &[String], event: &Event) -> io::Result<Self> {
+        let (program, arguments) = words.split_first().ok_or(io::ErrorKind::InvalidInput)?;
+        let word = if let Event::Status { status, .. } = event {
+            status.word()
+        } else {
+            event.kind().word()
+        };
+        let mut command = Command::new(program);
+        command.args(arguments).stdin(Stdio::piped()).env("SEAFOAM_EVENT", word);
+        if let Some(node) = event.node() {
+            command.env("SEAFOAM_NODE", &*node.name);
+        }
+        seafoam_os::start_group(command.as_std_mut());
+        let tripwire = Tripwire::attach(command.as_std_mut())?;
+        Ok(Self { child: command.spawn()?, input: event_json(event), tripwire })
+    }
+
+    pub fn id(&self) -> u32 {
+        self.child.id().unwrap_or(0)
+    }
+
+    /// Waits for the program to end, or ends it when `cancelled` completes with a reason.
+    ///
+    /// # Errors
+    /// Returns why the program was not successful.
+    pub async fn finish(self, cancelled: impl Future<Output = String>) -> Result<(), String> {
+        let Self { mut child, input, tripwire } = self;
+        let stdin = child.stdin.take();
+        let work = async {
+            if let Some(mut stdin) = stdin {
+                let _ = stdin.write_all(input.as_bytes()).await; // it need not read its input
+            }
+            child.wait().await
+        };
+        tokio::select! {
+            status = work => {
+                tripwire.release(); // a program may start a service
+                status.map_err(|error| error.to_string()).and_then(judge)
+            }
+            why = cancelled => {
+                end(&mut child).await;
+                Err(format!("was ended, because {why}"))
+            }
+        }
+    }
+}
+
+fn judge(status: ExitStatus) -> Result<(), String> {
+    match status.code() {
+        Some(0) => Ok(()),
+        Some(code) => Err(format!("failed with exit code {code}")),
+        None => Err(format!("failed: {status}")),
+    }
+}
+
+/// Ends a program and its process group.
+async fn end(child: &mut Child) {
+    let Some(group) = child.id() else { return };
+    if seafoam_os::end_group(group, false) {
+        let _ = tokio::time::timeout(GRACE, child.wait()).await;
+        seafoam_os::end_group(group, true);
+    }
+    // A program that has changed its user cannot be killed, so the wait has a limit.
+    let _ = tokio::time::timeout(GRACE, child.kill()).await;
+}

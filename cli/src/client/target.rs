@@ -1,0 +1,117 @@
+//! The options that name a running node, and the search for it.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+use seafoam::api::text::{bare, trimmed};
+
+use super::{Address, Client, DEFAULT, Endpoints, Request, unreachable};
+use crate::input;
+use crate::outcome::{Failure, Outcome};
+
+/// Variable that names the endpoint, for nodes and for this command.
+pub const ADDRESS_VARIABLE: &str = "SEAFOAM_ADMIN_ADDRESS";
+const TOKEN_VARIABLE: &str = "SEAFOAM_ADMIN_TOKEN_FILE";
+
+/// Time for each port of a range to answer. A paused process accepts connections and stays silent.
+const SEARCH_TIME: Duration = Duration::from_secs(3);
+
+/// Options of every command that asks a running node.
+#[derive(Args, Debug)]
+#[command(next_help_heading = "Node")]
+pub struct Target {
+    /// The node's endpoint: host:port, host:first-last or unix:/path/of/socket
+    /// [env: SEAFOAM_ADMIN_ADDRESS] [default: 127.0.0.1:7373]
+    #[arg(long, value_name = "ADDRESS")]
+    admin: Option<Endpoints>,
+
+    /// File with the token of the endpoint, which a node beyond loopback asks for
+    /// [env: SEAFOAM_ADMIN_TOKEN_FILE]
+    #[arg(long, value_name = "FILE")]
+    token_file: Option<PathBuf>,
+}
+
+/// Reads an environment variable as a node does: without quotes, and an empty one is not set.
+pub fn variable(name: &str) -> Option<String> {
+    let text = std::env::var_os(name)?;
+    Some(bare(&text.to_string_lossy()).to_owned()).filter(|text| !text.is_empty())
+}
+
+impl Target {
+    pub fn new(admin: Endpoints, token_file: Option<&Path>) -> Self {
+        Self { admin: Some(admin), token_file: token_file.map(Path::to_path_buf) }
+    }
+
+    /// Returns a client of the node, or of the first node in a range of ports.
+    pub async fn client(&self) -> Outcome<Client> {
+        Ok(self.search(1).await?.swap_remove(0))
+    }
+
+    /// Returns the client for a request that concerns the node itself.
+    ///
+    /// # Errors
+    /// `USAGE` if several nodes answer in a range of ports.
+    pub async fn only_client(&self) -> Outcome<Client> {
+        let mut found = self.clients().await?;
+        if found.len() == 1 {
+            return Ok(found.swap_remove(0));
+        }
+        let all: Vec<_> = found.iter().map(|client| client.address.to_string()).collect();
+        let all = all.join(", ");
+        Err(Failure::usage(format!("several nodes answer: name one of {all} with --admin")))
+    }
+
+    /// Returns a client of each node, at least one. A single address is not checked.
+    pub async fn clients(&self) -> Outcome<Vec<Client>> {
+        self.search(usize::MAX).await
+    }
+
+    async fn search(&self, most: usize) -> Outcome<Vec<Client>> {
+        let (endpoints, token) = (self.endpoints()?, self.token()?);
+        let client = |address| Client { address, token: token.clone() };
+        if let [address] = endpoints.all() {
+            return Ok(vec![client(address.clone())]);
+        }
+        let probe = |address: &Address| tokio::spawn(if_node(address.clone()));
+        let mut found = Vec::new();
+        for probe in endpoints.all().iter().map(probe).collect::<Vec<_>>() {
+            if found.len() < most {
+                found.extend(probe.await.ok().flatten().map(client));
+            }
+        }
+        if found.is_empty() {
+            return Err(unreachable(&endpoints, &"no port of the range has an endpoint"));
+        }
+        Ok(found)
+    }
+
+    fn endpoints(&self) -> Outcome<Endpoints> {
+        if let Some(endpoints) = &self.admin {
+            return Ok(endpoints.clone());
+        }
+        let text = variable(ADDRESS_VARIABLE).unwrap_or_else(|| DEFAULT.to_owned());
+        text.parse().map_err(|why| Failure::usage(format!("{ADDRESS_VARIABLE} = {text:?}: {why}")))
+    }
+
+    fn token(&self) -> Outcome<Option<String>> {
+        let path = self.token_file.clone().or_else(|| variable(TOKEN_VARIABLE).map(PathBuf::from));
+        let Some(path) = path else { return Ok(None) };
+        let refused =
+            |why| Failure::usage(format!("cannot read the token in {}: {why}", path.display()));
+        let text = input::file(&path).map_err(refused)?;
+        let token = trimmed(&text);
+        if token.is_empty() || !token.bytes().all(|byte| byte.is_ascii_graphic()) {
+            return Err(refused("expected one line of ASCII characters without spaces".to_owned()));
+        }
+        Ok(Some(token.to_owned()))
+    }
+}
+
+/// Returns the address if a node answers there. Another program can have the port, so the request
+/// carries no token.
+async fn if_node(address: Address) -> Option<Address> {
+    let client = Client { address, token: None };
+    let answer = tokio::time::timeout(SEARCH_TIME, client.ask(Request::get("/healthz"))).await;
+    (answer.ok()?.ok()? == "ok\n").then_some(client.address)
+}

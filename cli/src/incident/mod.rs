@@ -1,0 +1,17 @@
+//! The commands for an incident: what is wrong, with which members, and why.
+
+mod forget;
+mod health;
+mod lookup;
+mod members;
+mod overview;
+mod status;
+mod watch;
+mod why;
+
+pub use forget::Forget;
+pub use lookup::{matching, near};
+pub use members::Members;
+pub use status::Status;
+pub use watch::Watch;
+pub use why::Why;

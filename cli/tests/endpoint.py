@@ -1,0 +1,69 @@
+"""An endpoint with prepared answers, for clusters that are too large or too sick to start."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import threading
+from collections.abc import Iterator
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import Any
+
+from program import environment
+
+Json = dict[str, Any]
+
+
+def member(name: str, status: str = "alive", **more: object) -> Json:
+    """Return a member as `GET /members` lists it."""
+    fields = {"name": name, "status": status, "address": "10.0.0.1:9999", "datacenter": 255}
+    return {**fields, "age_millis": 360_000, "ping_millis": 0.3, "tags": {}, **more}
+
+
+def cluster(*members: Json, leader: Json | None = None, **more: Json) -> Json:
+    """Return the answers of the first member by their paths."""
+    quorum = {"state": "fallback", "basis": "none", "seen": [], "missing": [], "needed": 0}
+    quorum.update(more.pop("quorum", {}))
+    table = {"local": members[0]["name"], "members": members, "links": {}, "stuck_groups": {}}
+    why = {"since_millis": 12_000, "own_hint": "silent", "witness_hints": ["gone"]}
+    return {
+        "/members": {**table, **more},
+        "/leader": {"leader": leader},
+        "/quorum": quorum,
+        **{f"/members/{each['name']}": {**each, "why": why} for each in members},
+    }
+
+
+@contextlib.contextmanager
+def serving(answers: Json) -> Iterator[dict[str, str]]:
+    """Serve answers, and yield the environment in which the command asks for them.
+
+    A path without an answer gets one that never ends.
+    """
+    has_ended = threading.Event()
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_GET(self) -> None:
+            self.send_response(200)
+            self.end_headers()
+            with contextlib.suppress(ConnectionError):
+                if self.path in answers:
+                    self.wfile.write(json.dumps(answers[self.path], ensure_ascii=False).encode())
+                elif self.path.startswith("/events"):
+                    has_ended.wait()
+                else:
+                    while True:
+                        self.wfile.write(b" " * 2**20)
+
+        def log_message(self, *_: object) -> None:
+            pass
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        thread = threading.Thread(target=server.serve_forever, args=(0.005,))
+        thread.start()
+        try:
+            yield environment(SEAFOAM_ADMIN_ADDRESS=f"127.0.0.1:{server.server_port}")
+        finally:
+            has_ended.set()
+            server.shutdown()
+            thread.join()

@@ -1,0 +1,122 @@
+"""An incident with real agents: `status`, `why`, `doctor` and `forget`."""
+
+from __future__ import annotations
+
+import json
+import signal
+import socket
+import uuid
+from pathlib import Path
+
+from fleet import Agents
+from program import environment, run, running, until
+
+
+def findings(output: str) -> list[str]:
+    """Return the findings of `doctor --json`, each as result, check and text."""
+    return ["{result} {check}: {text}".format(**json.loads(line)) for line in output.splitlines()]
+
+
+def problems(output: str) -> list[str]:
+    return [each for each in findings(output) if each.startswith("problem")]
+
+
+def test_dead_members_are_explained_and_forgotten(made: Agents) -> None:
+    made.start("north")
+    made.start("south")
+    west = made.start("west", "--program=shop 2.1", "--listen-ip=127.0.0.3")
+    east = made.start("east")
+    until("health", lambda: made.ask("status") == (0, "ok: All 4 members are healthy\n", ""))
+    until("its process", lambda: f"{west.pid}@" in made.ask("members", "--all")[1])
+    assert made.ask("forget", "west")[:2] == (1, "")
+    west.kill()
+    east.kill()
+    line = "problem: 2 of 4 members are dead (east and west)\n"
+    south = made.environment("south")["SEAFOAM_ADMIN_ADDRESS"]
+    until("two deaths", lambda: made.ask("status")[:2] == (1, line))
+    until("at the other node too", lambda: run("--admin", south, "status")[:2] == (1, line))
+
+    code, out, _ = made.ask("why")
+    assert (code, out.startswith(f"{line}\neast is dead (for ")) == (0, True), out
+    assert (out.count("the process has ended"), "shop 2.1 (rust, seafoam " in out) == (2, True)
+    for text, expected in (("127.0.0.3", 0), (made.addresses["west"], 0), ("wst", 1)):
+        code, out, _ = made.ask("why", text)
+        assert (code, out.startswith("west is dead")) == (expected, True), text
+
+    code, _, errors = made.ask("forget", "east", "wst")
+    assert (code, "the closest is west" in errors) == (1, True)
+    assert made.ask("forget", "127.0.0.3") == (0, "forgot west\n", "")
+    assert made.ask("forget", "--dead") == (0, "forgot east\n", "")
+    until("everywhere", lambda: made.ask("status", node="south")[0] == 0)
+
+
+def test_the_doctor_tests_the_running_node_from_its_own_port(made: Agents) -> None:
+    west = made.start("west")
+    seed = made.addresses["west"]
+    made.start("north", f"--initial-hosts=localhost:{seed.split(':')[1]}")
+    until("both", lambda: "All 2" in made.ask("status")[1])
+    port = made.addresses["north"].split(":")[1]
+    for words in ((), ("west", seed)):
+        code, out, _ = made.ask("doctor", "--json", *words)
+        tested = [each.split(", in ")[0] for each in findings(out) if seed in each]
+        assert (code, tested) == (
+            0,
+            [
+                f"ok tcp: {seed} accepts TCP connections",
+                f"ok udp: west ({seed}) answers UDP from port {port}",
+            ],
+        ), out
+    assert made.ask("members", "--only=name")[1] == "north\nwest\n"
+
+    # As behind a firewall for UDP, the kernel still accepts connections.
+    west.send_signal(signal.SIGSTOP)
+    try:
+        code, out, _ = made.ask("doctor", "--json")
+    finally:
+        west.kill()
+    [problem] = problems(out)
+    assert (code, f"does not answer UDP from port {port}" in problem) == (1, True)
+
+
+def test_the_doctor_reports_a_full_table(made: Agents) -> None:
+    made.start("north", "--max-members=2")
+    made.start("south", "--max-members=2")
+    until("both", lambda: "All 2" in made.ask("status")[1])
+    [problem] = problems(made.ask("doctor", "--json")[1])
+    assert problem.startswith("problem member table: ")
+    newcomer = ("doctor", "--json", "--time=0.5", "--listen-port=0", made.addresses["north"])
+    assert "table is full" in "".join(problems(made.ask(*newcomer, node="none")[1]))
+
+
+def test_nodes_start_beside_the_one_that_the_variable_names(made: Agents, tmp_path: Path) -> None:
+    made.start("north")
+    env, own = made.environment("north"), f"unix:{tmp_path / 's'}"
+    options = ("--listen-port=0", f"--cluster-name={uuid.uuid4()}", "--heartbeat-millis=10")
+    lead = ("lead", *options, "--", "echo", "ran")
+    assert run(*lead, env=env)[:2] == (0, "ran\n")
+    assert run(*lead, env=environment(SEAFOAM_ADMIN_ADDRESS="http://localhost:1/"))[1] == "ran\n"
+    assert run("once", "job", "--", "echo", "ran", env=env)[:2] == (0, "ran\n")
+    file = tmp_path / "a.toml"
+    file.write_text(f'admin_address = "{own}"')
+    agent = ("agent", "--name=b", "--listen-port=0")
+    with running(*agent, f"--config={file}", log=tmp_path / "b", env=env):
+        until("the endpoint of the file", lambda: "b is alone" in run("status", "--admin", own)[1])
+    with running(*agent, log=tmp_path / "c", env=env):
+        until("a free port", lambda: "127.0.0.1:" in made.log("c").partition("another endpoint")[2])
+    code, _, errors = run(*agent, f"--admin-address={env['SEAFOAM_ADMIN_ADDRESS']}", env=env)
+    assert (code, "in use" in errors) == (4, True), errors
+
+
+def test_nodes_are_found_in_a_range_of_ports(tmp_path: Path) -> None:
+    # No other program uses this address, so the following ports are free.
+    with socket.create_server(("127.73.73.1", 0)) as free:
+        port = min(free.getsockname()[1], 65_000)
+    env = environment(SEAFOAM_ADMIN_ADDRESS=f"127.73.73.1:{port}-{port + 2}")
+    agent, log = ("agent", "--listen-port=0"), tmp_path / "log"
+    assert run("status", env=env)[0] == 3
+    with running(*agent, "--name=a", log=log, env=env) as first:
+        until("the first", lambda: run("status", env=env)[1] == "ok: a is alone\n")
+        with running(*agent, "--name=b", log=log, env=env):
+            until("both", lambda: "several nodes answer" in run("tags", env=env)[2])
+            first.terminate()
+            until("the second", lambda: run("status", env=env)[1] == "ok: b is alone\n")
