@@ -457,6 +457,10 @@ impl SimCluster {
         self.call(py, |cluster| cluster.update_node_status(node, &other, status))
     }
 
+    fn forget(&self, py: Python<'_>, node: &str, other: &str) -> PyResult<Node> {
+        self.call(py, |cluster| cluster.forget(node, other)).map(Node)
+    }
+
     fn set(&self, py: Python<'_>, node: &str, key: &str, value: &Bound<'_, PyAny>) -> PyResult<()> {
         let text = text(key, value)?;
         self.call(py, |cluster| cluster.set(node, key, &text))

@@ -8,7 +8,8 @@ use seafoam_sim::cluster::Group;
 
 use crate::config::bytes_of;
 use crate::event::of_group;
-use crate::node::Node;
+use crate::group::check_role;
+use crate::node::{Node, names_of};
 use crate::sim::{SimCluster, SimTicket, span};
 
 /// The membership of a simulated node in a group.
@@ -27,8 +28,16 @@ impl SimGroup {
         node: &str,
         name: &str,
         shares_state: bool,
+        reads: bool,
     ) -> PyResult<Self> {
-        let joined = |own: &mut seafoam_sim::Cluster| own.join_group(node, name, shares_state);
+        check_role(py, shares_state, reads)?;
+        let joined = |own: &mut seafoam_sim::Cluster| {
+            if reads {
+                own.join_group(node, name, shares_state)
+            } else {
+                own.join_group_for_sending(node, name)
+            }
+        };
         let group = cluster.get().call(py, joined)?;
         Ok(Self { cluster, group })
     }
@@ -57,6 +66,22 @@ impl SimGroup {
     ) -> PyResult<SimTicket> {
         let payload = bytes_of("bytes", bytes)?;
         self.call(py, |cluster, group| cluster.send_to_group(group, to, &payload)).map(SimTicket)
+    }
+
+    fn publish_to(
+        &self,
+        py: Python<'_>,
+        to: &Bound<'_, PyAny>,
+        bytes: &Bound<'_, PyAny>,
+    ) -> PyResult<SimTicket> {
+        let (names, payload) = (names_of(to)?, bytes_of("bytes", bytes)?);
+        let names: Vec<_> = names.iter().map(String::as_str).collect();
+        self.call(py, |cluster, group| cluster.publish_to(group, &names, &payload)).map(SimTicket)
+    }
+
+    fn owner(&self, py: Python<'_>, key: &Bound<'_, PyAny>) -> PyResult<Option<Node>> {
+        let key = bytes_of("key", key)?;
+        Ok(self.call(py, |cluster, group| cluster.group_owner(group, &key))?.map(Node))
     }
 
     fn ask(

@@ -349,6 +349,25 @@ def test_groups_talk_and_share_work() -> None:
         cluster.run_until(lambda: {*groups[0].work(), *groups[1].work()} == keys)
 
 
+def test_a_sender_reaches_a_part_of_a_group_and_owns_no_key() -> None:
+    with sim.Cluster(nodes=3) as cluster:
+        groups = [member.group("chat", reads=member.name != "n0") for member in cluster]
+        cluster.run_until(lambda: all(len(group.members()) == 3 for group in groups))
+        cluster.run_until(groups[0].publish(b"hello", to=cluster["n2"]).done)
+        counts = [sum(isinstance(e, MessageEvent) for e in group.events()) for group in groups]
+        assert counts == [0, 0, 1]
+        owners = [groups[0].owner(f"key {number}") for number in range(50)]
+        assert {owner and owner.name for owner in owners} == {"n1", "n2"}
+
+
+def test_all_members_forget_a_dead_one() -> None:
+    with sim.Cluster(nodes=3) as cluster:
+        cluster.crash("n2")
+        cluster.advance(5)
+        assert cluster["n0"].forget("n2").status == "dead"
+        cluster.run_until(lambda: cluster["n1"].node("n2") is None)
+
+
 def test_a_message_to_a_lost_member_of_a_group_fails() -> None:
     with sim.Cluster(nodes=2, seed=3) as cluster:
         one, other = (member.group("pair") for member in cluster)

@@ -256,7 +256,8 @@ class Options(TypedDict, total=False):
     """
     admin_address: str | None
     """Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live
-    page. Not set by default. Port 0 takes any free port.
+    page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7390`
+    its first free port; `admin_address` then returns the address in use.
 
     Environment: SEAFOAM_ADMIN_ADDRESS.
     """

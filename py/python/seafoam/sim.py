@@ -151,10 +151,12 @@ class Group:
 
     __slots__ = ("_cluster", "_name", "_native")
 
-    def __init__(self, cluster: _native.SimCluster, node: str, name: str, shares: bool) -> None:
+    def __init__(
+        self, cluster: _native.SimCluster, node: str, name: str, shares: bool, reads: bool = True
+    ) -> None:
         """Join a group. Programs call `Member.group` instead."""
         self._cluster = cluster
-        self._native = _native.SimGroup(cluster, node, name, shares)
+        self._native = _native.SimGroup(cluster, node, name, shares, reads)
         self._name = name
 
     @property
@@ -173,11 +175,17 @@ class Group:
         """
         return self._native.events(since)
 
-    def publish(self, bytes: Payload) -> Pending:
-        """Send a message to all other members. Completes when they have it, or are gone.
+    def owner(self, key: Payload) -> Node | None:
+        """Return the owner of `key` among the members that read, as this node sees them."""
+        return self._native.owner(key)
 
-        Raises `payload_too_large` and `busy`.
+    def publish(self, bytes: Payload, *, to: Members | None = None) -> Pending:
+        """Send a message to all other members, or to those in `to`.
+
+        Completes when they have it, or are gone. Raises `payload_too_large` and `busy`.
         """
+        if to is not None:
+            return Pending(self._cluster, self._native.publish_to(_names(to), bytes))
         return Pending(self._cluster, self._native.send(None, bytes))
 
     def send(self, node: Member | Node | str, bytes: Payload) -> Pending:
@@ -418,13 +426,13 @@ class Member:
         """
         return Pending(self._native, self._native.send(self.name, _named(node), bytes))
 
-    def group(self, name: str, *, shares_state: bool = False) -> Group:
+    def group(self, name: str, *, shares_state: bool = False, reads: bool = True) -> Group:
         """Join a group. With `shares_state`, exchange state with the other members that do.
 
-        Raises `invalid_config` for a name that is not accepted, and `conflict` if this node is in
-        the group.
+        With `reads=False`, the node only sends. Raises `invalid_config` for a name that is not
+        accepted, and `conflict` if this node is in the group.
         """
-        return Group(self._native, self.name, name, shares_state)
+        return Group(self._native, self.name, name, shares_state, reads)
 
     def claim(self, name: str, *, remember: float | None = None, timeout: float = 30.0) -> Claim:
         """Claim a name, which only the first caller in the cluster wins.
@@ -470,6 +478,13 @@ class Member:
         Raises `unknown_node` and `invalid_config`.
         """
         self._native.update_node_status(self.name, _named(node), status)
+
+    def forget(self, node: Member | Node | str) -> Node:
+        """Remove a DEAD or LEFT member from the tables of all members, and return it.
+
+        Raises `unknown_node`, and `invalid_config` for a member that is healthy.
+        """
+        return self._native.forget(self.name, _named(node))
 
     def leave(self) -> None:
         """Announce that this node leaves.

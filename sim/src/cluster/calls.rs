@@ -417,6 +417,14 @@ impl Cluster {
         self.command(node, |engine, now| engine.update_node_status(now, other, status))
     }
 
+    /// Makes `node` remove a DEAD or LEFT member from the tables of all members.
+    ///
+    /// # Errors
+    /// `unknown_node`, `invalid_config` for a member that is healthy, `closed`.
+    pub fn forget(&mut self, node: &str, other: &str) -> Result<Arc<Node>> {
+        self.command(node, |engine, now| engine.forget(now, other)).map(Arc::new)
+    }
+
     /// Changes a setting of `node` that can be changed at run time.
     ///
     /// # Errors

@@ -60,9 +60,25 @@ impl Cluster {
     /// `invalid_config` for a name that is not accepted, `conflict` if the node is in the group,
     /// `unknown_node`, `closed`.
     pub fn join_group(&mut self, node: &str, name: &str, shares_state: bool) -> Result<Group> {
+        self.join_with(node, name, |engine, now| engine.join_group(now, name, shares_state))
+    }
+
+    /// Makes `node` join a group only to send.
+    ///
+    /// # Errors
+    /// Those of [`join_group`](Self::join_group).
+    pub fn join_group_for_sending(&mut self, node: &str, name: &str) -> Result<Group> {
+        self.join_with(node, name, |engine, now| engine.join_group_for_sending(now, name))
+    }
+
+    fn join_with(
+        &mut self,
+        node: &str,
+        name: &str,
+        join: impl FnOnce(&mut Engine, Time) -> Result<u64>,
+    ) -> Result<Group> {
         let number = self.runs(node)?;
-        let joined =
-            self.world.command(number, |engine, now| engine.join_group(now, name, shares_state));
+        let joined = self.world.command(number, join);
         let id = joined.ok_or_else(|| self.not_running(node))??;
         self.memberships.0.push(Membership {
             node: number,
@@ -144,6 +160,26 @@ impl Cluster {
             self.tickets.need_receiver(ticket);
         }
         Ok(ticket)
+    }
+
+    /// Sends a message to the members of the group that have these names.
+    ///
+    /// # Errors
+    /// `payload_too_large`, `busy`, `closed`.
+    pub fn publish_to(&mut self, group: Group, names: &[&str], bytes: &[u8]) -> Result<Ticket> {
+        self.ask_in_group(group, |engine, now, id, ticket| {
+            engine.send_to_part_of_group(now, (id, names), &[bytes.into()], Some((ticket, None)))
+        })
+    }
+
+    /// Returns the owner of a key among the members of the group that read, as the node sees them.
+    ///
+    /// # Errors
+    /// `closed`.
+    pub fn group_owner(&self, group: Group, key: &[u8]) -> Result<Option<Arc<Node>>> {
+        let (node, id) = self.membership(group)?;
+        let engine = self.world.engine(self.runs(&node)?).ok_or_else(|| self.not_running(&node))?;
+        Ok(engine.group_owner(id, key))
     }
 
     /// Asks all other members of the group, or one. [`answers`](Self::answers) returns what they
