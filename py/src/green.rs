@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use pyo3::intern;
 use pyo3::prelude::*;
+use pyo3::sync::PyOnceLock;
 use pyo3::types::{PyCFunction, PyList};
 
 use crate::wake::Bell;
@@ -20,7 +21,11 @@ impl<'py> GreenSelect<'py> {
     /// Returns `None` if `select.select` was not replaced. Threads are then real and can wait in
     /// native code.
     pub(crate) fn find(py: Python<'py>) -> PyResult<Option<Self>> {
-        let select = py.import(intern!(py, "select"))?.getattr(intern!(py, "select"))?;
+        // The module is imported only once. While another thread imports eventlet, `sys.modules` has
+        // an unfinished replacement for it.
+        static MODULE: PyOnceLock<Py<PyModule>> = PyOnceLock::new();
+        let module = MODULE.get_or_try_init(py, || py.import("select").map(Bound::unbind))?;
+        let select = module.bind(py).getattr(intern!(py, "select"))?;
         let is_replaced = !select.is_instance_of::<PyCFunction>();
         Ok(is_replaced.then_some(Self(select)))
     }

@@ -111,3 +111,16 @@ def test_greenlets_without_their_select_are_refused() -> None:
         """
     )
     assert "monkey.patch_all()" in done.stdout, done.stderr
+
+
+def test_a_wait_ignores_the_module_that_eventlet_lists_during_its_import() -> None:
+    program = """
+        import sys, types
+        from seafoam import blocking
+
+        with blocking.Cluster(listen_port=0, multicast_enabled=False) as cluster:
+            sys.modules["select"] = types.SimpleNamespace(select=lambda *_: 1 / 0)
+            print(cluster.events(kinds="message").next(0.01))
+    """
+    done = python(program)
+    assert done.stdout == "None\n", done.stderr
