@@ -12,7 +12,17 @@ from typing import Any
 import pytest
 import seafoam
 from seafoam import _shared, blocking
-from support import SECONDS, joined_blocking, needs_unix, next_of, own, python, run, until
+from support import (
+    SECONDS,
+    free_port,
+    joined_blocking,
+    needs_unix,
+    next_of,
+    own,
+    python,
+    run,
+    until,
+)
 
 
 @pytest.fixture
@@ -70,6 +80,31 @@ def test_a_closed_cluster_is_replaced(config: dict[str, Any]) -> None:
         assert second is not first
         assert second.local_node().name == "first"
     assert seafoam.shared(**config).local_node().name != "first"
+
+
+def test_a_node_finds_the_process_on_a_lower_port(
+    config: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    port = free_port()
+    monkeypatch.setattr(_shared, "_PORTS", range(port, port + 8))
+    with blocking.Cluster(**{**config, "listen_port": port}):  # it answers no announcement
+        cluster = seafoam.shared(cluster_name=config["cluster_name"], multicast_port=free_port())
+        cluster.ready(2, timeout=SECONDS)
+        assert port < cluster.local_node().port < port + 8
+
+
+@pytest.mark.parametrize(
+    ("given", "is_fixed"),
+    [
+        ({"advertise_address": "10.0.0.1"}, False),
+        ({"advertise_address": "10.0.0.1:80"}, True),
+        ({"advertise_address": "[fd00::1]:80"}, True),
+        ({"lighthouses": "127.0.0.1:10000"}, True),
+        ({"listen_port": 9999}, True),
+    ],
+)
+def test_some_settings_keep_the_port_fixed(given: dict[str, Any], is_fixed: bool) -> None:
+    assert _shared._has_fixed_port(given, _shared._resolve(given)) == is_fixed
 
 
 @needs_unix

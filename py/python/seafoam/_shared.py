@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import atexit
 import os
+import re
 import sys
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
 from seafoam import _native
@@ -21,8 +22,10 @@ if TYPE_CHECKING:
 
     from seafoam._options import Options
 
-_PORTS = "9999-10030"
+_PORTS = range(9999, 10031)
 """Default of `listen_port`, because servers run several processes with the same settings."""
+
+_CONTACT_SECONDS = 1.0
 
 _OBJECTS = ("logger", "on_callback_error")
 """The arguments of a cluster that are not configuration keys."""
@@ -32,12 +35,28 @@ class _Running:
     """A started cluster, and the values of its keys at the start."""
 
     def __init__(self, config: dict[str, Any]) -> None:
-        if "listen_port" not in config and not os.environ.get("SEAFOAM_LISTEN_PORT"):
-            config = {**config, "listen_port": _PORTS}
-        self._config = config
+        has_range = not _has_fixed_port(config, _resolve(config))
+        if has_range:
+            config = {**config, "listen_port": f"{_PORTS[0]}-{_PORTS[-1]}"}
         self.cluster = Cluster(**config)
         self._values = _resolve(config)
+        self._config = config
+        self.before_leave: list[Callable[[], None]] = []
         self.cluster.start()
+        self._contacting = self._contact_neighbours() if has_range else None
+
+    def _contact_neighbours(self) -> _native.Pending | None:
+        """Begin to contact the processes that took the lower ports, if multicast is the only way.
+
+        Only three members answer an announcement, after up to half a second. If these are short
+        commands that end meanwhile, the node finds nobody in time.
+        """
+        values, node = self._values, self.cluster.local_node()
+        if values["multicast_enabled"] != "true" or values["initial_hosts"]:
+            return None
+        host = node.address.rpartition(":")[0]
+        addresses = [f"{host}:{port}" for port in _PORTS if port < node.port]
+        return self.cluster._join(addresses, _CONTACT_SECONDS) if addresses else None
 
     def check(self, config: dict[str, Any]) -> None:
         """Raise `invalid_config` unless the cluster has started with these settings."""
@@ -69,6 +88,17 @@ class _Running:
         return f"{key} = {running!r}, not {wanted or value!r}"
 
 
+def _has_fixed_port(config: dict[str, Any], values: dict[str, str]) -> bool:
+    """Return whether the port is given, or other settings can depend on the default one."""
+    return bool(
+        "listen_port" in config
+        or os.environ.get("SEAFOAM_LISTEN_PORT")
+        or re.search(r"(^[^:]*|\]):\d+$", values["advertise_address"])
+        or values["is_lighthouse"] == "true"
+        or values["lighthouses"]
+    )
+
+
 def _resolve(config: dict[str, Any]) -> dict[str, str]:
     return _native.resolve({key: value for key, value in config.items() if key not in _OBJECTS})
 
@@ -88,9 +118,10 @@ def shared(**config: Unpack[Options]) -> Cluster:
     calls for threads, and `shared().asyncio` those for asyncio. The call needs no event loop, and
     does not wait for other members: `ready()` does.
 
-    The keyword arguments are the configuration keys; `listen_port` is 9999-10030 by default. Later
-    calls can repeat settings or leave them out. A forked child gets a new cluster, with the
-    settings of its parent unless it gives others.
+    The keyword arguments are the configuration keys. `listen_port` is 9999-10030 by default,
+    except with lighthouses or a port in `advertise_address`. Later calls can repeat settings or
+    leave them out. A forked child gets a new cluster, with the settings of its parent unless it
+    gives others.
 
     The node leaves when the interpreter ends. `close` ends the cluster for the whole process. The
     next call starts a new one, with the earlier settings if it gives none.
@@ -115,11 +146,19 @@ def shared(**config: Unpack[Options]) -> Cluster:
         return _running.cluster
 
 
+def before_leave(call: Callable[[], None]) -> None:
+    """Call a function before `leave` ends the cluster that runs now."""
+    if _running is not None:
+        _running.before_leave.append(call)
+
+
 def leave() -> None:
     """Leave and close the shared cluster, if it runs."""
     running = _running
     if running is not None and not running.cluster.is_closed():
         try:
+            for call in running.before_leave:
+                call()
             running.cluster.leave()
         except SeafoamError as error:
             records.debug("leaving before close: %s", error)
