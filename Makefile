@@ -18,7 +18,7 @@ DEMO_READY := $(if $(wildcard $(VENV)/.ready),,$(DEMO)/.ready)
 PYTHON_READY := $(VENV)/.ready
 NODE_READY := $(if $(wildcard node/package.json),node/node_modules/.ready)
 
-.PHONY: help setup system build test nightly model fuzz demo from-source lab soak gate bench bench-bindings bench-peers sim seeds traces lint deny compat fmt header bless key packages wheels install uninstall clean
+.PHONY: help setup system build test nightly model fuzz demo from-source lab soak gate bench bench-bindings bench-frameworks bench-peers sim seeds traces lint deny compat fmt header bless key packages wheels install uninstall clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -112,6 +112,10 @@ bench: setup ## Measure: a hundred nodes on loopback, events into each language 
 bench-bindings: setup ## Measure how events reach each language, and write table and chart into docs/measurements.md (5 minutes)
 	@npm --prefix node run --silent build
 	@$(PYTHON) tools/bench_bindings.py
+
+bench-frameworks: setup ## Measure Channels and python-socketio on seafoam beside Redis (docs/frameworks.md; needs redis-server; a minute)
+	@$(RUN) --only 'builds/python module'
+	@$(VENV)/bin/python py/bench/frameworks.py $(ARGS)
 
 bench-peers: setup ## Measure seafoam beside its peers, in turns (docs/benchmarks.md; root; hours; QUICK=1 PEERS= NODES= RUNS= ...)
 	@$(PYTHON) tools/bench_peers.py $(if $(PEERS),--peers $(PEERS)) $(if $(NODES),--nodes $(NODES)) $(if $(RUNS),--runs $(RUNS)) \

@@ -56,7 +56,8 @@ def run(suite: Suite) -> int:
         command = [
             *(sys.executable, "-m", "pytest", "-q", "-c", os.devnull, f"--rootdir={root}"),
             *("-p", "no:cacheprovider", "-p", __name__, "-p", suite.plugin),
-            *("-o", "asyncio_mode=auto", "--timeout=60", f"--junitxml={report}"),
+            *("-o", "asyncio_mode=auto", "-o", "asyncio_default_fixture_loop_scope=function"),
+            *("--timeout=60", f"--junitxml={report}"),
             *suite.arguments,
             *suite.paths,
         ]

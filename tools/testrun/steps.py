@@ -84,6 +84,7 @@ _LINT = (
     _python("tools", "tools"),
     _python("python package", "py/python"),
     _python("python tests", "py/tests"),
+    _python("python frameworks", "py/frameworks"),
     _python("python bench", "py/bench"),
     _python("python examples", "examples/python"),
     _python("mixed example", "examples/mixed"),
@@ -299,6 +300,13 @@ _BOUND = (
         timeout_s=_BUSY_S,
     ),
     Step(
+        "python frameworks",
+        "bindings",
+        ("pytest", "-n", "3", "--dist", "loadfile", "py/frameworks"),
+        reads=pytest,
+        timeout_s=_BUSY_S,
+    ),
+    Step(
         "node",
         "bindings",
         ("npm", "--prefix", "node", "test"),
@@ -324,7 +332,7 @@ _BOUND = (
 
 # Half of this room's time is waiting: for timers, for silence, for a process that ends. The hosts'
 # tests wait most, and run beside what compiles and what valgrind slows down.
-_HOSTS = ("python", "node", "go")
+_HOSTS = ("python", "python frameworks", "node", "go")
 _BINDINGS = tuple(
     replace(step, lane="hosts" if step.name in _HOSTS else "c and c++") for step in _BOUND
 )

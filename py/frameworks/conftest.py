@@ -1,0 +1,25 @@
+"""Fixtures that keep the clusters of different tests apart."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+
+import pytest
+from seafoam import _shared, blocking
+from support import own
+
+
+@pytest.fixture(scope="module")
+def seed() -> Iterator[blocking.Cluster]:
+    """Start a node, which the shared clusters of this process and of its children join."""
+    with pytest.MonkeyPatch.context() as patch:
+        for name in [name for name in os.environ if name.startswith("SEAFOAM_")]:
+            patch.delenv(name)
+        with blocking.Cluster(**own(name="seed")) as cluster:
+            patch.setenv("SEAFOAM_CLUSTER_NAME", cluster.get("cluster_name"))
+            patch.setenv("SEAFOAM_INITIAL_HOSTS", cluster.local_node().address)
+            patch.setenv("SEAFOAM_LISTEN_PORT", "0")
+            patch.setenv("SEAFOAM_MULTICAST_ENABLED", "false")
+            yield cluster
+            _shared.leave()

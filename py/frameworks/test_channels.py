@@ -1,0 +1,295 @@
+"""The channel layer between processes. Each test runs in a new event loop."""
+
+from __future__ import annotations
+
+import asyncio
+import multiprocessing
+import pickle
+import signal
+from collections.abc import AsyncIterator, Iterator
+from typing import Any
+
+import msgpack
+import pytest
+import seafoam
+from channels.exceptions import ChannelFull, MessageTooLarge
+from processes import Peer, peer
+from seafoam import _channel_groups, _channel_router, _mailbox, blocking
+from seafoam.channels import ChannelLayer, lifespan
+from support import SECONDS, python, until, until_true
+
+LAST = {"type": "last"}
+
+
+@pytest.fixture
+async def layer(seed: blocking.Cluster, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Any]:
+    # On a busy machine, a healthy process can answer later than a call usually waits.
+    monkeypatch.setattr(_channel_router, "PATIENCE_SECONDS", SECONDS)
+    layer = ChannelLayer(capacity=3)
+    await layer.start()
+    yield layer
+    await layer.flush()
+
+
+@pytest.fixture(scope="module")
+def other(seed: blocking.Cluster) -> Iterator[Peer]:
+    with peer() as process:
+        process.call("start")
+        yield process
+        process.end()
+
+
+async def received(layer: ChannelLayer, channel: str) -> dict[str, Any]:
+    return await asyncio.wait_for(layer.receive(channel), SECONDS)
+
+
+async def in_room(layer: ChannelLayer) -> str:
+    channel = await layer.new_channel()
+    await layer.group_add("room", channel)
+    return channel
+
+
+async def test_messages_keep_their_types(layer: ChannelLayer, other: Peer) -> None:
+    message = {"b": b"\xff", "t": "é", "n": [-(2**63), 0.5, None, True], "big": "x" * 2**20}
+    channel = await layer.new_channel()
+    await layer.send(channel, message)
+    assert await received(layer, channel) == message
+    del message["b"]
+    remote = other.call("new_channel")
+    await layer.send(remote, message)
+    assert other.call("receive", remote) == message
+
+
+async def test_a_channel_of_another_process_has_a_capacity(
+    layer: ChannelLayer, other: Peer
+) -> None:
+    channel = other.call("new_channel")
+    for number in range(3):
+        await layer.send(channel, {"number": number})
+    with pytest.raises(ChannelFull):
+        await layer.send(channel, LAST)
+    assert [other.call("receive", channel)["number"] for _ in range(3)] == [0, 1, 2]
+    await layer.send(channel, LAST)
+    assert other.call("receive", channel) == LAST
+
+
+async def test_a_message_expires_in_another_process(layer: ChannelLayer, other: Peer) -> None:
+    channel = other.call("new_channel")
+    await ChannelLayer(expiry=1e-9).send(channel, {"type": "expired"})
+    await layer.send(channel, LAST)
+    assert other.call("receive", channel) == LAST
+
+
+async def test_any_process_changes_a_membership(layer: ChannelLayer, other: Peer) -> None:
+    channel = other.call("new_channel")
+    await layer.group_add("room", channel)
+    await ChannelLayer(group_expiry=1e-9).group_add("brief", channel)
+    await layer.group_send("room", {"type": "first"})
+    await layer.group_send("brief", {"type": "expired"})
+    await layer.group_discard("room", channel)
+    await layer.group_send("room", {"type": "discarded"})
+    await layer.send(channel, LAST)
+    assert [other.call("receive", channel)["type"] for _ in range(2)] == ["first", "last"]
+
+
+async def test_flush_empties_all_processes(layer: ChannelLayer, other: Peer) -> None:
+    channel = other.call("new_channel")
+    other.call("group_add", "room", channel)
+    await layer.send(channel, {"type": "flushed"})
+    await layer.flush()
+    await layer.group_send("room", {"type": "to no member"})
+    await layer.send(channel, LAST)
+    assert other.call("receive", channel) == LAST
+
+
+async def test_a_reader_gets_a_burst_beyond_its_capacity(
+    layer: ChannelLayer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(_mailbox, "IDLE_SECONDS", SECONDS)
+    monkeypatch.setattr(_mailbox, "BURST", 200)
+    reading, idle = await in_room(layer), await in_room(layer)
+    await layer.send(reading, LAST)
+    await received(layer, reading)
+    for number in range(300):
+        await layer.group_send("room", {"number": number})
+    for channel, count in ((reading, 200), (idle, 3)):
+        assert [(await received(layer, channel))["number"] for _ in range(count)] == [*range(count)]
+        await layer.send(channel, LAST)
+        assert await received(layer, channel) == LAST
+
+
+async def test_the_first_message_of_a_new_process_arrives(layer: ChannelLayer) -> None:
+    channel = await in_room(layer)
+    with peer() as command:
+        command.call("group_send", "room", LAST)
+        command.end()
+    assert await received(layer, channel) == LAST
+
+
+async def test_a_job_outlives_its_sender_until_a_worker_starts(layer: ChannelLayer) -> None:
+    with peer() as command:
+        command.call("send", "jobs", LAST)
+        command.end()
+    with peer() as worker:
+        assert worker.call("receive", "jobs") == LAST
+        worker.end()
+
+
+async def test_a_normal_channel_gets_a_group_message_once(layer: ChannelLayer, other: Peer) -> None:
+    await layer.group_add("room", "archive")
+    await layer.group_send("room", {"type": "from here"})
+    assert other.call("receive", "archive") == {"type": "from here"}
+    with peer() as newcomer:
+        newcomer.call("send", await layer.new_channel(), LAST)  # the answer follows the greeting
+        newcomer.call("group_send", "room", {"type": "from the newcomer"})
+        newcomer.end()
+    assert other.call("receive", "archive") == {"type": "from the newcomer"}
+    await layer.send("archive", LAST)
+    assert other.call("receive", "archive") == LAST
+
+
+async def test_calls_do_not_wait_for_a_stopped_process(
+    layer: ChannelLayer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.undo()
+    channel = await in_room(layer)
+    with peer() as stopped:
+        remote = stopped.call("new_channel")
+        await layer.send(remote, LAST)
+        members = len(seafoam.shared().healthy_nodes())
+        stopped.process.send_signal(signal.SIGSTOP)
+        for number in range(500):
+            await layer.send(remote, {"number": number})
+            await layer.group_send("room", {"number": number})
+            assert await received(layer, channel) == {"number": number}
+        assert len(seafoam.shared().healthy_nodes()) == members, "the calls waited for its death"
+        stopped.process.send_signal(signal.SIGCONT)
+        assert stopped.call("receive", remote) == LAST
+        stopped.process.kill()
+        await layer.send(remote, LAST)
+        await until_true(lambda: len(seafoam.shared().healthy_nodes()) < members)
+        await layer.send(remote, LAST)
+
+
+async def test_a_bad_message_costs_one_message(layer: ChannelLayer, seed: blocking.Cluster) -> None:
+    channel = await in_room(layer)
+    pickled = pickle.dumps({"type": "pickled"})
+    frames = [["group", "room", body, 60.0] for body in (pickled, b"\xc1", msgpack.packb("text"))]
+    frames += [["group", 1], ["newer kind"], ["member", ["room"]]]
+    bad = [b"", b"\xc1", pickled, *map(msgpack.packb, frames)]
+    before = seafoam.shared().stats()["group_failures"]
+    reader = asyncio.create_task(received(layer, channel))
+    await asyncio.sleep(0.0)
+    async with seed.asyncio.group("channels") as group:
+        await group.ready(2, SECONDS)
+        for frame in bad:
+            await group.publish(frame)
+        await until_true(lambda: seafoam.shared().stats()["group_failures"] == before + len(bad))
+        await group.publish(msgpack.packb(["group", "room", msgpack.packb(LAST), 60.0, "newer"]))
+        assert await reader == LAST
+
+
+async def test_a_cancelled_receive_loses_no_message(layer: ChannelLayer) -> None:
+    channel = await layer.new_channel()
+    first, second = (asyncio.create_task(layer.receive(channel)) for _ in range(2))
+    await asyncio.sleep(0)
+    sending = asyncio.create_task(layer.send(channel, LAST))
+    await asyncio.sleep(0)
+    first.cancel()
+    await sending
+    assert await asyncio.wait_for(second, SECONDS) == LAST
+
+
+@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+async def test_a_forked_child_sends_with_the_layer_of_its_parent(layer: ChannelLayer) -> None:
+    channel = await in_room(layer)
+    child = multiprocessing.get_context("fork").Process(
+        target=lambda: asyncio.run(layer.group_send("room", LAST))
+    )
+    child.start()
+    assert await received(layer, channel) == LAST
+    assert until(lambda: child.exitcode == 0)
+
+
+async def test_wrong_messages_are_refused(layer: Any) -> None:  # noqa: ANN401
+    with pytest.raises(TypeError, match="a message is a dict, not str"):
+        await layer.send("jobs", "text")
+    with pytest.raises(TypeError):
+        await layer.group_send("room", {"value": object()})
+    with pytest.raises(MessageTooLarge):
+        await layer.group_send("room", {"value": bytes(16 << 20)})
+
+
+async def test_tables_have_limits(layer: ChannelLayer, monkeypatch: pytest.MonkeyPatch) -> None:
+    channel = await in_room(layer)
+    await layer.send(channel, LAST)
+    monkeypatch.setattr(_channel_groups, "MAX_MEMBERSHIPS", 1)
+    monkeypatch.setattr(_channel_router, "MAX_CHANNELS", 1)
+    monkeypatch.setattr(_mailbox, "MAX_BYTES", 1)
+    with pytest.raises(seafoam.SeafoamError, match="1 group memberships"):
+        await in_room(layer)
+    for full in (channel, await layer.new_channel()):
+        with pytest.raises(ChannelFull):
+            await layer.send(full, LAST)
+
+
+async def test_ended_channels_and_memberships_are_removed(
+    layer: ChannelLayer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    brief = ChannelLayer(expiry=1e-9, group_expiry=1e-9)
+    channel = await in_room(brief)
+    await brief.send(channel, LAST)
+    router = await brief._ready()
+    assert channel in router._boxes
+    monkeypatch.setattr(router, "_sweep_at", 0.0)
+    await until_true(lambda: channel not in router._boxes and not router._own.changes())
+
+
+async def test_close_ends_readers_and_the_next_call_joins_again(layer: ChannelLayer) -> None:
+    reader = asyncio.create_task(layer.receive(await layer.new_channel()))
+    await asyncio.sleep(0)
+    await layer.close()
+    with pytest.raises(seafoam.SeafoamError, match="closed"):
+        await asyncio.wait_for(reader, SECONDS)
+    channel = await layer.new_channel()
+    await layer.send(channel, LAST)
+    assert await received(layer, channel) == LAST
+
+
+@pytest.mark.parametrize(
+    ("settings", "message"),
+    [
+        ({"hosts": ["redis://"]}, "hosts"),
+        ({"capacity": 0}, "capacity = 0 is refused"),
+        ({"expiry": "60"}, "expiry = '60' is refused"),
+        ({"channel_capacity": {"a*": 1.5}}, r"channel_capacity\['a\*'\] = 1.5 is refused"),
+    ],
+)
+def test_wrong_settings_are_refused(settings: dict[str, Any], message: str) -> None:
+    with pytest.raises(ValueError, match=message):
+        ChannelLayer(**settings)
+
+
+async def test_the_server_learns_why_the_start_failed(
+    layer: ChannelLayer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    class Layers(dict[str, ChannelLayer]):
+        configs = ("default",)
+
+    layers = Layers(default=ChannelLayer(cluster_name="another"))
+    monkeypatch.setattr("seafoam.channels.channel_layers", layers)
+    incoming, outgoing = asyncio.Queue[Any](), asyncio.Queue[Any]()
+    incoming.put_nowait({"type": "lifespan.startup"})
+    await lifespan({"type": "lifespan"}, incoming.get, outgoing.put)
+    answer = outgoing.get_nowait()
+    assert answer["type"] == "lifespan.startup.failed"
+    assert "cluster_name" in answer["message"]
+
+
+def test_the_package_imports_no_framework() -> None:
+    program = """
+        import sys, seafoam
+        [getattr(seafoam, name) for name in seafoam.__all__]
+        print(sorted({"channels", "django", "msgpack", "socketio"} & set(sys.modules)))
+    """
+    assert python(program).stdout == "[]\n"

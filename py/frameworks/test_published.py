@@ -1,0 +1,52 @@
+"""The tests of the frameworks pass with the integrations.
+
+The source package of Channels itself contains no tests. Those of channels_redis cover the layer
+specification.
+"""
+
+from __future__ import annotations
+
+import pytest
+from published import Suite, run
+
+_CORE = "tests/test_core.py::"
+_PUBSUB = "tests/test_pubsub.py::"
+_PRIVATE = "uses attributes of the Redis layer that are not in the specification"
+
+CHANNELS_REDIS = Suite(
+    "channels_redis",
+    ("tests/test_core.py", "tests/test_pubsub.py"),
+    "adapt_channels_redis",
+    left_out={
+        f"{_CORE}test_random_reset__client_prefix": _PRIVATE,
+        f"{_CORE}test_receive_buffer_respects_capacity": _PRIVATE,
+        f"{_CORE}test_default_group_key_format": "checks the names of keys in Redis",
+        f"{_CORE}test_custom_group_key_format": "checks the names of keys in Redis",
+        f"{_CORE}test_message_expiry__group_send__one_channel_expires_message": (
+            "expects a message after its expiry, and is marked as failing with Redis too"
+        ),
+        f"{_PUBSUB}test_loop_instance_channel_layer_reference": _PRIVATE,
+        f"{_PUBSUB}test_multi_event_loop_garbage_collection": _PRIVATE,
+        f"{_PUBSUB}test_serialize": _PRIVATE,
+        f"{_PUBSUB}test_deserialize": _PRIVATE,
+        f"{_PUBSUB}test_auto_reconnect": "closes connections to Redis",
+        f"{_PUBSUB}test_receive_on_non_owned_general_channel": (
+            "sends a string, but the specification only allows a dict"
+        ),
+    },
+    # The tests of expiry sleep for several seconds each. One that fails with Redis must pass.
+    arguments=("-n", "3", "--dist", "worksteal", "--runxfail"),
+)
+
+SOCKETIO = Suite(
+    "python-socketio",
+    ("tests/async/test_pubsub_manager.py", "tests/common/test_pubsub_manager.py"),
+    "adapt_socketio",
+)
+
+
+@pytest.mark.parametrize(
+    ("suite", "count"), [(CHANNELS_REDIS, 34), (SOCKETIO, 100)], ids=["channels_redis", "socketio"]
+)
+def test_suite(suite: Suite, count: int) -> None:
+    assert run(suite) == count

@@ -1,0 +1,125 @@
+"""The client managers for python-socketio, below a real server but without sockets to clients."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import pickle
+from typing import Any
+from uuid import uuid4
+
+import pytest
+import seafoam
+import socketio
+from seafoam import blocking
+from seafoam.socketio import AsyncManager, Manager
+from support import SECONDS, python, until_true
+
+
+class Client:
+    """The only client of a new server."""
+
+    def __init__(self, channel: str) -> None:
+        self.server = socketio.AsyncServer(async_mode="asgi", client_manager=AsyncManager(channel))
+        self.server.eio.send_packet = self._deliver
+        self._packets = asyncio.Queue[Any]()
+        self.sid = ""
+
+    async def connect(self) -> Client:
+        self.server.manager.initialize()
+        self.sid = await self.server.manager.connect(uuid4().hex, "/")
+        return self
+
+    async def _deliver(self, eio_sid: str, packet: Any) -> None:  # noqa: ANN401
+        self._packets.put_nowait(packet.data)
+
+    async def next(self) -> Any:  # noqa: ANN401
+        return await asyncio.wait_for(self._packets.get(), SECONDS)
+
+
+@pytest.fixture
+def channel(seed: blocking.Cluster) -> str:
+    return uuid4().hex[:8]
+
+
+async def test_servers_and_emitters_of_one_process_reach_each_other(channel: str) -> None:
+    first, second = await Client(channel).connect(), await Client(channel).connect()
+    await first.server.emit("line", "server")
+    await asyncio.to_thread(Manager(channel, write_only=True).emit, "line", "emitter")
+    for client in (first, second):
+        assert [await client.next(), await client.next()] == [
+            '2["line","server"]',
+            '2["line","emitter"]',
+        ]
+
+
+async def test_a_server_can_follow_an_emitter(channel: str) -> None:
+    emitter = AsyncManager(channel, write_only=True)
+    await emitter.emit("line", "too early")
+    client = await Client(channel).connect()
+    await emitter.emit("line", "here")
+    assert await client.next() == '2["line","here"]'
+    await emit_elsewhere(channel, "'there'")
+    assert await client.next() == '2["line","there"]'
+
+
+async def emit_elsewhere(channel: str, data: str) -> None:
+    program = f"""
+        from seafoam.socketio import Manager
+        Manager({channel!r}, write_only=True).emit("line", {data})
+    """
+    done = await asyncio.to_thread(python, program)
+    assert (done.returncode, done.stderr) == (0, "")
+
+
+async def test_the_only_event_of_a_short_command_arrives(channel: str) -> None:
+    client = await Client(channel).connect()
+    await emit_elsewhere(channel, r"b'\xff'")
+    assert "_placeholder" in await client.next()
+    assert await client.next() == b"\xff"
+
+
+async def test_a_callback_returns_to_its_server(channel: str) -> None:
+    first, second = await Client(channel).connect(), await Client(channel).connect()
+    answer = asyncio.get_running_loop().create_future()
+    await first.server.emit("ask", to=second.sid, callback=answer.set_result)
+    assert await second.next() == '21["ask"]'
+    await second.server.manager.trigger_callback(second.sid, 1, ["yes"])
+    assert await asyncio.wait_for(answer, SECONDS) == "yes"
+
+
+async def test_a_bad_message_costs_one_message(channel: str, seed: blocking.Cluster) -> None:
+    client = await Client(channel).connect()
+    good = {"method": "emit", "event": "line", "data": ["good"], "namespace": "/"}
+    bad = [pickle.dumps({**good, "data": ["pickled"]}), b"{", b"5", b"[" * 100_000]
+    before = seafoam.shared().stats()["group_failures"]
+    async with seed.asyncio.group(channel) as group:
+        await group.ready(2, SECONDS)
+        for frame in [*bad, b'{"method": "emit"}', json.dumps(good).encode()]:
+            await group.publish(frame)
+        assert await client.next() == '2["line","good"]'
+    await until_true(lambda: seafoam.shared().stats()["group_failures"] == before + len(bad))
+
+
+async def test_a_server_that_does_not_keep_up_misses_messages(
+    channel: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setattr("seafoam.socketio.BURST", 2)
+    client, emitter = await Client(channel).connect(), Manager(channel, write_only=True)
+    for number in range(5):
+        emitter.emit("line", number)  # this blocks the server's event loop
+    assert [await client.next(), await client.next()] == ['2["line",0]', '2["line",1]']
+    emitter.emit("line", 5)
+    assert await client.next() == '2["line",5]'
+    assert caplog.text.count("does not keep up") == 1
+
+
+def test_greenlets_need_monkey_patching() -> None:
+    server = socketio.Server(async_mode="gevent", client_manager=Manager())
+    with pytest.raises(RuntimeError, match="monkey patching with async_mode='gevent'"):
+        server.manager.initialize()
+
+
+def test_wrong_settings_are_refused() -> None:
+    with pytest.raises(ValueError, match="url"):
+        AsyncManager(url="redis://")

@@ -1,0 +1,333 @@
+"""Routes the messages of channel layers between processes.
+
+A process-specific channel, which has a `!` in its name, belongs to the process that created it.
+That process also stores its group memberships, so a group message goes to every process once.
+
+A normal channel belongs to no process. Its readers announce themselves, and a sender picks one.
+Without a reader, the message waits in the sender. All processes store its group memberships.
+
+A frame is a MessagePack array that begins with its kind. Later versions can append fields.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import time
+from time import monotonic
+from typing import TYPE_CHECKING
+
+from msgpack import packb, unpackb
+
+from seafoam._channel_groups import Change, Memberships
+from seafoam._errors import SeafoamError, SeafoamTimeoutError
+from seafoam._link import PATIENCE_SECONDS, Link
+from seafoam._log import records
+from seafoam._loop import arrival_within
+from seafoam._mailbox import Mailbox, Waiter, wake
+from seafoam._words import ErrorCode
+
+if TYPE_CHECKING:
+    from seafoam._native import Pending
+    from seafoam.blocking import Cluster
+
+MAX_CHANNELS = 1_000_000
+"""Number of channels with messages or readers in one process at which new channels are full."""
+
+_TOKEN_LENGTH = 16
+_FULL = b"full"
+_REQUEST_SECONDS = 60.0
+_FLUSH_SECONDS = 5.0
+_SWEEP_SECONDS = 10.0
+_REMEMBER_SECONDS = 60.0
+
+
+def _token(node: str) -> str:
+    """Return the part of a channel name that identifies a process."""
+    return hashlib.blake2s(node.encode(), digest_size=_TOKEN_LENGTH // 2).hexdigest()
+
+
+def token_in(channel: str) -> str:
+    """Return the token of the process that a process-specific channel belongs to."""
+    return channel.partition("!")[0][-_TOKEN_LENGTH:]
+
+
+class Router(Link):
+    """The channels and groups of this process."""
+
+    def __init__(self, cluster: Cluster, name: str, reads: bool) -> None:
+        super().__init__(cluster, name, reads)
+        self.token = _token(self.node)
+        self._boxes: dict[str, Mailbox] = {}
+        self._own = Memberships(0.0)
+        self._common = Memberships(_REMEMBER_SECONDS)
+        self._reading: set[str] = set()
+        """The normal channels that this process reads."""
+        self._readers: dict[str, set[str]] = {}
+        """The normal channels that each other process reads."""
+        self._nodes: dict[str, str] = {}
+        """The names of the other processes by their tokens."""
+        self._late: dict[str, Pending] = {}
+        """An unanswered request for each process that calls no longer wait for."""
+        self._turn = 0
+        self._sweep_at = monotonic() + _SWEEP_SECONDS
+
+    def mailbox(self, channel: str) -> Mailbox:
+        """Return the mailbox of a channel that the caller is about to read."""
+        with self._lock:
+            box = self._box(channel)
+            box.read_at = monotonic()
+            if "!" not in channel and channel not in self._reading:
+                self.group.post(packb(("reads", channel, True)))
+                self._reading.add(channel)
+            return box
+
+    async def send(self, channel: str, body: bytes, seconds: float, capacity: int) -> bool:
+        """Send a message to a channel. Return False if the channel is full."""
+        woken: list[Waiter] = []
+        with self._lock:
+            nodes = self._route(channel)
+            entry = (monotonic() + seconds, body)
+            is_stored = nodes is None and self._store(channel, entry, capacity, woken, burst=False)
+        if nodes is None:
+            wake(woken)
+            await asyncio.sleep(0)
+            return is_stored
+        frame = packb(("send", channel, body, seconds, capacity))
+        for node in nodes:
+            if await self._ask(node, frame) != _FULL:
+                return True
+        return not nodes  # the process of the channel is gone
+
+    async def group_send(self, group: str, body: bytes, seconds: float) -> None:
+        """Send a message to the channels of a group."""
+        woken: list[Waiter] = []
+        with self._lock:
+            now = monotonic()
+            self._deliver(group, (now + seconds, body), now, woken)
+            for channel, capacity in self._common.channels(group, now):
+                self._pass_on(channel, (now + seconds, body), capacity, woken)
+        if woken:
+            wake(woken)
+        await self.post(packb(("group", group, body, seconds)))
+
+    async def set_membership(self, group: str, channel: str, seconds: float, capacity: int) -> None:
+        """Add a channel to a group for some time, or remove it if the time is 0."""
+        with self._lock:
+            if "!" in channel:
+                change = Change(group, channel, 0.0, seconds, capacity)
+                nodes = self._route(channel)
+                if nodes is None:
+                    self._own.apply(change)
+                    return
+            else:
+                version = max(time.time(), self._common.version(group, channel) + 0.001)
+                change = Change(group, channel, version, seconds, capacity)
+                self._common.apply(change)
+                nodes = self.others()
+        frame = packb(("member", change))
+        await asyncio.gather(*(self._ask(node, frame) for node in nodes))
+
+    async def flush(self) -> None:
+        """Remove all messages and memberships in all processes."""
+        with self._lock:
+            self._clear()
+        answers = self.group.asyncio.ask(packb(("flush",)), _FLUSH_SECONDS)
+        failed = {answer.node.name async for answer in answers if answer.error}
+        if missing := sorted(failed.intersection(self.others())):
+            raise SeafoamTimeoutError(f"{', '.join(missing)} did not confirm the flush")
+
+    async def _ask(self, node: str, frame: bytes) -> bytes | None:
+        """Send a frame to a process. Return its answer, or None if it does not come at once.
+
+        After one late answer, calls do not wait for this process until that answer has arrived.
+        """
+        try:
+            if not self._is_late(node):
+                pending = self.group._native.request(node, frame, _REQUEST_SECONDS)
+                answer = await arrival_within(pending, PATIENCE_SECONDS)
+                if answer is None:
+                    self._late[node] = pending
+                return None if answer is None else bytes(answer[0])
+        except SeafoamError as error:
+            if error.code in (ErrorCode.UNKNOWN_NODE, ErrorCode.TIMEOUT, ErrorCode.NOT_AVAILABLE):
+                return None  # the process is gone, or has logged why it refused the frame
+            if error.code is not ErrorCode.BUSY:
+                raise
+        await self.post(frame, [node])
+        return None
+
+    def _is_late(self, node: str) -> bool:
+        with self._lock:
+            try:
+                if node not in self._late:
+                    return False
+                if self._late[node].take() is None:
+                    return True
+            except SeafoamError as error:
+                records.debug("group %s: %s did not answer: %s", self.group.name, node, error)
+            del self._late[node]
+            return False
+
+    # The remaining methods need the lock.
+
+    def _route(self, channel: str) -> list[str] | None:
+        """Return the processes to try for a channel in order, or None for this process."""
+        if "!" in channel:
+            token = token_in(channel)
+            if token == self.token:
+                return None
+            return [self._nodes[token]] if token in self._nodes else []
+        readers = [node for node, channels in self._readers.items() if channel in channels]
+        if channel in self._reading or not readers:
+            return None
+        self._turn += 1
+        first = self._turn % len(readers)
+        return sorted(readers[first:] + readers[:first], key=self._is_late)
+
+    def _box(self, channel: str) -> Mailbox:
+        box = self._boxes.get(channel)
+        if box is None:
+            box = self._boxes[channel] = Mailbox(self._lock)
+            box.is_closed = self._cluster.is_closed()
+        return box
+
+    def _store(
+        self,
+        channel: str,
+        entry: tuple[float, bytes],
+        capacity: int,
+        woken: list[Waiter],
+        burst: bool,
+    ) -> bool:
+        if len(self._boxes) >= MAX_CHANNELS and channel not in self._boxes:
+            return False
+        return self._box(channel).put(entry, capacity, woken, burst=burst)
+
+    def _deliver(
+        self, group: str, entry: tuple[float, bytes], now: float, woken: list[Waiter]
+    ) -> None:
+        """Store a group message in the process-specific channels of this process."""
+        full = 0
+        for channel, capacity in self._own.channels(group, now):
+            full += not self._store(channel, entry, capacity, woken, True)
+        if full:
+            records.info("%s full channels of the group %s missed a message", full, group)
+
+    def _pass_on(
+        self, channel: str, entry: tuple[float, bytes], capacity: int, woken: list[Waiter]
+    ) -> None:
+        """Store or forward a message whose sender does not wait for the outcome."""
+        nodes = self._route(channel)
+        if nodes:
+            self._forward(nodes[0], channel, entry, capacity)
+        elif nodes is None and not self._store(channel, entry, capacity, woken, True):
+            records.info("the full channel %s missed a message", channel)
+
+    def _forward(self, node: str, channel: str, entry: tuple[float, bytes], capacity: int) -> None:
+        seconds = entry[0] - monotonic()
+        if seconds > 0:
+            with self._dropping():
+                self.group.post(packb(("send", channel, entry[1], seconds, capacity)), to=[node])
+
+    def _release(self, channel: str, fallback: list[str] | None = None) -> None:
+        """Forward the waiting messages of a normal channel to its readers, or to `fallback`."""
+        box = self._boxes.get(channel)
+        nodes = self._route(channel) or fallback
+        if box is not None and nodes:
+            entries = box.take_all()
+            for number, entry in enumerate(entries):
+                # These messages were accepted once, so the receiver makes room for all of them.
+                self._forward(nodes[number % len(nodes)], channel, entry, MAX_CHANNELS)
+
+    def _stop_reading(self, channel: str) -> None:
+        self.group.post(packb(("reads", channel, False)))
+        self._reading.discard(channel)
+
+    def _clear(self) -> None:
+        for box in self._boxes.values():
+            box.take_all()
+        self._own.clear()
+        self._common.clear()
+
+    def _greeting(self) -> bytes:
+        return bytes(packb(("hello", list(self._reading), self._common.changes())))
+
+    def _receive(self, sender: str, frame: bytes, woken: list[Waiter], is_request: bool) -> bytes:
+        match unpackb(frame):
+            case ["group", str(group), bytes(body), float(seconds), *_]:
+                now = monotonic()
+                self._deliver(group, (now + seconds, body), now, woken)
+            case ["send", str(channel), bytes(body), float(seconds), int(capacity), *_]:
+                entry = (monotonic() + seconds, body)
+                if not is_request or self._route(channel) is not None:
+                    self._pass_on(channel, entry, capacity, woken)
+                elif not self._store(channel, entry, capacity, woken, False):
+                    return _FULL
+            case ["member", change, *_]:
+                self._apply(change)
+            case ["reads", str(channel), bool(reads), *_]:
+                self._set_reader(sender, channel, reads)
+            case ["hello", list(channels), list(changes), *_]:
+                for channel in channels:
+                    self._set_reader(sender, str(channel), True)
+                for change in changes:
+                    self._apply(change)
+            case ["flush", *_]:
+                self._clear()
+            case _:
+                raise ValueError(f"{frame[:40]!r} is not a frame of a channel layer")
+        return b""
+
+    def _apply(self, fields: object) -> None:
+        match fields:
+            case [str(group), str(channel), float(version), float(seconds), int(capacity), *_]:
+                table = self._own if "!" in channel else self._common
+                table.apply(Change(group, channel, version, seconds, capacity))
+            case _:
+                raise ValueError(f"{fields!r:.80} is not a change of a group")
+
+    def _set_reader(self, node: str, channel: str, reads: bool) -> None:
+        channels = self._readers.get(node)
+        if channels is None:
+            return  # the process is gone
+        if not reads:
+            channels.discard(channel)
+        elif len(channels) < MAX_CHANNELS:
+            channels.add(channel)
+            self._release(channel)
+
+    def _member(self, name: str, joined: bool) -> None:
+        self._late.pop(name, None)
+        if joined:
+            self._nodes[_token(name)] = name
+            self._readers[name] = set()
+        else:
+            self._nodes.pop(_token(name), None)
+            self._readers.pop(name, None)
+
+    def _tick(self) -> None:
+        now = monotonic()
+        for channel in [name for name in self._reading if not self._box(name).is_read(now)]:
+            self._stop_reading(channel)
+            self._release(channel)
+        if now < self._sweep_at:
+            return
+        self._sweep_at = now + _SWEEP_SECONDS
+        self._own.expire()
+        self._common.expire()
+        for channel, box in list(self._boxes.items()):
+            box.expire(now)
+            if len(box) == 0 and not box.is_read(now - _SWEEP_SECONDS):
+                del self._boxes[channel]
+
+    def _hand_over(self) -> None:
+        for channel in list(self._reading):
+            self._stop_reading(channel)
+        others = self.others()
+        for channel in [name for name in self._boxes if "!" not in name]:
+            self._release(channel, others[:1])
+
+    def _ended(self) -> None:
+        for box in self._boxes.values():
+            box.close()

@@ -1,0 +1,242 @@
+"""The membership of a framework integration in a group of the shared cluster."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+import time
+from abc import ABC, abstractmethod
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from seafoam import _exit, _shared
+from seafoam._errors import SeafoamError, SeafoamTimeoutError
+from seafoam._forked import call_in_child
+from seafoam._handlers import report
+from seafoam._log import records
+from seafoam._mailbox import Waiter, wake
+from seafoam._native import ClosedEvent, LaggedEvent, MemberEvent, MessageEvent, RequestEvent
+from seafoam._words import ErrorCode
+
+if TYPE_CHECKING:
+    from seafoam import Event
+    from seafoam.blocking import Cluster
+
+PATIENCE_SECONDS = 0.05
+"""Maximum time that a call waits for another process, which may be stopped or dead."""
+
+_START_SECONDS = 5.0
+"""Maximum time that the first call waits for the node to find the others."""
+
+_GREETING_SECONDS = 0.1
+"""Maximum time that the first call then waits for their greetings."""
+
+_POLL_SECONDS = 0.001
+_TICK_SECONDS = 0.5
+
+L = TypeVar("L", bound="Link")
+
+
+class Link(ABC):
+    """One group, which all objects of an integration in this process use.
+
+    A thread reads the group, so that no event loop has to run. Each member greets each new one. A
+    greeting proves that its sender knows this process, and includes it in later messages.
+    """
+
+    def __init__(self, cluster: Cluster, name: str, reads: bool) -> None:
+        self.group = cluster.group(name, reads=reads)
+        self.node = cluster.local_node().name
+        self.is_ready = False
+        """Whether the others were found. False again after the cluster has ended or forked."""
+        self._cluster = cluster
+        self._reads = reads
+        self._lock = threading.RLock()
+        self._greeted: set[str] = set()
+        self._thread = threading.Thread(target=self._run, name=f"seafoam-{name}", daemon=True)
+
+    @classmethod
+    def open(cls: type[L], name: str, config: Mapping[str, Any], reads: bool = True) -> L:
+        """Return the link with this name. Start the cluster and join the group if necessary.
+
+        Without `reads`, the others send nothing to this process, unless another caller reads.
+        """
+        cluster = _shared.shared(**config)
+        with _locks.setdefault(None, threading.Lock()):
+            link = _links.get(name)
+            if isinstance(link, cls) and link._cluster is cluster:
+                if link._reads or not reads:
+                    return link
+                link.is_ready = False
+                link.group.leave()
+            link = _links[name] = cls(cluster, name, reads)
+            link._thread.start()
+            _exit.join_at_exit(link)
+            _shared.before_leave(link._leaving)
+            return link
+
+    async def ready(self) -> None:
+        """Wait until the other members know this one, or it is clear that there are none."""
+        with self._starting():
+            await self.group.asyncio.ready(timeout=_START_SECONDS)
+            for seconds in self._pauses():
+                await asyncio.sleep(seconds)
+
+    def ready_blocking(self) -> None:
+        """Like `ready`, for threads."""
+        with self._starting():
+            self.group.ready(timeout=_START_SECONDS)
+            for seconds in self._pauses():
+                time.sleep(seconds)
+
+    @contextmanager
+    def _starting(self) -> Iterator[None]:
+        try:
+            yield
+        except SeafoamTimeoutError as error:
+            records.warning("group %s starts without the others: %s", self.group.name, error)
+        with self._lock:
+            self.is_ready = not self._cluster.is_closed()
+
+    def _pauses(self) -> Iterator[float]:
+        """Yield times to sleep while greetings are missing."""
+        deadline = time.monotonic() + (_GREETING_SECONDS if self._reads else 0.0)
+        while not self._greeted.issuperset(self.others()) and time.monotonic() < deadline:
+            yield _POLL_SECONDS
+
+    def others(self) -> list[str]:
+        """Return the names of the other members."""
+        return [node.name for node in self.group.members() if node.name != self.node]
+
+    async def post(self, frame: bytes, to: list[str] | None = None) -> None:
+        """Send a message without waiting for its receivers, and let other tasks run."""
+        if self._post_at_once(frame, to):
+            await asyncio.sleep(0)
+        else:
+            with self._dropping():
+                await self.group.asyncio.publish(frame, PATIENCE_SECONDS, to=to)
+
+    def post_blocking(self, frame: bytes) -> None:
+        """Like `post`, for threads."""
+        if not self._post_at_once(frame, None):
+            with self._dropping():
+                self.group.publish(frame, PATIENCE_SECONDS)
+
+    def _post_at_once(self, frame: bytes, to: list[str] | None) -> bool:
+        """Post a message. Return False if the queue is full; `publish` still accepts it then."""
+        try:
+            self.group.post(frame, to=to)
+        except SeafoamError as error:
+            if error.code is not ErrorCode.BUSY:
+                raise
+            return False
+        return True
+
+    @contextmanager
+    def _dropping(self) -> Iterator[None]:
+        """Log a message for which there is no room, instead of failing."""
+        try:
+            yield
+        except SeafoamError as error:
+            if error.code is not ErrorCode.BUSY:
+                raise
+            records.warning("group %s: a message was dropped: %s", self.group.name, error)
+
+    def join(self) -> None:
+        """Wait for the end of the thread, after the cluster was closed."""
+        self._thread.join(1.0)
+
+    def _run(self) -> None:
+        events, woken = self.group.events(), list[Waiter]()
+        tick_at = 0.0
+        while True:
+            batch = events.next_batch(_TICK_SECONDS)
+            with self._lock:
+                for event in batch:
+                    self._guarded(event, woken)
+                if batch and isinstance(batch[-1], ClosedEvent):
+                    self.is_ready = False
+                    self._ended()
+                    break
+                if (now := time.monotonic()) >= tick_at:
+                    tick_at = now + _TICK_SECONDS
+                    self._guarded(None, woken)
+            wake(woken)
+        wake(woken)
+
+    def _guarded(self, event: Event | None, woken: list[Waiter]) -> None:
+        """Handle an event, or the passing of time. A failure costs only this event."""
+        try:
+            if event is None:
+                self._tick()
+            else:
+                self._handle(event, woken)
+        except Exception as error:  # noqa: BLE001 - other members can send anything
+            if isinstance(error, SeafoamError) and error.code is ErrorCode.CLOSED:
+                return
+            if event is None:
+                records.exception("group %s: the periodic cleanup failed", self.group.name)
+            else:
+                report(self.group, event, error)
+
+    def _handle(self, event: Event, woken: list[Waiter]) -> None:
+        if isinstance(event, MessageEvent):
+            sender = event.sender.name
+            self._receive(sender, event.bytes, woken, is_request=False)
+            self._greeted.add(sender)
+        elif isinstance(event, RequestEvent):
+            answer = self._receive(event.sender.name, event.bytes, woken, is_request=True)
+            self.group.reply(event.id, answer)
+        elif isinstance(event, MemberEvent):
+            self._member(event.node.name, event.joined)
+            if event.joined:
+                self.group.post(self._greeting(), to=[event.node.name])
+            else:
+                self._greeted.discard(event.node.name)
+        elif isinstance(event, LaggedEvent):
+            missed = event.missed or "an unknown number of"
+            records.warning("group %s: this process missed %s messages", self.group.name, missed)
+
+    def _leaving(self) -> None:
+        with self._lock:
+            self.is_ready = False
+            self._hand_over()
+
+    # Subclasses define the following methods, which are called with the lock held.
+
+    @abstractmethod
+    def _greeting(self) -> bytes:
+        """Return the first message for a new member."""
+
+    @abstractmethod
+    def _receive(self, sender: str, frame: bytes, woken: list[Waiter], is_request: bool) -> bytes:
+        """Handle a message or a request, and return the answer."""
+
+    def _member(self, name: str, joined: bool) -> None:  # noqa: B027 - optional
+        """Handle a member that has joined or is gone."""
+
+    def _tick(self) -> None:  # noqa: B027 - optional
+        """Clean up. Called about twice a second."""
+
+    def _hand_over(self) -> None:  # noqa: B027 - optional
+        """Send the last messages before the node leaves."""
+
+    def _ended(self) -> None:  # noqa: B027 - optional
+        """Handle the end of the cluster."""
+
+
+_links: dict[str, Link] = {}
+# The lock is created at its first use in a process, so that gevent can patch `threading` before.
+_locks: dict[None, threading.Lock] = {}
+
+
+def _begin_again() -> None:
+    """Make the users of the parent's links open new ones in a forked child."""
+    for link in _links.values():
+        link.is_ready = False
+    _links.clear()
+    _locks.clear()
+
+
+call_in_child(_begin_again)
