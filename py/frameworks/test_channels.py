@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import multiprocessing
+import os
 import pickle
 import signal
 from collections.abc import AsyncIterator, Iterator
@@ -169,6 +170,39 @@ async def test_calls_do_not_wait_for_a_stopped_process(
         await layer.send(remote, LAST)
         await until_true(lambda: len(seafoam.shared().healthy_nodes()) < members)
         await layer.send(remote, LAST)
+
+
+async def test_jobs_wait_for_the_next_worker_if_one_does_not_answer(
+    layer: ChannelLayer, other: Peer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    router = await layer._ready()
+    with peer() as worker:
+        worker.begin("receive", "mails")
+        await until_true(lambda: {"mails"} in router._readers.values())
+        monkeypatch.undo()
+        worker.process.send_signal(signal.SIGSTOP)
+        await asyncio.to_thread(os.waitpid, worker.process.pid, os.WUNTRACED)
+        for number in range(4):
+            await layer.send("mails", {"number": number})
+        assert [other.call("receive", "mails")["number"] for _ in range(3)] == [1, 2, 3]
+        worker.process.send_signal(signal.SIGCONT)
+        assert worker.result() == {"number": 0}
+        worker.end()
+
+
+async def test_a_process_learns_the_channels_of_a_worker_that_returns(layer: ChannelLayer) -> None:
+    router = await layer._ready()
+    with peer() as worker:
+        worker.begin("receive", "videos")
+        await until_true(lambda: {"videos"} in router._readers.values())
+        with router._lock:  # the events of a worker that was paused, and has seen none itself
+            (name,) = (name for name, read in router._readers.items() if read == {"videos"})
+            router._member(name, False)
+            router._member(name, True)
+            router.group.post(router._greeting(), to=name)
+        await layer.send("videos", LAST)
+        assert worker.result() == LAST
+        worker.end()
 
 
 async def test_a_bad_message_costs_one_message(layer: ChannelLayer, seed: blocking.Cluster) -> None:

@@ -4,7 +4,8 @@ A process-specific channel, which has a `!` in its name, belongs to the process 
 That process also stores its group memberships, so a group message goes to every process once.
 
 A normal channel belongs to no process. Its readers announce themselves, and a sender picks one.
-Without a reader, the message waits in the sender. All processes store its group memberships.
+Without a reader that answers, the message waits in the sender. All processes store the group
+memberships of such a channel.
 
 A frame is a MessagePack array that begins with its kind. Later versions can append fields.
 """
@@ -24,7 +25,7 @@ from seafoam._errors import SeafoamError, SeafoamTimeoutError
 from seafoam._link import PATIENCE_SECONDS, Link
 from seafoam._log import records
 from seafoam._loop import arrival_within
-from seafoam._mailbox import Mailbox, Waiter, wake
+from seafoam._mailbox import BURST, Mailbox, Waiter, wake
 from seafoam._words import ErrorCode
 
 if TYPE_CHECKING:
@@ -146,7 +147,7 @@ class Router(Link):
             if not self._is_late(node):
                 pending = self.group._native.request(node, frame, _REQUEST_SECONDS)
                 answer = await arrival_within(pending, PATIENCE_SECONDS)
-                if answer is None:
+                if answer is None and node in self._readers:
                     self._late[node] = pending
                 return None if answer is None else bytes(answer[0])
         except SeafoamError as error:
@@ -172,18 +173,30 @@ class Router(Link):
     # The remaining methods need the lock.
 
     def _route(self, channel: str) -> list[str] | None:
-        """Return the processes to try for a channel in order, or None for this process."""
+        """Return the processes to try for a channel in order, or None for this process.
+
+        Messages that wait here for a reader are forwarded first, so that none is overtaken.
+        """
         if "!" in channel:
             token = token_in(channel)
             if token == self.token:
                 return None
-            return [self._nodes[token]] if token in self._nodes else []
-        readers = [node for node, channels in self._readers.items() if channel in channels]
+            if token in self._nodes:
+                return [self._nodes[token]]
+            # The thread may not have handled the event of a new member yet.
+            return [node for node in self.others() if _token(node) == token]
+        readers = [
+            node
+            for node, channels in self._readers.items()
+            if channel in channels and not self._is_late(node)
+        ]
         if channel in self._reading or not readers:
             return None
         self._turn += 1
         first = self._turn % len(readers)
-        return sorted(readers[first:] + readers[:first], key=self._is_late)
+        readers = readers[first:] + readers[:first]
+        self._forward_waiting(channel, readers)
+        return readers
 
     def _box(self, channel: str) -> Mailbox:
         box = self._boxes.get(channel)
@@ -230,15 +243,18 @@ class Router(Link):
             with self._dropping():
                 self.group.post(packb(("send", channel, entry[1], seconds, capacity)), to=[node])
 
-    def _release(self, channel: str, fallback: list[str] | None = None) -> None:
-        """Forward the waiting messages of a normal channel to its readers, or to `fallback`."""
-        box = self._boxes.get(channel)
-        nodes = self._route(channel) or fallback
-        if box is not None and nodes:
-            entries = box.take_all()
-            for number, entry in enumerate(entries):
+    def _forward_waiting(self, channel: str, nodes: list[str]) -> None:
+        """Spread the messages that wait in a normal channel over these processes."""
+        if (box := self._boxes.get(channel)) is not None:
+            for number, entry in enumerate(box.take_all()):
                 # These messages were accepted once, so the receiver makes room for all of them.
-                self._forward(nodes[number % len(nodes)], channel, entry, MAX_CHANNELS)
+                self._forward(nodes[number % len(nodes)], channel, entry, BURST)
+
+    def _release(self) -> None:
+        """Forward the waiting messages of all normal channels that have readers elsewhere."""
+        for channel in {channel for channels in self._readers.values() for channel in channels}:
+            if len(self._boxes.get(channel, ())) > 0:
+                self._route(channel)
 
     def _stop_reading(self, channel: str) -> None:
         self.group.post(packb(("reads", channel, False)))
@@ -250,8 +266,9 @@ class Router(Link):
         self._own.clear()
         self._common.clear()
 
-    def _greeting(self) -> bytes:
-        return bytes(packb(("hello", list(self._reading), self._common.changes())))
+    def _greeting(self, wants_reply: bool = True) -> bytes:
+        # The reply matters after a pause, when only one side has seen the other one return.
+        return bytes(packb(("hello", list(self._reading), self._common.changes(), wants_reply)))
 
     def _receive(self, sender: str, frame: bytes, woken: list[Waiter], is_request: bool) -> bytes:
         match unpackb(frame):
@@ -268,11 +285,14 @@ class Router(Link):
                 self._apply(change)
             case ["reads", str(channel), bool(reads), *_]:
                 self._set_reader(sender, channel, reads)
-            case ["hello", list(channels), list(changes), *_]:
-                for channel in channels:
-                    self._set_reader(sender, str(channel), True)
+            case ["hello", list(channels), list(changes), bool(wants_reply), *_]:
+                if sender in self._readers:
+                    self._readers[sender] = set(map(str, channels[:MAX_CHANNELS]))
+                    self._release()
                 for change in changes:
                     self._apply(change)
+                if wants_reply:
+                    self.group.post(self._greeting(False), to=[sender])
             case ["flush", *_]:
                 self._clear()
             case _:
@@ -295,7 +315,7 @@ class Router(Link):
             channels.discard(channel)
         elif len(channels) < MAX_CHANNELS:
             channels.add(channel)
-            self._release(channel)
+            self._route(channel)
 
     def _member(self, name: str, joined: bool) -> None:
         self._late.pop(name, None)
@@ -310,7 +330,7 @@ class Router(Link):
         now = monotonic()
         for channel in [name for name in self._reading if not self._box(name).is_read(now)]:
             self._stop_reading(channel)
-            self._release(channel)
+        self._release()
         if now < self._sweep_at:
             return
         self._sweep_at = now + _SWEEP_SECONDS
@@ -324,9 +344,13 @@ class Router(Link):
     def _hand_over(self) -> None:
         for channel in list(self._reading):
             self._stop_reading(channel)
-        others = self.others()
-        for channel in [name for name in self._boxes if "!" not in name]:
-            self._release(channel, others[:1])
+        self._release()
+        # Other processes may be short commands too, so the oldest one takes the rest.
+        others = [node for node in self.group.members() if node.name != self.node]
+        if others:
+            heir = min(others, key=lambda node: (self._is_late(node.name), node.generation)).name
+            for channel in [name for name in self._boxes if "!" not in name]:
+                self._forward_waiting(channel, [heir])
 
     def _ended(self) -> None:
         for box in self._boxes.values():

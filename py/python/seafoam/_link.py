@@ -197,6 +197,7 @@ class Link(ABC):
         elif isinstance(event, LaggedEvent):
             missed = event.missed or "an unknown number of"
             records.warning("group %s: this process missed %s messages", self.group.name, missed)
+            self.group.post(self._greeting())
 
     def _leaving(self) -> None:
         with self._lock:
