@@ -85,3 +85,8 @@ pub(super) fn interface_of(ip: IpAddr) -> u32 {
     let all = locals().unwrap_or_default();
     all.iter().find(|one| one.ip == ip).map_or(0, |one| one.interface)
 }
+
+/// Returns the number of the interface with this name.
+pub(super) fn interface_named(name: &str) -> Option<u32> {
+    get_if_addrs().ok()?.into_iter().find(|one| one.name == name)?.index
+}

@@ -3,7 +3,7 @@
 //! The system's own resolver returns only addresses.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, SocketAddrV6};
 use std::time::Duration;
 
 use resolv_conf::{Config, ScopedIp};
@@ -18,11 +18,20 @@ use crate::limits;
 
 const FILE: &str = "/etc/resolv.conf";
 const DNS_PORT: u16 = 53;
+/// Length of the header of a message (RFC 1035, 4.1.1).
+const HEADER_BYTES: usize = 12;
 /// Maximum size of an answer over TCP.
 const ANSWER_BYTES: usize = u16::MAX as usize;
 
 /// A host and a port.
 type Target = (String, u16);
+
+/// The records in the answer of a server.
+struct Answer {
+    targets: Vec<Target>,
+    /// Whether further records did not fit into the datagram.
+    is_cut: bool,
+}
 
 /// How names are looked up, as `resolv.conf` says.
 struct Resolver {
@@ -36,14 +45,24 @@ pub(super) async fn look_up(service: &str) -> io::Result<Vec<Target>> {
     let text = waiting_for_names(|| std::fs::read(FILE)).await;
     let text = text.map_err(|error| io::Error::new(error.kind(), format!("{FILE}: {error}")))?;
     let (conf, _) = Config::parse_with_errors(&text); // as the system, which skips what it does not know
-    let address = |ip: ScopedIp| SocketAddr::new(ip.into(), DNS_PORT);
     let resolver = Resolver {
-        servers: conf.get_nameservers_or_local().into_iter().map(address).collect(),
+        servers: conf.get_nameservers_or_local().into_iter().map(server_address).collect(),
         timeout: Duration::from_secs(conf.timeout.clamp(1, 30).into()),
         attempts: conf.attempts.clamp(1, 5),
     };
     let search: Vec<_> = conf.get_last_search_or_domain().cloned().collect();
     resolver.first_known(&candidates(service, &search, conf.ndots as usize)).await
+}
+
+/// Returns the address of a name server. A link-local one has its interface, by name or number.
+fn server_address(ip: ScopedIp) -> SocketAddr {
+    match ip {
+        ScopedIp::V6(ip, Some(scope)) => {
+            let number = super::host::interface_named(&scope).or_else(|| scope.parse().ok());
+            SocketAddrV6::new(ip, DNS_PORT, 0, number.unwrap_or(0)).into()
+        }
+        ScopedIp::V4(_) | ScopedIp::V6(_, None) => SocketAddr::new(ip.into(), DNS_PORT),
+    }
 }
 
 /// Returns the names that a name can stand for, in the order in which resolvers try them.
@@ -59,55 +78,82 @@ fn candidates(name: &str, search: &[String], ndots: usize) -> Vec<String> {
 }
 
 impl Resolver {
-    /// Returns the records of the first name that has some.
+    /// Returns the records of the first name that has some. A name that fails does not end the search,
+    /// as in glibc: the server of one search domain may be broken.
     async fn first_known(&self, names: &[String]) -> io::Result<Vec<Target>> {
+        let mut failure = None;
         for name in names {
-            let found = self.ask(name).await?;
-            if !found.is_empty() {
-                return Ok(found);
+            match self.ask(name).await {
+                Ok(found) if found.is_empty() => {}
+                Ok(found) => return Ok(found),
+                Err(error) => failure = Some(error),
             }
         }
-        Err(io::Error::other("it has no SRV records"))
+        Err(failure.unwrap_or_else(|| io::Error::other("it has no SRV records")))
     }
 
     /// Asks one server after the other until one answers.
     async fn ask(&self, name: &str) -> io::Result<Vec<Target>> {
         let mut last = io::Error::other("there is no DNS server");
         for server in (0..self.attempts).flat_map(|_| &self.servers) {
-            match timeout(self.timeout, ask_server(*server, name)).await {
-                Ok(Ok(found)) => return Ok(found),
-                Ok(Err(error)) => last = io::Error::other(format!("DNS server {server}: {error}")),
-                Err(_) => last = io::Error::other(format!("DNS server {server} does not answer")),
+            match self.ask_server(*server, name).await {
+                Ok(found) => return Ok(found),
+                Err(error) if error.kind() == io::ErrorKind::TimedOut => {
+                    last = io::Error::other(format!("DNS server {server} does not answer"));
+                }
+                Err(error) => last = io::Error::other(format!("DNS server {server}: {error}")),
             }
         }
         Err(last)
     }
+
+    async fn ask_server(&self, server: SocketAddr, name: &str) -> io::Result<Vec<Target>> {
+        let id = getrandom::u32().map_err(io::Error::other)? as u16;
+        let query = query(id, name)?;
+        let short = timeout(self.timeout, ask_over_udp(server, id, &query)).await??;
+        if !short.is_cut {
+            return Ok(short.targets);
+        }
+        let whole = async {
+            let answer = timeout(self.timeout, ask_over_tcp(server, &query)).await??;
+            let answer = records(id, &answer).transpose()?.filter(|answer| !answer.is_cut);
+            answer.ok_or_else(|| io::Error::other("its answer over TCP is not complete"))
+        };
+        match whole.await {
+            Ok(whole) => Ok(whole.targets),
+            Err(error) if short.targets.is_empty() => Err(error),
+            Err(_) => Ok(short.targets), // one seed is enough to join
+        }
+    }
 }
 
-async fn ask_server(server: SocketAddr, name: &str) -> io::Result<Vec<Target>> {
-    let id = getrandom::u32().map_err(io::Error::other)? as u16;
-    let query = query(id, name)?;
+async fn ask_over_udp(server: SocketAddr, id: u16, query: &[u8]) -> io::Result<Answer> {
     let any: SocketAddr = match server {
         SocketAddr::V4(_) => ([0, 0, 0, 0], 0).into(),
         SocketAddr::V6(_) => ([0_u16; 8], 0).into(),
     };
     let socket = UdpSocket::bind(any).await?;
     socket.connect(server).await?; // the system then drops what others send
-    socket.send(&query).await?;
+    socket.send(query).await?;
     let mut buffer = [0; 4096];
     loop {
         let length = socket.recv(&mut buffer).await?;
         let answer = buffer.get(..length).unwrap_or_default();
-        match records(id, answer) {
-            Some(Ok(Some(found))) => return Ok(found),
-            Some(Ok(None)) => break, // it did not fit into a datagram
-            Some(Err(error)) => return Err(error),
-            None => {} // of another query
+        if let Some(outcome) = records(id, answer).or_else(|| whole_records(id, answer)) {
+            return outcome;
         }
     }
-    let answer = ask_over_tcp(server, &query).await?;
-    let found = records(id, &answer).and_then(Result::transpose);
-    found.unwrap_or_else(|| Err(io::Error::other("its answer over TCP is not complete")))
+}
+
+/// Reads the whole records of an answer that a server has cut in the middle of one, without lowering
+/// the counts in the header.
+fn whole_records(id: u16, answer: &[u8]) -> Option<io::Result<Answer>> {
+    let (header, sections) = answer.split_first_chunk::<HEADER_BYTES>()?;
+    let [start @ .., high, low, _, _, _, _] = *header;
+    let most = u16::from_be_bytes([high, low]).min(limits::ADDRESSES_PER_HOST as u16);
+    let with =
+        |count: u16| records(id, &[&start[..], &count.to_be_bytes(), &[0; 4], sections].concat());
+    (0..=most).rev().find_map(with).filter(|found| found.as_ref().is_ok_and(|it| it.is_cut))
 }
 
 fn query(id: u16, name: &str) -> io::Result<Vec<u8>> {
@@ -127,16 +173,14 @@ async fn ask_over_tcp(server: SocketAddr, query: &[u8]) -> io::Result<Vec<u8>> {
     Ok(answer)
 }
 
-/// Reads an answer. Returns `None` if it belongs to another query, and `Ok(None)` if it was cut off.
-fn records(id: u16, answer: &[u8]) -> Option<io::Result<Option<Vec<Target>>>> {
+/// Reads an answer. Returns `None` if it is malformed or belongs to another query.
+fn records(id: u16, answer: &[u8]) -> Option<io::Result<Answer>> {
     let packet = match Packet::parse(answer) {
         Ok(packet) if packet.id() == id && packet.has_flags(PacketFlag::RESPONSE) => packet,
         Ok(_) | Err(_) => return None,
     };
-    if packet.has_flags(PacketFlag::TRUNCATION) {
-        return Some(Ok(None));
-    }
-    if !matches!(packet.rcode(), RCODE::NoError | RCODE::NameError) {
+    let is_cut = packet.has_flags(PacketFlag::TRUNCATION);
+    if !is_cut && !matches!(packet.rcode(), RCODE::NoError | RCODE::NameError) {
         return Some(Err(io::Error::other(format!("it answers {:?}", packet.rcode()))));
     }
     let found = packet.answers.iter().filter_map(|record| {
@@ -145,7 +189,7 @@ fn records(id: u16, answer: &[u8]) -> Option<io::Result<Option<Vec<Target>>>> {
     });
     // A single record without a target says that the service is not offered.
     let found = found.filter(|(host, port)| !host.is_empty() && *port != 0);
-    Some(Ok(Some(found.take(limits::ADDRESSES_PER_HOST).collect())))
+    Some(Ok(Answer { targets: found.take(limits::ADDRESSES_PER_HOST).collect(), is_cut }))
 }
 
 #[cfg(test)]
@@ -229,6 +273,34 @@ mod tests {
         assert_eq!(found, Ok(vec![node(9094), node(9095), node(9096)]));
         let many = look_up(vec![server], &["_many._tcp.example"]).expect("an answer over TCP");
         assert_eq!(many.len(), 50);
+    }
+
+    #[test]
+    fn a_search_domain_that_fails_does_not_end_the_search() {
+        let found = look_up(vec![server()], &["broken.example", "_gossip._tcp.am.example"]);
+        assert_eq!(found.map(|found| found.len()), Ok(3));
+    }
+
+    #[test]
+    fn the_whole_records_of_a_cut_answer_are_used_if_tcp_fails() {
+        let udp = UdpSocket::bind("127.0.0.1:0").expect("a port");
+        let server = udp.local_addr().expect("an address");
+        std::thread::spawn(move || {
+            let mut buffer = [0; 512];
+            let (length, from) = udp.recv_from(&mut buffer).expect("a query");
+            let mut cut = answer(&buffer[..length], false);
+            cut.truncate(cut.len() - 3);
+            cut[2] |= 2; // the flag TC
+            udp.send_to(&cut, from).expect("it is sent");
+        });
+        let found = look_up(vec![server], &["_gossip._tcp.am.example"]);
+        assert_eq!(found.map(|found| found.len()), Ok(2));
+    }
+
+    #[test]
+    fn a_link_local_server_keeps_its_interface() {
+        let ip = "fe80::1%7".parse().expect("an address");
+        assert_eq!(server_address(ip).to_string(), "[fe80::1%7]:53");
     }
 
     #[test]
