@@ -5,6 +5,7 @@ use std::io::{self, Read, Write};
 use std::net::UdpSocket;
 use std::os::fd::AsRawFd;
 use std::os::unix::net::UnixStream;
+use std::ptr::{null, null_mut};
 use std::time::Duration;
 
 use socket2::Socket;
@@ -54,6 +55,44 @@ impl Signal {
     pub(crate) fn descriptor(&self) -> i32 {
         self.receiver.as_raw_fd()
     }
+}
+
+/// poll(2) without events never returns here, because the kernel makes one kqueue filter of each
+/// requested event. The filter for writing reports `EV_EOF` when the reader is gone (kqueue(2)).
+pub(crate) fn wait_until_unread() {
+    if wait_for_end_of_reader().is_err() {
+        loop {
+            std::thread::park(); // standard output has no such filter, and so no reader
+        }
+    }
+}
+
+fn wait_for_end_of_reader() -> io::Result<()> {
+    let queue = rustix::event::kqueue::kqueue()?;
+    // With `EV_CLEAR`, free room is reported once for each change, and not all the time.
+    let change = libc::kevent {
+        ident: 1, // standard output
+        filter: libc::EVFILT_WRITE,
+        flags: libc::EV_ADD | libc::EV_CLEAR,
+        fflags: 0,
+        data: 0,
+        udata: null_mut(),
+    };
+    // SAFETY: the queue is open, and the call reads one event from a local variable.
+    if unsafe { libc::kevent(queue.as_raw_fd(), &raw const change, 1, null_mut(), 0, null()) } < 0 {
+        return Err(io::Error::last_os_error());
+    }
+    let mut event = change;
+    while event.flags & libc::EV_EOF == 0 {
+        // SAFETY: the queue is open, and the call writes at most one event to a local variable.
+        if unsafe { libc::kevent(queue.as_raw_fd(), null(), 0, &raw mut event, 1, null()) } < 0 {
+            let error = io::Error::last_os_error();
+            if error.kind() != io::ErrorKind::Interrupted {
+                return Err(error);
+            }
+        }
+    }
+    Ok(())
 }
 
 pub(crate) fn path_mtu(_: &UdpSocket) -> Option<u32> {

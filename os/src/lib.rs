@@ -104,7 +104,7 @@ pub struct CancellationGuard {
     _guard: system::CancellationGuard,
 }
 
-/// Writes to standard error. On Unix, this does not take the lock of the standard library: in a
+/// Writes to standard error, and waits for room even if it is non-blocking. On Unix, this does not take the lock of the standard library: in a
 /// forked child, a thread that exists only in the parent may hold it.
 ///
 /// # Errors
@@ -172,7 +172,7 @@ impl Signal {
     /// Creates a flag that is not raised.
     ///
     /// # Errors
-    /// The process or the system has no free file descriptors. On Windows also if another program
+    /// The process or the system has no free file descriptors. On Windows, also when another program
     /// blocks the loopback interface.
     pub fn new() -> io::Result<Self> {
         system::Signal::new().map(Self)
@@ -454,7 +454,7 @@ pub fn prefer_public_source(socket: &Socket) -> io::Result<()> {
     system::prefer_public_source(socket)
 }
 
-/// Returns whether `bind` failed because the port is in use. On Windows also if the system reserves
+/// Returns whether `bind` failed because the port is in use. On Windows, also when the system reserves
 /// the port for others (`netsh interface ipv4 show excludedportrange`).
 #[must_use]
 pub fn is_port_in_use(error: &io::Error) -> bool {
@@ -480,6 +480,21 @@ pub fn descriptor_limit() -> Option<usize> {
 #[must_use]
 pub fn is_truncated(error: &io::Error) -> bool {
     system::is_truncated(error)
+}
+
+/// Opens a file for reading without waiting for the writer of a named pipe. Reading a pipe then
+/// returns 0 bytes while it has no writer, and `WouldBlock` while it is empty.
+///
+/// # Errors
+/// The error of the system.
+pub fn open_at_once(path: &Path) -> io::Result<File> {
+    system::open_at_once(path)
+}
+
+/// Returns whether a file is a pipe of Unix, with or without a name.
+#[must_use]
+pub fn is_pipe(data: &std::fs::Metadata) -> bool {
+    system::is_pipe(data)
 }
 
 /// Returns the name of this host, or `None` if the system has none.

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use rustix::event::{EventfdFlags, eventfd};
+use rustix::event::{EventfdFlags, PollFd, PollFlags, eventfd, poll};
 use rustix::io::Errno;
 use rustix::time::{
     ClockId, Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, clock_gettime,
@@ -116,6 +116,12 @@ impl Signal {
     pub(crate) fn descriptor(&self) -> i32 {
         self.0.as_raw_fd()
     }
+}
+
+pub(crate) fn wait_until_unread() {
+    let out = io::stdout();
+    // Without any flag, it returns when the other end is closed. Files have no other end.
+    while poll(&mut [PollFd::new(&out, PollFlags::empty())], None) == Err(Errno::INTR) {}
 }
 
 pub(crate) fn prepare_multicast(socket: &Socket) -> io::Result<()> {

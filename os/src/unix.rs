@@ -5,7 +5,7 @@ use std::fs::{self, DirBuilder, File, Permissions};
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd};
-use std::os::unix::fs::{DirBuilderExt, FileTypeExt, MetadataExt, PermissionsExt};
+use std::os::unix::fs::{DirBuilderExt, FileTypeExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -102,10 +102,22 @@ unsafe extern "C" {
     fn pthread_setcancelstate(state: c_int, previous: *mut c_int) -> c_int;
 }
 
-pub(crate) fn write_to_stderr(mut text: &[u8]) -> io::Result<()> {
+pub(crate) fn write_to_stderr(text: &[u8]) -> io::Result<()> {
+    write_all(io::stderr().as_fd(), text)
+}
+
+fn write_all(file: BorrowedFd<'_>, mut text: &[u8]) -> io::Result<()> {
     while !text.is_empty() {
-        let written = rustix::io::write(io::stderr().as_fd(), text)?;
-        text = text.get(written..).unwrap_or_default();
+        match rustix::io::write(file, text) {
+            Ok(written) => text = text.get(written..).unwrap_or_default(),
+            // Node makes pipes non-blocking, for all processes that share them.
+            Err(Errno::AGAIN) => match poll(&mut [PollFd::new(&file, PollFlags::OUT)], None) {
+                Ok(_) | Err(Errno::INTR) => {}
+                Err(error) => return Err(error.into()),
+            },
+            Err(Errno::INTR) => {}
+            Err(error) => return Err(error.into()),
+        }
     }
     Ok(())
 }
@@ -183,10 +195,12 @@ pub(crate) fn end_group(process: u32, at_once: bool) -> bool {
     unsafe { libc::kill(-group, signal) == 0 }
 }
 
-pub(crate) fn wait_until_unread() {
-    let out = io::stdout();
-    // Without any flag, it returns when the other end is closed. Files have no other end.
-    while poll(&mut [PollFd::new(&out, PollFlags::empty())], None) == Err(Errno::INTR) {}
+pub(crate) fn open_at_once(path: &Path) -> io::Result<File> {
+    File::options().read(true).custom_flags(libc::O_NONBLOCK).open(path)
+}
+
+pub(crate) fn is_pipe(data: &fs::Metadata) -> bool {
+    data.file_type().is_fifo()
 }
 
 pub(crate) fn create_private_folder(path: &Path) -> io::Result<()> {
@@ -197,6 +211,8 @@ pub(crate) fn check_private(file: &File) -> Result<(), String> {
     let data = file.metadata().map_err(|error| error.to_string())?;
     match data.mode() & 0o777 {
         mode if mode & 0o077 == 0 => Ok(()),
+        // No other process can open a pipe without a name. macOS reports the mode 0660 for it.
+        _ if is_pipe(&data) && data.nlink() == 0 => Ok(()),
         // The usual mode of secrets in containers: owned by root, and readable by a group of the
         // process.
         mode if mode & 0o037 == 0 && data.uid() == 0 => Ok(()),
@@ -335,7 +351,22 @@ fn is_abandoned(path: &Path) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{io, is_unsupported};
+    use std::io::{Read, Write};
+    use std::os::unix::net::UnixStream;
+
+    use super::{AsFd, io, is_unsupported, write_all};
+
+    #[test]
+    fn a_full_non_blocking_stream_loses_nothing() -> io::Result<()> {
+        let (mut writer, mut reader) = UnixStream::pair()?;
+        writer.set_nonblocking(true)?;
+        while writer.write(&[0; 4096]).is_ok() {}
+        let writes = std::thread::spawn(move || write_all(writer.as_fd(), &vec![1; 1 << 20]));
+        let mut bytes = Vec::new();
+        reader.read_to_end(&mut bytes)?;
+        assert_eq!(bytes.into_iter().map(usize::from).sum::<usize>(), 1 << 20);
+        writes.join().expect("it does not panic")
+    }
 
     #[test]
     fn a_failed_disk_is_not_an_unsupported_operation() {

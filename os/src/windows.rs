@@ -57,6 +57,14 @@ pub(crate) fn descriptor_limit() -> Option<usize> {
     None
 }
 
+pub(crate) fn open_at_once(path: &Path) -> io::Result<File> {
+    File::open(path)
+}
+
+pub(crate) fn is_pipe(_: &std::fs::Metadata) -> bool {
+    false
+}
+
 pub(crate) fn host_name() -> Option<String> {
     std::env::var("COMPUTERNAME").ok()
 }
