@@ -142,6 +142,18 @@ _LEADERLESS = {
     ),
 }
 
+# No version promises the words of a message.
+_REWORDED = {
+    "core/tests/net/validity.rs": (
+        "are included, 2 needed; \\\n         included:",
+        "are reachable, 2 needed; reachable:",
+    ),
+    "node/test/validity.test.mjs": (
+        "are included, 2 needed; included:",
+        "are reachable, 2 needed; reachable:",
+    ),
+}
+
 RELEASES = (
     Release(
         "0.1.0",
@@ -202,6 +214,7 @@ RELEASES = (
         },
         adapted={
             **_LEADERLESS,
+            **_REWORDED,
             # No version promises that a longer name is refused for ever.
             "core/tests/engine/config.rs": ('"n".repeat(65)', '"n".repeat(254)'),
             "core/tests/engine/wire_hostile.rs": ('"x".repeat(65)', '"x".repeat(254)'),
@@ -234,6 +247,7 @@ RELEASES = (
             "core/tests/net_admin.rs": ("NODE_FIELDS, &[])", 'NODE_FIELDS, &["about"])'),
             # The sentence for people had wrong grammar. It still begins with the status.
             "cli/tests/test_agent.py": ('"b is dead for "', '"b is dead (for "'),
+            **_REWORDED,
             "cpp/groups.cpp": (
                 "[&] { b.share_exclusively(keys); }",
                 '[&] { Cluster plain(config("plain", "a").fallback(true));'

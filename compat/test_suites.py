@@ -40,7 +40,7 @@ def run(folder: Path, *command: str | Path, **environment: str) -> None:
         if done.returncode == 0:
             return
         # The library's log would hide what failed.
-        lines = [line for line in done.stdout.splitlines() if not line.startswith("seafoam ")]
+        lines = [line for line in done.stdout.splitlines() if "Z seafoam " not in line]
         assert retries_left, "\n".join(lines[-100:])
         print(done.stdout)
 

@@ -320,7 +320,7 @@ enum {
 #define SEAFOAM_DEFAULT_LISTEN_IP "127.0.0.1"
 
 /**
- * UDP and TCP port to listen on. 0 takes any free port, a range such as `9999-10030` its first free port; `listen_port` then returns the port in use.
+ * UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. On loopback, the default is that range.
  * Takes a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030; fixed at start.
  */
 #define SEAFOAM_KEY_LISTEN_PORT "listen_port"

@@ -323,6 +323,7 @@ impl Shared {
     fn run(&self, input: Input<'_>) -> bool {
         let guarded = catch_unwind(AssertUnwindSafe(|| {
             let mut engine = self.engine.lock();
+            engine.set_tracing(is_logged(crate::LogLevel::Trace));
             input(&mut engine, self.now());
             let mut output = self.publish(&mut engine);
             self.search.set_exchanging(engine.awaits_seed());

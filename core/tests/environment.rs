@@ -190,3 +190,26 @@ fn a_lighthouse_without_a_name_is_refused_with_a_hint() {
 fn starting_a_cluster_keeps_the_default_log_level() {
     assert_eq!(printed(&child("start", &[])), ["level info", "level info"]);
 }
+
+#[test]
+fn an_empty_variable_is_not_set() {
+    for empty in ["", "\"\"", "\r"] {
+        let variables = [
+            ("SEAFOAM_SUSPICION_FLOOR", empty),
+            ("SEAFOAM_SUSPICION_FLOOR_MILLIS", "800"),
+            ("SEAFOAM_LISTEN_PORT", empty),
+        ];
+        assert_eq!(printed(&child("floor", &variables)), ["800"]);
+    }
+}
+
+#[test]
+fn an_overridden_variable_is_logged_with_the_time() {
+    let output =
+        child("start", &[("SEAFOAM_LISTEN_PORT", "7"), ("SEAFOAM_MULTICAST_ENABLED", "no")]);
+    let log = String::from_utf8_lossy(&output.stderr).into_owned();
+    let (time, text) = log.lines().next().and_then(|line| line.split_once(' ')).unwrap();
+    assert_eq!(time.replace(|each: char| each.is_ascii_digit(), "0"), "0000-00-00T00:00:00.000Z");
+    assert!(text.ends_with("overrides the environment variable SEAFOAM_LISTEN_PORT"), "{log}");
+    assert!(!log.contains("SEAFOAM_MULTICAST_ENABLED"), "it has the same value: {log}");
+}

@@ -23,8 +23,8 @@ public:
     return self().set("listen_ip", value);
   }
 
-  /// UDP and TCP port to listen on. 0 takes any free port, a range such as `9999-10030` its first
-  /// free port; `listen_port` then returns the port in use.
+  /// UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0
+  /// any free port. On loopback, the default is that range.
   /// Takes a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030;
   /// default `9999`; fixed at start.
   Self& listen_port(std::int64_t value) {

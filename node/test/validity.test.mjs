@@ -36,7 +36,7 @@ test('a majority of the lighthouses is valid and one alone is not', async (t) =>
   assert.equal(a.validity().state, 'invalid')
   await assert.rejects(a.ready({ minMembers: 1, valid: true, timeoutMillis: 50 }), {
     code: 'timeout',
-    message: /invalid: 1 of 3 lighthouses are included, 2 needed; included: a; missing: b, c/,
+    message: /invalid: 1 of 3 lighthouses are reachable, 2 needed; reachable: a; missing: b, c/,
   })
 })
 

@@ -19,7 +19,7 @@ use crate::members::{Member, MemberId, Members, SELF};
 use crate::output::{Notice, Transmit};
 use crate::time::Time;
 use crate::timers::{Timer, Timers};
-use crate::wire::{Identity, MemberRecord, Message, PacketWriter, Record, Status};
+use crate::wire::{Carrier, Identity, MemberRecord, Message, Packet, PacketWriter, Record, Status};
 
 /// Minimum interval between two gossip rounds. With a fan-out of 3, this limits a node to 120 gossip
 /// datagrams per second.
@@ -65,6 +65,8 @@ pub(crate) struct Context {
     pub(crate) wall_offset_millis: u64,
     /// The last id that a TCP connection got.
     pub(crate) token: u64,
+    /// Whether each datagram is logged.
+    pub(crate) traces: bool,
 }
 
 impl Context {
@@ -144,6 +146,29 @@ impl Context {
         self.notices.push_back(Notice::Log(level, text));
     }
 
+    /// Logs the message of an unencrypted datagram, if datagrams are traced. Records are only counted,
+    /// because they hold payloads.
+    pub(crate) fn trace(&mut self, direction: &str, peer: SocketAddr, bytes: &[u8]) {
+        if !self.traces {
+            return;
+        }
+        let content = match Packet::decode(bytes, self.cluster_tag, Carrier::Datagram) {
+            Ok(packet) => format!("{:?}, {} records", packet.message, packet.records.count()),
+            Err(error) => format!("{error:?}"),
+        };
+        let (name, length) = (self.me().identity.name, bytes.len());
+        self.log(LogLevel::Trace, format!("{name}: {length} bytes {direction} {peer}: {content}"));
+    }
+
+    /// Returns the next output for the network or the disk.
+    pub(crate) fn pop_transmit(&mut self) -> Option<Transmit> {
+        let transmit = self.transmits.pop_front()?;
+        if let Transmit::Datagram { to, bytes } = &transmit {
+            self.trace("to", *to, bytes);
+        }
+        Some(transmit)
+    }
+
     /// A snapshot of a member for the host program.
     pub(crate) fn node(&self, id: MemberId) -> Option<Arc<Node>> {
         self.members.snapshot(id, self.updates.left(id)).map(Arc::new)
@@ -198,6 +223,7 @@ impl Context {
             notices: VecDeque::new(),
             wall_offset_millis: 0,
             token: 0,
+            traces: false,
         };
         for (name, port) in std::iter::once(&"me").chain(others).zip(1000..) {
             let identity = Identity { name: (*name).into(), generation: 1, instance: port.into() };

@@ -31,6 +31,8 @@ pub const INITIAL_HOSTS: usize = 256;
 /// Maximum number of ports in a range for `listen_port`. A node tries all of these ports of a seed
 /// that is given without one.
 pub const LISTEN_PORTS: usize = 64;
+/// Maximum number of multicast sockets of a node. On Linux, each one serves 20 networks by default.
+pub const MULTICAST_SOCKETS: usize = 256;
 /// Maximum number of addresses that are used from one DNS answer.
 pub const ADDRESSES_PER_HOST: usize = 64;
 

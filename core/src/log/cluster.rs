@@ -2,6 +2,7 @@
 
 use std::future::Future;
 use std::sync::{Arc, Weak};
+use std::time::SystemTime;
 
 use super::lines::Lines;
 use super::{ClusterLogger, LogLines, LogRecord, process};
@@ -100,7 +101,13 @@ pub(crate) fn write(level: LogLevel, text: String) {
     let Names { cluster, node } =
         log.as_ref().map(|log| log.names.lock().clone()).unwrap_or_default();
     let lines = log.as_ref().map(|log| &log.lines).filter(|lines| lines.is_taken());
-    lines.unwrap_or_else(|| process()).add(LogRecord { level, text, cluster, node });
+    lines.unwrap_or_else(|| process()).add(LogRecord {
+        level,
+        text,
+        cluster,
+        node,
+        time: SystemTime::now(),
+    });
 }
 
 /// Whether the loggers of all clusters have received their lines.

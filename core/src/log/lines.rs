@@ -214,7 +214,8 @@ mod tests {
         let count = limits::LOG_LINES + 10;
         for number in 0..count {
             let (cluster, node) = Default::default();
-            lines.add(LogRecord { level: LogLevel::Info, text: number.to_string(), cluster, node });
+            let (text, time) = (number.to_string(), std::time::UNIX_EPOCH);
+            lines.add(LogRecord { level: LogLevel::Info, text, cluster, node, time });
         }
         drop(go);
         lines.end();

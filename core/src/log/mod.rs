@@ -16,7 +16,7 @@ mod subscriber;
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use seafoam_os::write_to_stderr;
 
@@ -56,6 +56,8 @@ pub struct LogRecord {
     pub cluster: Arc<str>,
     /// Name of the local node. Empty until the node has one.
     pub node: Arc<str>,
+    /// When the line was created. A slow logger receives it later.
+    pub time: SystemTime,
 }
 
 /// The log of the process. A forked child starts with a new one, but keeps the threshold.
@@ -98,7 +100,13 @@ pub fn is_logged(level: LogLevel) -> bool {
 pub fn log(level: LogLevel, text: &str) {
     if is_logged(level) {
         let (cluster, node) = Default::default();
-        process().add(LogRecord { level, text: text.to_owned(), cluster, node });
+        process().add(LogRecord {
+            level,
+            text: text.to_owned(),
+            cluster,
+            node,
+            time: SystemTime::now(),
+        });
     }
 }
 
@@ -110,7 +118,8 @@ fn write_default(line: &LogRecord) {
     }
     // A single write, because other processes may write to the same file. An error is ignored: the
     // log has nowhere to report it.
-    let text = format!("seafoam {:<5} {}\n", line.level, line.text);
+    let time = humantime::format_rfc3339_millis(line.time.max(UNIX_EPOCH)); // it panics before that
+    let text = format!("{time} seafoam {:<5} {}\n", line.level, line.text);
     let _ = write_to_stderr(text.as_bytes());
 }
 

@@ -41,8 +41,8 @@ pub(crate) fn log_statuses(own: &str, events: &[Event], members: impl Fn() -> us
 fn log_change(own: &str, name: &str, change: (NodeStatus, NodeStatus), by: &str) {
     let (previous, status) = change;
     match change {
-        (_, NodeStatus::Dead | NodeStatus::Left)
-        | (NodeStatus::Dead | NodeStatus::Left, NodeStatus::Alive) => {
+        (_, NodeStatus::Left) => logged!(Info, "{own}: {name} has left, was {previous}{by}"),
+        (_, NodeStatus::Dead) | (NodeStatus::Dead | NodeStatus::Left, NodeStatus::Alive) => {
             logged!(Info, "{own}: {name} is {status}, was {previous}{by}");
         }
         (

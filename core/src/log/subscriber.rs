@@ -11,7 +11,7 @@ pub(super) fn write(line: &LogRecord) -> bool {
     if dispatcher::get_default(|subscriber| subscriber.is::<NoSubscriber>()) {
         return false;
     }
-    let LogRecord { level, text, cluster, node } = line;
+    let LogRecord { level, text, cluster, node, .. } = line;
     let (cluster, node) = (&**cluster, &**node);
     // The level of an event is part of its static description.
     match level {

@@ -88,6 +88,9 @@ impl Channel {
                 let rest = self.arrived.split_off(length);
                 return Ok(Some(std::mem::replace(&mut self.arrived, rest)));
             }
+            if self.seal.is_none() && Greeting::is_one(&self.arrived) {
+                return Ok(Some(std::mem::take(&mut self.arrived))); // the peer waits for an answer
+            }
             if self.arrived.len() > limits::STREAM_BYTES {
                 return Err(io::ErrorKind::FileTooLarge.into());
             }

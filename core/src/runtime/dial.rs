@@ -108,6 +108,7 @@ impl Dialer {
         request: &[u8],
     ) -> Result<Vec<u8>, StreamFailure> {
         let stream = self.connect(shared, to, Attempts::Several).await?;
+        shared.seeds.note_connection(to);
         let sealed = is_sealed(shared);
         // The first response of the peer: its greeting, or the beginning of its answer.
         let sign = async {

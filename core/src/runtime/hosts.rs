@@ -1,12 +1,14 @@
 //! What a seed stands for: one host, the hosts in a file, or those of a DNS service.
 
-use std::fs::File;
-use std::io::{self, Read};
+use std::io;
 use std::net::SocketAddr;
+use std::path::Path;
+use std::time::Duration;
 
 use tokio::task::JoinSet;
 
 use super::executor::waiting_for_disk;
+use super::files::read_into;
 use super::resolve::Target;
 use super::srv;
 use crate::api::seed::{SeedSource, hosts_of_file};
@@ -15,6 +17,8 @@ use crate::limits;
 
 /// Maximum size of a file with seeds. It has room for 256 long names with comments.
 const FILE_BYTES: u64 = 256 << 10;
+/// Time that each attempt waits for the writer if that file is a pipe.
+const PIPE_PATIENCE: Duration = Duration::from_secs(2);
 
 /// A seed, as a user specified it.
 #[derive(Clone, Debug)]
@@ -34,6 +38,8 @@ pub(super) struct Host {
     pub(super) target: Target,
     /// Whether the text has a port.
     pub(super) has_port: bool,
+    /// Whether the name is the target of an SRV record, which is fully qualified (RFC 2782).
+    is_qualified: bool,
 }
 
 /// The hosts for which a seed stands at the moment.
@@ -48,13 +54,26 @@ impl Host {
     fn parse(text: &str, default_port: u16) -> Option<Self> {
         let target = Target::parse(text, default_port)?;
         let has_port = split_host(text.trim()).is_some_and(|(_, port)| port.is_some());
-        Some(Self { text: text.to_owned(), target, has_port })
+        Some(Self { text: text.to_owned(), target, has_port, is_qualified: false })
+    }
+
+    /// Returns the addresses of the host.
+    pub(super) async fn addresses(&self, ipv4: bool) -> io::Result<Vec<SocketAddr>> {
+        if self.is_qualified && self.target.literal().is_none() {
+            // The final dot turns off the search list. But the file `hosts` matches only without it.
+            let absolute =
+                Target { host: format!("{}.", self.target.host), port: self.target.port };
+            if let Ok(found) = absolute.look_up(ipv4).await {
+                return Ok(found);
+            }
+        }
+        self.target.look_up(ipv4).await
     }
 
     /// Returns the addresses of the host. The first list has those with a port, the second one those
     /// without.
     pub(super) async fn look_up(&self, ipv4: bool) -> io::Result<[Vec<SocketAddr>; 2]> {
-        let found = self.target.look_up(ipv4).await?;
+        let found = self.addresses(ipv4).await?;
         Ok(if self.has_port { [found, Vec::new()] } else { [Vec::new(), found] })
     }
 }
@@ -82,16 +101,15 @@ impl Seed {
             }
         };
         let hosts = texts.iter().filter_map(|text| Host::parse(text, default_port));
+        let is_qualified = matches!(self, Self::Service(_));
+        let hosts = hosts.map(|host| Host { is_qualified, ..host });
         Ok(Hosts { all: hosts.take(limits::INITIAL_HOSTS).collect(), refused })
     }
 }
 
 fn read(path: &str) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    File::open(path)?.take(FILE_BYTES + 1).read_to_end(&mut bytes)?;
-    if bytes.len() as u64 > FILE_BYTES {
-        return Err(io::Error::other(format!("the file is longer than {FILE_BYTES} bytes")));
-    }
+    read_into(&seafoam_os::open_at_once(Path::new(path))?, &mut bytes, FILE_BYTES, PIPE_PATIENCE)?;
     Ok(bytes)
 }
 

@@ -94,6 +94,12 @@ async fn configured(text: &str, listen: SocketAddr) -> Result<SocketAddr> {
         let why = "others cannot reach a node by such an address".to_owned();
         failed(ErrorCode::InvalidAddress, why)
     })?;
+    if let Some(meant) = seeds::ends_like_a_port(text).filter(|_| !host::is_local(address.ip())) {
+        logged!(
+            Warn,
+            "advertise_address = {text:?} is read as {address}: write {meant} if a port was meant"
+        );
+    }
     if address.ip().is_loopback() && !listen.ip().is_loopback() {
         logged!(
             Warn,

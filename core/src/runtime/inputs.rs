@@ -2,12 +2,14 @@
 //! directory.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 use std::path::Path;
 
 use crate::api::config::{CONFIG_KEYS, Config, Settings};
 use crate::api::environment::names;
 use crate::api::seed::SeedSource;
 use crate::api::text::closest;
+use crate::api::value::split_host;
 use crate::fork::ForkLocal;
 use crate::log::logged;
 use crate::sync::Mutex;
@@ -15,6 +17,34 @@ use crate::sync::Mutex;
 /// Variables that are not settings of a node. The Go package reads the first one, and the command
 /// `seafoam` sets the others for the programs that it starts.
 const NO_SETTINGS: [&str; 4] = ["SEAFOAM_LIBRARY", "SEAFOAM_EVENT", "SEAFOAM_NODE", "SEAFOAM_TERM"];
+
+/// Ports of a node on loopback whose `listen_port` is not given.
+const LOOPBACK_PORTS: RangeInclusive<u16> = 9999..=10_030;
+
+/// Lets a node on loopback take another port if the default one is in use. The port stays fixed if
+/// `advertise_address` has one, and with lighthouses: they are often named by their address, so a
+/// process on the next port could become one by accident.
+pub(super) fn widen_default_port(config: &Config, settings: &mut Settings) {
+    let advertised = settings.advertise_address.as_deref().and_then(split_host);
+    let is_fixed = config.is_given("listen_port")
+        || advertised.is_some_and(|(_, port)| port.is_some())
+        || settings.is_lighthouse
+        || !settings.lighthouses.is_empty();
+    if settings.listen_ip.is_loopback() && !is_fixed {
+        settings.listen_ports = LOOPBACK_PORTS;
+    }
+}
+
+/// Logs the environment variables that have no effect, because the program sets their keys.
+pub(super) fn log_overridden_variables(config: &Config, settings: &Settings) {
+    for (key, variable) in config.overridden() {
+        let value = settings.get(key).unwrap_or_default();
+        logged!(
+            Info,
+            "the program sets {key} = {value:?}, which overrides the environment variable {variable}"
+        );
+    }
+}
 
 /// Makes relative paths absolute, so that they stay valid if the program changes its directory.
 pub(super) fn make_paths_absolute(settings: &mut Settings) {
@@ -106,4 +136,29 @@ fn is_of_service(name: &str, value: &str) -> bool {
         || name.contains("_SERVICE_PORT")
         || (name.ends_with("_PORT") && value.contains("://"))
         || name.split_once("_PORT_").is_some_and(is_of_port)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_node_on_loopback_whose_port_nobody_names_gets_a_range() {
+        for (key, value, last) in [
+            ("name", "a", 10_030),
+            ("listen_ip", "::1", 10_030),
+            ("advertise_address", "localhost", 10_030),
+            ("advertise_address", "localhost:9999", 9999),
+            ("listen_port", "9999", 9999),
+            ("listen_ip", "0.0.0.0", 9999),
+            ("lighthouses", "127.0.0.1:10000", 9999),
+            ("is_lighthouse", "true", 9999),
+        ] {
+            let mut config = Config::new().without_env().insecure(true);
+            config.set(key, value).expect("it is accepted");
+            let mut settings = config.resolve().expect("it is accepted");
+            widen_default_port(&config, &mut settings);
+            assert_eq!(settings.listen_ports, 9999..=last, "{key} = {value}");
+        }
+    }
 }

@@ -9,8 +9,8 @@ use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
-use super::hosts::Seed;
-use super::resolve::{Target, short};
+use super::hosts::{Host, Seed};
+use super::resolve::short;
 use super::seeds::{Failure, is_elsewhere, is_own, loopback_hint};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::joined::{JoinFailure, JoinReason, Joined};
@@ -151,7 +151,7 @@ async fn reach_seed(
     for host in hosts.all {
         let shared = Arc::clone(shared);
         tasks.spawn(async move {
-            let reached = reach(&shared, &host.target, deadline).await;
+            let reached = reach(&shared, &host, deadline).await;
             reached.map_err(|(reason, why)| JoinFailure::new(&host.text, reason, why))
         });
     }
@@ -164,14 +164,15 @@ async fn reach_seed(
 /// Contacts all addresses of a host except those of this node. Returns the members that answer.
 async fn reach(
     shared: &Arc<Shared>,
-    target: &Target,
+    host: &Host,
     deadline: Instant,
 ) -> Result<Vec<Arc<Node>>, Why> {
+    let target = &host.target;
     let unresolved = |why: String| {
         shared.counters.resolve_failures.one();
         (JoinReason::Unresolved, format!("{:?} does not resolve: {why}", short(&target.host)))
     };
-    let found = timeout_at(deadline, target.look_up(shared.advertised().is_ipv4())).await;
+    let found = timeout_at(deadline, host.addresses(shared.advertised().is_ipv4())).await;
     let found = found.map_err(|_| unresolved("the resolver does not answer".to_owned()))?;
     let addresses = found.map_err(|error| unresolved(error.to_string()))?;
     let listen = shared.listens_at();
@@ -184,7 +185,7 @@ async fn reach(
         return Err((JoinReason::Silent, loopback_hint(listen.ip(), &target.text())));
     }
     let mut attempts = JoinSet::new();
-    for address in addresses {
+    for address in addresses.iter().copied() {
         let shared = Arc::clone(shared);
         attempts.spawn(async move { reach_address(&shared, address, deadline).await });
     }
@@ -198,6 +199,9 @@ async fn reach(
             Ok(Err(other)) => failure = failure.min(other),
             Err(_) => {}
         }
+    }
+    if shared.seeds.is_connected(&addresses) {
+        failure = failure.min(Failure::Mute);
     }
     members.ok_or_else(|| (failure.reason(), failure.to_string()))
 }
@@ -220,7 +224,8 @@ async fn reach_address(
                     // It does not say its name yet, or this node did not accept its table.
                     None => last = Failure::Foreign,
                 },
-                Ok(Ok(Some(Failure::Silent)) | Err(_)) => {}
+                Ok(Ok(Some(failure @ (Failure::Silent | Failure::Mute)))) => last = failure,
+                Ok(Err(_)) => {}
                 Ok(Ok(Some(failure))) => return Err(failure),
                 Err(_) => break,
             }

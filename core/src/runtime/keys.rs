@@ -1,17 +1,23 @@
 //! Keys: the system's random bytes, and key files.
 
-use std::fs::File;
-use std::io::Read;
+use std::path::Path;
+use std::time::Duration;
 
-use seafoam_os::check_private;
+use seafoam_os::{check_private, is_pipe, open_at_once};
 use zeroize::Zeroizing;
 
+use super::files::read_into;
 use crate::api::config::Settings;
 use crate::api::error::{Error, ErrorCode, Result};
 use seafoam_proto::secure::{Entropy, Key, KeyList};
 
 /// Maximum size of a key file. It has room for eight keys with long comments.
 const FILE_BYTES: u64 = 64 << 10;
+
+/// Time that a start waits for the writer of a pipe, which may have to ask a store of secrets.
+const START_PATIENCE: Duration = Duration::from_secs(10);
+/// The same for a reload, which blocks its caller.
+const RELOAD_PATIENCE: Duration = Duration::from_secs(1);
 
 /// The system's random number generator.
 pub(crate) struct System;
@@ -38,16 +44,20 @@ pub(super) fn at_start(settings: &Settings) -> Result<KeyList> {
     let Some(path) = &settings.keys_file else {
         return Ok(settings.keys.clone());
     };
-    read(path)
+    read_within(path, START_PATIENCE)
 }
 
-/// Reads a key file with one key per line.
+/// Reads a key file with one key per line again.
 ///
 /// # Errors
 /// `invalid_config` if the file cannot be read or if other users may read it, `bad_key` with the
 /// position of a malformed key, `key_required` if there is no key.
 pub(crate) fn read(path: &str) -> Result<KeyList> {
-    let bytes = read_secret(path, &format!("keys_file = {path:?}"))?;
+    read_within(path, RELOAD_PATIENCE)
+}
+
+fn read_within(path: &str, patience: Duration) -> Result<KeyList> {
+    let bytes = read_private(path, &format!("keys_file = {path:?}"), Some(patience))?;
     let keys = KeyList::read(&bytes).map_err(|error| {
         Error::new(error.code(), format!("keys_file = {path:?}: {}", error.message()))
     })?;
@@ -67,19 +77,22 @@ pub(crate) fn read(path: &str) -> Result<KeyList> {
 /// # Errors
 /// `invalid_config` if the file cannot be read, if it is too long, or if other users may read it.
 pub(crate) fn read_secret(path: &str, what: &str) -> Result<Zeroizing<Vec<u8>>> {
+    read_private(path, what, None)
+}
+
+/// Like [`read_secret`], and accepts a pipe if there is `patience` to wait for its writer.
+fn read_private(path: &str, what: &str, patience: Option<Duration>) -> Result<Zeroizing<Vec<u8>>> {
     let refused = |why: String| Error::new(ErrorCode::InvalidConfig, format!("{what}: {why}"));
-    let file = File::open(path).map_err(|error| refused(error.to_string()))?;
-    if !file.metadata().map_err(|error| refused(error.to_string()))?.is_file() {
+    let file = open_at_once(Path::new(path)).map_err(|error| refused(error.to_string()))?;
+    let data = file.metadata().map_err(|error| refused(error.to_string()))?;
+    let is_accepted = data.is_file() || (is_pipe(&data) && patience.is_some());
+    if !is_accepted {
         return Err(refused("it is not a file".to_owned()));
     }
     check_private(&file).map_err(refused)?;
     // Reserve enough memory, so that the buffer never moves and leaves a copy of a secret behind.
     let mut bytes = Zeroizing::new(Vec::with_capacity(FILE_BYTES as usize + 1));
-    // One byte more than allowed shows that the file is too long.
-    let read = file.take(FILE_BYTES + 1).read_to_end(&mut bytes);
+    let read = read_into(&file, &mut bytes, FILE_BYTES, patience.unwrap_or_default());
     read.map_err(|error| refused(error.to_string()))?;
-    if bytes.len() as u64 > FILE_BYTES {
-        return Err(refused(format!("it is longer than {FILE_BYTES} bytes")));
-    }
     Ok(bytes)
 }

@@ -8,6 +8,7 @@ mod counters;
 mod dial;
 mod driver;
 mod executor;
+mod files;
 mod follow;
 mod groups;
 mod host;
@@ -92,7 +93,9 @@ pub(crate) fn start<T: Send + 'static>(
         if config.is_given("log_level") {
             crate::log::set_log_level(settings.log_level);
         }
+        inputs::widen_default_port(config, &mut settings);
         inputs::warn_of_changed_values(config, &settings);
+        inputs::log_overridden_variables(config, &settings);
         if config.reads_environment() {
             inputs::warn_of_unknown_variables();
         }
@@ -133,8 +136,8 @@ async fn bring_up(
         0 => DEFAULT_PORT,
         port => port,
     };
-    let multicast = settings.multicast_enabled.then(|| Multicast::join(&settings, me.address.ip()));
-    let multicast = multicast.flatten().map(Arc::new);
+    let join = || Arc::new(Multicast::join(&settings, me.address.ip()));
+    let multicast = settings.multicast_enabled.then(join);
     let seeds = seeds_of(&settings, &me);
     let dialer = Arc::new(Dialer::new(settings.listen_ip, Arc::clone(&sockets.scope)));
     let follower = Follower::new(chosen, Arc::clone(&sockets.scope), multicast.clone());
@@ -154,7 +157,7 @@ async fn bring_up(
         let (heard, kept) = (multicast.clone(), state.clone());
         let (of, will) = (Arc::clone(&shared), will::start(&shared));
         spawn(&shared, Driver::new(of, udp, dialer.clone(), heard, kept, follower, will).run());
-        spawn(&shared, stream::listen(Arc::clone(&shared), sockets.tcp));
+        spawn(&shared, stream::listen(Arc::clone(&shared), sockets.tcp, sockets.held));
         machine::start(&shared);
         spawn(&shared, expire_early_events(Arc::clone(&shared)));
         if let Some(multicast) = multicast {
@@ -329,7 +332,9 @@ fn as_they_are(mut settings: Settings, me: &LocalNode, listen: SocketAddr) -> Se
 
 fn random() -> Result<u64> {
     getrandom::u64().map_err(|error| {
-        let text = format!("the system provides no random bytes: {error}");
+        let text = format!(
+            "the system provides no random bytes (getrandom(2), /dev/random, /dev/urandom): {error}"
+        );
         Error::new(ErrorCode::Internal, text)
     })
 }

@@ -62,6 +62,8 @@ pub(crate) struct Seeds {
     unresolved: Mutex<SortedMap<String, String>>,
     /// Outcome of the last failed exchange with each address.
     failures: Mutex<SortedMap<SocketAddr, Failure>>,
+    /// Addresses that have accepted the connection of an exchange that is still in progress.
+    connected: Mutex<BTreeSet<SocketAddr>>,
     /// Added nodes that have not answered yet, by their text.
     pub(super) added: Mutex<BTreeSet<String>>,
     /// Calls of `join` that wait for the outcome of an exchange. They are as many as the addresses
@@ -79,6 +81,8 @@ pub(crate) struct Seeds {
 pub(super) enum Failure {
     /// The connection was accepted and closed without a valid answer.
     Foreign,
+    /// The connection was accepted, and nothing followed.
+    Mute,
     Refused,
     Silent,
 }
@@ -88,7 +92,7 @@ impl Failure {
         match self {
             Self::Foreign => JoinReason::Foreign,
             Self::Refused => JoinReason::Refused,
-            Self::Silent => JoinReason::Silent,
+            Self::Mute | Self::Silent => JoinReason::Silent,
         }
     }
 }
@@ -100,6 +104,10 @@ impl fmt::Display for Failure {
             Self::Foreign => {
                 "something accepts the connection there but gives no valid answer: another cluster_name, \
                  other keys or none, or another program"
+            }
+            Self::Mute => {
+                "it accepts the connection and stays silent: a key is missing there or is different, its \
+                 process is paused, or it is another program"
             }
             Self::Refused => {
                 "its host refuses the connection, so no node listens on that address and port"
@@ -113,12 +121,18 @@ impl fmt::Display for Failure {
 }
 
 impl Seeds {
+    /// Notes that an address has accepted the connection of a table exchange.
+    pub(super) fn note_connection(&self, at: SocketAddr) {
+        self.connected.lock().insert(at);
+    }
+
     /// Stores the outcome of a table exchange, and returns its failure.
     pub(super) fn note(
         &self,
         at: SocketAddr,
         outcome: &Result<Vec<u8>, StreamFailure>,
     ) -> Option<Failure> {
+        let was_connected = self.connected.lock().remove(&at);
         let failure = match outcome {
             Ok(answer) if !answer.is_empty() => {
                 self.failures.lock().remove(&at);
@@ -126,6 +140,7 @@ impl Seeds {
             }
             Ok(_) | Err(StreamFailure::Broken) => Failure::Foreign,
             Err(StreamFailure::Refused) => Failure::Refused,
+            Err(StreamFailure::TimedOut) if was_connected => Failure::Mute,
             Err(StreamFailure::TimedOut) => Failure::Silent,
         };
         let mut failures = self.failures.lock();
@@ -138,8 +153,15 @@ impl Seeds {
 
     /// Returns the most informative failure of a seed with several addresses.
     fn failure(&self, addresses: &[SocketAddr]) -> Option<Failure> {
+        let mute = self.is_connected(addresses).then_some(Failure::Mute);
         let failures = self.failures.lock();
-        addresses.iter().filter_map(|at| failures.get(at)).min().copied()
+        addresses.iter().filter_map(|at| failures.get(at)).min().copied().or(mute)
+    }
+
+    /// Returns whether one of these addresses has accepted a connection and not answered yet.
+    pub(super) fn is_connected(&self, addresses: &[SocketAddr]) -> bool {
+        let connected = self.connected.lock();
+        addresses.iter().any(|at| connected.contains(at))
     }
 
     /// Reports the outcome of the next exchange with an address that ends.
@@ -446,7 +468,7 @@ impl SeedLog {
 
 /// Returns the text with brackets if it is an IPv6 address without brackets whose end may be meant
 /// as a port.
-fn ends_like_a_port(text: &str) -> Option<String> {
+pub(super) fn ends_like_a_port(text: &str) -> Option<String> {
     let is_bare = text.parse::<std::net::Ipv6Addr>().is_ok();
     let (ip, port) = text.rsplit_once(':').filter(|_| is_bare)?;
     let is_port = port.len() >= 4 && port.bytes().all(|byte| byte.is_ascii_digit());

@@ -95,7 +95,9 @@ impl StateDir {
     /// there is one.
     pub(super) fn read(&self, name: &str) -> io::Result<String> {
         let ahead = self.ahead.lock().remove(name);
-        ahead.unwrap_or_else(|| std::fs::read_to_string(self.path.join(name)))
+        // An editor or a backup tool may have added these. The checksum covers everything else.
+        let plain = |text: String| text.trim_start_matches('\u{feff}').replace("\r\n", "\n");
+        ahead.unwrap_or_else(|| std::fs::read_to_string(self.path.join(name)).map(plain))
     }
 
     /// Waits until this task may write.

@@ -18,7 +18,7 @@ use super::channel::{Channel, Seal};
 use super::counters::LogLimiter;
 use super::groups;
 use super::slots::{Greetings, Slot, Slots};
-use super::udp::CloseOnFork;
+use super::udp::{CloseOnFork, HeldPort};
 use crate::limits::{
     GREETING_TIME, KEPT_IDLE, KEPT_SLOTS, STREAM_SLOTS, STREAM_SLOTS_PER_ADDRESS, STREAM_TIME,
 };
@@ -53,7 +53,11 @@ struct ConnectionLimits {
 }
 
 /// Accepts connections while the cluster runs.
-pub(super) async fn listen(shared: Arc<Shared>, listener: CloseOnFork<TcpListener>) {
+pub(super) async fn listen(
+    shared: Arc<Shared>,
+    listener: CloseOnFork<TcpListener>,
+    _held: HeldPort,
+) {
     let limits = Arc::new(ConnectionLimits {
         slots: Slots::new(STREAM_SLOTS, STREAM_SLOTS_PER_ADDRESS),
         greetings: Greetings::new(),

@@ -59,9 +59,8 @@ pub(super) fn kept_term(
         Err(why) if lighthouses.len() <= 2 => Err(Error::new(
             ErrorCode::InvalidConfig,
             format!(
-                "{why}: with {} lighthouses, no other one can report the highest term; restore the file, \
-                 or delete it if no store keeps terms of this cluster",
-                lighthouses.len()
+                "{why}: with fewer than 3 lighthouses, no other one can report the highest term; restore the \
+                 file, or delete it if no store keeps terms of this cluster"
             ),
         )),
         Err(why) => {

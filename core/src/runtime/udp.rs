@@ -1,6 +1,7 @@
 //! The two sockets of a node on one port: UDP for datagrams, TCP for exchanges of member tables and
 //! long messages.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::ops::{Deref, RangeInclusive};
@@ -17,6 +18,8 @@ use tokio::net::TcpListener;
 use super::address::{Scope, plain, scoped};
 use super::host::interface_of;
 use crate::api::error::{Error, ErrorCode, Result};
+use crate::fork::ForkLocal;
+use crate::sync::Mutex;
 
 /// Maximum number of connections that wait to be accepted. It is large enough for all members of a
 /// cluster that starts at once to join at the first attempt.
@@ -48,10 +51,44 @@ impl<T> Deref for CloseOnFork<T> {
     }
 }
 
+/// The addresses on which clusters of this process listen.
+static HELD: ForkLocal<Mutex<BTreeSet<SocketAddr>>> = ForkLocal::new(Mutex::default);
+
+/// Lists an address in [`HELD`] until it is dropped.
+pub(super) struct HeldPort(SocketAddr);
+
+impl HeldPort {
+    fn new(address: SocketAddr) -> Self {
+        HELD.get().lock().insert(address);
+        Self(address)
+    }
+
+    /// Returns how many of these ports the clusters of this process keep from listening on `ip`.
+    fn count(ip: IpAddr, ports: &RangeInclusive<u16>) -> usize {
+        let collides = |other: IpAddr| {
+            other == ip
+                || (other.is_ipv4() == ip.is_ipv4()
+                    && (other.is_unspecified() || ip.is_unspecified()))
+        };
+        HELD.get()
+            .lock()
+            .iter()
+            .filter(|at| ports.contains(&at.port()) && collides(at.ip()))
+            .count()
+    }
+}
+
+impl Drop for HeldPort {
+    fn drop(&mut self) {
+        HELD.get().lock().remove(&self.0);
+    }
+}
+
 /// The sockets on which a node listens. Dropping both releases the port at once.
 pub(super) struct Sockets {
     pub(super) udp: CloseOnFork<Datagrams>,
     pub(super) tcp: CloseOnFork<TcpListener>,
+    pub(super) held: HeldPort,
     /// Listen address, without an interface number.
     pub(super) listen: SocketAddr,
     /// Number of the interface with the listen address.
@@ -76,8 +113,14 @@ pub(super) fn bind(ip: IpAddr, ports: &RangeInclusive<u16>) -> Result<Sockets> {
         }
     }
     let (first, end) = (ports.start(), ports.end());
+    let cure = match HeldPort::count(ip, ports) {
+        0 => "set a wider range".to_owned(),
+        own => format!(
+            "clusters of this process hold {own} of them; close those, or set a wider range"
+        ),
+    };
     let text = format!(
-        "other sockets use every port of listen_port = {first}-{end} on {ip}: set a wider range; nothing was started"
+        "other sockets use every port of listen_port = {first}-{end} on {ip}: {cure}; nothing was started"
     );
     let all_taken = Error::new(ErrorCode::AddressInUse, text);
     Err(last.filter(|_| first == end).unwrap_or(all_taken))
@@ -111,8 +154,10 @@ fn bind_any(ip: IpAddr, scope: &Scope) -> Result<Sockets> {
 fn assemble(udp: Socket, tcp: Socket, scope: &Scope) -> io::Result<Sockets> {
     let udp = Datagrams::new(udp.into())?;
     let tcp = TcpListener::from_std(tcp.into())?;
+    let listen = plain(udp.local_addr()?);
     Ok(Sockets {
-        listen: plain(udp.local_addr()?),
+        listen,
+        held: HeldPort::new(listen),
         udp: CloseOnFork::new(udp),
         tcp: CloseOnFork::new(tcp),
         scope: Arc::clone(scope),
@@ -158,6 +203,13 @@ fn refused(error: &io::Error, ip: IpAddr, port: u16, protocol: &str) -> Error {
         _ if is_port_in_use(error) && port == 0 => {
             (ErrorCode::AddressInUse, format!("no port of {ip} is free for both UDP and TCP"))
         }
+        _ if is_port_in_use(error) && HeldPort::count(ip, &(port..=port)) > 0 => (
+            ErrorCode::AddressInUse,
+            format!(
+                "another socket holds {at} ({protocol}), that of a cluster in this process: close that \
+                 cluster first, or set another listen_port, or 0 for any free one"
+            ),
+        ),
         _ if is_port_in_use(error) => (
             ErrorCode::AddressInUse,
             format!(
@@ -166,9 +218,14 @@ fn refused(error: &io::Error, ip: IpAddr, port: u16, protocol: &str) -> Error {
                 port.saturating_add(31)
             ),
         ),
-        io::ErrorKind::AddrNotAvailable => {
-            (ErrorCode::InvalidAddress, format!("listen_ip = {ip} is no address of this machine"))
-        }
+        io::ErrorKind::AddrNotAvailable => (
+            ErrorCode::InvalidAddress,
+            format!(
+                "listen_ip = {ip} is no address of this machine: if others reach it there through NAT, set \
+                 listen_ip to {} and advertise_address (SEAFOAM_ADVERTISE_ADDRESS) to {ip}",
+                if ip.is_ipv4() { "0.0.0.0" } else { "::" }
+            ),
+        ),
         io::ErrorKind::PermissionDenied => {
             (ErrorCode::InvalidAddress, format!("this process may not listen on {at} ({protocol})"))
         }

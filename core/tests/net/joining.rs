@@ -209,3 +209,32 @@ fn the_error_of_ready_says_what_is_known_of_each_seed() {
     }
     assert!(reason(&foreign).message().ends_with("names no seed, and multicast is off"));
 }
+
+#[test]
+fn a_seed_without_the_key_is_not_blamed_on_a_firewall() {
+    let name = cluster_name();
+    let seed = start(config(&name));
+    let new = start(config(&name).keys(seafoam::generate_key().unwrap()));
+    let failures = new.join(&[address(&seed)], LONG).wait().unwrap().failures;
+    assert_eq!(failures[0].reason, JoinReason::Foreign);
+    assert_eq!(seed.stats().unwrap().dropped_sealed, 1);
+
+    // Released versions wait for more bytes instead.
+    let mute = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let mute_address = [mute.local_addr().unwrap().to_string()];
+    eventually("the reason", || {
+        let failures = new.join(&mute_address, Duration::from_millis(100)).wait().unwrap().failures;
+        failures[0].message.contains("a key is missing there")
+    });
+}
+
+#[test]
+fn the_error_for_a_port_in_use_says_if_this_process_holds_it() {
+    let port = free_ports(1)[0];
+    let error = || Cluster::start(config(&cluster_name()).listen_port(port)).wait().unwrap_err();
+    let first = start(config(&cluster_name()).listen_port(port));
+    assert!(error().message().contains("a cluster in this process"), "{}", error());
+    crash(first);
+    let _other = std::net::UdpSocket::bind(("127.0.0.1", port)).unwrap();
+    assert!(!error().message().contains("this process"), "{}", error());
+}

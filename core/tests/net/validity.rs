@@ -72,8 +72,8 @@ fn three_lighthouses_are_valid_and_a_single_one_is_not() {
     assert_eq!(error.code(), ErrorCode::Timeout);
     assert_eq!(
         error.message(),
-        "1 of 1 healthy members after 50 ms; invalid: 1 of 3 lighthouses are included, 2 needed; \
-         included: a; missing: b, c"
+        "1 of 1 healthy members after 50 ms; invalid: 1 of 3 lighthouses are reachable, 2 needed; \
+         reachable: a; missing: b, c"
     );
     // A subscription with `initial` begins with the present state.
     assert_eq!(wait_state(&validity_events(&first), ValidityState::Invalid), alone);

@@ -170,7 +170,7 @@ config_table! {
     listen_ip: IpAddr = "127.0.0.1", "SEAFOAM_LISTEN_IP", Accepts::Ip, start, stands,
         "IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`.";
     listen_port: RangeInclusive<u16> as u16 = "9999", "SEAFOAM_LISTEN_PORT", Accepts::Ports(limits::LISTEN_PORTS), start, stands,
-        "UDP and TCP port to listen on. 0 takes any free port, a range such as `9999-10030` its first free port; `listen_port` then returns the port in use.";
+        "UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. On loopback, the default is that range.";
     advertise_address: Option<String> = "", "SEAFOAM_ADVERTISE_ADDRESS", Accepts::HostPort, start, stands,
         "The `host:port` that other members use to reach this node. Without a port, the port that the node listens on. Default: the listen address.";
     name: Option<String> = "", "SEAFOAM_NAME", Accepts::NodeName, start, stands,
@@ -357,6 +357,19 @@ impl Config {
             || (self.reads_environment() && find(name).is_ok_and(environment::is_set))
     }
 
+    /// Returns each key whose value in code differs from its environment variable, with the name of
+    /// that variable.
+    #[doc(hidden)]
+    pub fn overridden(&self) -> Vec<(&'static str, String)> {
+        let overridden = |key: &'static ConfigKey| {
+            let own = self.values.get(key.name).filter(|_| self.reads_environment())?;
+            let Variable { name, text } = environment::read(key).ok()??;
+            let canonical = |text| (key.canonical)(text, &key.accepts).map(Zeroizing::new);
+            (canonical(own) != canonical(bare(&text))).then_some((key.name, name))
+        };
+        CONFIG_KEYS.iter().filter_map(overridden).collect()
+    }
+
     /// Determines the value of every key and checks all of them.
     ///
     /// # Errors
@@ -417,9 +430,10 @@ fn value_of<'a>(name: &str, text: &'a str) -> &'a str {
 }
 
 fn read_environment(key: &ConfigKey) -> Result<Option<String>> {
-    let Some(Variable { label, text }) = environment::read(key)? else {
+    let Some(Variable { name, text }) = environment::read(key)? else {
         return Ok(None);
     };
+    let label = environment::label(key, &name);
     check_keys(key, &label, &text)?;
     let value = (key.canonical)(bare(&text), &key.accepts);
     value.map(Some).ok_or_else(|| refused(&label, shown(key, &text), &key.accepts))

@@ -10,8 +10,7 @@ use crate::api::text::bare;
 
 /// An environment variable that is set.
 pub(super) struct Variable {
-    /// Name of the key and of the variable, for messages.
-    pub(super) label: String,
+    pub(super) name: String,
     pub(super) text: Zeroizing<String>,
 }
 
@@ -20,6 +19,11 @@ pub(super) struct Variable {
 /// without the unit.
 pub fn names(key: &ConfigKey) -> [String; 2] {
     [key.environment.to_owned(), format!("SEAFOAM_{}", key.name.to_ascii_uppercase())]
+}
+
+/// Names a key and its variable in messages.
+pub(super) fn label(key: &ConfigKey, variable: &str) -> String {
+    format!("{} (environment variable {variable})", key.name)
 }
 
 /// Returns the value of a variable. An empty variable counts as not set, because templates such as
@@ -53,12 +57,11 @@ pub(super) fn read(key: &ConfigKey) -> Result<Option<Variable>> {
         (None, Some(value)) => (long, value),
         (None, None) => return Ok(None),
     };
-    let label = format!("{} (environment variable {name})", key.name);
     match value.into_string().map(Zeroizing::new) {
-        Ok(text) => Ok(Some(Variable { label, text })),
+        Ok(text) => Ok(Some(Variable { name, text })),
         Err(value) => {
             drop(Zeroizing::new(OsString::into_encoded_bytes(value)));
-            refused(format!("{label} is refused: its value is not UTF-8"))
+            refused(format!("{} is refused: its value is not UTF-8", label(key, &name)))
         }
     }
 }

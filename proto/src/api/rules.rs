@@ -20,7 +20,8 @@ pub(super) fn check(settings: &Settings) -> Result<()> {
             format!(
                 "listen_ip = {listen} is beyond loopback, which needs a key: make one with \
                  generate_key or `openssl rand -base64 32`, and give it to every node as keys or \
-                 keys_file; or set insecure to true if only trusted hosts can send to this network"
+                 keys_file (SEAFOAM_KEYS, SEAFOAM_KEYS_FILE); or set insecure to true \
+                 (SEAFOAM_INSECURE=true) if only trusted hosts can send to this network"
             ),
         ));
     }
@@ -78,7 +79,7 @@ fn check_endpoint(settings: &Settings) -> Result<()> {
         Some(parsed) if !parsed.is_local() && settings.admin_token_file.is_none() => {
             Err(invalid(format!(
                 "admin_address = {} is beyond loopback, which needs a token: write one to a file \
-                 (`openssl rand -hex 32`), and set admin_token_file",
+                 (`openssl rand -hex 32`), and set admin_token_file (SEAFOAM_ADMIN_TOKEN_FILE)",
                 address.unwrap_or_default()
             )))
         }

@@ -34,7 +34,7 @@ impl<'a> SeedSource<'a> {
 #[must_use]
 pub fn hosts_of_file(bytes: &[u8]) -> (Vec<String>, Vec<String>) {
     let (mut hosts, mut refused) = (Vec::new(), Vec::new());
-    for (index, line) in decoded(bytes).lines().enumerate() {
+    for (index, line) in decoded(bytes).replace("\r\n", "\n").split(['\n', '\r']).enumerate() {
         let text = trimmed(line.split('#').next().unwrap_or_default());
         let host = bare(text.trim_end_matches([',', ';']));
         if split_host(host).is_some() {
@@ -95,6 +95,7 @@ mod tests {
         for (name, bytes) in [
             ("plain", text.as_bytes().to_vec()),
             ("Windows", format!("\u{feff}{}", text.replace('\n', "\r\n")).into_bytes()),
+            ("old Macs", text.replace('\n', "\r").into_bytes()),
             ("without a last line end", text.trim_end().as_bytes().to_vec()),
             ("UTF-16", utf16(u16::to_le_bytes)),
             ("UTF-16, big endian", utf16(u16::to_be_bytes)),

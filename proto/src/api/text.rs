@@ -5,6 +5,22 @@
 /// include them.
 const INVISIBLE: [char; 2] = ['\u{feff}', '\u{200b}'];
 
+/// Configuration keys, and the names that similar programs have for them.
+const SYNONYMS: [(&str, &str); 9] = [
+    (
+        "initial_hosts",
+        "seed seeds seed_nodes seed_hosts join retry_join start_join peer peers members nodes bootstrap",
+    ),
+    ("listen_ip", "bind bind_ip bind_addr bind_address listen_addr listen_address host"),
+    ("listen_port", "bind_port"),
+    ("lighthouses", "voters"),
+    ("keys", "secret secret_key password encrypt encryption_key"),
+    ("name", "id node_id node_name"),
+    ("meta", "metadata"),
+    ("tags", "labels"),
+    ("state_dir", "data_dir"),
+];
+
 /// Removes white space and invisible characters from both ends.
 pub fn trimmed(text: &str) -> &str {
     text.trim_matches(|each: char| each.is_whitespace() || INVISIBLE.contains(&each))
@@ -39,6 +55,10 @@ pub fn suggestion(name: &str, names: &[&'static str]) -> String {
 /// Returns the names closest to a misspelled one, or nothing if more than two are equally close.
 pub fn closest(name: &str, names: &[&'static str]) -> Vec<&'static str> {
     let wanted = words(name);
+    let synonym = SYNONYMS.iter().find(|(_, others)| others.split(' ').any(|it| it == wanted));
+    if let Some(known) = synonym.and_then(|(key, _)| names.iter().find(|it| words(it) == *key)) {
+        return vec![known];
+    }
     let costs = names.iter().filter_map(|known| Some((cost(&wanted, &words(known))?, *known)));
     let mut costs: Vec<_> = costs.collect();
     costs.sort_unstable();
@@ -109,6 +129,9 @@ mod tests {
             ("heartbeat", &["heartbeat_millis"]),
             ("port", &["listen_port", "multicast_port"]),
             ("key", &["keys"]),
+            ("secretKey", &["keys"]),
+            ("SEAFOAM_BIND_PORT", &["listen_port"]),
+            ("seeds", &[]), // its key is not among the names
             ("nonsense", &[]),
             ("", &[]),
             ("x", &[]),

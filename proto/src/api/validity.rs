@@ -80,8 +80,8 @@ impl fmt::Display for Validity {
         }
         let count = self.seen.len() + self.missing.len();
         let Self { state, needed, seen, missing, .. } = self;
-        write!(f, "{state}: {} of {count} lighthouses are included, {needed} needed", seen.len())?;
-        for (what, names) in [("included", seen), ("missing", missing)] {
+        write!(f, "{state}: {} of {count} lighthouses are reachable, {needed} needed", seen.len())?;
+        for (what, names) in [("reachable", seen), ("missing", missing)] {
             if !names.is_empty() {
                 write!(f, "; {what}: {}", names.join(", "))?;
             }
@@ -129,7 +129,7 @@ pub struct Why {
     pub own_health: u32,
     /// Name of the member that started the suspicion. Empty if there was no suspicion.
     pub accuser: Arc<str>,
-    /// Time since the suspicion began, in milliseconds, also if the node is dead by now. 0 if there
+    /// Time since the suspicion began, in milliseconds, even if the node is dead by now. 0 if there
     /// was no suspicion.
     pub suspected_millis: u64,
     /// Time since the last packet from the node, directly or through a relay, in milliseconds.

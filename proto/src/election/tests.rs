@@ -105,6 +105,7 @@ fn context(settings: Settings, me: &LocalNode) -> Context {
         notices: VecDeque::new(),
         wall_offset_millis: 0,
         token: 0,
+        traces: false,
     }
 }
 

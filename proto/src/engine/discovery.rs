@@ -91,7 +91,7 @@ impl Engine {
         known
     }
 
-    /// Starts a table exchange with an address, also if a member uses it. Returns whether one is in
+    /// Starts a table exchange with an address, even if a member uses it. Returns whether one is in
     /// progress. Otherwise too many others are.
     pub fn exchange_with(&mut self, now: Time, address: SocketAddr) -> bool {
         self.sync_up_to(now, address, limits::CONNECTING);

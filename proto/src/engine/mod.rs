@@ -146,8 +146,8 @@ pub struct Engine {
     established: bool,
     name_taken: bool,
     own_name: OwnName,
-    /// Earliest time of the next warning about packets of other clusters.
-    foreign_told: Option<Time>,
+    /// Earliest time of the next warning about packets of another cluster, key and version.
+    refusals_told: [Time; 3],
     /// Earliest time of the next warning about a shared address.
     address_told: Option<Time>,
 }
@@ -200,6 +200,7 @@ impl Engine {
                 notices: VecDeque::new(),
                 wall_offset_millis: wall_millis.saturating_sub(now.millis()),
                 token: 0,
+                traces: false,
             },
             awareness: Awareness::default(),
             absence: Absence::default(),
@@ -235,7 +236,7 @@ impl Engine {
             established: false,
             name_taken: false,
             own_name: OwnName::default(),
-            foreign_told: None,
+            refusals_told: [Time::ZERO; 3],
             address_told: None,
         };
         engine.start(now, &record);
@@ -426,6 +427,11 @@ impl Engine {
         if announced != announces(settings) && settings.multicast_enabled {
             self.ctx.timers.arm(now, Timer::Announce);
         }
+    }
+
+    /// Sets whether each datagram is logged, at the level `trace`.
+    pub const fn set_tracing(&mut self, traces: bool) {
+        self.ctx.traces = traces;
     }
 
     /// Returns the record that this node sends to others about a member.

@@ -18,8 +18,8 @@ use crate::wire::{
     BEACON_INTERVAL_UNIT, Carrier, DecodeError, Message, Packet, Record, RecordIter, Status,
 };
 
-/// Interval between two warnings about packets of other clusters.
-const FOREIGN_PAUSE: Duration = Duration::from_secs(60);
+/// Interval between two warnings about packets that are refused for the same reason.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 impl Engine {
     /// Handles a received datagram. Datagrams that are malformed or useless are dropped and
@@ -36,20 +36,32 @@ impl Engine {
     }
 
     fn handle_plain(&mut self, now: Time, from: SocketAddr, bytes: &[u8]) {
+        self.ctx.trace("from", from, bytes);
         match Packet::decode(bytes, self.ctx.cluster_tag, Carrier::Datagram) {
             Ok(packet) => self.handle_packet(now, from, packet),
             Err(error) => self.refuse_plain(now, from, error),
         }
     }
 
-    /// Counts a refused packet. Warns once a minute about packets of another cluster, because a
-    /// cluster name was probably mistyped.
+    /// Counts a refused packet. Warns once a minute about each reason that suggests a mistake in the
+    /// configuration.
     pub(super) fn refuse_plain(&mut self, now: Time, from: SocketAddr, error: DecodeError) {
         self.count_refused(error);
-        if error == DecodeError::ForeignCluster && self.foreign_told.is_none_or(|at| now >= at) {
-            self.foreign_told = Some(now + FOREIGN_PAUSE);
-            let text =
-                format!("{from} speaks to this node with another cluster_name: it is not heard");
+        let [cluster, key, version] = &mut self.refusals_told;
+        let (next, why) = match error {
+            DecodeError::ForeignCluster => (cluster, "with another cluster_name"),
+            DecodeError::Sealed => (key, "with encryption, but this node has no key"),
+            DecodeError::BadVersion => {
+                (version, "in an unknown format (another program, or an incompatible version)")
+            }
+            DecodeError::UnknownKind(_)
+            | DecodeError::Oversized
+            | DecodeError::Truncated
+            | DecodeError::BadField(_) => return,
+        };
+        if now >= *next {
+            *next = now + WARNING_INTERVAL;
+            let text = format!("{from} speaks to this node {why}, so its packets are dropped");
             self.ctx.log(LogLevel::Warn, text);
         }
     }

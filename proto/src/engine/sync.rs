@@ -12,6 +12,7 @@ use crate::hash;
 use crate::limits;
 use crate::members::SELF;
 use crate::output::{StreamFailure, StreamKind, Transmit};
+use crate::secure::Greeting;
 use crate::sorted::SortedMap;
 use crate::time::Time;
 use crate::wire::{
@@ -146,6 +147,10 @@ impl Engine {
     /// Answers a TCP request that was read to its end. Returns `None` if the connection is to be
     /// closed without an answer.
     pub fn serve_stream(&mut self, now: Time, from: SocketAddr, request: &[u8]) -> Option<Vec<u8>> {
+        if Greeting::is_one(request) {
+            self.refuse_plain(now, from, DecodeError::Sealed);
+            return None;
+        }
         let first = first_message(request, self.ctx.cluster_tag);
         if matches!(first, Some(Message::DirectStream { .. })) {
             return self.serve_message_stream(now, request);

@@ -283,6 +283,19 @@ impl Quorum {
     }
 
     fn log_state(&self, ctx: &mut Context) {
+        let Validity { state, seen, missing, .. } = &*self.validity;
+        if !self.is_reliable() && *state != ValidityState::Fallback {
+            // The word "valid" would contradict `is_valid`.
+            let (name, count) = (ctx.me().identity.name, seen.len() + missing.len());
+            let mut text =
+                format!("{name}: {} of {count} learned lighthouses are reachable", seen.len());
+            if !missing.is_empty() {
+                text = format!("{text}; missing: {}", missing.join(", "));
+            }
+            let level =
+                if *state == ValidityState::Invalid { LogLevel::Warn } else { LogLevel::Info };
+            return ctx.log(level, text);
+        }
         let level = match self.validity.state {
             ValidityState::Invalid => LogLevel::Warn,
             ValidityState::Fallback | ValidityState::Forming | ValidityState::Valid => {

@@ -49,7 +49,10 @@ impl DropReason {
     pub(super) fn log_line(self) -> (LogLevel, &'static str) {
         use LogLevel::{Debug, Warn};
         match self {
-            Self::Version => (Debug, "its wire version is unknown"),
+            Self::Version => (
+                Warn,
+                "its format is unknown: the sender is another program or an incompatible version",
+            ),
             Self::Malformed => (Debug, "it is too short"),
             Self::ForeignCluster => (Warn, "it belongs to another cluster"),
             Self::Unencrypted => {

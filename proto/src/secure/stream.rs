@@ -47,6 +47,16 @@ pub struct Greeting {
 }
 
 impl Greeting {
+    /// Returns whether the first bytes of a connection are a greeting, which a node without keys
+    /// cannot answer. An unencrypted frame of this length has a smaller number in its first bytes.
+    #[must_use]
+    pub fn is_one(bytes: &[u8]) -> bool {
+        let length = bytes.first_chunk().map_or(0, |head| u32::from_le_bytes(*head));
+        bytes.len() == HELLO_BYTES
+            && bytes.first() == Some(&STREAM_VERSION)
+            && length as usize > crate::wire::MAX_FRAME_BYTES
+    }
+
     /// Creates a greeting that names this key. Returns `None` if no random bytes are available.
     pub fn new(key: KeyId, cluster_tag: u32, source: &mut dyn Entropy) -> Option<Self> {
         let random = draw::<RANDOM_BYTES>(source)?;

@@ -109,9 +109,14 @@ fn tags_are_trimmed_as_text_but_not_as_a_map() {
 
 #[test]
 fn the_error_for_a_misspelled_key_suggests_the_right_one() {
-    for (name, meant) in
-        [("listen_prot", "listen_port"), ("listenPort", "listen_port"), ("hosts", "initial_hosts")]
-    {
+    for (name, meant) in [
+        ("listen_prot", "listen_port"),
+        ("listenPort", "listen_port"),
+        ("hosts", "initial_hosts"),
+        ("seeds", "initial_hosts"),
+        ("join", "initial_hosts"),
+        ("peers", "initial_hosts"),
+    ] {
         let error = config().set(name, "1").unwrap_err();
         let text = format!("{name:?} is not a configuration key; did you mean {meant}?");
         assert_eq!(error.message(), text);

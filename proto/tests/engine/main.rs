@@ -18,6 +18,7 @@ mod hostile;
 mod joining;
 mod keys;
 mod links;
+mod log_lines;
 mod rules;
 mod runs;
 mod seal_hostile;

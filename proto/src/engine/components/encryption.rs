@@ -22,13 +22,13 @@ impl Engine {
             return None;
         }
         let Some(channel) = &mut self.channel else {
-            return self.ctx.transmits.pop_front();
+            return self.ctx.pop_transmit();
         };
         if let Some((to, bytes)) = channel.poll_out() {
             return Some(Transmit::Datagram { to, bytes });
         }
         // A packet that waits for a challenge leaves the channel later, through `poll_out`.
-        while let Some(transmit) = self.ctx.transmits.pop_front() {
+        while let Some(transmit) = self.ctx.pop_transmit() {
             let encrypted = match transmit {
                 Transmit::Datagram { to, bytes } => {
                     let encrypted = channel.seal(to, &bytes, &mut self.ctx.spare);
