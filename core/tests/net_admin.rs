@@ -417,6 +417,8 @@ fn web_pages_of_others_are_rejected() {
         assert_eq!((answer.status, answer.code().as_str()), (403, "forbidden"), "{headers}");
     }
     assert_eq!(get(&at, "/?member=first&status=dead").status, 200, "a filter of the page");
+    let script = send(&at, "GET /page/app.js", "Origin: http://proxy.example\r\n", b"");
+    assert_eq!(script.status, 200);
     let own = format!("Origin: http://{at}\r\n");
     assert_eq!(send(&at, "POST /broadcast", &own, b"x").status, 200);
     assert!(

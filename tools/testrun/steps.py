@@ -386,6 +386,13 @@ _ON_SOCKETS = (
         reads=node,
     ),
     Step(
+        "page behind proxies and in many tabs",
+        "network",
+        ("npm", "--prefix", _PAGE, "run", "test:slow"),
+        reads=node,
+        nightly=True,
+    ),
+    Step(
         "mixed languages",
         "network",
         ("make", "--no-print-directory", "demo"),

@@ -67,13 +67,15 @@ impl Guard {
         let (Some(origin), host) = (text(request, &ORIGIN), host.unwrap_or_default()) else {
             return Ok(());
         };
-        if is_origin_of(origin, host) || self.is_own_page(request) {
+        // The files of the page are public, and a browser loads its scripts with `Origin`.
+        let is_public = request.uri().path().starts_with("/page/");
+        if is_public || is_origin_of(origin, host) || self.is_own_page(request) {
             return Ok(());
         }
         Err(forbidden(format!(
             "requests of the web page {origin} are not accepted for `Host: {host}`; behind a proxy, \
-             set admin_token_file, or let the proxy keep the header (nginx: `proxy_set_header Host \
-             $http_host;`)"
+             set admin_token_file, or use localhost and let the proxy keep the header (nginx: \
+             `proxy_set_header Host $http_host;`)"
         )))
     }
 

@@ -27,6 +27,7 @@ function facts(member, isLocal) {
   // Packets of a healthy member may have arrived since it was read.
   const silence = status === 'alive' ? age : age + time.now() - readAt
   return [
+    ['Name', short(member.name) === member.name ? '' : member.name],
     ['Role', member.rank === 'leader' ? `leader, ${voter}` : voter],
     ['Datacenter', member.datacenter === NO_DATACENTER ? '' : datacenter(member.datacenter)],
     ['Address', member.address],
@@ -82,7 +83,7 @@ export class Details {
     this.name = name
     this.root.hidden = !name
     this.#explained = ''
-    setText(this.#title, name)
+    setText(this.#title, short(name))
     setText(this.#result, '')
   }
 

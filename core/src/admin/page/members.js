@@ -45,9 +45,7 @@ export class MemberList {
   /** @param {HTMLElement} root @param {Open} open */
   constructor(root, open) {
     this.root = root
-    const headers = Object.entries(COLUMNS).map(([key, name]) =>
-      h('span', { role: 'columnheader', class: key }, name),
-    )
+    const headers = Object.values(COLUMNS).map((name) => h('span', { role: 'columnheader' }, name))
     root.append(h('div', { role: 'row', class: 'head' }, ...headers))
     root.addEventListener('click', ({ target }) => {
       const row = /** @type {HTMLElement} */ (target).closest('.row')

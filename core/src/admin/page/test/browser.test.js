@@ -281,7 +281,7 @@ test('long names and other writing directions stay in their place', { skip: skip
   const lefts = await page
     .locator('#verdict bdi')
     .evaluateAll((all) => all.map((each) => each.getBoundingClientRect().left))
-  assert.deepEqual([lefts.length, lefts], [2, [...lefts].sort((a, b) => a - b)])
+  assert.deepEqual([lefts.length, lefts], [3, [...lefts].sort((a, b) => a - b)])
   await page.setViewportSize({ width: 360, height: 640 })
   const long = row('x'.repeat(253))
   assert.ok(await long.locator('.status').evaluate((cell) => cell.clientWidth >= cell.scrollWidth))
@@ -290,18 +290,6 @@ test('long names and other writing directions stay in their place', { skip: skip
   for (const part of ['html', '#details'])
     assert.ok(await page.locator(part).evaluate(({ scrollWidth }) => scrollWidth <= 360), part)
   assert.deepEqual(faults, [])
-})
-
-test('more tabs work than a browser has connections', { skip: skip || isReal }, async (t) => {
-  const change = await ownMock(t, '--members', '4')
-  const tabs = []
-  while (tabs.length < 7) {
-    if (tabs.length) page = await page.context().newPage()
-    await open()
-    tabs.push(page)
-  }
-  await change('kill', 'db-3')
-  for (const tab of tabs) await tab.locator('#timeline li', { hasText: 'db-3 is dead' }).waitFor()
 })
 
 test('a member whose program hangs is marked, with advice', { skip: skip || isReal }, async (t) => {

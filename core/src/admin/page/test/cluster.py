@@ -328,7 +328,7 @@ def invalid(cluster: Cluster) -> None:
 
 def odd_names(cluster: Cluster) -> None:
     """Members have unusual names and tags, and the one with the longest name is dead."""
-    unusual = ("constructor", "__proto__", "שלום", "עולם", "x" * 253)
+    unusual = ("constructor", "__proto__", "שלום", "עולם", "مرحبا", "x" * 253)
     for old, name in zip(list(cluster.nodes)[VOTERS:], unusual, strict=False):
         tags = {"constructor": "a\u202eb", "z": "last"}
         cluster.nodes[name] = {**cluster.nodes.pop(old), "name": name, "tags": tags}

@@ -19,7 +19,7 @@ export const QUIET = ['gpu', 'quic', 'background-networking', 'component-update'
 )
 
 /** @type {(names: string[]) => string | undefined} */
-function onPath(names) {
+export function onPath(names) {
   const files = names.flatMap((name) => (env.PATH ?? '').split(delimiter).map((folder) => join(folder, name)))
   return files.find((file) => {
     try {

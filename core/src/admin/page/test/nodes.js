@@ -17,7 +17,7 @@ const TOKEN = 'a token of the tests'.replaceAll(' ', '-')
 const START_MILLIS = 60_000
 
 /** Returns a port that is free for UDP and TCP. @type {() => Promise<number>} */
-async function freePort() {
+export async function freePort() {
   for (;;) {
     const server = createServer().listen(0, '127.0.0.1')
     await once(server, 'listening')
