@@ -126,6 +126,7 @@ fmt: setup ## Rewrite the sources in the project's format
 	@ruff check --fix-only --quiet .
 	@ruff format .
 	@$(PYTHON) tools/checks/c_format.py --fix
+	@if $(PYTHON) tools/jdk.py >/dev/null; then $(MAKE) --no-print-directory -C java fmt; fi
 
 header: bless ## The same as bless
 
@@ -134,6 +135,7 @@ bless: ## Rewrite what is generated and committed: headers, manifest, tables of 
 	@BLESS=1 cargo test --quiet -p seafoam --test net_admin documentation
 	@BLESS=1 cargo test --quiet -p seafoam-ffi --test header --lib
 	@$(PYTHON) cpp/generate.py
+	@$(PYTHON) java/generate.py
 	@$(PYTHON) tools/checks/docs.py --fix
 
 key: ## Print a new key for `keys` or a `keys_file`: 32 random bytes in base64

@@ -6,7 +6,7 @@ set -euo pipefail
 
 needed=(cargo cc python3 node npm git)
 # program:package
-wanted=(valgrind:valgrind clang:clang g++:g++ cmake:cmake pkg-config:pkg-config abidw:abigail-tools chromium:chromium)
+wanted=(valgrind:valgrind clang:clang g++:g++ cmake:cmake pkg-config:pkg-config abidw:abigail-tools chromium:chromium mvn:maven)
 
 absent=()
 for program in "${needed[@]}"; do
@@ -20,6 +20,8 @@ fi
 if [[ ${1:-} == --needed-only ]]; then
   exit 0
 fi
+
+bash "$(dirname "${BASH_SOURCE[0]}")/setup_jdk.sh"
 
 missing=()
 for pair in "${wanted[@]}"; do

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from testrun.counts import plain
-from testrun.model import MINUTE, Step
+from testrun.model import MINUTE, Step, java
 
 # These two packages link against an interpreter that loads them, so only maturin and napi build
 # them; clippy and rustdoc still see them.
@@ -30,6 +30,7 @@ _RELEASED = (
         reads=None,
         timeout_s=10 * MINUTE,
     ),
+    Step("jar for java", "builds", ("make", "-C", "java", "jar"), reads=None, needs=(java(),)),
     Step(
         "python module",
         "builds",

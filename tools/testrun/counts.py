@@ -53,6 +53,7 @@ _NODE = re.compile(r"^(?:#|\u2139) (pass|fail|cancelled|skipped|todo) (\d+)$", r
 # `go test -v`: a line for each test, subtests indented, and one for each package.
 _GO = re.compile(r"^ *--- (PASS|FAIL|SKIP): ", re.MULTILINE)
 _GO_PACKAGE = re.compile(r"^(ok|FAIL)\s+\S+\s+(?:\(cached\)|[\d.]+s|\[[^\]]+\])", re.MULTILINE)
+_JUNIT = re.compile(r"^\[ +(\d+) (tests|containers) (\w+) +\]$", re.MULTILINE)
 _PLAIN = re.compile(
     r"^(?:[\w-]+: )?(\d+) passed, (\d+) failed(?:, (\d+) skipped)?\s*$", re.MULTILINE
 )
@@ -119,6 +120,18 @@ def go(output: str) -> Counts | None:
     verdicts = [match[1] for match in _GO.finditer(text)]
     failed = max(verdicts.count("FAIL"), packages.count("FAIL"))
     return Counts(verdicts.count("PASS"), failed, verdicts.count("SKIP"))
+
+
+def junit(output: str) -> Counts | None:
+    """Read the summary of JUnit's console launcher. A class that cannot be set up counts too."""
+    parts = {(m[2], m[3]): int(m[1]) for m in _JUNIT.finditer(plain_text(output))}
+    if ("tests", "failed") not in parts:
+        return None
+    return Counts(
+        parts["tests", "successful"],
+        parts["tests", "failed"] + parts["containers", "failed"],
+        parts["tests", "skipped"] + parts["tests", "aborted"],
+    )
 
 
 def plain(output: str) -> Counts | None:

@@ -10,6 +10,8 @@ import subprocess
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
+import jdk
+
 from testrun.counts import Counts, Reader
 
 MINUTE = 60.0
@@ -52,6 +54,11 @@ def go_since(minor: int) -> Need:
         return found is not None and int(found[1]) >= minor
 
     return Need(f"go 1.{minor} is not installed", met)
+
+
+def java() -> Need:
+    """Need a JDK for the Java binding, which is rarely the default one."""
+    return Need(f"no JDK {jdk.OLDEST} or later is installed", lambda env: jdk.find(env) is not None)
 
 
 def root() -> Need:

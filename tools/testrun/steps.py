@@ -9,8 +9,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 from testrun.builds import BUILDS, CARGO_TEST
-from testrun.counts import cargo, go, node, plain, pytest
-from testrun.model import MINUTE, Need, Step, go_since, tool
+from testrun.counts import cargo, go, junit, node, plain, pytest
+from testrun.model import MINUTE, Need, Step, go_since, java, tool
 
 # What each room may use on a machine with two cores, from a clean clone. The report prints use
 # against it.
@@ -29,6 +29,8 @@ _PAGE = "core/src/admin/page"
 _BUSY_S = 10 * MINUTE
 # The race detector and cgo need a C compiler too.
 _GO_NEEDS = (go_since(23), tool("gcc"))
+# Maven fetches JUnit and the formatter.
+_JAVA_NEEDS = (java(), tool("mvn"))
 
 
 def _tests(*names: str) -> list[str]:
@@ -94,6 +96,11 @@ _LINT = (
     _python("tests of the command", "cli/tests"),
     _python("c++ generators", "cpp"),
     _python("c generators", "ffi-c"),
+    _python("java generator", "java"),
+    Step(
+        "generated java is current", "lint", ("python3", "java/generate.py", "--check"), reads=None
+    ),
+    Step("java style", "lint", ("make", "-C", "java", "lint"), reads=None, needs=_JAVA_NEEDS),
     _python("packaging", "packaging"),
     Step(
         "stubs match module",
@@ -328,11 +335,12 @@ _BOUND = (
         reads=go,
         needs=_GO_NEEDS,
     ),
+    Step("java", "bindings", ("make", "-C", "java", "check"), reads=junit, needs=_JAVA_NEEDS),
 )
 
 # Half of this room's time is waiting: for timers, for silence, for a process that ends. The hosts'
 # tests wait most, and run beside what compiles and what valgrind slows down.
-_HOSTS = ("python", "python frameworks", "node", "go")
+_HOSTS = ("python", "python frameworks", "node", "go", "java")
 _BINDINGS = tuple(
     replace(step, lane="hosts" if step.name in _HOSTS else "c and c++") for step in _BOUND
 )

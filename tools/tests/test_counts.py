@@ -88,3 +88,10 @@ def test_reads_nothing_where_nothing_is(reader: Reader, output: str) -> None:
 def test_closing_line_names_skips_only_if_there_are_any() -> None:
     assert Counts(3, 0, 0).line() == "3 passed, 0 failed"
     assert Counts(3, 1, 2).line() == "3 passed, 1 failed, 2 skipped"
+
+
+def test_junit_counts_a_class_that_cannot_be_set_up() -> None:
+    rows = ("1 containers failed", "2 tests skipped", "1 tests aborted", "7 tests successful")
+    summary = "".join(f"[        {row}      ]\n" for row in (*rows, "3 tests failed"))
+    assert counts.junit(summary) == Counts(passed=7, failed=4, skipped=3)
+    assert counts.junit("Error: Could not find or load main class") is None

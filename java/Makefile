@@ -1,0 +1,92 @@
+# make jar        target/java/seafoam.jar, with the library of this machine
+# make check      all tests; ARGS='--select-class seafoam.GroupTest' chooses some
+# make lint       the format, and the Javadoc
+# make fmt        rewrites the sources in the format; make generate, the generated ones
+# make bench      how events reach Java, and what 1,000 clusters leave behind
+# LIBRARY_DIR=folder takes a library that was built elsewhere. JAVA_HOME chooses among several JDKs.
+
+SHELL := /bin/bash
+.SHELLFLAGS := -euo pipefail -c
+.DELETE_ON_ERROR:
+
+include jdk.mk
+
+LIBRARY_DIR ?= $(TARGET)/release
+OUT ?= $(TARGET)/java
+SOURCES := $(shell find src/main src/generated -name '*.java')
+TESTS := $(wildcard src/test/java/seafoam/*.java)
+WRITTEN = $(shell find src/main src/test bench $(TOP)/examples/java $(TOP)/examples/fenced/java \
+  $(TOP)/packaging/trial -name '*.java' 2>/dev/null)
+TEST_PATH := $(OUT)/seafoam.jar:$(TOOLS)/junit-platform-console-standalone.jar:$(TOOLS)/gson.jar
+FORMAT = $(JAVA) $(QUICK) -jar $(TOOLS)/google-java-format-all-deps.jar
+# Names and types say what most @param and @return tags would.
+DOCLINT := -Xdoclint:all,-missing
+SYSTEM := $(if $(filter Darwin,$(shell uname -s)),macos,linux)
+PLATFORM := $(SYSTEM)-$(if $(filter x86_64,$(shell uname -m)),x64,arm64)$(if $(shell ldd /bin/sh 2>/dev/null | grep musl),-musl)
+LIBRARY := libseafoam.$(if $(filter macos,$(SYSTEM)),dylib,so)
+
+.PHONY: jar classes javadoc check lint fmt generate bench tools library
+
+jar: $(OUT)/seafoam.jar
+classes: $(OUT)/classes/module-info.class
+javadoc: $(OUT)/javadoc/index.html
+tools: $(TOOLS)/.ready
+
+$(OUT)/classes/module-info.class: $(SOURCES) src/main/java/seafoam src/generated/java/seafoam
+	@rm -rf $(@D)
+	@$(JAVAC) $(DOCLINT) -g -parameters -d $(@D) $(SOURCES)
+
+$(OUT)/javadoc/index.html: $(SOURCES)
+	@rm -rf $(@D)
+	@$(JDK)/bin/javadoc $(QUICK:%=-J%) --release 22 $(DOCLINT) -Werror -quiet -notimestamp -d $(@D) $(SOURCES)
+
+$(OUT)/seafoam.jar: $(OUT)/classes/module-info.class $(LIBRARY_DIR)/$(LIBRARY)
+	@mkdir -p $(OUT)/native/seafoam/native/$(PLATFORM)
+	@cp $(LIBRARY_DIR)/$(LIBRARY) $(OUT)/native/seafoam/native/$(PLATFORM)/
+	@$(JDK)/bin/jar --create --no-compress --file $@.$$$$ -C $(OUT)/classes . -C $(OUT)/native seafoam/native && \
+	  mv $@.$$$$ $@ # running programs keep the old file
+
+$(TARGET)/release/$(LIBRARY): library
+	@cargo build --quiet --locked --release -p seafoam-ffi
+
+$(OUT)/tests/.ready: $(TESTS) $(OUT)/classes/module-info.class $(TOOLS)/.ready | jar
+	@rm -rf $(@D)
+	@$(JAVAC) -Xlint:-try,-classfile -cp $(TEST_PATH) -d $(@D) $(TESTS)
+	@touch $@
+
+# The tests mostly wait, so they run side by side.
+check: jar $(OUT)/tests/.ready
+	@$(JAVA) $(QUICK) -ea -Dseafoam.top=$(TOP) -Duser.home=$(OUT) -cp $(TEST_PATH):$(OUT)/tests \
+	  org.junit.platform.console.ConsoleLauncher execute $(or $(ARGS),--scan-classpath $(OUT)/tests) \
+	  --disable-banner --disable-ansi-colors --details=summary --fail-if-no-tests \
+	  $(addprefix --config=junit.jupiter.execution.,timeout.default=60s parallel.enabled=true \
+	    parallel.mode.default=concurrent parallel.config.strategy=fixed parallel.config.fixed.parallelism=8)
+
+lint: tools javadoc
+	@$(FORMAT) --dry-run --set-exit-if-changed $(WRITTEN) || { echo 'not formatted: run `make -C java fmt`'; exit 1; }
+
+fmt: tools
+	@$(FORMAT) --replace $(WRITTEN)
+
+generate:
+	@python3 generate.py
+
+# A library of its own, into which events can be published without a network.
+BENCH_LIBRARY ?= $(TARGET)/c-bench/release/$(LIBRARY)
+
+$(TARGET)/c-bench/release/$(LIBRARY): library
+	@cargo build --quiet --locked --release -p seafoam-ffi --features bench --target-dir $(TARGET)/c-bench
+
+bench: classes $(BENCH_LIBRARY)
+	@$(JAVAC) -cp $(OUT)/classes -d $(OUT)/bench bench/seafoam/*.java
+	@$(JAVA) -Xms256m -Xmx256m -XX:+AlwaysPreTouch -Dseafoam.library=$(BENCH_LIBRARY) \
+	  -cp $(OUT)/classes:$(OUT)/bench seafoam.Bench $(ARGS)
+
+$(TOOLS)/.ready: tools.xml
+	@command -v mvn >/dev/null || { echo 'Maven fetches the tools for Java, and is not installed. Run `make setup`.'; exit 1; }
+	@rm -rf $(TOOLS) && mkdir -p $(TOOLS)
+	@JAVA_HOME=$(JDK) MAVEN_OPTS="$(QUICK) $${MAVEN_OPTS:-}" mvn --quiet --batch-mode --strict-checksums --file $< \
+	  org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies \
+	  -DexcludeTransitive -Dmdep.stripVersion -DoutputDirectory=$(TOOLS) >$(TOOLS)/log 2>&1 || \
+	  { cat $(TOOLS)/log; exit 1; }
+	@touch $@

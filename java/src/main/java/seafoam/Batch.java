@@ -1,0 +1,225 @@
+package seafoam;
+
+import static java.lang.foreign.ValueLayout.JAVA_BYTE;
+import static java.lang.foreign.ValueLayout.JAVA_DOUBLE;
+import static java.lang.foreign.ValueLayout.JAVA_INT;
+import static java.lang.foreign.ValueLayout.JAVA_INT_UNALIGNED;
+import static java.lang.foreign.ValueLayout.JAVA_LONG;
+import static java.lang.foreign.ValueLayout.JAVA_SHORT;
+
+import java.lang.foreign.Arena;
+import java.lang.foreign.MemorySegment;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.Queue;
+import java.util.concurrent.ArrayBlockingQueue;
+import java.util.function.ToLongFunction;
+
+/**
+ * Reads events and nodes from a flat batch, which one call of C fills. The offsets are those of the
+ * structs {@code seafoam_flat_...} in include/seafoam.h.
+ */
+final class Batch {
+  private static final int VERSION = 1;
+  private static final int MOST_EVENTS = 256;
+  private static final int BUFFER_BYTES = 128 << 10;
+  private static final int LARGEST_BUFFER_BYTES = 128 << 20;
+
+  /** A buffer is in use only while a batch is read, so a subscription needs none of its own. */
+  private static final Queue<MemorySegment> BUFFERS = new ArrayBlockingQueue<>(8);
+
+  private final MemorySegment memory;
+  private final Node[] nodes;
+
+  private Batch(MemorySegment memory) {
+    this.memory = memory;
+    if (integer(0) != VERSION) {
+      throw Library.mismatch("the layout " + VERSION + " of batches");
+    }
+    nodes = new Node[integer(16)];
+    Arrays.setAll(nodes, index -> readNode(integer(20) + (long) index * integer(24)));
+  }
+
+  /** Takes the events that wait in a subscription. Returns null if there are none. */
+  static Event[] pull(Handle events) {
+    var buffer = borrow();
+    try {
+      return pull(events, buffer);
+    } finally {
+      BUFFERS.offer(buffer);
+    }
+  }
+
+  private static Event[] pull(Handle events, MemorySegment buffer) {
+    try {
+      var count = C.eventsNextFlat(events, 0, MOST_EVENTS, buffer, buffer.byteSize());
+      return count == 0 ? null : new Batch(buffer).events();
+    } catch (SeafoamException failure) {
+      var isTooSmall = failure.code() == ErrorCode.INVALID_CONFIG;
+      if (!isTooSmall || buffer.byteSize() >= LARGEST_BUFFER_BYTES) {
+        throw failure;
+      }
+    }
+    try (var arena = Arena.ofConfined()) {
+      return pull(events, arena.allocate(4 * buffer.byteSize(), Long.BYTES));
+    }
+  }
+
+  /** Returns the nodes that a function writes to a buffer. It returns the size that it needs. */
+  static List<Node> nodes(ToLongFunction<MemorySegment> write) {
+    var buffer = borrow();
+    try (var arena = Arena.ofConfined()) {
+      var needed = write.applyAsLong(buffer);
+      var filled = buffer;
+      if (needed > buffer.byteSize()) {
+        filled = arena.allocate(needed, Long.BYTES);
+        write.applyAsLong(filled);
+      }
+      return List.of(new Batch(filled).nodes);
+    } finally {
+      BUFFERS.offer(buffer);
+    }
+  }
+
+  private static MemorySegment borrow() {
+    var buffer = BUFFERS.poll();
+    return buffer != null ? buffer : Arena.ofAuto().allocate(BUFFER_BYTES, Long.BYTES);
+  }
+
+  private Event[] events() {
+    var events = new Event[integer(4)];
+    var count = 0;
+    long at = integer(8);
+    for (int index = 0, size = integer(12); index < events.length; index++, at += size) {
+      var event = EventDecoder.decode(this, at);
+      if (event != null) {
+        events[count++] = event;
+      }
+    }
+    return count == events.length ? events : Arrays.copyOf(events, count);
+  }
+
+  int kind(long event) {
+    return integer(event);
+  }
+
+  /** Returns null for an event without a node. */
+  Node node(long event) {
+    var index = integer(event + 4);
+    return index < 0 ? null : nodes[index];
+  }
+
+  long number(long event) {
+    return memory.get(JAVA_LONG, event + 8);
+  }
+
+  int status(long event) {
+    return integer(event + 16);
+  }
+
+  int previous(long event) {
+    return integer(event + 20);
+  }
+
+  String text(long event) {
+    return string(event + 24);
+  }
+
+  byte[] bytes(long event) {
+    return copy(integer(event + 32), integer(event + 36));
+  }
+
+  List<String> textLines(long event) {
+    return lines(string(event + 24));
+  }
+
+  List<String> byteLines(long event) {
+    return lines(string(event + 32));
+  }
+
+  /** The library leaves out a label that consists of the origin's address and the index. */
+  String label(long event) {
+    return integer(event + 28) == 0 ? node(event).address() + ":" + number(event) : text(event);
+  }
+
+  Optional<SeafoamException> error(long event) {
+    var code = (int) number(event);
+    return code == 0
+        ? Optional.empty()
+        : Optional.of(new SeafoamException(ErrorCode.of(code), text(event)));
+  }
+
+  static OptionalInt optional(int number) {
+    return number < 0 ? OptionalInt.empty() : OptionalInt.of(number);
+  }
+
+  private Node readNode(long at) {
+    var tagsEnd = integer(at + 56) + integer(at + 60);
+    return new Node(
+        string(at + 32),
+        string(at + 40),
+        ip(copy(at + 84, memory.get(JAVA_BYTE, at + 82))),
+        Short.toUnsignedInt(memory.get(JAVA_SHORT, at + 76)),
+        NodeStatus.of(integer(at + 68)),
+        NodeRank.of(integer(at + 72)),
+        memory.get(JAVA_BYTE, at + 81) != 0,
+        Byte.toUnsignedInt(memory.get(JAVA_BYTE, at + 80)),
+        memory.get(JAVA_LONG, at),
+        Integer.toUnsignedLong(integer(at + 64)),
+        memory.get(JAVA_DOUBLE, at + 24),
+        memory.get(JAVA_LONG, at + 8),
+        memory.get(JAVA_LONG, at + 16),
+        Short.toUnsignedInt(memory.get(JAVA_SHORT, at + 78)),
+        string(at + 48),
+        tags(integer(at + 56), tagsEnd),
+        copy(tagsEnd, integer(at + 100)));
+  }
+
+  private static Optional<InetAddress> ip(byte[] bytes) {
+    try {
+      return bytes.length == 0 ? Optional.empty() : Optional.of(InetAddress.getByAddress(bytes));
+    } catch (UnknownHostException wrongLength) {
+      throw Library.mismatch("addresses of " + bytes.length + " bytes");
+    }
+  }
+
+  private Map<String, String> tags(int begin, int end) {
+    var tags = new HashMap<String, String>();
+    for (var at = begin; at < end; ) {
+      var name = memory.get(JAVA_INT_UNALIGNED, at);
+      var value = memory.get(JAVA_INT_UNALIGNED, at + 4);
+      tags.put(utf8(copy(at + 8, name)), utf8(copy(at + 8 + name, value)));
+      at += 8 + name + value;
+    }
+    return tags;
+  }
+
+  private int integer(long at) {
+    return memory.get(JAVA_INT, at);
+  }
+
+  private String string(long range) {
+    return utf8(copy(integer(range), integer(range + 4)));
+  }
+
+  private byte[] copy(long at, int length) {
+    var bytes = new byte[length];
+    MemorySegment.copy(memory, JAVA_BYTE, at, bytes, 0, length);
+    return bytes;
+  }
+
+  private static String utf8(byte[] bytes) {
+    return new String(bytes, StandardCharsets.UTF_8);
+  }
+
+  private static List<String> lines(String text) {
+    return text.isEmpty() ? List.of() : List.of(text.split("\n"));
+  }
+}

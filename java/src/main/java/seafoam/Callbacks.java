@@ -1,0 +1,96 @@
+package seafoam;
+
+import java.time.Duration;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+
+/** The installed handlers of a cluster. Each runs on a virtual thread of its own. */
+final class Callbacks {
+  private static final Duration PATIENCE = Duration.ofMillis(Limits.CALLBACK_WAIT_MILLIS);
+
+  private final Set<Callback> installed = ConcurrentHashMap.newKeySet();
+  private final Log log;
+
+  Callbacks(Log log) {
+    this.log = log;
+  }
+
+  private final class Callback implements Registration {
+    private final Thread thread;
+    private final Consumer<Thread> wake;
+    private volatile boolean isRemoved;
+
+    Callback(Consumer<BooleanSupplier> loop, Consumer<Thread> wake) {
+      this.wake = wake;
+      thread = Thread.ofVirtual().name("seafoam-callback").unstarted(() -> run(loop));
+    }
+
+    private void run(Consumer<BooleanSupplier> loop) {
+      try {
+        loop.accept(() -> isRemoved);
+      } finally {
+        installed.remove(this);
+      }
+    }
+
+    @Override
+    public void close() {
+      isRemoved = true;
+      wake.accept(thread);
+      Threads.join(thread, PATIENCE);
+    }
+  }
+
+  /** Runs a loop, which must end if its argument returns true after a call of wake. */
+  Registration install(Consumer<BooleanSupplier> loop, Consumer<Thread> wake) {
+    var callback = new Callback(loop, wake);
+    callback.thread.start();
+    installed.add(callback);
+    if (!callback.thread.isAlive()) {
+      installed.remove(callback);
+    }
+    return callback;
+  }
+
+  /** Calls a handler for the events of these kinds, or for all events if there is no kind. */
+  Registration onEvents(Cluster cluster, Handler<Event> handler, EventKind... kinds) {
+    Objects.requireNonNull(handler, "handler");
+    var options = EventOptions.of(kinds);
+    var events = cluster.events(options);
+    return install(
+        isRemoved -> {
+          try (events) {
+            for (var event : events) {
+              var isWanted = kinds.length == 0 || options.kinds().contains(event.kind());
+              if (isWanted && !isRemoved.getAsBoolean()) {
+                call(handler, event);
+              }
+            }
+          }
+        },
+        _ -> events.close());
+  }
+
+  private void call(Handler<Event> handler, Event event) {
+    try {
+      handler.handle(event);
+    } catch (Throwable thrown) {
+      log.error("a callback failed on a " + event.kind() + " event; it stays installed", thrown);
+    }
+    Thread.interrupted(); // a handler that restores the interrupt status must not end the loop
+  }
+
+  /** Lets the handlers of a closed cluster finish their events, unless one of them calls this. */
+  void finish() {
+    var deadline = System.nanoTime() + PATIENCE.toNanos();
+    if (installed.stream().noneMatch(callback -> callback.thread == Thread.currentThread())) {
+      for (var callback : installed) {
+        Threads.join(callback.thread, Duration.ofNanos(deadline - System.nanoTime()));
+      }
+    }
+    installed.forEach(callback -> callback.isRemoved = true);
+  }
+}

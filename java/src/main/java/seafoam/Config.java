@@ -1,0 +1,109 @@
+package seafoam;
+
+import java.lang.foreign.MemorySegment;
+import java.util.Arrays;
+import java.util.LinkedHashMap;
+import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
+
+/**
+ * The settings with which a node starts, such as {@code new Config().name("a").listenPort(0)}.
+ *
+ * <p>A key that is not set gets its value from its environment variable, or else its default. The
+ * start checks the values. One configuration can start any number of clusters.
+ */
+public final class Config extends ConfigKeys {
+  private final Map<String, String> values = new LinkedHashMap<>();
+  private byte[] meta;
+  private boolean ignoresEnvironment;
+
+  /** Creates a configuration in which no key is set. */
+  public Config() {}
+
+  /**
+   * Sets a key by its name, such as {@code listen_port}, to a text in the form of its environment
+   * variable. This suits values from a properties file.
+   */
+  @Override
+  public Config set(String key, String value) {
+    values.put(Arguments.text("key", key), Arguments.text(key, value));
+    if (key.equals("meta")) {
+      meta = null;
+    }
+    return this;
+  }
+
+  /** Sets the metadata of this node at its start, up to 512 bytes, which all members see. */
+  public Config meta(byte[] bytes) {
+    meta = bytes.clone();
+    values.remove("meta");
+    return this;
+  }
+
+  /** Listens on the first free port of a range. */
+  public Config listenPorts(int first, int last) {
+    return set("listen_port", first + "-" + last);
+  }
+
+  /** Ignores the environment variables: a key that is not set gets its default. */
+  public Config withoutEnvironment() {
+    ignoresEnvironment = true;
+    return this;
+  }
+
+  Config copy() {
+    var copy = new Config();
+    copy.values.putAll(values);
+    copy.meta = meta;
+    copy.ignoresEnvironment = ignoresEnvironment;
+    return copy;
+  }
+
+  boolean isEmpty() {
+    return values.isEmpty() && meta == null && !ignoresEnvironment;
+  }
+
+  /** Fails if a setting differs both from those of a cluster's start and from its current one. */
+  void checkAgrees(Config start, Cluster cluster) {
+    var accepted = "the value with which the shared cluster runs";
+    values.forEach(
+        (key, value) -> {
+          if (!value.equals(start.values.get(key)) && !value.equals(cluster.get(key))) {
+            var shown = key.equals("keys") ? "another list" : value; // get hides the secret too
+            throw Arguments.refused(key, shown, accepted + ", \"" + cluster.get(key) + "\"");
+          }
+        });
+    if (meta != null && !Arrays.equals(meta, start.meta)) {
+      throw Arguments.refused("meta", meta.length + " other bytes", accepted);
+    }
+  }
+
+  /** Calls a function with this configuration in C's form, which is valid during the call. */
+  <T> T lend(Function<MemorySegment, T> use) {
+    var config = C.configNew();
+    try {
+      if (ignoresEnvironment) {
+        C.configIgnoreEnvironment(config);
+      }
+      if (ignoresEnvironment || System.getenv().getOrDefault("SEAFOAM_PROGRAM", "").isEmpty()) {
+        mainName().ifPresent(name -> C.configSet(config, "program", name));
+      }
+      values.forEach((key, value) -> C.configSet(config, key, value));
+      if (meta != null) {
+        C.configSetMeta(config, meta);
+      }
+      return use.apply(config);
+    } finally {
+      C.configFree(config);
+    }
+  }
+
+  /** Returns the main class or the jar: the library's default, the executable, is always java. */
+  private static Optional<String> mainName() {
+    var command =
+        System.getProperty("sun.java.command", "").replaceFirst("^jdk.compiler/\\S+ ", "");
+    var name = command.split(" ")[0].replaceFirst(".*[/\\\\]", "");
+    return Optional.of(name).filter(it -> it.matches("\\p{Graph}{1,128}"));
+  }
+}

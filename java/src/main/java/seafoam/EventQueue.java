@@ -1,0 +1,126 @@
+package seafoam;
+
+import java.lang.foreign.MemorySegment;
+import java.util.Optional;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.ReentrantLock;
+
+/**
+ * The reading end of a subscription in C. Readers pull batches themselves. While there is none,
+ * they park, and one platform thread waits in C without reading.
+ */
+final class EventQueue {
+  /** Ends a wait in C whose wake-up was used by a reader that was faster. */
+  private static final long WATCH_MILLIS = 1000;
+
+  private final Handle handle;
+  private final ReentrantLock lock = new ReentrantLock();
+  private final Condition changed = lock.newCondition();
+  private volatile Pulled pulled = new Pulled();
+
+  // Guarded by lock.
+  private boolean isWatched;
+  private boolean isEnded;
+
+  /** Events that readers take without a lock. */
+  private static final class Pulled {
+    private final Event[] events;
+    private final AtomicInteger next = new AtomicInteger();
+
+    Pulled(Event... events) {
+      this.events = events;
+    }
+
+    Event take() {
+      var index = next.get() < events.length ? next.getAndIncrement() : events.length;
+      return index < events.length ? events[index] : null;
+    }
+  }
+
+  EventQueue(MemorySegment pointer) {
+    handle = new Handle(pointer, "the subscription", C::eventsFree);
+  }
+
+  /** Returns the next event, or null after the timeout. Fails with CLOSED after the last one. */
+  Event read(long timeoutNanos) throws InterruptedException {
+    if (Thread.interrupted()) {
+      throw new InterruptedException();
+    }
+    var event = pulled.take();
+    return event != null ? event : refill(timeoutNanos);
+  }
+
+  private Event refill(long timeoutNanos) throws InterruptedException {
+    lock.lockInterruptibly();
+    try {
+      for (var nanos = timeoutNanos; ; ) {
+        var event = pulled.take();
+        if (event != null) {
+          return event;
+        }
+        if (isEnded) {
+          throw handle.closed();
+        }
+        if (!pull()) {
+          if (nanos <= 0) {
+            return null;
+          }
+          watch();
+          nanos = changed.awaitNanos(nanos);
+        }
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  private boolean pull() {
+    var events = Batch.pull(handle);
+    if (events == null) {
+      pulled = new Pulled(); // so that a waiting reader keeps no payloads alive
+      return false;
+    }
+    pulled = new Pulled(events);
+    if (events.length > 0 && events[events.length - 1] instanceof ClosedEvent) {
+      isEnded = true;
+      handle.close();
+    }
+    changed.signalAll();
+    return true;
+  }
+
+  private void watch() {
+    if (!isWatched) {
+      Threads.WAITERS.execute(this::awaitArrival);
+      isWatched = true;
+    }
+  }
+
+  private void awaitArrival() {
+    SeafoamException.ignoring(() -> C.flatWait(handle, WATCH_MILLIS), ErrorCode.CLOSED);
+    lock.lock();
+    try {
+      isWatched = false;
+      changed.signalAll();
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** Drops the events that wait, unless the last one is among those that were pulled. */
+  void close() {
+    lock.lock();
+    try {
+      if (!isEnded) {
+        isEnded = true;
+        pulled = new Pulled(new ClosedEvent(Optional.empty()));
+        C.eventsClose(handle); // ends the wait in C
+        handle.close();
+        changed.signalAll();
+      }
+    } finally {
+      lock.unlock();
+    }
+  }
+}

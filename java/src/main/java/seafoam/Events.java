@@ -1,0 +1,127 @@
+package seafoam;
+
+import java.lang.foreign.MemorySegment;
+import java.lang.ref.Cleaner;
+import java.lang.ref.Reference;
+import java.time.Duration;
+import java.util.Iterator;
+import java.util.NoSuchElementException;
+import java.util.Optional;
+import java.util.Spliterator;
+import java.util.Spliterators;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import java.util.stream.StreamSupport;
+
+/**
+ * A subscription: a bounded queue of events, whose last one is a {@link ClosedEvent}.
+ *
+ * {@snippet :
+ * try (var events = cluster.events()) {
+ *   for (var event : events) {
+ *     if (event instanceof StatusEvent(var node, var status, _, _)) {
+ *       System.out.println(node.name() + " is " + status);
+ *     }
+ *   }
+ * }
+ * }
+ *
+ * <p>Several threads can read; each event goes to one of them. If the readers are too slow, the
+ * queue drops the oldest broadcasts and messages, and a {@link LaggedEvent} has their number.
+ * Readers can miss intermediate changes of a node's status, but never the latest one.
+ *
+ * <p>The garbage collector closes a subscription that is no longer reachable.
+ */
+public final class Events implements Iterable<Event>, AutoCloseable {
+  private static final Cleaner CLEANER = Cleaner.create();
+
+  private final EventQueue queue;
+  private final Cleaner.Cleanable cleanable;
+
+  Events(MemorySegment pointer) {
+    queue = new EventQueue(pointer);
+    cleanable = CLEANER.register(this, queue::close);
+  }
+
+  /**
+   * Waits for the next event.
+   *
+   * @throws SeafoamException {@code CLOSED} after the {@link ClosedEvent} was read
+   */
+  public Event take() throws InterruptedException {
+    return read(Long.MAX_VALUE);
+  }
+
+  /**
+   * Waits for the next event, and returns nothing if none arrives in time.
+   *
+   * @throws SeafoamException {@code CLOSED} after the {@link ClosedEvent} was read
+   */
+  public Optional<Event> poll(Duration timeout) throws InterruptedException {
+    return Optional.ofNullable(read(TimeUnit.NANOSECONDS.convert(timeout)));
+  }
+
+  private Event read(long timeoutNanos) throws InterruptedException {
+    try {
+      return queue.read(timeoutNanos);
+    } finally {
+      Reference.reachabilityFence(this);
+    }
+  }
+
+  /**
+   * Returns an iterator that waits for each event. It ends after the {@link ClosedEvent}, or when
+   * the thread is interrupted, whose interrupt status then stays set. A second loop continues with
+   * the next event.
+   */
+  @Override
+  public Iterator<Event> iterator() {
+    return new Iterator<>() {
+      private Event next;
+
+      @Override
+      public boolean hasNext() {
+        if (next == null) {
+          next = takeOrNull();
+        }
+        return next != null;
+      }
+
+      @Override
+      public Event next() {
+        if (!hasNext()) {
+          throw new NoSuchElementException("the subscription has ended");
+        }
+        var event = next;
+        next = null;
+        return event;
+      }
+    };
+  }
+
+  private Event takeOrNull() {
+    try {
+      return take();
+    } catch (InterruptedException interrupted) {
+      Thread.currentThread().interrupt();
+    } catch (SeafoamException failure) {
+      if (failure.code() != ErrorCode.CLOSED) {
+        throw failure;
+      }
+    }
+    return null;
+  }
+
+  /** Returns the events of {@link #iterator} as a stream, which closes this subscription. */
+  public Stream<Event> stream() {
+    var traits = Spliterator.ORDERED | Spliterator.NONNULL;
+    var events = Spliterators.spliteratorUnknownSize(iterator(), traits);
+    return StreamSupport.stream(events, false).onClose(this::close);
+  }
+
+  /** Ends the subscription. Events that wait can be dropped; readers get a {@link ClosedEvent}. */
+  @Override
+  public void close() {
+    cleanable.clean();
+  }
+}

@@ -1,0 +1,95 @@
+package seafoam;
+
+import java.util.Objects;
+import java.util.concurrent.Callable;
+
+/**
+ * The functions that {@link Group#serve} calls. All are optional.
+ *
+ * {@snippet :
+ * group.serve(new Handlers()
+ *     .onMessage(message -> cache.remove(message.text()))
+ *     .onRequest(request -> cache.get(request.text())));
+ * }
+ */
+public final class Handlers {
+  Handler<MessageEvent> message = _ -> {};
+  Handler<MemberEvent> member = _ -> {};
+  Handler<WorkEvent> work = _ -> {};
+  Merger merge = (_, _) -> {};
+  Callable<byte[]> state = () -> new byte[0];
+  Responder request;
+  Handler<LaggedEvent> lagged;
+  boolean stopsOnError;
+
+  /** Answers requests. */
+  @FunctionalInterface
+  public interface Responder {
+    /** Returns the answer. The member that asked gets an exception as {@code NOT_AVAILABLE}. */
+    byte[] answer(RequestEvent request) throws Exception;
+  }
+
+  /** Merges states. */
+  @FunctionalInterface
+  public interface Merger {
+    /** Merges the state of another member into that of this program. */
+    void merge(Node member, byte[] state) throws Exception;
+  }
+
+  /** Creates handlers that ignore all events and refuse all requests. */
+  public Handlers() {}
+
+  /** Sets what receives messages. */
+  public Handlers onMessage(Handler<MessageEvent> handler) {
+    message = Objects.requireNonNull(handler, "handler");
+    return this;
+  }
+
+  /** Sets what answers requests. Several calls can run at once, also beside other handlers. */
+  public Handlers onRequest(Responder responder) {
+    request = Objects.requireNonNull(responder, "responder");
+    return this;
+  }
+
+  /** Sets what returns this program's state and what merges others, for a group with state. */
+  public Handlers onState(Callable<byte[]> own, Merger merger) {
+    state = Objects.requireNonNull(own, "own");
+    merge = Objects.requireNonNull(merger, "merger");
+    return this;
+  }
+
+  /** Sets what starts and stops work on keys. It must return only when the work has stopped. */
+  public Handlers onWork(Handler<WorkEvent> handler) {
+    work = Objects.requireNonNull(handler, "handler");
+    return this;
+  }
+
+  /** Sets what receives the members that join the group, and those that leave it or die. */
+  public Handlers onMember(Handler<MemberEvent> handler) {
+    member = Objects.requireNonNull(handler, "handler");
+    return this;
+  }
+
+  /** Sets what learns that this program has missed messages. By default, a warning is logged. */
+  public Handlers onLagged(Handler<LaggedEvent> handler) {
+    lagged = Objects.requireNonNull(handler, "handler");
+    return this;
+  }
+
+  /**
+   * Ends {@link Group#serve} at the first exception of a handler other than that for requests. Only
+   * the handler for work is called afterwards, so that it stops.
+   */
+  public Handlers stopOnError() {
+    stopsOnError = true;
+    return this;
+  }
+
+  Handlers copy() {
+    var copy = new Handlers().onMessage(message).onMember(member).onWork(work);
+    copy.request = request;
+    copy.lagged = lagged;
+    copy.stopsOnError = stopsOnError;
+    return copy.onState(state, merge);
+  }
+}

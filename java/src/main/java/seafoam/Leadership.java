@@ -1,0 +1,57 @@
+package seafoam;
+
+import java.time.Duration;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * A role that at most one node has at a time: the lead of a {@link Cluster}, or a {@link Job}.
+ *
+ * {@snippet :
+ * try (var tenure = cluster.leadership()) {
+ *   while (tenure.isHeld()) {
+ *     store.write(work(), tenure.term());
+ *   }
+ * }
+ * }
+ */
+public sealed interface Leadership permits Cluster, Job {
+  /**
+   * Waits until this node leads. If it leads already, returns the current tenure. An interrupt ends
+   * the wait within 0.2 s.
+   *
+   * @throws SeafoamException {@code NOT_VALID}, at once, if this node can never lead; {@code BUSY}
+   *     if it has too many jobs
+   */
+  Tenure leadership() throws InterruptedException;
+
+  /**
+   * Waits until this node leads, as {@link #leadership()} does.
+   *
+   * @throws SeafoamException also {@code TIMEOUT}
+   */
+  Tenure leadership(Duration timeout) throws InterruptedException;
+
+  /** Waits until this node leads. A tenure that begins during a cancellation is resigned. */
+  default CompletableFuture<Tenure> leadershipAsync() {
+    return Blocking.getAsync(this::leadership, Tenure::close);
+  }
+
+  /**
+   * Runs work in each tenure of this node, on a virtual thread. The thread is interrupted when the
+   * tenure ends or the registration is closed. When the work returns or throws, the node resigns
+   * and waits for its next tenure; after an exception, which is logged, it first pauses for 1 s.
+   *
+   * @throws SeafoamException as {@link #leadership()} does
+   */
+  Registration onLeadership(Handler<Tenure> work);
+
+  /**
+   * Returns whether this node leads at this instant. The thread can still be paused right after the
+   * call, so send the term with each write.
+   */
+  boolean isLeader();
+
+  /** Returns this node's lease at this instant, if it leads. */
+  Optional<Lease> lease();
+}

@@ -1,0 +1,11 @@
+package seafoam;
+
+/** An installed {@link Handler}. It stays installed until this object or its cluster is closed. */
+public interface Registration extends AutoCloseable {
+  /**
+   * Removes the handler. Waits up to 1 s for a running call, unless that call removes the handler
+   * itself. No call starts afterwards.
+   */
+  @Override
+  void close();
+}

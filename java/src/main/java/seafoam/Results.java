@@ -1,0 +1,149 @@
+package seafoam;
+
+import java.lang.foreign.MemorySegment;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Consumer;
+import java.util.function.LongFunction;
+import java.util.function.Supplier;
+import java.util.stream.LongStream;
+
+/** Converts the results of C functions to values, and frees them. */
+final class Results {
+  private Results() {}
+
+  static Node node(MemorySegment node) {
+    return taken(node, C::nodeFree, () -> borrowedNode(node));
+  }
+
+  static Optional<Node> nodeIfAny(MemorySegment node) {
+    return Native.isNull(node) ? Optional.empty() : Optional.of(node(node));
+  }
+
+  static List<Node> nodes(MemorySegment nodes) {
+    return taken(
+        nodes, C::nodesFree, () -> Batch.nodes(to -> C.flatReadNodes(nodes, to, to.byteSize())));
+  }
+
+  static Receipt receipt(MemorySegment it) {
+    return taken(
+        it,
+        C::receiptFree,
+        () ->
+            new Receipt(
+                C.receiptLabel(it),
+                list(C.receiptConfirmedLength(it), i -> borrowedNode(C.receiptConfirmed(it, i))),
+                list(C.receiptMissingLength(it), i -> borrowedNode(C.receiptMissing(it, i)))));
+  }
+
+  static Joined joined(MemorySegment it) {
+    LongFunction<JoinFailure> failure =
+        i ->
+            new JoinFailure(
+                C.joinedFailureAddress(it, i),
+                JoinReason.of(C.joinedFailureReason(it, i)),
+                C.joinedFailureMessage(it, i));
+    return taken(
+        it,
+        C::joinedFree,
+        () ->
+            new Joined(
+                list(C.joinedMembersLength(it), i -> borrowedNode(C.joinedMembers(it, i))),
+                list(C.joinedFailuresLength(it), failure)));
+  }
+
+  static Validity validity(MemorySegment it) {
+    return taken(
+        it,
+        C::validityFree,
+        () ->
+            new Validity(
+                ValidityState.of(C.validityState(it)),
+                ValidityBasis.of(C.validityBasis(it)),
+                list(C.validitySeenLength(it), i -> C.validitySeen(it, i)),
+                C.validityNeeded(it),
+                list(C.validityMissingLength(it), i -> C.validityMissing(it, i))));
+  }
+
+  static Why why(MemorySegment it) {
+    var witnesses = C.whyWitnessesLength(it);
+    return taken(
+        it,
+        C::whyFree,
+        () ->
+            new Why(
+                borrowedNode(C.whyNode(it)),
+                C.whySinceMillis(it),
+                C.whySource(it),
+                list(witnesses, i -> C.whyWitness(it, i)),
+                C.whyOwnPingFailed(it),
+                C.whyOwnHealth(it),
+                C.whyAccuser(it),
+                C.whySuspectedMillis(it),
+                C.whyHeardMillis(it),
+                list(witnesses, i -> Hint.of(C.whyWitnessHint(it, i))),
+                list(witnesses, i -> C.whyWitnessMillis(it, i)),
+                Hint.of(C.whyOwnHint(it)),
+                list(C.whyHelpersFailedLength(it), i -> C.whyHelpersFailed(it, i)),
+                list(C.whyHelpersSilentLength(it), i -> C.whyHelpersSilent(it, i)),
+                list(C.whyStuckGroupsLength(it), i -> C.whyStuckGroups(it, i))));
+  }
+
+  static Stats stats(MemorySegment it) {
+    return taken(
+        it,
+        C::statsFree,
+        () -> {
+          var values = new LinkedHashMap<String, Long>();
+          for (long i = 0, length = C.statsLength(it); i < length; i++) {
+            values.put(C.statsName(it, i), C.statsValue(it, i));
+          }
+          return new Stats(values);
+        });
+  }
+
+  static List<KeyInfo> keys(MemorySegment keys) {
+    return taken(keys, C::keysFree, () -> borrowedKeys(keys));
+  }
+
+  static List<MemberKeys> keyReport(MemorySegment it) {
+    LongFunction<MemberKeys> member =
+        i ->
+            new MemberKeys(
+                C.keyReportName(it, i),
+                C.keyReportAnswered(it, i),
+                borrowedKeys(C.keyReportKeys(it, i)).stream().map(KeyInfo::id).toList());
+    return taken(it, C::keyReportFree, () -> list(C.keyReportLength(it), member));
+  }
+
+  static byte[] answer(MemorySegment event) {
+    return taken(event, C::eventFree, () -> C.eventBytes(event));
+  }
+
+  static Optional<Lease> lease(boolean isHeld, long term, long remainingMillis, int quality) {
+    return isHeld
+        ? Optional.of(new Lease(term, remainingMillis, TermQuality.of(quality)))
+        : Optional.empty();
+  }
+
+  private static Node borrowedNode(MemorySegment node) {
+    return Batch.nodes(to -> C.flatReadNode(node, to, to.byteSize())).getFirst();
+  }
+
+  private static List<KeyInfo> borrowedKeys(MemorySegment it) {
+    return list(C.keysLength(it), i -> new KeyInfo(C.keysId(it, i), C.keysSeals(it, i)));
+  }
+
+  private static <T> List<T> list(long length, LongFunction<T> item) {
+    return LongStream.range(0, length).mapToObj(item).toList();
+  }
+
+  private static <T> T taken(MemorySegment it, Consumer<MemorySegment> free, Supplier<T> read) {
+    try {
+      return read.get();
+    } finally {
+      free.accept(it);
+    }
+  }
+}

@@ -1,0 +1,155 @@
+package seafoam;
+
+import java.time.Duration;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+
+/** Implements {@link Leadership} for a job, or for the lead of the cluster if job is null. */
+record Role(Handle cluster, String job, Callbacks callbacks, Log log) {
+  /** A wait cannot be abandoned: it could get a job that nobody would give back. */
+  private static final long SLICE_MILLIS = 200;
+
+  private static final Duration PAUSE_AFTER_FAILURE = Duration.ofSeconds(1);
+
+  Tenure await() throws InterruptedException {
+    return await(Duration.ofMillis(Limits.WAIT_MILLIS));
+  }
+
+  Tenure await(Duration timeout) throws InterruptedException {
+    var millis = Arguments.millis(timeout);
+    var begin = System.nanoTime();
+    for (var left = millis; !Thread.interrupted(); ) {
+      var slice = Math.min(left, SLICE_MILLIS);
+      var tenure = Blocking.getUninterruptibly(() -> elected(slice));
+      if (tenure.isPresent()) {
+        return tenure.get();
+      }
+      left = millis - TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begin);
+      if (left <= 0) {
+        var message = "this node does not lead " + this + " yet, after " + millis + " ms";
+        throw new SeafoamException(ErrorCode.TIMEOUT, message);
+      }
+    }
+    throw new InterruptedException();
+  }
+
+  private Optional<Tenure> elected(long millis) {
+    try {
+      if (job == null) {
+        var lease = C.clusterLeadership(cluster, 0, millis);
+        return Optional.of(new Tenure(this, lease.term(), TermQuality.of(lease.quality())));
+      }
+      var lease = C.clusterJobLeadership(cluster, job, 0, millis);
+      return Optional.of(new Tenure(this, lease.term(), TermQuality.of(lease.quality())));
+    } catch (SeafoamException failure) {
+      if (failure.code() != ErrorCode.TIMEOUT) {
+        throw failure;
+      }
+      return Optional.empty();
+    }
+  }
+
+  /** Blocks until a tenure has ended, and fails with TIMEOUT if it has not. */
+  void awaitEnd(long term, long millis) {
+    Runnable call =
+        job == null
+            ? () -> C.clusterLeadershipLost(cluster, term, millis)
+            : () -> C.clusterJobLeadershipLost(cluster, job, term, millis);
+    SeafoamException.ignoring(call, ErrorCode.CLOSED);
+  }
+
+  void resign(long term) {
+    Runnable call =
+        job == null
+            ? () -> C.clusterLeadershipResign(cluster, term)
+            : () -> C.clusterJobLeadershipResign(cluster, job, term);
+    SeafoamException.ignoring(() -> Blocking.runUninterruptibly(call), ErrorCode.CLOSED);
+  }
+
+  boolean isLeader() {
+    return cluster.test(
+        it -> job == null ? C.clusterIsLeader(it) : C.clusterJobIsLeader(it, job), false);
+  }
+
+  Optional<Lease> lease() {
+    if (job == null) {
+      var it = C.clusterLease(cluster);
+      return Results.lease(it.held(), it.term(), it.remainingMillis(), it.quality());
+    }
+    var it = C.clusterJobLease(cluster, job);
+    return Results.lease(it.held(), it.term(), it.remainingMillis(), it.quality());
+  }
+
+  Registration install(Handler<Tenure> work) {
+    Objects.requireNonNull(work, "work");
+    var first = elected(0); // fails if this node can never lead
+    return callbacks.install(
+        isRemoved -> lead(first, work, isRemoved),
+        thread -> {
+          if (thread != Thread.currentThread()) {
+            thread.interrupt();
+          }
+        });
+  }
+
+  private void lead(Optional<Tenure> first, Handler<Tenure> work, BooleanSupplier isRemoved) {
+    for (var next = first; next.isPresent() || !isRemoved.getAsBoolean(); next = Optional.empty()) {
+      try {
+        if (!hold(next.isPresent() ? next.get() : await(), work, isRemoved)) {
+          Thread.sleep(PAUSE_AFTER_FAILURE);
+        }
+      } catch (InterruptedException removedOrLost) {
+        // The condition of the loop tells which.
+      } catch (SeafoamException failure) {
+        if (failure.code() != ErrorCode.CLOSED) {
+          log.error("this node no longer waits for the lead of " + this, failure);
+        }
+        return;
+      }
+    }
+  }
+
+  /** Runs the work of one tenure, and returns false if it failed. */
+  private boolean hold(Tenure tenure, Handler<Tenure> work, BooleanSupplier isRemoved) {
+    var worker = Thread.currentThread();
+    var watcher = Thread.ofVirtual().name("seafoam-tenure").start(() -> watch(tenure, worker));
+    try {
+      if (!isRemoved.getAsBoolean()) {
+        work.handle(tenure);
+      }
+    } catch (InterruptedException ended) {
+      // This is how the work learns of the end.
+    } catch (Throwable thrown) {
+      log.error("the work of the leader of " + this + " failed; this node resigns", thrown);
+      return false;
+    } finally {
+      // The watcher must not interrupt the work of a later tenure.
+      watcher.interrupt();
+      while (watcher.isAlive()) {
+        Thread.interrupted();
+        Threads.join(watcher, PAUSE_AFTER_FAILURE);
+      }
+      Thread.interrupted();
+      tenure.close();
+    }
+    return true;
+  }
+
+  private void watch(Tenure tenure, Thread worker) {
+    try {
+      tenure.awaitEnd();
+    } catch (InterruptedException workHasEnded) {
+      return;
+    } catch (SeafoamException failure) {
+      log.error("the tenure of " + this + " cannot be watched, so its work is stopped", failure);
+    }
+    worker.interrupt();
+  }
+
+  @Override
+  public String toString() {
+    return job == null ? "the cluster" : "the job \"" + job + "\"";
+  }
+}

@@ -1,0 +1,140 @@
+package seafoam;
+
+import java.time.Duration;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
+
+/**
+ * Starts clusters, and has the calls that concern the whole process.
+ *
+ * {@snippet :
+ * try (var cluster = Seafoam.start(new Config().name("a"))) {
+ *   cluster.ready();
+ *   cluster.broadcast("hello");
+ * }
+ * }
+ *
+ * <p>The first call loads the native library, and throws an {@link UnsatisfiedLinkError} with the
+ * reason if that fails.
+ */
+public final class Seafoam {
+  private Seafoam() {}
+
+  /** Starts a node that is configured by the environment variables {@code SEAFOAM_...}. */
+  public static Cluster start() {
+    return start(new Config());
+  }
+
+  /**
+   * Starts a node. Returns when it listens; it joins the others in the background, and {@link
+   * Cluster#ready()} waits for them. An unreachable seed is not an error.
+   *
+   * @throws SeafoamException as {@link Cluster#start} does. Nothing is left running
+   */
+  public static Cluster start(Config config) {
+    return started(prepare(config), _ -> {});
+  }
+
+  /** Starts a node, as {@link #start(Config)} does. A cancellation stops it again. */
+  public static CompletableFuture<Cluster> startAsync(Config config) {
+    try {
+      var cluster = prepare(config);
+      return Blocking.getAsync(() -> started(cluster, _ -> {}), Cluster::close);
+    } catch (SeafoamException refused) {
+      return CompletableFuture.failedFuture(refused);
+    }
+  }
+
+  static Cluster started(Cluster cluster, Consumer<Cluster> before) {
+    try {
+      before.accept(cluster);
+      cluster.start();
+      return cluster;
+    } catch (RuntimeException failure) {
+      cluster.abort();
+      throw failure;
+    }
+  }
+
+  /**
+   * Creates a cluster without starting it. Subscriptions, callbacks and a logger that are installed
+   * before {@link Cluster#start} receive everything from the first packet on.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} for an unknown key or a refused value
+   */
+  public static Cluster prepare(Config config) {
+    C.setLanguage("java " + Runtime.version().feature());
+    return new Cluster(config.lend(C::clusterPrepare));
+  }
+
+  /** Returns the cluster of this process, as {@link #shared(Config)} does without settings. */
+  public static Cluster shared() {
+    return shared(new Config());
+  }
+
+  /**
+   * Returns the cluster of this process, and starts it at the first call. It leaves when the
+   * virtual machine shuts down. Later calls can repeat settings or leave them out.
+   *
+   * <p>{@link Cluster#close} ends it for all its users, so libraries should not call that. The next
+   * call then starts a new cluster, with the earlier settings if it gives none.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} if a setting contradicts the running cluster,
+   *     and the errors of {@link Cluster#start}
+   * @throws IllegalStateException if it would have to start during the shutdown
+   */
+  public static Cluster shared(Config config) {
+    return Shared.get(Objects.requireNonNull(config, "config"));
+  }
+
+  /** Returns the version of the library. */
+  public static String version() {
+    return C.version();
+  }
+
+  /** Returns a new key for {@code keys} or a {@code keys_file}: 32 random bytes in base64. */
+  public static String generateKey() {
+    return C.generateKey();
+  }
+
+  /** Returns the address of this machine, unless it has only loopback addresses. */
+  public static Optional<String> localIp() {
+    return Optional.ofNullable(C.localIp());
+  }
+
+  /** Returns the library's wall clock, in milliseconds since the epoch. */
+  public static long nowMillis() {
+    return C.nowMillis();
+  }
+
+  /** Writes a line to the logger of the process, unless its level is below the threshold. */
+  public static void log(LogLevel level, String text) {
+    Log.writeOfProcess(level, Objects.requireNonNull(text, "text"));
+  }
+
+  /** Returns the threshold of the log. */
+  public static LogLevel logLevel() {
+    return LogLevel.of(C.logLevel());
+  }
+
+  /** Sets the threshold of the log for the whole process. Lines below it are not created. */
+  public static void setLogLevel(LogLevel level) {
+    C.setLogLevel(level.number);
+  }
+
+  /**
+   * Sets what receives the lines of all clusters without a logger of their own. Several threads can
+   * call it at once. Null restores the default, the {@link System.Logger} named {@code seafoam}.
+   */
+  public static void setLogger(Consumer<LogLine> logger) {
+    Log.setOfProcess(logger);
+  }
+
+  /** Waits until the loggers have received all lines so far, or for the timeout. */
+  public static void flushLog(Duration timeout) throws InterruptedException {
+    var millis = Arguments.millis(timeout);
+    Blocking.run(() -> C.flushLog(millis));
+  }
+}

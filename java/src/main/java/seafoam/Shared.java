@@ -1,0 +1,36 @@
+package seafoam;
+
+import java.util.concurrent.locks.ReentrantLock;
+
+/** The one cluster of the process. */
+final class Shared {
+  // Not a monitor: before Java 24, a virtual thread that waits inside of one pins its carrier.
+  private static final ReentrantLock LOCK = new ReentrantLock();
+
+  private static Cluster running;
+  private static Config settings = new Config();
+
+  private Shared() {}
+
+  static Cluster get(Config config) {
+    LOCK.lock();
+    try {
+      if (running != null && !running.isClosed()) {
+        config.checkAgrees(settings, running);
+      } else {
+        start(config.isEmpty() ? settings : config.copy());
+      }
+      return running;
+    } finally {
+      LOCK.unlock();
+    }
+  }
+
+  private static void start(Config config) {
+    if (running != null) {
+      running.abort(); // it may have closed itself
+    }
+    running = Seafoam.started(Seafoam.prepare(config), Cluster::closeAtExit);
+    settings = config;
+  }
+}

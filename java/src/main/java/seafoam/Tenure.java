@@ -1,0 +1,67 @@
+package seafoam;
+
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+
+/** One period of leadership of this node, with one term. Close it when the work has stopped. */
+public final class Tenure implements AutoCloseable {
+  private final Role role;
+  private final long term;
+  private final TermQuality termQuality;
+
+  Tenure(Role role, long term, TermQuality termQuality) {
+    this.role = role;
+    this.term = term;
+    this.termQuality = termQuality;
+  }
+
+  /**
+   * Returns the fencing token, which is higher than the terms of all earlier tenures of any node.
+   * Write it to the store before you read from the store, send it with each write, and let the
+   * store reject lower terms.
+   */
+  public long term() {
+    return term;
+  }
+
+  /** Returns how reliably the term is higher than all earlier ones. */
+  public TermQuality termQuality() {
+    return termQuality;
+  }
+
+  /** Returns whether this tenure still lasts. Each call reads the clock. */
+  public boolean isHeld() {
+    return role.cluster()
+        .test(_ -> role.lease().filter(it -> it.term() == term).isPresent(), false);
+  }
+
+  /** Waits until this tenure has ended. */
+  public void awaitEnd() throws InterruptedException {
+    Blocking.forever(millis -> role.awaitEnd(term, millis));
+  }
+
+  /** Waits until this tenure has ended, and returns false if it still lasts after the timeout. */
+  public boolean awaitEnd(Duration timeout) throws InterruptedException {
+    var millis = Arguments.millis(timeout);
+    return Blocking.get(() -> Blocking.inTime(() -> role.awaitEnd(term, millis)));
+  }
+
+  /** Returns a new future that completes when this tenure has ended. */
+  public CompletableFuture<Void> onEnd() {
+    return Blocking.runAsync(this::awaitEnd);
+  }
+
+  /**
+   * Ends this tenure, but no later one, so that another node can begin at once. For the lead of the
+   * cluster, waits until a majority of the lighthouses has confirmed it, for one lease at most.
+   */
+  @Override
+  public void close() {
+    role.resign(term);
+  }
+
+  @Override
+  public String toString() {
+    return "Tenure[term " + term + " of " + role + "]";
+  }
+}

@@ -1,0 +1,53 @@
+package seafoam;
+
+import java.lang.ref.WeakReference;
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.time.Duration;
+import java.util.List;
+
+/** The programs that {@link ProcessTest} runs in virtual machines of their own. */
+public final class Guest {
+  private Guest() {}
+
+  public static void main(String[] arguments) throws Exception {
+    switch (arguments[0]) {
+      case "version" -> System.out.println("version " + Seafoam.version());
+      case "shared" -> use(Seafoam.shared(), 2);
+      case "open" -> use(Seafoam.start(), 2);
+      case "closed" -> {
+        try (var cluster = Seafoam.start()) {
+          use(cluster, 1);
+        }
+      }
+      case "loaders" -> {
+        for (var loader : List.of(runInOwnLoader(), runInOwnLoader())) {
+          while (loader.get() != null) {
+            System.gc();
+            Thread.sleep(100);
+          }
+        }
+      }
+      default -> throw new IllegalArgumentException(arguments[0]);
+    }
+  }
+
+  /** Returns while threads of the binding wait. */
+  private static void use(Cluster cluster, int members) throws InterruptedException {
+    cluster.ready(members);
+    cluster.onEvent(_ -> {});
+    cluster.group("g").serveAsync(new Handlers());
+    cluster.readyAsync(9, Duration.ofMinutes(9));
+    cluster.events().poll(Duration.ofMillis(1));
+  }
+
+  private static WeakReference<ClassLoader> runInOwnLoader() throws Exception {
+    var jar = Seafoam.class.getProtectionDomain().getCodeSource().getLocation();
+    var tests = Guest.class.getProtectionDomain().getCodeSource().getLocation();
+    try (var loader = new URLClassLoader(new URL[] {jar, tests}, null)) {
+      var main = loader.loadClass(Guest.class.getName()).getMethod("main", String[].class);
+      main.invoke(null, (Object) new String[] {"closed"});
+      return new WeakReference<>(loader);
+    }
+  }
+}

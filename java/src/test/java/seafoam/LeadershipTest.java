@@ -1,0 +1,92 @@
+package seafoam;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.LinkedBlockingQueue;
+import org.junit.jupiter.api.Test;
+
+class LeadershipTest extends Support {
+  @Test
+  void closingATenureEndsOnlyThatOne() throws Exception {
+    var a = startLeader();
+    var first = a.leadershipAsync().get();
+    assertTrue(first.isHeld() && a.isLeader() && a.isValid());
+    assertEquals(first.term(), a.lease().orElseThrow().term());
+    assertEquals(List.of("a"), a.validity().seen());
+    assertFalse(first.awaitEnd(Duration.ofMillis(1)));
+    var end = first.onEnd();
+    first.close();
+    end.get();
+
+    var second = a.leadership(PATIENCE);
+    first.close();
+    assertTrue(second.isHeld() && !first.isHeld() && second.term() > first.term());
+    a.abort();
+    second.awaitEnd();
+    second.close();
+    assertFalse(second.isHeld() || a.isLeader());
+  }
+
+  @Test
+  void workIsInterruptedWhenItsTenureEnds() throws Exception {
+    var a = startLeader();
+    var seen = new LinkedBlockingQueue<Object>();
+    var job = a.job("mailer");
+    var registration =
+        job.onLeadership(
+            tenure -> {
+              seen.add(tenure);
+              try {
+                new CountDownLatch(1).await();
+              } finally {
+                seen.add("stopped");
+              }
+            });
+    var first = (Tenure) next(seen);
+    first.close();
+    assertEquals("stopped", next(seen));
+    assertTrue(((Tenure) next(seen)).term() > first.term());
+    registration.close();
+    assertEquals("stopped", next(seen));
+    eventually(() -> !job.isLeader());
+  }
+
+  @Test
+  void workThatFailsIsLoggedAndResigns() throws Exception {
+    var a = startLeader();
+    var errors = new LinkedBlockingQueue<Throwable>();
+    a.setLogger(line -> line.thrown().ifPresent(errors::add));
+    a.job("mailer")
+        .onLeadership(
+            tenure -> {
+              throw new IllegalStateException(Long.toString(tenure.term()));
+            });
+    assertTrue(
+        Long.parseLong(next(errors).getMessage()) < Long.parseLong(next(errors).getMessage()));
+  }
+
+  @Test
+  void aCancelledWaitKeepsNoJob() throws Exception {
+    var job = startLeader().job("mailer");
+    job.leadership().close();
+    for (var round = 0; round < 5; round++) {
+      var wait = job.leadershipAsync();
+      if (!wait.cancel(true)) {
+        wait.get().close();
+      }
+    }
+    eventually(() -> !job.isLeader());
+  }
+
+  @Test
+  void aNodeThatCanNeverLeadFailsAtOnce() throws Exception {
+    var a = start(config("a").fallback(true));
+    assertFails(ErrorCode.NOT_VALID, a::leadership, "fallback");
+    assertFails(ErrorCode.NOT_VALID, () -> a.onLeadership(_ -> {}));
+  }
+}

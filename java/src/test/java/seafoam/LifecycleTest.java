@@ -1,0 +1,106 @@
+package seafoam;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertInstanceOf;
+import static org.junit.jupiter.api.Assertions.assertNotSame;
+import static org.junit.jupiter.api.Assertions.assertSame;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Test;
+
+/** Closing and interrupting while other threads use a cluster. */
+class LifecycleTest extends Support {
+  @Test
+  void closeLeavesEvenOnAnInterruptedThread() throws Exception {
+    var events = start("a").events();
+    var b = start("b");
+    var staysInterrupted = new CompletableFuture<Boolean>();
+    Thread.startVirtualThread(
+        () -> {
+          Thread.currentThread().interrupt();
+          b.close();
+          b.close();
+          staysInterrupted.complete(Thread.interrupted());
+        });
+    assertTrue(staysInterrupted.get() && b.isClosed());
+    assertEquals(
+        NodeStatus.LEFT, next(events, StatusEvent.class, it -> !it.node().isHealthy()).status());
+  }
+
+  /** There are more waits than carriers, so a wait that pinned its carrier would block the rest. */
+  @Test
+  void closeEndsAllWaits() throws Exception {
+    var a = start("a");
+    var count = 4 * Runtime.getRuntime().availableProcessors();
+    var waits = IntStream.range(0, count).mapToObj(_ -> a.readyAsync(2, PATIENCE)).toList();
+    assertEquals("a", a.readyAsync(1, PATIENCE).thenApply(_ -> a.localNode().name()).get());
+    a.closeAsync().get();
+    for (var wait : waits) {
+      var failure = assertThrows(ExecutionException.class, wait::get).getCause();
+      assertEquals(ErrorCode.CLOSED, assertInstanceOf(SeafoamException.class, failure).code());
+    }
+  }
+
+  @Test
+  void callsThatRaceWithCloseFailWithClosed() throws Exception {
+    try (var threads = Executors.newFixedThreadPool(3)) {
+      for (var round = 0; round < 10; round++) {
+        var cluster = Seafoam.start(config("a"));
+        var group = cluster.group("g");
+        List<Runnable> calls =
+            List.of(cluster::allNodes, () -> cluster.events().close(), group::members);
+        var loops = calls.stream().map(call -> threads.submit(() -> untilClosed(call))).toList();
+        cluster.abort();
+        for (Future<?> loop : loops) {
+          loop.get();
+        }
+      }
+    }
+  }
+
+  private static void untilClosed(Runnable call) {
+    assertFails(
+        ErrorCode.CLOSED,
+        () -> {
+          while (true) {
+            call.run();
+          }
+        });
+  }
+
+  @Test
+  void anInterruptEndsAWait() throws Exception {
+    var a = start("a");
+    var end = new CompletableFuture<Exception>();
+    var thread =
+        Thread.ofPlatform()
+            .start(() -> end.complete(assertThrows(Exception.class, () -> a.ready(2))));
+    awaitParked(thread);
+    thread.interrupt();
+    assertInstanceOf(InterruptedException.class, end.get());
+  }
+
+  @Test
+  void theSharedClusterIsOneUntilItIsClosed() {
+    var first = Seafoam.shared(config("shared").keys(Seafoam.generateKey()));
+    assertSame(first, Seafoam.shared());
+    assertSame(first, Seafoam.shared(config("shared").heartbeatMillis(500)));
+    assertFails(ErrorCode.INVALID_CONFIG, () -> Seafoam.shared(config("other")), "other", "shared");
+    var secret = Seafoam.generateKey();
+    var failure =
+        assertFails(ErrorCode.INVALID_CONFIG, () -> Seafoam.shared(new Config().keys(secret)));
+    assertTrue(!failure.getMessage().contains(secret));
+    first.close();
+    try (var second = Seafoam.shared()) {
+      assertNotSame(first, second);
+      assertEquals("shared", second.localNode().name());
+    }
+  }
+}

@@ -1,0 +1,280 @@
+package seafoam;
+
+import static java.util.Objects.requireNonNullElse;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Optional;
+import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeoutException;
+import java.util.stream.Stream;
+import seafoam.Story.Step;
+
+/**
+ * Plays one story. A check that fails throws an AssertionError, and a line that does not arrive a
+ * TimeoutException.
+ */
+final class Play {
+  private final Story story;
+  private final Duration deadline;
+  private final String clusterName = UUID.randomUUID().toString();
+  private final Map<String, Cluster> clusters = new HashMap<>();
+  private final Map<String, String> addresses = new HashMap<>();
+  private final Map<String, Group> groups = new HashMap<>();
+  private final Map<String, CompletableFuture<Transcript>> streams = new HashMap<>();
+  private final Map<String, CompletableFuture<byte[]>> requests = new HashMap<>();
+  private final Map<String, Tenure> tenures = new HashMap<>();
+  private final Map<String, Long> numbers = new HashMap<>();
+
+  Play(Story story, Duration deadline) {
+    this.story = story;
+    this.deadline = deadline;
+  }
+
+  void run() throws Exception {
+    try {
+      for (var step : story.steps()) {
+        check(step);
+      }
+      for (var expected : story.expect().entrySet()) {
+        var lines = Transcript.normalised(expected.getValue());
+        var stream = stream(expected.getKey());
+        stream.until(deadline, () -> Transcript.normalised(stream.lines).size() >= lines.size());
+        stream.until(Duration.ZERO, () -> false);
+        assertEquals(lines, Transcript.normalised(stream.lines), expected.getKey());
+      }
+    } finally {
+      clusters.values().forEach(Cluster::abort);
+    }
+    for (var name : streams.keySet()) {
+      assertTrue(stream(name).endsInOrder(deadline), name + " has " + stream(name).lines);
+    }
+    for (var names : requireNonNullElse(story.same(), List.<List<String>>of())) {
+      names.forEach(name -> assertEquals(stream(names.getFirst()).lines, stream(name).lines));
+    }
+  }
+
+  private void check(Step step) throws Exception {
+    var where = "step " + (story.steps().indexOf(step) + 1) + " (" + step.action() + ")";
+    try {
+      make(step);
+      assertEquals(step.error(), null, where + " did not fail");
+    } catch (SeafoamException | CompletionException thrown) {
+      var failure = (SeafoamException) requireNonNullElse(thrown.getCause(), thrown);
+      where += " failed with " + failure.getMessage();
+      assertEquals(step.error(), failure.code().toString(), where);
+      for (var text : listed(step.says())) {
+        assertTrue(failure.getMessage().contains(text), where + ", which lacks " + text);
+      }
+    }
+  }
+
+  private void make(Step step) throws Exception {
+    var timeout = step.withinMillis() == null ? deadline : Duration.ofMillis(step.withinMillis());
+    switch (step.action()) {
+      case "start" -> start(step);
+      case "await" -> {
+        if (!stream(step.on()).await(step.line(), deadline)) {
+          throw new TimeoutException(step.line() + " is not in " + stream(step.on()).lines);
+        }
+      }
+      case "answer" -> assertArrayEquals(requests.get(step.on()).join(), step.payload());
+      case "step_down" -> tenures.get(step.on()).close();
+      case "claim" -> claim(step);
+      default -> {
+        if (step.on() != null) {
+          makeInGroup(groups.get(step.on()), step, timeout);
+        } else {
+          makeInCluster(clusters.get(step.node()), step, timeout);
+        }
+      }
+    }
+  }
+
+  private void makeInCluster(Cluster cluster, Step step, Duration timeout) throws Exception {
+    switch (step.action()) {
+      case "subscribe" -> open(step.as(), cluster.events(options(step)));
+      case "ready" -> {
+        if (step.members() == null) {
+          cluster.ready(timeout);
+        } else {
+          cluster.ready(step.members(), timeout);
+        }
+      }
+      case "healthy" -> assertEquals(step.names(), Support.names(cluster.healthyNodes()));
+      case "broadcast" -> cluster.broadcast(step.payload());
+      case "send" -> cluster.send(step.target(), step.payload());
+      case "join_group" -> joinGroup(cluster, step);
+      case "lead" -> {
+        tenures.put(step.as(), cluster.job(step.job()).leadership(timeout));
+        checkNumber(step, tenures.get(step.as()).term());
+      }
+      case "leads" -> {
+        assertEquals(step.held(), cluster.job(step.job()).isLeader());
+        assertEquals(step.held(), cluster.job(step.job()).lease().isPresent());
+      }
+      case "set_tags" -> cluster.setTags(step.tags());
+      case "leave" -> cluster.leave(deadline);
+      case "close" -> cluster.abort();
+      case "set" -> cluster.set(step.key(), step.value());
+      case "add_node" -> cluster.addNode(addresses.getOrDefault(step.target(), step.address()));
+      case "remove_node" -> cluster.removeNode(step.target());
+      case "forget" -> cluster.forget(step.target());
+      case "ping_node" -> cluster.pingNode(step.target());
+      case "update_node_status" ->
+          cluster.updateNodeStatus(step.target(), NodeStatus.valueOf(upper(step.status())));
+      case "call" -> call(cluster, step.call());
+      default -> throw new UnsupportedOperationException(step.action());
+    }
+  }
+
+  private void makeInGroup(Group group, Step step, Duration timeout) throws Exception {
+    switch (step.action()) {
+      case "ready" -> {
+        if (step.members() == null) {
+          group.ready(timeout);
+        } else {
+          group.ready(step.members(), timeout);
+        }
+      }
+      case "publish" ->
+          assertEquals(listed(step.missing()), Support.names(publish(group, step).missing()));
+      case "post" -> {
+        if (step.to() == null) {
+          group.post(step.payload());
+        } else {
+          group.postTo(step.to(), step.payload());
+        }
+      }
+      case "send" -> {
+        if (step.withinMillis() == null) {
+          group.send(step.target(), step.payload());
+        } else {
+          group.send(step.target(), step.payload(), timeout);
+        }
+      }
+      case "request" ->
+          requests.put(step.as(), group.requestAsync(step.target(), step.payload(), timeout));
+      case "ask" ->
+          streams.put(
+              step.as(), group.askAsync(step.payload(), timeout).thenApply(Transcript::new));
+      case "owner" ->
+          assertEquals(Optional.ofNullable(step.target()), group.owner(step.key()).map(Node::name));
+      case "reply" -> group.reply(stream(step.on()).asked, step.payload());
+      case "refuse" -> group.refuse(stream(step.on()).asked, step.text());
+      case "share" -> group.share(step.keys());
+      case "share_exclusively" -> group.shareExclusively(step.keys());
+      case "token" -> {
+        var token = group.token(step.key());
+        assertEquals(step.held(), token.isPresent());
+        assertEquals(token.orElse(0), group.fence(step.key()).orElse(0) / 2048);
+        token.ifPresent(number -> checkNumber(step, number));
+      }
+      case "leave_group" -> group.leave();
+      default -> throw new UnsupportedOperationException(step.action());
+    }
+  }
+
+  private static Receipt publish(Group group, Step step) throws InterruptedException {
+    var bytes = step.payload();
+    if (step.withinMillis() == null) {
+      return step.to() == null ? group.publish(bytes) : group.publishTo(step.to(), bytes);
+    }
+    var timeout = Duration.ofMillis(step.withinMillis());
+    return step.to() == null
+        ? group.publish(bytes, timeout)
+        : group.publishTo(step.to(), bytes, timeout);
+  }
+
+  private static void call(Cluster cluster, String name) throws InterruptedException {
+    switch (name) {
+      case "local_node" -> cluster.localNode();
+      case "all_nodes" -> cluster.allNodes();
+      case "healthy_nodes" -> cluster.healthyNodes();
+      case "stats" -> cluster.stats();
+      case "leader" -> cluster.leader();
+      case "lease" -> cluster.lease();
+      case "validity" -> cluster.validity();
+      case "resign" -> cluster.resign();
+      default -> throw new UnsupportedOperationException(name);
+    }
+  }
+
+  private void start(Step step) {
+    var config =
+        new Config()
+            .withoutEnvironment()
+            .name(step.node())
+            .clusterName(clusterName)
+            .listenPort(0)
+            .multicastEnabled(false)
+            .initialHosts(listed(step.join()).stream().map(addresses::get).toList());
+    Stream.of(story.config(), story.nodes().get(step.node()), step.config())
+        .flatMap(Stream::ofNullable)
+        .forEach(values -> values.forEach(config::set));
+    var cluster = Seafoam.start(config);
+    clusters.put(step.node(), cluster);
+    addresses.put(step.node(), cluster.localNode().address());
+    open(step.node(), cluster.events(EventOptions.of().withInitial()));
+  }
+
+  private void joinGroup(Cluster cluster, Step step) {
+    Group group;
+    if (Boolean.FALSE.equals(step.reads())) {
+      group = cluster.groupForSending(step.group());
+    } else {
+      group =
+          step.sharesState() ? cluster.groupWithState(step.group()) : cluster.group(step.group());
+    }
+    groups.put(step.as(), group);
+    open(step.as(), group.events());
+  }
+
+  private static EventOptions options(Step step) {
+    var kinds = listed(step.kinds()).stream().map(kind -> EventKind.valueOf(upper(kind)));
+    var options = EventOptions.of(kinds.toArray(EventKind[]::new));
+    options = step.initial() ? options.withInitial() : options;
+    return step.capacity() == null ? options : options.withCapacity(step.capacity());
+  }
+
+  private void claim(Step step) {
+    var claims = step.names().stream().map(name -> claim(clusters.get(name), step)).toList();
+    assertEquals(step.winners(), claims.stream().filter(CompletableFuture::join).count());
+  }
+
+  private CompletableFuture<Boolean> claim(Cluster cluster, Step step) {
+    return step.rememberMillis() == null
+        ? cluster.claimAsync(step.key(), deadline)
+        : cluster.claimAsync(step.key(), Duration.ofMillis(step.rememberMillis()), deadline);
+  }
+
+  private void checkNumber(Step step, long number) {
+    var least = step.above() == null ? 0 : numbers.get(step.above());
+    assertTrue(least < number && number < 1L << 53, number + " must be above " + least);
+    numbers.put(step.as(), number);
+  }
+
+  private void open(String name, Events events) {
+    streams.put(name, CompletableFuture.completedFuture(new Transcript(events)));
+  }
+
+  private Transcript stream(String name) {
+    return streams.get(name).join();
+  }
+
+  private static List<String> listed(List<String> names) {
+    return requireNonNullElse(names, List.of());
+  }
+
+  private static String upper(String word) {
+    return word.toUpperCase(Locale.ROOT);
+  }
+}

@@ -1,0 +1,101 @@
+package seafoam;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.parallel.Isolated;
+
+/** Loading the library, and the end of class loaders and virtual machines. */
+// A process that starts while a node closes keeps its port open, so the node would seem to hang.
+@Isolated
+class ProcessTest extends Support {
+  @TempDir Path home;
+  private Cluster host;
+
+  @Test
+  void theSharedClusterLeavesAtExit() throws Exception {
+    assertEquals(NodeStatus.LEFT, statusAfter("shared"));
+  }
+
+  @Test
+  void anOpenClusterDoesNotKeepTheProcessAlive() throws Exception {
+    assertEquals(NodeStatus.DEAD, statusAfter("open"));
+  }
+
+  @Test
+  void classLoadersAreCollectedAndShareOneLibrary() throws Exception {
+    assertTrue(run(0, "loaders").contains("INFO: "), "System.Logger gets the log");
+    assertEquals(1, files(home.resolve(".cache")).size());
+  }
+
+  @Test
+  void aDamagedCopyOfTheLibraryIsReplaced() throws Exception {
+    run(0, "version");
+    Files.writeString(files(home.resolve(".cache")).getFirst(), "damaged");
+    assertEquals("version " + Seafoam.version(), run(0, "version").strip());
+  }
+
+  @Test
+  void withoutACacheTheLibraryLeavesNoFile() throws Exception {
+    Files.createFile(home.resolve(".cache"));
+    var temporary = Files.createDirectory(home.resolve("tmp"));
+    run(0, "version", "-Djava.io.tmpdir=" + temporary);
+    assertEquals(List.of(), files(temporary));
+  }
+
+  @Test
+  void aMissingLibraryIsNamed() throws Exception {
+    var said = run(1, "version", "-Dseafoam.library=" + home.resolve("none.so"));
+    assertTrue(said.contains("UnsatisfiedLinkError: cannot load " + home.resolve("none.so")), said);
+    said = run(1, "version", "-Dos.arch=riscv64");
+    assertTrue(said.contains("the jar has none for") && said.contains("SEAFOAM_LIBRARY"), said);
+  }
+
+  private NodeStatus statusAfter(String program) throws Exception {
+    host = start("host");
+    var events = host.events();
+    run(0, program);
+    return next(events, StatusEvent.class, it -> !it.node().isHealthy()).status();
+  }
+
+  private String run(int exitCode, String program, String... options) throws Exception {
+    var command = new ArrayList<>(List.of(System.getProperty("java.home") + "/bin/java"));
+    command.addAll(List.of(options));
+    command.addAll(List.of("-XX:TieredStopAtLevel=1", "--enable-native-access=ALL-UNNAMED"));
+    command.addAll(List.of("-Duser.home=" + home, "-Duser.language=en"));
+    command.addAll(List.of("-cp", System.getProperty("java.class.path"), "seafoam.Guest", program));
+    var output = home.resolve("output").toFile();
+    var builder = new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(output);
+    var environment = builder.environment();
+    environment.keySet().removeIf(name -> name.startsWith("SEAFOAM_"));
+    environment.put("SEAFOAM_LISTEN_PORT", "0");
+    environment.put("SEAFOAM_MULTICAST_ENABLED", "false");
+    if (host != null) {
+      environment.put("SEAFOAM_CLUSTER_NAME", host.get("cluster_name"));
+      environment.put("SEAFOAM_INITIAL_HOSTS", host.localNode().address());
+    }
+    var process = builder.start();
+    try {
+      var hasEnded = process.waitFor(2 * PATIENCE.toSeconds(), TimeUnit.SECONDS);
+      var said = Files.readString(output.toPath());
+      assertTrue(hasEnded, said);
+      assertEquals(exitCode, process.exitValue(), said);
+      return said;
+    } finally {
+      process.destroyForcibly();
+    }
+  }
+
+  private static List<Path> files(Path folder) throws Exception {
+    try (var all = Files.walk(folder)) {
+      return all.filter(Files::isRegularFile).toList();
+    }
+  }
+}

@@ -1,0 +1,150 @@
+package seafoam;
+
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** A stream of a story: its events as the lines that scenarios/README.md defines. */
+final class Transcript {
+  final List<String> lines = new ArrayList<>();
+
+  /** The id of the last event that can be answered. */
+  long asked;
+
+  private final Events events;
+  private final Map<String, Integer> found = new HashMap<>();
+
+  Transcript(Events events) {
+    this.events = events;
+  }
+
+  /** The transcript of a stream that has ended. */
+  Transcript(List<AnswerEvent> answers) {
+    this.events = null;
+    answers.forEach(this::add);
+    lines.add("closed");
+  }
+
+  /** Reads until a condition holds, the stream ends or the time is up. */
+  boolean until(Duration timeout, BooleanSupplier condition) throws InterruptedException {
+    var deadline = System.nanoTime() + timeout.toNanos();
+    while (!condition.getAsBoolean()) {
+      if (!lines.isEmpty() && lines.getLast().startsWith("closed")) {
+        return false;
+      }
+      var event = events.poll(Duration.ofNanos(deadline - System.nanoTime()));
+      if (event.isEmpty()) {
+        return false;
+      }
+      add(event.get());
+    }
+    return true;
+  }
+
+  boolean await(String line, Duration timeout) throws InterruptedException {
+    int from = found.getOrDefault(subject(line), 0);
+    if (!until(timeout, () -> lines.lastIndexOf(line) >= from)) {
+      return false;
+    }
+    found.put(subject(line), from + lines.subList(from, lines.size()).indexOf(line) + 1);
+    return true;
+  }
+
+  /** Reads to the end, and returns whether the only closed event was the last event. */
+  boolean endsInOrder(Duration timeout) throws InterruptedException {
+    until(timeout, () -> false);
+    var hasMore = events != null && events.iterator().hasNext();
+    return !hasMore && lines.getLast().startsWith("closed");
+  }
+
+  private void add(Event event) {
+    asked =
+        switch (event) {
+          case RequestEvent request -> request.id();
+          case StateEvent state -> state.id();
+          case WorkEvent work -> work.id();
+          default -> asked;
+        };
+    if (event instanceof WorkEvent(_, var added, var removed)) {
+      added.forEach(key -> lines.add("work " + key + " added"));
+      removed.forEach(key -> lines.add("work " + key + " removed"));
+    } else {
+      Stream.ofNullable(words(event)).forEach(it -> lines.add((event.kind() + " " + it).strip()));
+    }
+  }
+
+  private static String words(Event event) {
+    return switch (event) {
+      case StatusEvent(var node, var now, var before, _) -> node.name() + " " + before + ">" + now;
+      case BroadcastEvent it -> it.origin().name() + " " + payload(it.bytes());
+      case MessageEvent it -> it.sender().name() + " " + payload(it.bytes());
+      case RequestEvent it -> it.sender().name() + " " + payload(it.bytes());
+      case AnswerEvent(var node, var bytes, var error) ->
+          node.name() + " " + error.map(Transcript::code).orElse(payload(bytes));
+      case StateEvent it -> it.node().map(Node::name).orElse("-") + " " + payload(it.bytes());
+      case MemberEvent(var node, var joined) -> node.name() + (joined ? " joined" : " gone");
+      case NodeEvent(var node) -> node.name() + " " + tags(node);
+      case ConflictEvent it -> it.node().name();
+      case DatacenterEvent(var number, var lost) -> number + (lost ? " lost" : " back");
+      case LaggedEvent(var missed) -> Long.toString(missed);
+      case ClosedEvent(var error) -> error.map(Transcript::code).orElse("");
+      default -> null;
+    };
+  }
+
+  private static String code(SeafoamException error) {
+    return error.getMessage().split(":")[0];
+  }
+
+  private static String payload(byte[] bytes) {
+    if (bytes.length > 1024) {
+      return bytes.length + " bytes";
+    }
+    return bytes.length == 0 ? "-" : HexFormat.of().formatHex(bytes);
+  }
+
+  private static String tags(Node node) {
+    var pairs = node.tags().entrySet().stream().map(Object::toString);
+    return node.tags().isEmpty() ? "-" : pairs.collect(Collectors.joining(","));
+  }
+
+  private static String subject(String line) {
+    var words = line.split(" ");
+    return switch (words[0]) {
+      case "lagged" -> "";
+      case "closed" -> "~";
+      default -> words[1];
+    };
+  }
+
+  static List<String> normalised(List<String> lines) {
+    var beforeSuspicion = new HashMap<String, String>();
+    var kept = new ArrayList<String>();
+    for (var line : lines) {
+      if (!line.startsWith("status ")) {
+        kept.add(line);
+        continue;
+      }
+      var words = line.split("[ >]");
+      var name = words[1];
+      var before = words[2];
+      if (before.equals("suspected") && beforeSuspicion.containsKey(name)) {
+        before = beforeSuspicion.remove(name);
+      }
+      if (words[3].equals("suspected")) {
+        beforeSuspicion.put(name, before);
+      } else if (!words[3].equals(before)) {
+        kept.add("status " + name + " " + before + ">" + words[3]);
+      }
+    }
+    kept.sort(Comparator.comparing(Transcript::subject));
+    return kept;
+  }
+}
