@@ -1,5 +1,5 @@
 # make mixed              the mixed-language demo, and whatever has to be built for it; VERBOSE=1 shows every event
-# make three_nodes-rust   three nodes in one process; also -c, -cpp, -python, -node, -go
+# make three_nodes-rust   three nodes in one process; also -c, -cpp, -python, -node, -go, -java
 # make hello              the programs of README.md, all at once
 # make sharing            workers in all languages that share work (docs/sharing-work.md)
 # What `make build` has built is not built again.
@@ -14,6 +14,8 @@ PYTHON := $(VIRTUAL_ENV)/bin/python
 export PATH := $(VIRTUAL_ENV)/bin:$(PATH)
 # Go takes part where it is installed, and not too old for the language that the package needs.
 GO := $(if $(shell go env GOVERSION 2>/dev/null | grep -E '^go1\.(2[3-9]|[3-9][0-9])'),programs-go)
+# So does Java.
+JAVA := $(if $(shell python3 $(TOP)/tools/jdk.py 2>/dev/null),programs-java)
 export CARGO_TARGET_DIR := $(abspath $(or $(CARGO_TARGET_DIR),$(TOP)/target))
 
 # A first build takes minutes, so it names its parts. SAID=1 turns that off.
@@ -21,7 +23,7 @@ comma := ,
 says = @$(if $(SAID),:,echo "build: $(1)")
 
 .PHONY: help mixed hello sharing members three_nodes-rust three_nodes-c three_nodes-cpp three_nodes-python three_nodes-node
-.PHONY: three_nodes-go programs-rust programs-c module-python addon-node programs-go
+.PHONY: three_nodes-go programs-rust programs-c module-python addon-node programs-go three_nodes-java programs-java
 
 help:
 	@sed -n 's/^# //p' Makefile
@@ -37,7 +39,7 @@ sharing: members
 	@$(PYTHON) mixed/sharing.py
 
 members: programs-rust
-	@$(MAKE) --no-print-directory -j2 programs-c addon-node module-python $(GO)
+	@$(MAKE) --no-print-directory -j2 programs-c addon-node module-python $(GO) $(JAVA)
 
 three_nodes-rust: programs-rust
 	@$(CARGO_TARGET_DIR)/release/three_nodes
@@ -56,6 +58,9 @@ three_nodes-node: addon-node
 
 three_nodes-go:
 	@$(MAKE) --no-print-directory -C go run
+
+three_nodes-java:
+	@$(MAKE) --no-print-directory -C java run
 
 # All of this in one call, so that cargo keeps every core busy. The other targets find the engine
 # compiled: each of these packages uses it with the same features.
@@ -81,3 +86,7 @@ addon-node:
 programs-go: programs-c
 	$(call says,programs in Go)
 	@$(MAKE) --no-print-directory -C go all
+
+programs-java: programs-c
+	$(call says,programs in Java)
+	@$(MAKE) --no-print-directory -C java all

@@ -3,7 +3,7 @@
 # make check-crawler   three processes of each language share feeds
 # make all             builds the programs into target/examples-fenced
 # What a language needs for the database is fetched into its folder, or into target; where the system
-# lacks it (libpq, Go), that language is skipped and the report says so.
+# lacks it (libpq, Go, a JDK), that language is skipped and the report says so.
 # LIBRARY_DIR=folder takes a library that was built elsewhere, PROFILE=debug the debug build.
 
 SHELL := /bin/bash
@@ -27,18 +27,20 @@ LINK = -L$(OUT) -Wl,-rpath,$(OUT) -lseafoam
 PQ := $(shell pkg-config --cflags --libs libpq 2>/dev/null)
 GO := $(if $(shell go env GOVERSION 2>/dev/null | grep -E '^go1\.(2[3-9]|[3-9][0-9])'),go)
 LANGUAGES := python node $(if $(PQ),c cpp) $(GO)
+# Java has only the job.
+JAVA := $(if $(shell command -v mvn >/dev/null && python3 $(TOP)/tools/jdk.py 2>/dev/null),java)
 
-.PHONY: all check check-job check-crawler library rust $(LANGUAGES)
+.PHONY: all check check-job check-crawler library rust java $(LANGUAGES)
 
 check: check-job check-crawler
 
-check-job: $(LANGUAGES)
-	@PYTHONPATH=$(CLIENT) $(PYTHON) run_job.py $(OUT) $(LANGUAGES)
+check-job: $(LANGUAGES) $(JAVA)
+	@PYTHONPATH=$(CLIENT) $(PYTHON) run_job.py $(OUT) $(LANGUAGES) $(JAVA)
 
 check-crawler: $(LANGUAGES) rust
 	@PYTHONPATH=$(CLIENT) $(PYTHON) run_crawler.py $(OUT) $(LANGUAGES) rust
 
-all: $(LANGUAGES) rust
+all: $(LANGUAGES) $(JAVA) rust
 
 python: $(CLIENT)/.requirements
 	@$(MAKE) --no-print-directory -C $(TOP)/examples module-python SAID=1
@@ -66,6 +68,9 @@ $(OUT)/%-cpp: cpp/%.cpp $(wildcard $(TOP)/include/*.hpp $(TOP)/include/seafoam/*
 go: library
 	@cd go && export CGO_LDFLAGS="-L$(OUT) -Wl,-rpath,$(OUT)" CGO_ENABLED=1 GOTOOLCHAIN=local GOWORK=off && \
 	  go build -o $(OUT)/job-go . && go build -o $(OUT)/crawler-go ./crawler
+
+java: library
+	@$(MAKE) --no-print-directory -C ../java fenced
 
 # With the packages, features and profile of `make test`, which has compiled the engine with them.
 rust:

@@ -147,7 +147,7 @@ def play_late_fence(command: Sequence[str], store: Database) -> str:
 
 def main(built: Path, languages: Sequence[str]) -> int:
     """Play all languages at once, and count."""
-    known = commands("job", built)
+    known = {**commands("job", built), "java": [str(built / "job-java")]}
 
     def stories(store: Database) -> dict[str, Callable[[], str]]:
         store.ask(HISTORY)

@@ -444,6 +444,7 @@ _ON_SOCKETS = (
     _three_nodes("python"),
     _three_nodes("node"),
     _three_nodes("go", needs=_GO_NEEDS),
+    _three_nodes("java", needs=(java(),)),
 )
 
 # What users have, and what they do first.

@@ -36,6 +36,7 @@ def languages(program: str = "member") -> tuple[Language, ...]:
         Language("python", "yellow", (sys.executable, str(python))),
         Language("node", "green", ("node", str(node))),
     )
-    # The one language that setup does not ask for: it takes part where it could be built.
+    # Setup does not ask for these languages: they take part where they could be built.
     go = Language("go", "bright_blue", (str(target / "examples-go" / program),))
-    return (*every, go) if go.program.is_file() else every
+    java = Language("java", "magenta", (str(target / "examples-java" / program),))
+    return (*every, *(each for each in (go, java) if each.program.is_file()))
