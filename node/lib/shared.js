@@ -14,7 +14,8 @@ const STATE = Symbol.for('seafoam.shared')
 const OBJECTS = ['on', 'logger', 'onCallbackError']
 
 /** Default of `listenPort`, because servers run several processes with the same settings. */
-const PORTS = '9999-10030'
+const [FIRST_PORT, LAST_PORT] = [9999, 10_030]
+const CONTACT_MILLIS = 1000
 
 async function shared(config) {
   if (typeof (config ?? {}) !== 'object') throw refused('config', config, 'an object of configuration keys')
@@ -36,10 +37,12 @@ async function shared(config) {
 
 function start(config) {
   const state = { config, environment: { ...process.env }, cluster: null, hasFailed: false }
-  const ports = process.env[row('listenPort').environment] ? {} : { listenPort: PORTS }
+  const hasRange = !hasFixedPort(config)
+  const ports = hasRange ? { listenPort: `${FIRST_PORT}-${LAST_PORT}` } : {}
   state.started = Cluster.start({ ...ports, ...config }).then(
     (cluster) => {
       Ending.leaveAtExit(cluster)
+      if (hasRange) contactNeighbours(cluster)
       state.cluster = cluster
       return cluster
     },
@@ -50,6 +53,25 @@ function start(config) {
   )
   globalThis[STATE] = state
   return state.started
+}
+
+/** Returns whether the port is given, or other members can expect this node at the default one. */
+function hasFixedPort(config) {
+  const given = (key) => String(config[key] ?? process.env[row(key).environment] ?? '')
+  const namesPort = /(^[^:]*|\]):\d+$/.test(given('advertiseAddress'))
+  return namesPort || given('isLighthouse') === 'true' || Boolean(given('listenPort') || given('lighthouses'))
+}
+
+/**
+ * Contacts the processes that took the lower ports, if multicast is the only way to find them. Only three members
+ * answer an announcement, and these can be short commands that end meanwhile.
+ */
+function contactNeighbours(cluster) {
+  if (cluster.isClosed() || !cluster.get('multicastEnabled') || cluster.get('initialHosts').length > 0) return
+  const { address, port } = cluster.localNode()
+  const host = address.slice(0, address.lastIndexOf(':'))
+  const addresses = Array.from({ length: port - FIRST_PORT }, (_, index) => `${host}:${FIRST_PORT + index}`)
+  cluster.join(addresses, { timeoutMillis: CONTACT_MILLIS }).catch(() => {}) // multicast goes on
 }
 
 /** Describes how a setting differs from that of the running cluster. Returns null if it does not. */

@@ -6,7 +6,7 @@ import { describe, test } from 'node:test'
 
 import { generateKey, shared } from 'seafoam'
 
-import { cluster, first, freshName, local, program } from './helpers.mjs'
+import { cluster, first, freshName, LONG, local, program } from './helpers.mjs'
 
 test('all callers get one cluster, unless their settings contradict it', async (t) => {
   const config = local(freshName(), { keys: [generateKey()], tags: { a: '1', b: '2' } })
@@ -39,6 +39,15 @@ test('all callers get one cluster, unless their settings contradict it', async (
   const next = await shared()
   t.after(() => next.close())
   assert.deepEqual([next.isClosed(), next.get('clusterName')], [false, config.clusterName])
+})
+
+test('a process contacts the one that has a lower port of the range', async (t) => {
+  const [lower] = await cluster(t, 1, { listenPort: '9999-10030' }) // it ignores multicast
+  const one = await shared({ clusterName: lower.get('clusterName'), logLevel: 'off' })
+  t.after(() => one.close())
+  // Another test may have released a still lower port meanwhile.
+  if (one.get('listenPort') < lower.get('listenPort')) return t.skip('the ports are in another order')
+  await one.ready(2, { timeoutMillis: LONG })
 })
 
 describe('at the end of the process', { concurrency: true }, () => {

@@ -8,7 +8,7 @@ export interface Settings {
   clusterName: string
   /** IPv4 or IPv6 address to listen on. An address beyond loopback requires a key or `insecure`. Environment: `SEAFOAM_LISTEN_IP`. Default: `127.0.0.1`. Takes an IPv4 or IPv6 address. */
   listenIp: string
-  /** UDP and TCP port to listen on. 0 takes any free port, a range such as `9999-10030` its first free port; `listen_port` then returns the port in use. Environment: `SEAFOAM_LISTEN_PORT`. Default: `9999`. Takes a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030. */
+  /** UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0 any free port. On loopback, the default is that range. Environment: `SEAFOAM_LISTEN_PORT`. Default: `9999`. Takes a whole number from 0 to 65535, or a range of at most 64 ports such as 9999-10030. */
   listenPort: number
   /** The `host:port` that other members use to reach this node. Without a port, the port that the node listens on. Default: the listen address. Environment: `SEAFOAM_ADVERTISE_ADDRESS`. Default: `not set`. Takes host:port, ip:port or [ipv6]:port, or only the host. */
   advertiseAddress: string
