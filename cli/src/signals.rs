@@ -58,22 +58,28 @@ mod windows {
     use crate::outcome::{Failure, Outcome, REFUSED};
 
     /// Receives the events of the console that ask a program to end.
-    pub struct Signals(CtrlC, CtrlBreak, CtrlShutdown);
+    pub struct Signals(Option<(CtrlC, CtrlBreak, CtrlShutdown)>);
 
     impl Signals {
         /// The system has no other signals than those that end programs.
-        pub fn open(_: &[i32]) -> Outcome<Self> {
-            let open = || Ok(Self(ctrl_c()?, ctrl_break()?, ctrl_shutdown()?));
+        pub fn open(numbers: &[i32]) -> Outcome<Self> {
+            if !numbers.contains(&TERM) {
+                return Ok(Self(None));
+            }
+            let open = || Ok(Self(Some((ctrl_c()?, ctrl_break()?, ctrl_shutdown()?))));
             open().map_err(|error: std::io::Error| {
                 Failure::new(REFUSED, format!("cannot receive console events: {error}"))
             })
         }
 
         pub async fn next(&mut self) -> i32 {
+            let Some((c, pause, shutdown)) = &mut self.0 else {
+                return std::future::pending().await;
+            };
             tokio::select! {
-                _ = self.0.recv() => INT,
-                _ = self.1.recv() => TERM,
-                _ = self.2.recv() => TERM,
+                _ = c.recv() => INT,
+                _ = pause.recv() => TERM,
+                _ = shutdown.recv() => TERM,
             }
         }
     }

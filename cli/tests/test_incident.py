@@ -78,6 +78,13 @@ def test_the_doctor_tests_the_running_node_from_its_own_port(made: Agents) -> No
     assert (code, f"does not answer UDP from port {port}" in problem) == (1, True)
 
 
+def test_the_doctor_does_not_judge_defaults_that_no_node_uses(made: Agents) -> None:
+    env = made.environment("none")
+    del env["SEAFOAM_MULTICAST_ENABLED"]
+    [problem] = problems(run("doctor", "--json", env=env)[1])
+    assert problem.startswith("problem subject: nothing was tested")
+
+
 def test_the_doctor_reports_a_full_table(made: Agents) -> None:
     made.start("north", "--max-members=2")
     made.start("south", "--max-members=2")

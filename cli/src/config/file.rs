@@ -44,6 +44,9 @@ impl<'text> File<'text> {
     pub fn apply(&self, config: &mut Config) -> Outcome<Vec<Reaction>> {
         let mut entries: Vec<_> = self.table.iter().collect();
         entries.sort_by_key(|(key, _)| key.span().start); // the first error is reported
+        if self.text.trim().is_empty() {
+            log(LogLevel::Warn, &format!("{} is empty", self.name));
+        }
         let mut reactions = Vec::new();
         for (key, value) in entries {
             let name = key.get_ref().as_ref();
@@ -235,6 +238,8 @@ mod tests {
             ("state_dir = \"C:\\temp\"", "state_dir: a backslash between double quotes"),
             ("[tags]\nzone = \"a,b\"", "tags.zone = \"a,b\" is refused: a value cannot contain"),
             ("[tags]\nversion = 1.2", "tags.version has a value of type float"),
+            ("```toml\nname = \"a\"\n```", "this line marks code in Markdown"),
+            ("\x1b[32mname = \"a\"", "the character U+001B is part of a terminal's colour code"),
             ("datacenter = 1\ndatacenter = 2", "duplicate key"),
         ] {
             let refused = load(text).map(drop).expect_err(text);

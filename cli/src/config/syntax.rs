@@ -17,6 +17,9 @@ pub fn explain(line: &str, message: &str) -> Option<String> {
     if let Some(each) = syntax.chars().chain(value.chars().last()).find_map(lookalike) {
         return Some(each);
     }
+    if line.starts_with("```") {
+        return Some("this line marks code in Markdown: remove it".to_owned());
+    }
     if value.contains('\\')
         && value.contains('"')
         && ["escape", "unicode"].iter().any(|word| message.contains(word))
@@ -49,6 +52,7 @@ fn lookalike(each: char) -> Option<String> {
     let cure = match each {
         '\u{2018}'..='\u{201f}' | '«' | '»' => "a typographic quote: replace it with \"",
         '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}' => "invisible: remove it",
+        '\x1b' => "part of a terminal's colour code: remove the code",
         _ if each.is_whitespace() && !each.is_ascii() => {
             "a special space: replace it with a plain one"
         }

@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use seafoam::{Config, Settings};
+use seafoam::{CONFIG_KEYS, Config, Settings};
 
 use crate::client::{ADDRESS_VARIABLE, DEFAULT, Endpoints, Node, Target, variable};
 use crate::config::{Loaded, Source};
@@ -71,6 +71,12 @@ impl Doctor {
         if let Some(node) = nodes.iter().find(|node| node.is_described_by(&config, &settings)) {
             self.examine_running(node, &mut report).await?;
             report.add(running::differences(node, &config, &Subject::of(&settings)))?;
+        } else if self.members.is_empty() && !describes_a_node(&config) {
+            let text =
+                "nothing was tested: no running node was found, and no configuration is given";
+            let cure = "name the node's endpoint with --admin, its file with --config, or a member: \
+                        seafoam doctor HOST:PORT";
+            report.add([Finding::problem("subject", text, cure)])?;
         } else {
             let neighbour =
                 nodes.iter().find(|it| it.subject.get("cluster_name") == settings.cluster_name);
@@ -202,6 +208,11 @@ impl Doctor {
         targets.limit();
         targets
     }
+}
+
+/// Returns whether a key is set that says more than where to find a node.
+fn describes_a_node(config: &Config) -> bool {
+    CONFIG_KEYS.iter().any(|key| !key.name.starts_with("admin_") && config.is_given(key.name))
 }
 
 /// Prints findings as they are made.

@@ -8,7 +8,7 @@ use crate::client::{Client, Node, Pong, Request, encoded};
 use crate::outcome::{NO, Outcome};
 
 /// Number of pings without an answer that count as a failure.
-const ATTEMPTS: usize = 3;
+const ATTEMPTS: usize = 2;
 
 /// Tests addresses. Each comes with the result of a TCP connection from this host, if there was one.
 pub async fn check(node: &Running, targets: &[(SocketAddr, Option<bool>)]) -> Vec<Finding> {
@@ -37,10 +37,11 @@ async fn examine(
                     initial_hosts of the other; or it is another program";
         return (accepts != Some(false)).then(|| Finding::problem("membership", text, cure));
     };
-    let silence = format!("{name} ({at}) is {status}, and does not answer UDP from port {port}");
+    let shown = if name == at.to_string() { name.clone() } else { format!("{name} ({at})") };
+    let silence = format!("{shown} is {status}, and does not answer UDP from port {port}");
     Some(match (ping(&client, &name).await, accepts) {
         (Ok(Some(millis)), _) => {
-            let text = format!("{name} ({at}) answers UDP from port {port}, in {millis:.1} ms");
+            let text = format!("{shown} answers UDP from port {port}, in {millis:.1} ms");
             Finding::ok("udp", text)
         }
         (Ok(None), Some(true)) => Finding::problem(

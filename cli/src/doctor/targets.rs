@@ -126,7 +126,7 @@ impl<'a> Targets<'a> {
                     "correct the name or the DNS; in Kubernetes set publishNotReadyAddresses"
                         .to_owned()
                 } else {
-                    format!("if you mean a member: similar names are {}", list(&names, 4))
+                    format!("did you mean a member? Closest: {}", list(&names, 4))
                 };
                 let text = format!("{host} does not resolve: {error}");
                 return self.findings.push(Finding::problem("dns", text, cure));
