@@ -113,6 +113,18 @@ pub fn write_to_stderr(text: &[u8]) -> io::Result<()> {
     system::write_to_stderr(text)
 }
 
+// Random bytes
+
+/// Fills a buffer with random bytes by a system call, without a file and without the C library's
+/// function, which a static program cannot look up. Returns `false` if the system has no such call.
+#[must_use]
+pub fn fill_random(bytes: &mut [u8]) -> bool {
+    #[cfg(target_os = "linux")]
+    return system::fill_random(bytes);
+    #[cfg(not(target_os = "linux"))]
+    return bytes.is_empty();
+}
+
 // Forks
 
 /// Returns the number of forks between the first process that called this function and the current

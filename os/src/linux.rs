@@ -41,6 +41,21 @@ pub(crate) fn boot_time() -> Duration {
     of_clock(ClockId::MonotonicRaw) + Duration::from_nanos(suspended)
 }
 
+/// By number, because glibc has the function only since 2.25 (getrandom(2)).
+pub(crate) fn fill_random(mut bytes: &mut [u8]) -> bool {
+    while !bytes.is_empty() {
+        // SAFETY: the kernel writes at most `len` bytes to the buffer, which is borrowed mutably.
+        let result =
+            unsafe { libc::syscall(libc::SYS_getrandom, bytes.as_mut_ptr(), bytes.len(), 0) };
+        match usize::try_from(result) {
+            Ok(count) if count > 0 => bytes = &mut bytes[count..],
+            Err(_) if io::Error::last_os_error().kind() == io::ErrorKind::Interrupted => {}
+            _ => return false,
+        }
+    }
+    true
+}
+
 fn of_clock(clock: ClockId) -> Duration {
     let at = clock_gettime(clock);
     // These clocks are never negative.

@@ -24,6 +24,14 @@ use socket2::{Domain, Protocol, Socket, Type};
 /// More than any of these operations takes on a busy machine.
 const LONG: Duration = Duration::from_secs(20);
 
+#[test]
+fn the_kernel_of_linux_fills_a_whole_buffer_with_random_bytes() {
+    let mut bytes = vec![0; 1 << 16];
+    let filled = seafoam_os::fill_random(&mut bytes);
+    assert_eq!(filled, cfg!(target_os = "linux"));
+    assert_eq!(bytes.chunks(32).all(|part| part != [0; 32]), filled);
+}
+
 /// A folder that is removed at the end of the test.
 struct Folder(PathBuf);
 

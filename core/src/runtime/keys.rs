@@ -24,8 +24,14 @@ pub(crate) struct System;
 
 impl Entropy for System {
     fn fill(&mut self, bytes: &mut [u8]) -> bool {
-        getrandom::fill(bytes).is_ok()
+        fill_random(bytes).is_ok()
     }
+}
+
+/// Fills a buffer with random bytes. In a static program with glibc, the crate `getrandom` always
+/// opens `/dev/random`, which a chroot lacks, so it is only the second choice.
+pub(super) fn fill_random(bytes: &mut [u8]) -> std::result::Result<(), getrandom::Error> {
+    if seafoam_os::fill_random(bytes) { Ok(()) } else { getrandom::fill(bytes) }
 }
 
 /// Creates a key, as text for the configuration key `keys`.

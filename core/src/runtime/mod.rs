@@ -331,12 +331,14 @@ fn as_they_are(mut settings: Settings, me: &LocalNode, listen: SocketAddr) -> Se
 }
 
 fn random() -> Result<u64> {
-    getrandom::u64().map_err(|error| {
+    let mut bytes = [0; 8];
+    keys::fill_random(&mut bytes).map_err(|error| {
         let text = format!(
             "the system provides no random bytes (getrandom(2), /dev/random, /dev/urandom): {error}"
         );
         Error::new(ErrorCode::Internal, text)
-    })
+    })?;
+    Ok(u64::from_ne_bytes(bytes))
 }
 
 /// Returns the time in milliseconds since the epoch, but never the same value twice in a process. A

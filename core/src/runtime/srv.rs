@@ -108,7 +108,7 @@ impl Resolver {
     }
 
     async fn ask_server(&self, server: SocketAddr, name: &str) -> io::Result<Vec<Target>> {
-        let id = getrandom::u32().map_err(io::Error::other)? as u16;
+        let id = super::random().map_err(io::Error::other)? as u16;
         let query = query(id, name)?;
         let short = timeout(self.timeout, ask_over_udp(server, id, &query)).await??;
         if !short.is_cut {
