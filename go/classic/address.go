@@ -1,6 +1,7 @@
 package seafoam
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -56,15 +57,14 @@ func split(address string) (host string, port uint16, err error) {
 	address = strings.TrimSpace(address)
 	bare := strings.TrimSuffix(strings.TrimPrefix(address, "["), "]")
 	if _, err := netip.ParseAddr(bare); err == nil || !strings.Contains(address, ":") {
-		port := GetListenPort()
-		if port == 0 {
-			port = DefaultListenPort
-		}
-		return bare, uint16(port), nil
+		return bare, usualPort(), nil
 	}
 	host, text, err := net.SplitHostPort(address)
 	if err != nil {
 		return "", 0, fmt.Errorf("seafoam: %q is no address: %w", address, err)
+	}
+	if text == "" {
+		return host, usualPort(), nil
 	}
 	number, err := strconv.ParseUint(text, 10, 16)
 	if err != nil {
@@ -72,6 +72,9 @@ func split(address string) (host string, port uint16, err error) {
 	}
 	return host, uint16(number), nil
 }
+
+// usualPort returns the port of an address without one.
+func usualPort() uint16 { return uint16(cmp.Or(GetListenPort(), DefaultListenPort)) }
 
 // resolve returns an address of a host in the family in which this node listens.
 func resolve(host string) (netip.Addr, error) {

@@ -20,7 +20,7 @@ func TestNodesCanBeAddedBeforeTheStart(t *testing.T) {
 	if node.Status() != seafoam.StatusUnknown || node.PingMillis() != seafoam.PingNoData || node.Rank() != seafoam.RankNormal {
 		t.Errorf("a new node is %v, %v, %v", node.Status(), node.PingMillis(), node.Rank())
 	}
-	if node.Address() != "127.0.0.1:7001" || !node.IP().Equal(net.IPv4(127, 0, 0, 1)) || node.Port() != 7001 {
+	if node.Address() != "127.0.0.1:7001" || string(node.IP()) != string(net.ParseIP("127.0.0.1")) || node.Port() != 7001 {
 		t.Errorf("it is at %v, %v, %v", node.Address(), node.IP(), node.Port())
 	}
 	for range 2 {
@@ -46,8 +46,8 @@ func TestNodesCanBeAddedBeforeTheStart(t *testing.T) {
 	if removed := must1(seafoam.RemoveNode(node))(t); removed != node || len(seafoam.AllNodes()) != 0 {
 		t.Errorf("RemoveNode returned %v and left %v", removed, seafoam.AllNodes())
 	}
-	if _, err := seafoam.RemoveNode(node); err == nil {
-		t.Error("a node was removed twice")
+	if again := must1(seafoam.RemoveNode(node))(t); again != node {
+		t.Errorf("the second RemoveNode returned %v", again)
 	}
 }
 
@@ -82,6 +82,7 @@ func TestAddresses(t *testing.T) {
 	for text, wanted := range map[string]string{
 		"10.1.2.3:7": "10.1.2.3:7", " 10.1.2.3 ": "10.1.2.3:7005", "[::1]:7": "[::1]:7", "::1": "[::1]:7005",
 		"[::1]": "[::1]:7005", "[::ffff:10.1.2.3]:7": "10.1.2.3:7", "localhost:7": "127.0.0.1:7", "localhost": "127.0.0.1:7005",
+		"10.1.2.3:": "10.1.2.3:7005", "[::1]:": "[::1]:7005",
 	} {
 		if found := must1(seafoam.CreateNodeByAddress(text))(t).Address(); found != wanted {
 			t.Errorf("%q became %s", text, found)
@@ -164,9 +165,9 @@ func TestTheBoundsAreThoseOfTheEngine(t *testing.T) {
 }
 
 func TestWords(t *testing.T) {
-	found := fmt.Sprintf("%v %v %v %v %v %v", seafoam.StatusAlive, seafoam.StatusForwardTo, seafoam.NodeStatus(9),
-		seafoam.RankLeader, seafoam.LogWarn, seafoam.LogOff)
-	if found != "ALIVE FORWARD_TO 9 LEADER WARN OFF" {
+	found := fmt.Sprintf("%v %v %v %v %v %v %v", seafoam.StatusAlive, seafoam.StatusForwardTo, seafoam.NodeStatus(9),
+		seafoam.RankLeader, seafoam.LogWarn, seafoam.LogOff, seafoam.LogLevel(9))
+	if found != "ALIVE FORWARD_TO UNDEFINED LEADER Warn Off Unknown" {
 		t.Error(found)
 	}
 }

@@ -1,15 +1,24 @@
 package seafoam
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"net"
+	"os"
+	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	engine "seafoam.internal/seafoam"
 )
 
-var errNotRunning = errors.New("seafoam: the node is not running: call Begin first")
+var (
+	errNotRunning = errors.New("seafoam: the node is not running: call Begin first")
+	errRunning    = errors.New("seafoam: it is running already")
+)
 
 // local is the node of this process.
 var local struct {
@@ -20,6 +29,8 @@ var local struct {
 	cluster atomic.Pointer[engine.Cluster]
 	// The nodes that were added before the start, in this order.
 	added []*Node
+	// The listen IP while the node runs, if it is no address of this machine.
+	outerIP atomic.Pointer[net.IP]
 }
 
 // Begin starts the node of this process and reports events to the listeners, which it calls one at a
@@ -27,36 +38,74 @@ var local struct {
 //
 // Nothing stops a node but the end of its process, which the other members report as StatusDead.
 //
-// If the node cannot start, Begin logs the reason with LogFatal and returns. This also happens
-// if the listen IP is not a loopback address and neither SEAFOAM_KEYS nor SEAFOAM_KEYS_FILE has a key
-// for encryption: SEAFOAM_INSECURE=true allows traffic without one.
+// If the node cannot start or go on, Begin logs the reason with LogFatal. On the goroutine of main, it
+// then ends the process with the exit code 1, because main would end with success. On other goroutines
+// it returns. One reason is a listen IP beyond loopback without a key for encryption in SEAFOAM_KEYS or
+// SEAFOAM_KEYS_FILE: SEAFOAM_INSECURE=true allows traffic without one.
 //
 // Begin reads all variables of today's configuration, not only those that this package names.
 func Begin() {
-	cluster, events, err := start()
-	if err != nil {
-		fail("the node did not start", err)
+	err := run()
+	if err == nil {
 		return
 	}
+	logf(LogFatal, "%v", err)
+	engine.FlushLog(time.Second) // the program may exit next
+	if !errors.Is(err, errRunning) && isMainGoroutine() {
+		os.Exit(1)
+	}
+}
+
+// run runs the node, and returns why it has failed.
+func run() error {
+	cluster, events, err := start()
+	if err != nil {
+		return fmt.Errorf("the node did not start: %w", err)
+	}
 	defer stop(cluster)
+	defer events.Close()
 	if self, err := cluster.LocalNode(); err == nil {
 		reportStatus(nodes.of(self), StatusAlive)
 	}
 	for event := range events.All(context.Background()) {
+		if closed, ok := event.(*engine.ClosedEvent); ok && closed.Error != nil {
+			return fmt.Errorf("the node has stopped: %w", closed.Error)
+		}
 		report(event)
+	}
+	return nil
+}
+
+// isMainGoroutine reports whether the caller runs on the goroutine of the program's main function.
+func isMainGoroutine() bool {
+	for depth := 1; ; depth++ {
+		counter, _, _, ok := runtime.Caller(depth)
+		if !ok {
+			return false
+		}
+		if runtime.FuncForPC(counter).Name() == "runtime.main" {
+			return true
+		}
 	}
 }
 
 func start() (*engine.Cluster, *engine.Subscription, error) {
+	ip := GetListenIP()
 	local.lock.Lock()
 	defer local.lock.Unlock()
 	if local.cluster.Load() != nil {
-		return nil, nil, errors.New("seafoam: it is running already")
+		return nil, nil, errRunning
 	}
 	var events *engine.Subscription
 	all := append(options(), engine.WithSubscription(&events,
 		engine.OnlyKinds(engine.KindStatus, engine.KindBroadcast, engine.KindNode)))
 	cluster, err := engine.Start(context.Background(), all...)
+	if errors.Is(err, engine.ErrInvalidAddress) && isForeign(ip) {
+		cluster, err = startBehind(ip, all)
+	}
+	if errors.Is(err, engine.ErrKeyRequired) {
+		err = fmt.Errorf("%w. Set %s or %s, or %s=true", err, engine.EnvKeysFile, engine.EnvKeys, engine.EnvInsecure)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -70,10 +119,37 @@ func start() (*engine.Cluster, *engine.Subscription, error) {
 	return cluster, events, nil
 }
 
+// isForeign reports whether this machine cannot listen on an address.
+func isForeign(ip net.IP) bool {
+	socket, err := net.ListenUDP("udp", &net.UDPAddr{IP: ip})
+	if err == nil {
+		_ = socket.Close() // it has sent nothing
+	}
+	return err != nil && ip.IsGlobalUnicast()
+}
+
+// startBehind starts a node that the others reach at the address of a router. The first Seafoam
+// listened on all addresses, and only announced the listen IP.
+func startBehind(outer net.IP, options []engine.Option) (*engine.Cluster, error) {
+	all, announced := net.IPv4zero.String(), outer.String()
+	if outer.To4() == nil {
+		all, announced = net.IPv6zero.String(), "["+announced+"]"
+	}
+	announced = cmp.Or(os.Getenv(engine.EnvAdvertiseAddress), announced)
+	options = append(options, engine.WithListenIP(all), engine.WithAdvertiseAddress(announced))
+	cluster, err := engine.Start(context.Background(), options...)
+	if err == nil {
+		local.outerIP.Store(&outer)
+		logf(LogWarn, "%v is no address of this machine, so the node listens on %s and announces %s", outer, all, announced)
+	}
+	return cluster, err
+}
+
 func stop(cluster *engine.Cluster) {
 	local.lock.Lock()
 	defer local.lock.Unlock()
 	local.cluster.Store(nil)
+	local.outerIP.Store(nil)
 	if err := cluster.Close(); err != nil {
 		warn("the node did not close", err)
 	}
@@ -93,9 +169,5 @@ func report(event engine.Event) {
 		nodes.of(event.Node) // the node may have another address now
 	case *engine.LaggedEvent:
 		logf(LogWarn, "the listeners are too slow: %d broadcasts were dropped", event.Missed)
-	case *engine.ClosedEvent:
-		if event.Error != nil {
-			fail("the node has stopped", event.Error)
-		}
 	}
 }

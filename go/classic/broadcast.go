@@ -32,7 +32,8 @@ func (b *Broadcast) Origin() *Node { return b.origin }
 // broadcasts are waiting, or before Begin.
 func BroadcastBytes(bytes []byte) error {
 	if most := GetMaxBroadcastBytes(); len(bytes) > most {
-		return fmt.Errorf("seafoam: the broadcast has %d bytes, and at most %d are accepted", len(bytes), most)
+		// There is no error value to compare, so programs look for the first Seafoam's words.
+		return fmt.Errorf("broadcast payload length exceeds %d bytes: it has %d", most, len(bytes))
 	}
 	cluster := running()
 	if cluster == nil {

@@ -25,7 +25,7 @@ const (
 	DefaultHeartbeatMillis int = 500
 
 	// EnvVarInitialHosts is the variable for the members to join by: addresses or host names, separated
-	// by commas. Those without a port have the listen port of this node.
+	// by commas or white space. Those without a port have the listen port of this node.
 	EnvVarInitialHosts = "SEAFOAM_INITIAL_HOSTS"
 
 	// DefaultInitialHosts is empty: without the variable, a node joins by AddNode or by multicast.

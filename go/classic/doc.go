@@ -7,7 +7,7 @@
 //
 //	seafoam.SetListenPort(9999)
 //	seafoam.AddStatusListener(listener)
-//	seafoam.Begin() // returns only if the node cannot run
+//	seafoam.Begin() // runs until the process ends
 //
 // Every function and method can be called from any goroutine, from listeners, and before Begin.
 //

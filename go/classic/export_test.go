@@ -32,3 +32,6 @@ func Bounds() map[string][2]int {
 	}
 	return bounds
 }
+
+// ForgetSetting undoes the calls that have set a key.
+func ForgetSetting(name string) { delete(given.values, name) }

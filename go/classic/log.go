@@ -20,14 +20,14 @@ type Logger interface {
 // DefaultLogger writes to standard error. It skips lines below the threshold of SetLogThreshold.
 type DefaultLogger struct{}
 
-// Log writes a line of these values, with spaces between them.
+// Log writes a line with the time and these values, with spaces between them.
 func (d DefaultLogger) Log(level LogLevel, a ...interface{}) (n int, err error) {
 	if level < LogLevel(engine.GetLogLevel()) || level >= LogOff {
 		return 0, nil
 	}
 	// A single write, because other processes may write to the same file.
-	word := strings.ToLower(level.String())
-	return fmt.Fprintf(os.Stderr, "seafoam %-5s %s\n", word, strings.TrimSuffix(fmt.Sprintln(a...), "\n"))
+	now, word := time.Now().UTC().Format("2006-01-02T15:04:05.000Z"), strings.ToLower(level.String())
+	return fmt.Fprintf(os.Stderr, "%s seafoam %-5s %s\n", now, word, strings.TrimSuffix(fmt.Sprintln(a...), "\n"))
 }
 
 // Logf writes a formatted line.
@@ -67,9 +67,3 @@ func logf(level LogLevel, format string, a ...any) {
 }
 
 func warn(what string, err error) { logf(LogWarn, "%s: %v", what, err) }
-
-// fail logs what has ended the node, and waits for the logger, because the program may exit next.
-func fail(what string, err error) {
-	logf(LogFatal, "%s: %v", what, err)
-	engine.FlushLog(time.Second)
-}

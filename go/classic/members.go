@@ -3,7 +3,6 @@ package seafoam
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -30,15 +29,15 @@ func AllNodes() []*Node {
 	return added()
 }
 
-// HealthyNodes returns the nodes that are alive or suspected, this one included.
+// HealthyNodes returns the nodes with StatusAlive, this one included.
 func HealthyNodes() []*Node {
 	if cluster := running(); cluster != nil {
-		states, _ := cluster.HealthyNodes()
-		return nodes.all(states)
+		states, _ := cluster.HealthyNodes() // with the suspected ones
+		return nodes.all(slices.DeleteFunc(states, func(state *engine.Node) bool {
+			return state.Status != engine.StatusAlive
+		}))
 	}
-	return slices.DeleteFunc(added(), func(node *Node) bool {
-		return node.Status() != StatusAlive && node.Status() != StatusSuspected
-	})
+	return slices.DeleteFunc(added(), func(node *Node) bool { return node.Status() != StatusAlive })
 }
 
 func added() []*Node {
@@ -75,8 +74,8 @@ func AddNode(node *Node) (*Node, error) {
 }
 
 // RemoveNode removes a node from those that this one knows, sets its timestamp, and returns it. A node
-// that still runs comes back with its next packet. RemoveNode fails for a node that is not known, and
-// for this one.
+// that still runs comes back with its next packet. For a node that is not known, RemoveNode changes
+// nothing. It fails for this node.
 func RemoveNode(node *Node) (*Node, error) {
 	if node == nil || node.entry == nil {
 		return nil, errNoNode
@@ -90,12 +89,15 @@ func RemoveNode(node *Node) (*Node, error) {
 	local.lock.Unlock()
 	if cluster != nil {
 		state, err := cluster.RemoveNode(node.state().Name)
+		if errors.Is(err, engine.ErrUnknownNode) {
+			return node, nil
+		}
 		if err != nil {
 			return nil, err
 		}
 		node = nodes.of(state)
 	} else if index < 0 {
-		return nil, fmt.Errorf("seafoam: %s was not added", node.Address())
+		return node, nil
 	}
 	node.Touch()
 	return node, nil
@@ -125,7 +127,8 @@ func PingNode(node *Node) error {
 }
 
 // UpdateNodeStatus tells the cluster what this program knows about another member. StatusSuspected and
-// StatusDead start a suspicion: the member is dead to all unless it proves soon that it runs.
+// StatusDead start a suspicion: the member leaves HealthyNodes at once, and is dead to all unless it
+// proves soon that it runs.
 // StatusAlive makes this node probe it. Other statuses are refused, which is logged.
 //
 // The last three arguments have no effect on a member: the source is this node, and only the member

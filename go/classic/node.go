@@ -95,8 +95,8 @@ func (n *Node) Datacenter() uint8 { return n.state().Datacenter }
 // EmitCounter returns how many more times this node will pass on the status of the node.
 func (n *Node) EmitCounter() int8 { return int8(min(n.state().EmitCounter, math.MaxInt8)) }
 
-// IP returns the address of the node without the port.
-func (n *Node) IP() net.IP { return n.state().IP.AsSlice() }
+// IP returns the address of the node without the port. It has 16 bytes, like the result of net.ParseIP.
+func (n *Node) IP() net.IP { return net.IP(n.state().IP.AsSlice()).To16() }
 
 // PingMillis returns the round-trip time of the last ping in milliseconds, or PingNoData or
 // PingTimedOut.

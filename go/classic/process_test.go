@@ -18,6 +18,10 @@ func TestMain(m *testing.M) {
 		member()
 		return
 	}
+	if os.Getenv("CLASSIC_BEGIN") != "" {
+		seafoam.Begin()
+		return
+	}
 	os.Exit(m.Run())
 }
 

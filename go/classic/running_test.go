@@ -137,8 +137,8 @@ func TestWhatAProgramSaysOfAMember(t *testing.T) {
 		t.Error("this node was removed")
 	}
 	silent := must1(seafoam.CreateNodeByAddress("127.0.0.1:1"))(t)
-	if _, err := seafoam.RemoveNode(silent); err == nil {
-		t.Error("an unknown node was removed")
+	if removed := must1(seafoam.RemoveNode(silent))(t); removed != silent {
+		t.Errorf("RemoveNode returned %v for an unknown node", removed)
 	}
 	if seafoam.PingNode(silent) == nil || silent.PingMillis() != seafoam.PingTimedOut {
 		t.Errorf("the ping of nobody took %d ms", silent.PingMillis())
@@ -168,8 +168,8 @@ func TestBroadcasts(t *testing.T) {
 	}
 
 	long := bytes.Repeat([]byte("x"), 257)
-	if seafoam.BroadcastBytes(long) == nil {
-		t.Error("257 bytes were accepted")
+	if err := seafoam.BroadcastBytes(long); !strings.HasPrefix(fmt.Sprint(err), "broadcast payload length exceeds 256 bytes") {
+		t.Errorf("257 bytes: %v", err)
 	}
 	must(t, seafoam.BroadcastBytes(long[:256]))
 	seafoam.SetMaxBroadcastBytes(257)
@@ -255,11 +255,11 @@ func TestAStartThatFailsIsLoggedAndCanBeRepeated(t *testing.T) {
 	seafoam.Reset()
 	seafoam.SetMulticastEnabled(false)
 	seafoam.Begin()
-	if !logger.has("FATAL the node did not start") || !logger.has(taken) {
+	if !logger.has("Fatal the node did not start") || !logger.has(taken) {
 		t.Errorf("the log has %q", logger.found)
 	}
 
-	seafoam.SetListenPort(0)
+	t.Setenv(seafoam.EnvVarListenPort, "0")
 	begin(t)
 	within := time.AfterFunc(patience, func() { panic("the second Begin blocks") })
 	defer within.Stop()
@@ -267,7 +267,7 @@ func TestAStartThatFailsIsLoggedAndCanBeRepeated(t *testing.T) {
 	if !logger.has("running already") {
 		t.Errorf("the log has %q", logger.found)
 	}
-	if logger.has("INFO") {
+	if logger.has("Info") {
 		t.Errorf("the log has %q below the threshold", logger.found)
 	}
 }
@@ -280,7 +280,7 @@ func TestBeyondLoopbackTheNodeNeedsAKey(t *testing.T) {
 	seafoam.SetLogThreshold(seafoam.LogFatal)
 	seafoam.SetListenIP(net.IPv4(192, 0, 2, 1)) // reserved for documentation: no machine has it
 	seafoam.Begin()
-	if !logger.has("needs a key") {
+	if !logger.has("SEAFOAM_KEYS_FILE") || !logger.has("SEAFOAM_INSECURE=true") {
 		t.Errorf("the log has %q", logger.found)
 	}
 }

@@ -1,13 +1,13 @@
 package seafoam
 
 import (
+	"cmp"
 	"net"
 	"os"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
-	"unicode"
 
 	engine "seafoam.internal/seafoam"
 )
@@ -20,18 +20,21 @@ type setting struct {
 	// The engine refuses numbers beyond these bounds, which the first Seafoam took. They are replaced by
 	// the nearest bound. Both are 0 for keys without such bounds.
 	low, high int
+	// If set, it converts a value of the first Seafoam into the form that the engine reads.
+	convert func(string) string
 }
 
 var (
 	clusterName  = setting{name: engine.KeyClusterName, environment: EnvVarClusterName, preset: DefaultClusterName}
-	initialHosts = setting{name: engine.KeyInitialHosts, environment: EnvVarInitialHosts, preset: DefaultInitialHosts}
-	listenIP     = setting{name: engine.KeyListenIP, environment: EnvVarListenIP, preset: DefaultListenIP}
-	listenPort   = setting{name: engine.KeyListenPort, environment: EnvVarListenPort,
+	initialHosts = setting{name: engine.KeyInitialHosts, environment: EnvVarInitialHosts, preset: DefaultInitialHosts,
+		convert: withCommas}
+	listenIP   = setting{name: engine.KeyListenIP, environment: EnvVarListenIP, preset: DefaultListenIP}
+	listenPort = setting{name: engine.KeyListenPort, environment: EnvVarListenPort,
 		preset: strconv.Itoa(DefaultListenPort)}
 	multicastAddress = setting{name: engine.KeyMulticastAddress, environment: EnvVarMulticastAddress,
-		preset: DefaultMulticastAddress}
+		preset: DefaultMulticastAddress, convert: withoutBrackets}
 	multicastEnabled = setting{name: engine.KeyMulticastEnabled, environment: EnvVarMulticastEnabled,
-		preset: DefaultMulticastEnabled}
+		preset: DefaultMulticastEnabled, convert: byFirstLetter}
 	multicastPort = setting{name: engine.KeyMulticastPort, environment: EnvVarMulticastPort,
 		preset: strconv.Itoa(DefaultMulticastPort)}
 	datacenter = setting{name: engine.KeyDatacenter, environment: EnvVarDatacenter,
@@ -39,15 +42,15 @@ var (
 	isLighthouse = setting{name: engine.KeyIsLighthouse, environment: EnvVarIsLighthouse, preset: "false"}
 
 	heartbeatMillis = setting{engine.KeyHeartbeatMillis, EnvVarHeartbeatMillis,
-		strconv.Itoa(DefaultHeartbeatMillis), 10, 60_000}
+		strconv.Itoa(DefaultHeartbeatMillis), 10, 60_000, nil}
 	maxBroadcastBytes = setting{engine.KeyMaxBroadcastBytes, EnvVarMaxBroadcastBytes,
-		strconv.Itoa(DefaultMaxBroadcastBytes), 0, 1024}
+		strconv.Itoa(DefaultMaxBroadcastBytes), 0, 1024, nil}
 	announceIntervalSeconds = setting{engine.KeyMulticastAnnounceIntervalSeconds, EnvVarMulticastAnnounceIntervalSeconds,
-		strconv.Itoa(DefaultMulticastAnnounceIntervalSeconds), 0, 86_400}
+		strconv.Itoa(DefaultMulticastAnnounceIntervalSeconds), 0, 86_400, nil}
 	pingHistoryFrontload = setting{engine.KeyPingHistoryFrontloadMillis, EnvVarPingHistoryFrontload,
-		strconv.Itoa(DefaultPingHistoryFrontload), 0, 60_000}
+		strconv.Itoa(DefaultPingHistoryFrontload), 0, 60_000, nil}
 	minPingTime = setting{engine.KeyMinPingTimeMillis, EnvVarMinPingTime,
-		strconv.Itoa(DefaultMinPingTime), 1, 60_000}
+		strconv.Itoa(DefaultMinPingTime), 1, 60_000, nil}
 
 	logThreshold = setting{name: engine.KeyLogLevel, environment: engine.EnvLogLevel, preset: engine.DefaultLogLevel}
 
@@ -74,11 +77,48 @@ func (s setting) text() string {
 	if text, isGiven := given.values[s.name]; isGiven {
 		return text
 	}
+	return cmp.Or(s.bounded(s.variable()), s.preset)
+}
+
+// variable returns the value in the environment, or an empty text if there is none.
+func (s setting) variable() string {
 	// The engine removes white space and quotes too.
-	if text := strings.Trim(os.Getenv(s.environment), " \t\r\n\"'"); text != "" {
-		return s.bounded(text)
+	return s.converted(strings.Trim(os.Getenv(s.environment), " \t\r\n\"'"))
+}
+
+func (s setting) converted(text string) string {
+	if s.convert == nil || text == "" {
+		return text
 	}
-	return s.preset
+	return s.convert(text)
+}
+
+// withCommas converts a list whose items can also have white space between them. Paths keep theirs.
+func withCommas(list string) string {
+	var items []string
+	for _, part := range splitList(list) {
+		if strings.HasPrefix(part, "file:") {
+			items = append(items, part)
+		} else {
+			items = append(items, strings.Fields(part)...)
+		}
+	}
+	return strings.Join(items, ",")
+}
+
+func splitList(list string) []string {
+	parts := strings.FieldsFunc(list, func(r rune) bool { return r == ',' || r == '\n' })
+	for index, part := range parts {
+		parts[index] = strings.TrimSpace(part)
+	}
+	return parts
+}
+
+func withoutBrackets(ip string) string { return strings.Trim(ip, "[]") }
+
+// byFirstLetter takes each word that begins with t for true, and the engine's words for true too.
+func byFirstLetter(word string) string {
+	return strconv.FormatBool(isTrue(word) || word[0] == 't' || word[0] == 'T')
 }
 
 // number returns the value as a number, or the default if it is none. Begin then refuses it.
@@ -90,14 +130,24 @@ func (s setting) number() int {
 	return number
 }
 
-// isTrue reports whether the value is one of the words that the engine reads as true.
-func (s setting) isTrue() bool {
-	return slices.Contains([]string{"true", "1", "yes", "on"}, strings.ToLower(s.text()))
+// isTrue reports whether the engine reads a word as true.
+func isTrue(word string) bool {
+	return slices.Contains([]string{"true", "1", "yes", "on"}, strings.ToLower(word))
 }
 
-// set changes the value. If the node runs and cannot change it, the value stays, and a warning is
-// logged.
+// setNumber is set for a number. 0 means the default.
+func (s setting) setNumber(number int) {
+	if number == 0 {
+		s.set("")
+	} else {
+		s.set(strconv.Itoa(number))
+	}
+}
+
+// set changes the value. An empty text means the default. If the node runs and cannot change the
+// value, it stays, and a warning is logged.
 func (s setting) set(text string) {
+	text = cmp.Or(s.converted(text), s.preset)
 	bounded := s.bounded(text)
 	if bounded != text {
 		s.warnOf(text, bounded)
@@ -127,20 +177,27 @@ func (s setting) warnOf(text, bounded string) {
 }
 
 // options returns the values for the start. The engine reads the environment itself, and refuses what
-// it does not understand. Only numbers beyond the bounds are replaced.
+// it does not understand. Only numbers beyond the bounds and the first Seafoam's forms are replaced.
 func options() []engine.Option {
 	given.lock.Lock()
 	defer given.lock.Unlock()
 	var options []engine.Option
 	for _, each := range settings {
 		text, isGiven := given.values[each.name]
-		if variable := os.Getenv(each.environment); !isGiven && each.bounded(variable) != variable {
-			text, isGiven = each.bounded(variable), true
+		variable := each.variable()
+		switch {
+		case isGiven:
+		case each.bounded(variable) != variable:
+			text = each.bounded(variable)
 			each.warnOf(variable, text)
+		case variable != "" && each.convert != nil:
+			text = variable
+		case variable == "" && each.name == listenPort.name:
+			text = each.preset // the engine would take a range of ports
+		default:
+			continue
 		}
-		if isGiven {
-			options = append(options, engine.With(each.name, text))
-		}
+		options = append(options, engine.With(each.name, text))
 	}
 	return options
 }
@@ -149,7 +206,8 @@ func options() []engine.Option {
 func GetClusterName() string { return clusterName.text() }
 
 // SetClusterName sets the name of the cluster, before Begin. A node ignores everything that comes
-// from nodes of clusters with other names, not only their multicast announcements.
+// from nodes of clusters with other names, not only their multicast announcements. An empty name
+// restores the default.
 func SetClusterName(val string) { clusterName.set(val) }
 
 // GetDatacenter returns the datacenter of this node.
@@ -161,28 +219,40 @@ func SetDatacenter(dc uint8) { datacenter.set(strconv.Itoa(int(dc))) }
 // GetHeartbeatMillis returns the interval between probes, in milliseconds.
 func GetHeartbeatMillis() int { return heartbeatMillis.number() }
 
-// SetHeartbeatMillis sets the interval between probes, also while the node runs. It takes 10 to
-// 60,000 ms; the nearest of them replaces any other value.
-func SetHeartbeatMillis(val int) { heartbeatMillis.set(strconv.Itoa(val)) }
+// SetHeartbeatMillis sets the interval between probes, also while the node runs. 0 restores the
+// default. It takes 10 to 60,000 ms; the nearest of them replaces any other value.
+func SetHeartbeatMillis(val int) { heartbeatMillis.setNumber(val) }
 
 // GetInitialHosts returns the members to join by, as EnvVarInitialHosts lists them.
-func GetInitialHosts() []string {
-	return strings.FieldsFunc(initialHosts.text(), func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
-}
+func GetInitialHosts() []string { return splitList(initialHosts.text()) }
 
 // GetIsLighthouse reports whether this node is a lighthouse, that is a voter.
-func GetIsLighthouse() bool { return isLighthouse.isTrue() }
+func GetIsLighthouse() bool { return isTrue(isLighthouse.text()) }
 
 // SetIsLighthouse makes this node a lighthouse or not, before Begin. A side of a partition with most
 // of the lighthouses can have a leader, whose Rank is RankLeader.
 func SetIsLighthouse(light bool) { isLighthouse.set(strconv.FormatBool(light)) }
 
-// GetListenIP returns the address that this node listens on.
-func GetListenIP() net.IP { return net.ParseIP(strings.Trim(listenIP.text(), "[]")) }
+// GetListenIP returns the address at which the other members reach this node.
+func GetListenIP() net.IP {
+	if outer := local.outerIP.Load(); outer != nil {
+		return slices.Clone(*outer)
+	}
+	return net.ParseIP(withoutBrackets(listenIP.text()))
+}
 
-// SetListenIP sets the address that this node listens on, before Begin. Beyond loopback, Begin
-// demands a key for encryption. See there.
-func SetListenIP(val net.IP) { listenIP.set(val.String()) }
+// SetListenIP sets the address that this node listens on, before Begin. Nil restores the default.
+// Beyond loopback, Begin demands a key for encryption.
+//
+// If the machine does not have the address, as behind a port mapping, the node listens on all its
+// addresses and announces this one.
+func SetListenIP(val net.IP) {
+	if len(val) == 0 {
+		listenIP.set("")
+	} else {
+		listenIP.set(val.String())
+	}
+}
 
 // GetListenPort returns the UDP and TCP port that this node listens on.
 func GetListenPort() int {
@@ -194,23 +264,24 @@ func GetListenPort() int {
 	return number
 }
 
-// SetListenPort sets the UDP and TCP port that this node listens on, before Begin. With 0 it is any
-// free port, which GetListenPort returns after Begin.
-func SetListenPort(val int) { listenPort.set(strconv.Itoa(val)) }
+// SetListenPort sets the UDP and TCP port that this node listens on, before Begin. 0 restores the
+// default. SEAFOAM_LISTEN_PORT=0 takes any free port, which GetListenPort returns after Begin.
+func SetListenPort(val int) { listenPort.setNumber(val) }
 
 // GetMaxBroadcastBytes returns the length of the longest payload that BroadcastBytes accepts.
 func GetMaxBroadcastBytes() int { return maxBroadcastBytes.number() }
 
 // SetMaxBroadcastBytes sets the length of the longest payload that BroadcastBytes accepts, also while
-// the node runs. 1024 replaces any larger value.
-func SetMaxBroadcastBytes(val int) { maxBroadcastBytes.set(strconv.Itoa(val)) }
+// the node runs. 0 restores the default, and 1024 replaces any larger value.
+func SetMaxBroadcastBytes(val int) { maxBroadcastBytes.setNumber(val) }
 
 // GetMinPingTime returns the lower bound of the timeout of a ping, in milliseconds.
 func GetMinPingTime() int { return minPingTime.number() }
 
 // SetMinPingTime sets the lower bound of the timeout of a ping, in milliseconds, also while the node
 // runs. It keeps fast answers from making the timeouts too short. PingMillis returns the true time.
-func SetMinPingTime(val int) { minPingTime.set(strconv.Itoa(val)) }
+// 0 restores the default.
+func SetMinPingTime(val int) { minPingTime.setNumber(val) }
 
 // GetMulticastAddress returns the multicast group of the announcements. Unless it was set, this is
 // 224.0.0.0, or ff02::1 for an IPv6 listen address.
@@ -226,7 +297,7 @@ func GetMulticastAddress() string {
 }
 
 // SetMulticastAddress sets the multicast group of the announcements, before Begin. They never leave
-// the subnet.
+// the subnet. An empty text restores the default.
 func SetMulticastAddress(val string) { multicastAddress.set(val) }
 
 // GetMulticastAnnounceIntervalSeconds returns the interval between announcements, or 0 if this node
@@ -234,11 +305,18 @@ func SetMulticastAddress(val string) { multicastAddress.set(val) }
 func GetMulticastAnnounceIntervalSeconds() int { return announceIntervalSeconds.number() }
 
 // SetMulticastAnnounceIntervalSeconds sets the interval between announcements, also while the node
-// runs. With 0, this node announces itself only while it is alone.
-func SetMulticastAnnounceIntervalSeconds(val int) { announceIntervalSeconds.set(strconv.Itoa(val)) }
+// runs. With 0, the environment variable applies. Without that, this node announces itself only while it
+// is alone.
+func SetMulticastAnnounceIntervalSeconds(val int) {
+	if val == 0 {
+		announceIntervalSeconds.set(announceIntervalSeconds.variable())
+	} else {
+		announceIntervalSeconds.setNumber(val)
+	}
+}
 
 // GetMulticastEnabled reports whether this node announces itself by multicast, and hears others.
-func GetMulticastEnabled() bool { return multicastEnabled.isTrue() }
+func GetMulticastEnabled() bool { return isTrue(multicastEnabled.text()) }
 
 // SetMulticastEnabled switches multicast on or off, before Begin.
 func SetMulticastEnabled(val bool) { multicastEnabled.set(strconv.FormatBool(val)) }
@@ -246,8 +324,8 @@ func SetMulticastEnabled(val bool) { multicastEnabled.set(strconv.FormatBool(val
 // GetMulticastPort returns the UDP port of the announcements.
 func GetMulticastPort() int { return multicastPort.number() }
 
-// SetMulticastPort sets the UDP port of the announcements, before Begin.
-func SetMulticastPort(val int) { multicastPort.set(strconv.Itoa(val)) }
+// SetMulticastPort sets the UDP port of the announcements, before Begin. 0 restores the default.
+func SetMulticastPort(val int) { multicastPort.setNumber(val) }
 
 // GetPingHistoryFrontload returns the round-trip time that is assumed before there are measurements,
 // in milliseconds.
@@ -255,9 +333,4 @@ func GetPingHistoryFrontload() int { return pingHistoryFrontload.number() }
 
 // SetPingHistoryFrontload sets the round-trip time that is assumed before there are measurements, in
 // milliseconds. 0 restores the default.
-func SetPingHistoryFrontload(val int) {
-	if val == 0 {
-		val = DefaultPingHistoryFrontload
-	}
-	pingHistoryFrontload.set(strconv.Itoa(val))
-}
+func SetPingHistoryFrontload(val int) { pingHistoryFrontload.setNumber(val) }

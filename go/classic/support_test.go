@@ -78,7 +78,7 @@ func fresh(t *testing.T) {
 	seafoam.Reset()
 	t.Cleanup(seafoam.Reset)
 	seafoam.SetClusterName(t.Name())
-	seafoam.SetListenPort(0)
+	t.Setenv(seafoam.EnvVarListenPort, "0")
 	seafoam.SetMulticastEnabled(false)
 	seafoam.SetHeartbeatMillis(50)
 	seafoam.SetMinPingTime(100)

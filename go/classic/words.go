@@ -37,9 +37,9 @@ const (
 	LogOff
 )
 
-// String returns the name of the level in capitals, such as "WARN".
+// String returns the name of the level, such as "Warn".
 func (s LogLevel) String() string {
-	return word(int(s), "ALL", "TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL", "OFF")
+	return word(int(s), "Unknown", "All", "Trace", "Debug", "Info", "Warn", "Error", "Fatal", "Off")
 }
 
 // NodeStatus is what this node believes about another one.
@@ -52,8 +52,7 @@ const (
 	// StatusAlive is the status of a running node.
 	StatusAlive
 
-	// StatusSuspected is the status of a node that does not answer. It may still prove that it runs, and
-	// counts as healthy until then.
+	// StatusSuspected is the status of a node that does not answer. It may still prove that it runs.
 	StatusSuspected
 
 	// StatusDead is the status of a node that has ended or cannot be reached.
@@ -65,7 +64,7 @@ const (
 
 // String returns the name of the status in capitals, such as "ALIVE".
 func (s NodeStatus) String() string {
-	return word(int(s), "UNKNOWN", "ALIVE", "SUSPECTED", "DEAD", "FORWARD_TO")
+	return word(int(s), "UNDEFINED", "UNKNOWN", "ALIVE", "SUSPECTED", "DEAD", "FORWARD_TO")
 }
 
 // statusOf converts a status. To programs of the first Seafoam, a node that has left is dead.
@@ -91,11 +90,14 @@ const (
 )
 
 // String returns the name of the rank in capitals, such as "LEADER".
-func (r NodeRank) String() string { return word(int(r), "NORMAL", "LEADER", "LIGHTHOUSE") }
+func (r NodeRank) String() string {
+	return word(int(r), strconv.Itoa(int(r)), "NORMAL", "LEADER", "LIGHTHOUSE")
+}
 
-func word(number int, words ...string) string {
+// word returns the word with this number, or other if there is none.
+func word(number int, other string, words ...string) string {
 	if number < len(words) {
 		return words[number]
 	}
-	return strconv.Itoa(number)
+	return other
 }
