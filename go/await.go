@@ -14,7 +14,7 @@ const (
 	// grace is how long await waits for the engine's own error after a deadline, because its message
 	// contains more details.
 	grace = 250 * time.Millisecond
-	// slice is how long an abandoned wait can continue.
+	// slice is how long an abandoned wait without a deadline can continue.
 	slice = time.Second
 )
 
@@ -83,6 +83,25 @@ func await[T any](ctx context.Context, name string, call func() (T, error), aban
 		result := <-results
 		return result.value, result.err
 	}
+}
+
+// awaitCondition is await for a call that waits for a condition, with a timeout in milliseconds. With a
+// deadline it makes one call, so that the engine's error names the whole time. Without one, it waits
+// in slices, so that an abandoned wait ends.
+func awaitCondition(ctx context.Context, name string, call func(timeout uintptr) error) error {
+	_, hasDeadline := ctx.Deadline()
+	_, err := await(ctx, name, func() (none struct{}, err error) {
+		for {
+			err = call(uintptr(millis(remaining(ctx, slice))))
+			if hasDeadline || !errors.Is(err, ErrTimeout) {
+				return none, err
+			}
+			if ctx.Err() != nil {
+				return none, contextError(ctx, name)
+			}
+		}
+	}, func(struct{}) {})
+	return err
 }
 
 // withCause adds the context's error to a timeout that the context's deadline has caused.

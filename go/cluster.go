@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 	"unsafe"
@@ -49,6 +49,10 @@ type Cluster struct {
 	// The C handle.
 	raw       uintptr
 	callbacks callbacks
+	// What LocalNode returns after the end.
+	lastLocal atomic.Pointer[Node]
+	// The subscriptions of groups that still have file descriptors, as keys.
+	groupEvents sync.Map
 }
 
 // Start starts a node: it binds the sockets, starts to probe other members, and joins the cluster
@@ -76,6 +80,7 @@ func Start(ctx context.Context, options ...Option) (*Cluster, error) {
 		if started, err = cluster.start(config, options); err != nil {
 			return nil, err
 		}
+		_, _ = cluster.LocalNode() // sets lastLocal, in case the cluster closes itself
 		return cluster, nil
 	}
 	cluster, err := await(ctx, "start", start, func(cluster *Cluster) { _ = cluster.Close() })
@@ -135,40 +140,21 @@ func (c *Cluster) ReadyValid(ctx context.Context, minMembers int) error {
 	return c.ready(ctx, minMembers, true)
 }
 
+// Settled is Ready without a number: it waits until this node has found the other members, or it is
+// clear that there are none. Without a deadline in ctx, it waits without a limit.
+//
+// Errors: ErrTimeout, ErrClosed, the context's error.
+func (c *Cluster) Settled(ctx context.Context) error {
+	return awaitCondition(ctx, "settled", func(timeout uintptr) error { return c.call(seafoamClusterSettled, timeout) })
+}
+
 func (c *Cluster) ready(ctx context.Context, minMembers int, valid bool) error {
 	if minMembers < 0 {
 		return badArgument("minMembers", fmt.Sprintf("= %d is negative", minMembers))
 	}
-	total := remaining(ctx, forever)
-	return c.wait(ctx, "ready", func() error { return c.readyInSlices(ctx, minMembers, valid, total) })
-}
-
-// readyInSlices waits in short steps, so that an abandoned wait ends soon.
-func (c *Cluster) readyInSlices(ctx context.Context, least int, valid bool, total time.Duration) error {
-	begin := time.Now()
-	for {
-		timeout := slice
-		last := false
-		if total >= 0 {
-			left := max(0, total-time.Since(begin))
-			last = left <= slice
-			timeout = min(left, slice)
-		}
-		err := c.call(seafoamClusterReady, uintptr(least), truth(valid), uintptr(millis(timeout)))
-		failure, timedOut := err.(*Error)
-		if !timedOut || failure.Code != ErrTimeout {
-			return err
-		}
-		if last {
-			// The message of the engine contains the duration of the last step only.
-			after := func(span time.Duration) string { return fmt.Sprintf("after %d ms", millis(span)) }
-			failure.Message = strings.Replace(failure.Message, after(timeout), after(total), 1)
-			return err
-		}
-		if ctx.Err() != nil {
-			return contextError(ctx, "ready")
-		}
-	}
+	return awaitCondition(ctx, "ready", func(timeout uintptr) error {
+		return c.call(seafoamClusterReady, uintptr(minMembers), truth(valid), timeout)
+	})
 }
 
 // Leave announces to the other members that this node leaves. They report it as StatusLeft and not
@@ -222,7 +208,12 @@ func (c *Cluster) Close() error {
 		return nil
 	}
 	defer c.release()
+	_, _ = c.LocalNode() // sets lastLocal
 	err := seafoamClusterClose.try(c.raw)
+	for events := range c.groupEvents.Range {
+		events.(*Subscription).retire()
+		c.groupEvents.Delete(events)
+	}
 	c.callbacks.finish()
 	c.uses.drop()
 	return err

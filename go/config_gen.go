@@ -39,6 +39,8 @@ const (
 	KeyWorkTimeoutMillis                = "work_timeout_millis"
 	KeyInsecure                         = "insecure"
 	KeyTags                             = "tags"
+	KeyMeta                             = "meta"
+	KeyProgram                          = "program"
 	KeyEventCapacity                    = "event_capacity"
 	KeySuspicionFloorMillis             = "suspicion_floor_millis"
 	KeyHungPatienceMillis               = "hung_patience_millis"
@@ -85,6 +87,8 @@ const (
 	EnvWorkTimeoutMillis                = "SEAFOAM_WORK_TIMEOUT_MILLIS"
 	EnvInsecure                         = "SEAFOAM_INSECURE"
 	EnvTags                             = "SEAFOAM_TAGS"
+	EnvMeta                             = "SEAFOAM_META"
+	EnvProgram                          = "SEAFOAM_PROGRAM"
 	EnvEventCapacity                    = "SEAFOAM_EVENT_CAPACITY"
 	EnvSuspicionFloorMillis             = "SEAFOAM_SUSPICION_FLOOR"
 	EnvHungPatienceMillis               = "SEAFOAM_HUNG_PATIENCE"
@@ -131,6 +135,8 @@ const (
 	DefaultWorkTimeoutMillis                = "20000"
 	DefaultInsecure                         = "false"
 	DefaultTags                             = ""
+	DefaultMeta                             = ""
+	DefaultProgram                          = ""
 	DefaultEventCapacity                    = "1024"
 	DefaultSuspicionFloorMillis             = ""
 	DefaultHungPatienceMillis               = ""
@@ -203,6 +209,8 @@ var configKeys = []ConfigKey{
 	{"work_timeout_millis", "SEAFOAM_WORK_TIMEOUT_MILLIS", "20000", "a whole number from 0 to 86400000", false, true, false, "Time after which a program that hangs loses its keys of exclusive work, in milliseconds: it does not look for events, or does not finish stopping its work on a key. 0 waits for ever."},
 	{"insecure", "SEAFOAM_INSECURE", "false", "true or false", false, true, false, "Allow listening on non-loopback addresses without a key."},
 	{"tags", "SEAFOAM_TAGS", "", "key=value pairs with commas between, 512 bytes at most", true, true, false, "Key and value pairs that all members see."},
+	{"meta", "SEAFOAM_META", "", "a text of 0 to 512 bytes", false, true, false, "Metadata of this node at its start, which all members see: bytes in code, text elsewhere. `set_meta` changes it later."},
+	{"program", "SEAFOAM_PROGRAM", "", "a text of 1 to 128 bytes", false, true, false, "Name and version of this program, as the admin endpoint and the command show it. Default: the name of the executable."},
 	{"event_capacity", "SEAFOAM_EVENT_CAPACITY", "1024", "a whole number from 1 to 1048576", false, true, false, "Number of events that wait for a slow reader, per subscription."},
 	{"suspicion_floor_millis", "SEAFOAM_SUSPICION_FLOOR", "", "a whole number from 50 to 600000", false, true, false, "Shortest time between the suspicion of a member and its death, in milliseconds. Default by `profile`: fast 1200, patient 3000, one_second 600."},
 	{"hung_patience_millis", "SEAFOAM_HUNG_PATIENCE", "", "a whole number from 50 to 600000", false, true, false, "Time between suspicion and death for a process that is paused while its host still accepts connections, in milliseconds. Default by `profile`: fast and one_second 10000, patient 15000."},
@@ -210,7 +218,7 @@ var configKeys = []ConfigKey{
 	{"forget_dead_after_seconds", "SEAFOAM_FORGET_DEAD_AFTER", "0", "a whole number from 0 to 31536000", false, true, false, "Time after which a DEAD member is removed from the table, in seconds. 0 keeps it, so that a member returns after a network partition of any length."},
 	{"log_level", "SEAFOAM_LOG_LEVEL", "info", "one of all, trace, debug, info, warn, error, fatal, off", true, true, false, "Threshold of the log. It applies to the whole process: the last cluster that sets it wins."},
 	{"profile", "SEAFOAM_PROFILE", "fast", "one of fast, patient, one_second", false, true, false, "Set of defaults for the timing of the failure detector."},
-	{"admin_address", "SEAFOAM_ADMIN_ADDRESS", "", "ip:port, [ipv6]:port, localhost:port or unix:path", false, true, false, "Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port."},
+	{"admin_address", "SEAFOAM_ADMIN_ADDRESS", "", "ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most 64 ports such as 7373-7390", false, true, false, "Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as `127.0.0.1:7373-7390` its first free port; `admin_address` then returns the address in use."},
 	{"admin_token_file", "SEAFOAM_ADMIN_TOKEN_FILE", "", "a path", false, true, false, "File with the token that clients of the admin endpoint must send. Required beyond loopback. Only its owner may be able to read it (mode 0600)."},
 }
 
@@ -391,6 +399,16 @@ func WithInsecure(value bool) Option { return With("insecure", strconv.FormatBoo
 // Takes key=value pairs with commas between, 512 bytes at most.
 func WithTags(values map[string]string) Option { return withPairs("tags", values) }
 
+// WithMeta sets meta. Metadata of this node at its start, which all members see: bytes in code, text elsewhere. set_meta changes it later.
+//
+// Takes a text of 0 to 512 bytes.
+func WithMeta(value []byte) Option { return With("meta", string(value)) }
+
+// WithProgram sets program. Name and version of this program, as the admin endpoint and the command show it. Default: the name of the executable.
+//
+// Takes a text of 1 to 128 bytes.
+func WithProgram(value string) Option { return With("program", value) }
+
 // WithEventCapacity sets event_capacity. Number of events that wait for a slow reader, per subscription.
 //
 // Takes a whole number from 1 to 1048576; 1024 by default.
@@ -432,9 +450,9 @@ func WithLogLevel(value LogLevel) Option { return With("log_level", value.String
 // Takes one of fast, patient, one_second; fast by default.
 func WithProfile(value Profile) Option { return With("profile", value.String()) }
 
-// WithAdminAddress sets admin_address. Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port.
+// WithAdminAddress sets admin_address. Address of the admin endpoint: members, statistics, metrics and actions over HTTP, and a live page. Not set by default. Port 0 takes any free port, a range such as 127.0.0.1:7373-7390 its first free port; admin_address then returns the address in use.
 //
-// Takes ip:port, [ipv6]:port, localhost:port or unix:path.
+// Takes ip:port, [ipv6]:port, localhost:port or unix:path; the port can be a range of at most 64 ports such as 7373-7390.
 func WithAdminAddress(value string) Option { return With("admin_address", value) }
 
 // WithAdminTokenFile sets admin_token_file. File with the token that clients of the admin endpoint must send. Required beyond loopback. Only its owner may be able to read it (mode 0600).

@@ -78,7 +78,7 @@ type ValidityEvent struct {
 	Validity
 }
 
-// NodeEvent reports that the tags, the address or the datacenter of a node changed.
+// NodeEvent reports that the tags, the metadata, the address or the datacenter of a node changed.
 type NodeEvent struct {
 	// Node is the node after the change.
 	Node *Node

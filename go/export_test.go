@@ -71,3 +71,6 @@ func LibraryName() string { return libraryName }
 
 // Setting is what an option sets.
 func (o Option) Setting() (key, value string, problem error) { return o.key, o.value, o.problem }
+
+// AwaitCondition is how Ready and Settled wait.
+var AwaitCondition = awaitCondition

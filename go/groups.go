@@ -23,12 +23,14 @@ type Group struct {
 	raw    uintptr
 	name   string
 	events *Subscription
+	// Frees the descriptors of events when they have ended. Only the first call counts.
+	retire func()
 }
 
 // GroupOption is an option of Group.
 type GroupOption func(*groupOptions)
 
-type groupOptions struct{ sharesState bool }
+type groupOptions struct{ sharesState, onlySends bool }
 
 // SharesState makes this program exchange its state with other members that do so: when it joins,
 // after the network was cut, and once a minute. Serve then needs the functions State and Merge.
@@ -36,11 +38,17 @@ func SharesState() GroupOption {
 	return func(options *groupOptions) { options.sharesState = true }
 }
 
+// OnlySends makes this program a member that never has to read. Messages for it are dropped, requests
+// are refused, and no sender waits for it.
+func OnlySends() GroupOption {
+	return func(options *groupOptions) { options.onlySends = true }
+}
+
 // Group joins the group with this name: 1 to 64 letters, digits and ._:/@-. The names of all groups
 // of a node can take up to 200 bytes, each with 6 more.
 //
-// Errors: ErrInvalidConfig for a name that is not accepted, ErrConflict if this cluster has joined
-// the group, ErrBusy if the names are too long, ErrClosed.
+// Errors: ErrInvalidConfig for a name that is not accepted and for OnlySends with SharesState,
+// ErrConflict if this cluster has joined the group, ErrBusy if the names are too long, ErrClosed.
 func (c *Cluster) Group(name string, options ...GroupOption) (*Group, error) {
 	var chosen groupOptions
 	for _, option := range options {
@@ -48,8 +56,17 @@ func (c *Cluster) Group(name string, options ...GroupOption) (*Group, error) {
 	}
 	group := &Group{name: name}
 	var events uintptr
-	err := c.callWithText(seafoamClusterGroup, "name", name, truth(chosen.sharesState),
-		uintptr(unsafe.Pointer(&group.raw)), uintptr(unsafe.Pointer(&events)))
+	var err error
+	switch {
+	case chosen.onlySends && chosen.sharesState:
+		err = badArgument("options", "has OnlySends and SharesState, but a member must read to share state")
+	case chosen.onlySends:
+		err = c.callWithText(seafoamClusterGroupForSending, "name", name,
+			uintptr(unsafe.Pointer(&group.raw)), uintptr(unsafe.Pointer(&events)))
+	default:
+		err = c.callWithText(seafoamClusterGroup, "name", name, truth(chosen.sharesState),
+			uintptr(unsafe.Pointer(&group.raw)), uintptr(unsafe.Pointer(&events)))
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -58,6 +75,7 @@ func (c *Cluster) Group(name string, options ...GroupOption) (*Group, error) {
 		seafoamGroupFree.call(group.raw)
 		return nil, err
 	}
+	group.retire = c.watch(group.events)
 	runtime.SetFinalizer(group, (*Group).free)
 	return group, nil
 }
@@ -83,6 +101,7 @@ func (g *Group) free() {
 	if g.uses.acquire() {
 		g.uses.drop()
 		g.release()
+		g.retire()
 	}
 }
 
@@ -111,9 +130,17 @@ func (g *Group) Ready(ctx context.Context, minMembers int) error {
 	if minMembers < 0 {
 		return badArgument("minMembers", fmt.Sprintf("= %d is negative", minMembers))
 	}
-	return g.wait(ctx, "ready", func() error {
-		return g.call(seafoamGroupReady, uintptr(minMembers), uintptr(millis(remaining(ctx, forever))))
+	return awaitCondition(ctx, "ready", func(timeout uintptr) error {
+		return g.call(seafoamGroupReady, uintptr(minMembers), timeout)
 	})
+}
+
+// Settled is Ready without a number: it waits until the cluster is settled (see Cluster.Settled) and,
+// if the group shares state and has other members, until this program has merged the state of one.
+//
+// Errors: ErrTimeout, ErrClosed, the context's error.
+func (g *Group) Settled(ctx context.Context) error {
+	return awaitCondition(ctx, "settled", func(timeout uintptr) error { return g.call(seafoamGroupSettled, timeout) })
 }
 
 func (g *Group) wait(ctx context.Context, name string, call func() error) error {
@@ -341,6 +368,7 @@ func (g *Group) Leave() {
 	if g.uses.acquire() {
 		defer g.release()
 		seafoamGroupLeave.call(g.raw) // the handle is still needed for answers
+		g.retire()
 	}
 }
 

@@ -156,3 +156,25 @@ func TestServeSaysWhyTheClusterClosedItself(t *testing.T) {
 		t.Errorf("error %v", err)
 	}
 }
+
+func TestArgumentsOfCallsForAPartOfAGroup(t *testing.T) {
+	clusters := startAll(t, "a", "b", "c")
+	groups := join(t, clusters[1:], "chat")
+	if _, err := clusters[0].Group("chat", seafoam.OnlySends(), seafoam.SharesState()); !errors.Is(err, seafoam.ErrInvalidConfig) {
+		t.Errorf("state without reading: %v", err)
+	}
+	sender := join(t, clusters[:1], "chat", seafoam.OnlySends())[0]
+	must(t, sender.Ready(soon(t), 3))
+	for _, ctx := range []context.Context{context.Background(), soon(t)} {
+		receipt := must1(sender.PublishTo(ctx, []string{"c", "nobody"}, nil))(t)
+		if names := namesOf(receipt.Confirmed); !slices.Equal(names, []string{"c"}) {
+			t.Errorf("%v have confirmed", names)
+		}
+		if receipt := must1(sender.PublishTo(ctx, nil, []byte("x")))(t); len(receipt.Confirmed) > 0 {
+			t.Errorf("%v have confirmed a message to nobody", receipt.Confirmed)
+		}
+	}
+	if err := groups[0].PostTo([]string{"c\x00"}, nil); !errors.Is(err, seafoam.ErrInvalidConfig) {
+		t.Errorf("a name with a NUL byte: %v", err)
+	}
+}

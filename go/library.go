@@ -53,7 +53,8 @@ var load = sync.OnceValue(func() error {
 	if err != nil {
 		return &Error{Code: ErrInternal, Message: err.Error()}
 	}
-	return nil
+	language := append([]byte("go "+strings.TrimPrefix(runtime.Version(), "go")), 0)
+	return seafoamSetLanguage.try(uintptr(unsafe.Pointer(&language[0])))
 })
 
 // findFunctions sets the addresses of all functions.

@@ -1,4 +1,4 @@
-//go:build !cgo || !(seafoam_static || seafoam_pkgconfig)
+//go:build !cgo || !(seafoam_static || seafoam_pkgconfig || seafoam_scratch)
 
 package seafoam
 

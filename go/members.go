@@ -9,11 +9,16 @@ import (
 
 // LocalNode returns this node.
 //
-// Errors: ErrClosed.
+// Errors: ErrClosed. The result is then the last state of the node, so its name and address stay
+// readable.
 func (c *Cluster) LocalNode() (*Node, error) {
 	var node uintptr
-	err := c.call(seafoamClusterLocalNode, uintptr(unsafe.Pointer(&node)))
-	return takeNode(node), err
+	if err := c.call(seafoamClusterLocalNode, uintptr(unsafe.Pointer(&node))); err != nil {
+		return c.lastLocal.Load(), err
+	}
+	local := takeNode(node)
+	c.lastLocal.Store(local)
+	return local, nil
 }
 
 // AllNodes returns every node in the table, sorted by name. A node that has left stays in the table
@@ -60,6 +65,14 @@ func (c *Cluster) AddNode(address string) (*Node, error) {
 // Errors: ErrUnknownNode, ErrInvalidAddress for the local node, ErrClosed.
 func (c *Cluster) RemoveNode(node string) (*Node, error) {
 	return c.nodeOf(seafoamClusterRemoveNode, "node", node)
+}
+
+// Forget removes a node that is dead or has left, given by name or address, from the tables of all
+// members, and returns it.
+//
+// Errors: ErrUnknownNode, ErrInvalidConfig if the node is healthy, ErrClosed.
+func (c *Cluster) Forget(node string) (*Node, error) {
+	return c.nodeOf(seafoamClusterForget, "node", node)
 }
 
 // nodeOf calls a C function that takes a text and gives a node.

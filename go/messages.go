@@ -168,6 +168,7 @@ func (c *Cluster) RemoveTag(name string) error {
 
 // SetMeta sets the metadata of this node: up to LimitMetaBytes, such as JSON or a protobuf message.
 // Other members read it unchanged from Node.Meta, and receive a NodeEvent. An empty slice removes it.
+// With the option WithMeta, no member ever sees this node without metadata.
 //
 // Metadata travels with the tags, so long tags leave less room for it: both together can take about
 // 800 bytes. Bytes that are not UTF-8 take a third more than their length.

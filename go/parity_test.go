@@ -18,7 +18,7 @@ import (
 )
 
 // What Go adds to the calls of every language.
-var ownCalls = []string{"ReadyValid", "Subscribe"}
+var ownCalls = []string{"ReadyValid", "Settled", "Subscribe"}
 
 // Names that Go takes for something else.
 var otherNames = map[string]string{"LogLevel": "GetLogLevel"}
@@ -289,7 +289,7 @@ func TestEveryCall(t *testing.T) {
 }
 
 func TestEveryCallOfAGroup(t *testing.T) {
-	sameCalls(t, &seafoam.Group{}, "group_calls", "All", "Name", "Next", "Serve")
+	sameCalls(t, &seafoam.Group{}, "group_calls", "All", "Name", "Next", "PostTo", "PublishTo", "Serve", "Settled")
 }
 
 func TestEveryCallOfAJob(t *testing.T) { sameCalls(t, &seafoam.Job{}, "job_calls", "Name") }

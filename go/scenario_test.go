@@ -213,3 +213,30 @@ func TestWithoutLighthousesThereIsPlainMembership(t *testing.T) {
 		t.Errorf("now is %v", before)
 	}
 }
+
+func TestMetadataIsThereFromTheFirstEvent(t *testing.T) {
+	first := start(t)
+	events := must1(first.Subscribe())(t)
+	meta := []byte(" \x00\xff'")
+	start(t, seafoam.WithName("b"), seafoam.WithMeta(meta), seafoam.WithInitialHosts(local(t, first).Address))
+	if found := awaitStatus(t, events, "b", seafoam.StatusAlive).Node.Meta; !bytes.Equal(found, meta) {
+		t.Errorf("the metadata is %q", found)
+	}
+	tooLong := seafoam.WithMeta(make([]byte, seafoam.LimitMetaBytes+1))
+	if _, err := seafoam.Start(soon(t), quiet(t.Name(), tooLong)...); !errors.Is(err, seafoam.ErrInvalidConfig) {
+		t.Errorf("too much metadata: %v", err)
+	}
+}
+
+func TestOnlyADeadNodeIsForgotten(t *testing.T) {
+	clusters := startAll(t, "a", "b")
+	events := must1(clusters[0].Subscribe())(t)
+	if node, err := clusters[0].Forget("b"); node != nil || !errors.Is(err, seafoam.ErrInvalidConfig) {
+		t.Errorf("a healthy node: %v, %v", node, err)
+	}
+	must(t, clusters[1].Close())
+	awaitStatus(t, events, "b", seafoam.StatusDead)
+	if node := must1(clusters[0].Forget("b"))(t); node.Name != "b" || len(must1(clusters[0].AllNodes())(t)) != 1 {
+		t.Errorf("%v was forgotten", node)
+	}
+}

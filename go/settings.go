@@ -70,6 +70,9 @@ func configure(config uintptr, options []Option) error {
 }
 
 func (o Option) set(config uintptr) error {
+	if o.key == KeyMeta { // any bytes, also NUL
+		return seafoamConfigSetMeta.try(config, uintptr(unsafe.Pointer(unsafe.StringData(o.value))), uintptr(len(o.value)))
+	}
 	key, err := terminated("key", o.key)
 	if err != nil {
 		return err

@@ -36,7 +36,10 @@ type step struct {
 	Do, Node, As, On, Line, Key, Value, Target, Address, Status, Call, Group string
 	Join, Kinds, Names, Says, Missing, Keys                                  []string
 	Config, Tags                                                             map[string]string
-	Members, Fill                                                            int
+	To                                                                       *[]string
+	Members                                                                  *int
+	Reads                                                                    *bool
+	Fill                                                                     int
 	WithinMillis                                                             int64 `json:"within_millis"`
 	Capacity                                                                 *int
 	Initial                                                                  bool
@@ -361,7 +364,7 @@ func (p *play) make(step step) (wrong, err error) {
 	case "await":
 		return p.await(step), nil
 	case "ready":
-		return nil, cluster.Ready(ctx, step.Members)
+		return nil, step.ready(ctx, cluster)
 	case "healthy":
 		nodes, err := cluster.HealthyNodes()
 		if names := namesOf(nodes); err == nil && !slices.Equal(names, step.Names) {
@@ -373,11 +376,7 @@ func (p *play) make(step step) (wrong, err error) {
 	case "send":
 		err = cluster.Send(ctx, step.Target, step.payload())
 	case "join_group":
-		var options []seafoam.GroupOption
-		if step.SharesState {
-			options = append(options, seafoam.SharesState())
-		}
-		group, err := cluster.Group(step.Group, options...)
+		group, err := cluster.Group(step.Group, step.groupOptions()...)
 		if err == nil {
 			p.streams[step.As] = &stream{events: group, seen: map[string]int{}}
 		}
@@ -426,9 +425,9 @@ func (p *play) makeInGroup(ctx context.Context, group *seafoam.Group, step step)
 	}
 	switch step.Do {
 	case "ready":
-		err = group.Ready(ctx, step.Members)
+		err = step.ready(ctx, group)
 	case "publish":
-		receipt, err := group.Publish(delivery, step.payload())
+		receipt, err := step.publish(delivery, group)
 		if err != nil {
 			return nil, err
 		}
@@ -437,7 +436,9 @@ func (p *play) makeInGroup(ctx context.Context, group *seafoam.Group, step step)
 		}
 		return wrong, nil
 	case "post":
-		err = group.Post(step.payload())
+		err = step.post(group)
+	case "owner":
+		return step.owner(group)
 	case "send":
 		err = group.Send(delivery, step.Target, step.payload())
 	case "request":

@@ -67,12 +67,15 @@ type Subscription struct {
 	turn chan struct{}
 	// The last node that was pulled. The next events often refer to the same node.
 	last *Node
+	// What retire has pulled and no reader has taken yet. Guarded by turn.
+	rest []*batch
 }
 
 // stream is the C handle of a subscription.
 type stream struct {
 	uses references
-	raw  uintptr
+	// 0 after retire.
+	raw uintptr
 	// Wakes the reader that waits for events.
 	waiter waiter
 }
@@ -124,8 +127,15 @@ func newSubscription(raw uintptr) (*Subscription, error) {
 
 func (s *stream) release() {
 	if s.uses.release() {
+		s.free()
+	}
+}
+
+func (s *stream) free() {
+	if s.raw != 0 {
 		s.waiter.close()
 		seafoamEventsFree.call(s.raw)
+		s.raw = 0
 	}
 }
 
@@ -186,6 +196,14 @@ func (s *Subscription) refill(ctx context.Context) (Event, error) {
 
 // wait returns the next batch, and waits for events if there are none. The caller must hold turn.
 func (s *Subscription) wait(ctx context.Context) (*batch, error) {
+	if len(s.rest) > 0 {
+		first := s.rest[0]
+		s.rest[0], s.rest = nil, s.rest[1:]
+		return first, nil
+	}
+	if s.raw == 0 {
+		return nil, errClosed()
+	}
 	if pulled, err := pull(s.raw, &s.last); err != nil || pulled != nil {
 		return pulled, err
 	}

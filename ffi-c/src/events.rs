@@ -57,6 +57,15 @@ thread_local! {
     static READER: Cell<Option<Reader>> = const { Cell::new(None) };
 }
 
+/// A group outlives the handle of its events, and must not keep the file descriptor open.
+impl Drop for seafoam_events {
+    fn drop(&mut self) {
+        if self.signal.get().is_some() {
+            self.events.set_wake(None);
+        }
+    }
+}
+
 impl seafoam_events {
     pub(crate) fn new(events: impl Into<AnyEvents>) -> Self {
         let (borrowed, signal, settling) = (Mutex::default(), OnceLock::new(), Mutex::default());

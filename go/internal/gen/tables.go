@@ -79,6 +79,9 @@ func writeConfig(tables manifest) string {
 
 // argument gives the Go parameter of a key's value and the expression that makes its text.
 func argument(key configKey, tables manifest) (parameter, text string) {
+	if key.Name == "meta" {
+		return "value []byte", "string(value)"
+	}
 	switch key.Shape {
 	case "integer":
 		return "value int", "strconv.Itoa(value)"
