@@ -4,6 +4,7 @@ package seafoam
 
 /*
 #cgo linux LDFLAGS: -ldl
+#cgo seafoam_scratch CFLAGS: -DSEAFOAM_SCRATCH
 #include <dlfcn.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -18,9 +19,14 @@ static word call(word address, word a, word b, word c, word d, word e, word f, w
 
 // The message of an error belongs to the thread, so it is read in the same call.
 static void *open_library(const char *path, const char **message) {
+#ifdef SEAFOAM_SCRATCH // the linker would warn of dlopen
+  *message = "a static program loads no library";
+  return NULL;
+#else
   void *library = dlopen(path, RTLD_NOW | RTLD_LOCAL);
   *message = library == NULL ? dlerror() : NULL;
   return library;
+#endif
 }
 */
 import "C"

@@ -20,6 +20,7 @@ def assemble(
     free_threaded: Mapping[Platform, Path],
     languages: set[str],
     dist: Path,
+    for_go: Mapping[Platform, Path] | None = None,
 ) -> list[Package]:
     """Write the packages into a folder, in the place of those that are there."""
     dist.mkdir(exist_ok=True)
@@ -45,10 +46,11 @@ def assemble(
             for each, folder in libraries.items():
                 made = c_archive.build(each, folder, bills[each], dist)
                 packages.append(Package(made, "c", each))
-        if "go" in languages and go.SCRIPT.is_file():
-            packages.append(Package(go.build(libraries, dist), "go"))
-        whole = bill.write(libraries, engine.compiler(next(iter(libraries))))
-        (dist / f"seafoam-{version()}.cdx.json").write_text(whole)
+        if for_go:
+            packages.append(Package(go.build(for_go, dist), "go"))
+        if libraries:
+            whole = bill.write(libraries, engine.compiler(next(iter(libraries))))
+            (dist / f"seafoam-{version()}.cdx.json").write_text(whole)
         progress.outcome = f"{len(packages)} assembled"
     return packages
 

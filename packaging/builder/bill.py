@@ -9,11 +9,14 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from pathlib import Path
 
-from builder import command
-from builder.engine import CRATES
+from builder import command, tools
+from builder.engine import CRATES, registries
 from builder.platforms import Platform
+from builder.problem import ProblemError
 from builder.tree import TREE, version
 
 _SCHEMA = "http://cyclonedx.org/schema/bom-1.5.schema.json"
@@ -24,22 +27,49 @@ _LINKED = ("--edges", "normal,no-proc-macro", "--prefix", "none", "--format", "{
 _MUSL = "1.2.5"
 
 
-def write(platforms: Collection[Platform], compiler: str) -> str:
-    """Return the bill of materials for the libraries of some platforms."""
+@dataclass(frozen=True)
+class Crate:
+    """A dependency that is linked into a library."""
+
+    name: str
+    version: str
+    licence: str
+
+    @property
+    def folder(self) -> Path:
+        """The sources, which `cargo tree` has downloaded."""
+        found = list(registries().glob(f"*/{self.name}-{self.version}"))
+        if not found:
+            raise ProblemError(f"{registries()} has no sources of {self.name} {self.version}")
+        return max(found, key=lambda each: each.stat().st_mtime)
+
+
+def crates(platforms: Collection[Platform], roots: Sequence[str]) -> list[Crate]:
+    """Return the dependencies that some crates of the project link on some platforms."""
     words = ["cargo", "tree", "--locked", *_LINKED]
-    words += [word for crate in CRATES for word in ("--package", crate)]
+    words += [word for crate in roots for word in ("--package", crate)]
     words += [word for platform in platforms for word in ("--target", platform.triple)]
+    lines = {line.removesuffix(" (*)") for line in command.output(words, cwd=TREE).splitlines()}
+    found = (re.match(r"(\S+) v(\S+)( \(.*\))?\|(.*)", line) for line in sorted(lines))
+    # Those with a path are the project's own.
+    return [Crate(each[1], each[2], each[4]) for each in found if each and each[3] is None]
+
+
+def write(platforms: Collection[Platform], compiler: str, roots: Sequence[str] = CRATES) -> str:
+    """Return the bill of materials for the libraries of some platforms."""
     hashes = _hashes()
     components = [_component("std", compiler, "MIT OR Apache-2.0", None, kind="generic")]
-    if any(platform.musl for platform in platforms):
+    if "seafoam-cli" in roots and any(platform.musl for platform in platforms):
         # The command `seafoam` is linked with it.
         components.append(_component("musl", _MUSL, "MIT", None, kind="generic"))
-    for line in sorted(set(command.output(words, cwd=TREE).splitlines())):
-        found = re.match(r"(\S+) v(\S+)( \(.*\))?\|(.*)", line)
-        # Those with a path are the project's own.
-        if found and found[3] is None:
-            name, number, licence = found[1], found[2], found[4]
-            components.append(_component(name, number, licence, hashes.get((name, number))))
+    if any(platform.system == "linux" for platform in platforms):
+        licence = "Apache-2.0 WITH LLVM-exception"
+        components.append(
+            _component("zig-libunwind", tools.pinned("ziglang"), licence, None, kind="generic")
+        )
+    for each in crates(platforms, roots):
+        checksum = hashes.get((each.name, each.version))
+        components.append(_component(each.name, each.version, each.licence, checksum))
     own = _component("seafoam", version(), "Apache-2.0", None, kind="generic")
     document = {
         "$schema": _SCHEMA,

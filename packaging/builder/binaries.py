@@ -1,7 +1,8 @@
 """Checks finished libraries and programs: what they need of a system, and what they export.
 
 LIEF reads the formats of all systems. It is installed with the tools for packages, so this module
-runs as a program of its own: `python -m builder.binaries PLATFORM FOLDER PURPOSE...`.
+runs as a program of its own: `python -m builder.binaries PLATFORM FOLDER UNWINDER PURPOSE...`,
+where UNWINDER is `shared` or `own`.
 """
 
 from __future__ import annotations
@@ -33,10 +34,11 @@ _ENTRIES = {"python": "PyInit__native", "node": "napi_register_module_v1"}
 _CHECKED = ("shared", "python", "node", "program")
 
 
-def check(platform: Platform, folder: Path, purposes: Iterable[str]) -> None:
+def check(platform: Platform, folder: Path, purposes: Iterable[str], shares_unwinder: bool) -> None:
     """Raise `ProblemError` if a file would not work on some machine of its platform."""
     checked = [purpose for purpose in _CHECKED if purpose in purposes]
-    words = [tools.python(), "-m", "builder.binaries", platform.name, str(folder), *checked]
+    words = [tools.python(), "-m", "builder.binaries", platform.name, str(folder)]
+    words += ["shared" if shares_unwinder else "own", *checked]
     log = command.log_file(f"{platform.name}-binaries")
     command.run(words, cwd=TREE / "packaging", log=log)
 
@@ -48,7 +50,12 @@ def functions() -> set[str]:
     return set(re.findall(r"^[a-z][^;{}(]*\b(seafoam_\w+)\(", without_comments, re.MULTILINE))
 
 
-def problems(platform: Platform, folder: Path, purposes: Iterable[str] = _CHECKED) -> Iterator[str]:
+def problems(
+    platform: Platform,
+    folder: Path,
+    purposes: Iterable[str] = _CHECKED,
+    shares_unwinder: bool = True,
+) -> Iterator[str]:
     """Yield what is wrong with the libraries and the program in a folder."""
     import lief  # only in the environment for packages
 
@@ -64,7 +71,7 @@ def problems(platform: Platform, folder: Path, purposes: Iterable[str] = _CHECKE
             if lacking := sorted(wanted - exported):
                 yield f"{path.name} does not export {', '.join(lacking[:5])}"
         if platform.system == "linux":
-            found = _linux(platform, binary)
+            found = _linux(platform, binary, shares_unwinder and purpose != "program")
         elif platform.system == "macos":
             found = _macos(platform, binary, path)
         else:
@@ -76,10 +83,13 @@ def _foreign(allowed: re.Pattern[str], names: Iterator[str]) -> Iterator[str]:
     yield from (f"needs {name}" for name in names if not allowed.fullmatch(name))
 
 
-def _linux(platform: Platform, binary: _Binary) -> Iterator[str]:
+def _linux(platform: Platform, binary: _Binary, shares_unwinder: bool) -> Iterator[str]:
     yield from _foreign(_LINUX, iter(binary.libraries))
-    if not platform.musl and unwinder.LIBRARY not in binary.libraries:
+    needs_unwinder = unwinder.LIBRARY in binary.libraries
+    if platform.glibc and shares_unwinder and not needs_unwinder:
         yield f"does not need {unwinder.LIBRARY}: a thread that ends inside of it would crash"
+    if needs_unwinder and not shares_unwinder:
+        yield f"needs {unwinder.LIBRARY}, which images with glibc alone lack"
     oldest = tuple(map(int, GLIBC.split(".")))
     newer = []
     for symbol in binary.imported_symbols:
@@ -133,7 +143,7 @@ def signature_fits(content: bytes, offset: int) -> bool:
 def main(arguments: list[str]) -> int:
     """Print what is wrong, and return 1 if there is anything."""
     (platform,) = choose(arguments[:1])
-    found = list(problems(platform, Path(arguments[1]), arguments[2:]))
+    found = list(problems(platform, Path(arguments[1]), arguments[3:], arguments[2] == "shared"))
     print(*found, sep="\n")
     return 1 if found else 0
 

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from builder import engine, report, suites, tools
+from builder import engine, go_engine, report, suites, tools
 from builder.assembly import LANGUAGES, assemble, tried
 from builder.platforms import PLATFORMS, Platform, choose
 from builder.problem import ProblemError
@@ -66,6 +66,7 @@ def run(platforms: Sequence[Platform], languages: set[str], trials: Trials) -> i
     tools.install()
     libraries: dict[Platform, Path] = {}
     free_threaded: dict[Platform, Path] = {}
+    for_go: dict[Platform, Path] = {}
     problems: dict[str, str] = {}
     for platform in platforms:
         try:
@@ -78,14 +79,19 @@ def run(platforms: Sequence[Platform], languages: set[str], trials: Trials) -> i
         if platform.name in problems:
             continue
         try:
-            libraries[platform] = engine.build(platform)
+            if languages != {"go"}:
+                libraries[platform] = engine.build(platform)
             if "free-threaded-python" in languages:
                 free_threaded[platform] = engine.build_free_threaded(platform)
+            if "go" in languages:
+                for_go[platform] = go_engine.build(platform)
         except ProblemError as error:
             problems[platform.name] = str(error)
-    packages = assemble(libraries, free_threaded, languages, DIST) if libraries else []
+    packages = []
+    if libraries or for_go:
+        packages = assemble(libraries, free_threaded, languages, DIST, for_go)
     if trials.wanted:
-        packages = [tried(package, packages, libraries) for package in packages]
+        packages = [tried(package, packages, for_go) for package in packages]
     if packages:
         report.write(DIST, packages)
         print(f"{len(packages)} packages are in {DIST.relative_to(TREE)}; see its {report.PAGE}")

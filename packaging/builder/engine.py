@@ -13,7 +13,8 @@ import os
 import re
 import shutil
 import subprocess
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from builder import binaries, command, free_threaded, toolchain, unwinder, windows
@@ -26,6 +27,25 @@ from builder.tree import BUILT, TREE, target_folder
 
 CRATES = ("seafoam-ffi", "seafoam-py", "seafoam-node", "seafoam-cli")
 _NOTE = "made-from.json"
+
+
+@dataclass(frozen=True)
+class Recipe:
+    """One call of cargo."""
+
+    title: str
+    folder: Path
+    """Where the finished files go."""
+    wanted: Mapping[str, str]
+    """Their names, by purpose."""
+    crates: Sequence[str] = CRATES
+    flags: Sequence[str] = ()
+    """More options of the compiler."""
+    environment: Mapping[str, str] = field(default_factory=dict)
+    target: Path = field(default_factory=target_folder)
+    """Cargo's folder."""
+    shares_unwinder: bool = True
+    """Whether libraries for glibc use libgcc_s: see unwinder.py."""
 
 
 def libraries(platform: Platform) -> Path:
@@ -42,7 +62,7 @@ def require(platform: Platform) -> None:
 
 def build(platform: Platform) -> Path:
     """Compile the libraries of a platform, unless they are current. Return their folder."""
-    return _build(platform, "libraries", libraries(platform), platform.libraries, {})
+    return follow(platform, Recipe("libraries", libraries(platform), platform.libraries))
 
 
 def build_free_threaded(platform: Platform) -> Path:
@@ -53,26 +73,23 @@ def build_free_threaded(platform: Platform) -> Path:
     folder = libraries(platform).with_name("free-threaded")
     wanted = {purpose: platform.libraries[purpose] for purpose in ("python", "program")}
     environment = {"PYO3_CONFIG_FILE": str(free_threaded.config())}
-    return _build(platform, "free-threaded Python", folder, wanted, environment)
+    return follow(platform, Recipe("free-threaded Python", folder, wanted, environment=environment))
 
 
-def _build(
-    platform: Platform,
-    title: str,
-    folder: Path,
-    wanted: Mapping[str, str],
-    more: Mapping[str, str],
-) -> Path:
-    """Compile the `wanted` files into a folder, with `more` variables for cargo."""
+def follow(platform: Platform, recipe: Recipe) -> Path:
+    """Compile the files of a recipe, unless they are current. Return their folder."""
+    title, folder, wanted = recipe.title, recipe.folder, recipe.wanted
     rust = toolchain.prepare(platform)
-    flags = [*rust.flags, f"--remap-path-prefix={_registry()}=/cargo"]
+    # If several prefixes match a path, the compiler applies the last.
+    flags = [*rust.flags, f"--remap-path-prefix={registries()}=/cargo", *recipe.flags]
+    more = dict(recipe.environment)
     if platform.musl:
         # Python and Node load shared libraries, which Rust does not make for musl by default.
         flags.append("-Ctarget-feature=-crt-static")
-    elif platform.system == "linux":
-        flags.append(f"-Clink-arg={unwinder.stand_in(platform)}")
+    elif platform.glibc and recipe.shares_unwinder:
+        more["RUSTC_WORKSPACE_WRAPPER"] = str(unwinder.wrapper(platform))
     options = ["--profile", "dist", "--locked", "--target", _target(platform)]
-    options += [word for crate in CRATES for word in ("--package", crate)]
+    options += [word for crate in recipe.crates for word in ("--package", crate)]
     # Command-line settings add to the flags of .cargo/config.toml; the environment replaces them.
     options += ["--config", f"build.rustflags={json.dumps(flags)}"]
     made_from = {"compiler": rust.version, "options": " ".join(options)}
@@ -85,7 +102,7 @@ def _build(
 
     verb = "build" if platform.system == "windows" else "zigbuild"
     with task(f"{platform.name}: {title}") as progress:
-        words = [rust.cargo, verb, *options, "--target-dir", str(target_folder())]
+        words = [rust.cargo, verb, *options, "--target-dir", str(recipe.target)]
         files = _cargo(words, {**_environment(platform, rust), **more}, progress)
         new = folder.with_name(f"{folder.name}.new")
         shutil.rmtree(new, ignore_errors=True)
@@ -97,7 +114,7 @@ def _build(
             shutil.copy(found, new)
         if "import" in wanted:
             windows.import_library(new)
-        binaries.check(platform, new, wanted)
+        binaries.check(platform, new, wanted, recipe.shares_unwinder)
         note = {"made_from": made_from, "sources": _hashes(_sources(files))}
         (new / _NOTE).write_text(json.dumps(note, indent=1))
         command.replace_folder(new, folder)
@@ -106,20 +123,24 @@ def _build(
 
 def compiler(platform: Platform) -> str:
     """Return the version of the compiler that built the libraries of a platform."""
-    note = json.loads((libraries(platform) / _NOTE).read_text())
+    return compiler_of(libraries(platform))
+
+
+def compiler_of(folder: Path) -> str:
+    """Return the version of the compiler that built the files in a folder."""
+    note = json.loads((folder / _NOTE).read_text())
     found = re.search(r"^release: (\S+)$", note["made_from"]["compiler"], re.MULTILINE)
     return found[1] if found else "unknown"
 
 
-def _registry() -> Path:
+def registries() -> Path:
     """Return where cargo keeps the sources of dependencies. Panic messages would contain it."""
     return Path(os.environ.get("CARGO_HOME", Path.home() / ".cargo")) / "registry" / "src"
 
 
 def _target(platform: Platform) -> str:
     """Return the target, for cargo-zigbuild with the oldest version of glibc."""
-    glibc = platform.system == "linux" and not platform.musl
-    return f"{platform.triple}.{GLIBC}" if glibc else platform.triple
+    return f"{platform.triple}.{GLIBC}" if platform.glibc else platform.triple
 
 
 def _environment(platform: Platform, rust: Toolchain) -> dict[str, str]:

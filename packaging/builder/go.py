@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import json
 import shutil
 import sys
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from builder import archive, command, machines, trial
+from builder import archive, bill, command, engine, go_engine, machines, notices, toolchain, trial
 from builder.archive import Entry
 from builder.platforms import Platform
 from builder.problem import ImpossibleError, missing
@@ -15,23 +16,49 @@ from builder.runner import Runner
 from builder.tree import BUILT, TREE, version
 
 SCRIPT = TREE / "packaging" / "go" / "module.py"
+RECORD = "BUILD.json"
 
 
 def build(libraries: Mapping[Platform, Path], dist: Path) -> Path:
-    """Write an archive of the module."""
-    name = f"seafoam-go-{version()}"
+    """Write an archive of the module, with the results of `go_engine.build`."""
+    module = write_module(libraries)
+    made = dist / f"{module.name}.tar.gz"
+    files = {path.relative_to(module.parent): path for path in module.rglob("*") if path.is_file()}
+    archive.write(made, {str(name): Entry(path.read_bytes()) for name, path in files.items()})
+    return made
+
+
+def write_module(libraries: Mapping[Platform, Path]) -> Path:
+    """Write the module, and return its folder."""
     work = BUILT / "go"
+    module = work / f"seafoam-go-{version()}"
     shutil.rmtree(work, ignore_errors=True)
     (work / "libraries").mkdir(parents=True)
     for platform, built in libraries.items():
         (work / "libraries" / platform.triple).symlink_to(built)
     words = [sys.executable, str(SCRIPT), "--libs", str(work / "libraries")]
-    words += ["--out", str(work / name), "--version", f"v{version()}"]
+    words += ["--out", str(module), "--version", f"v{version()}"]
     command.run(words, log=command.log_file("go"))
-    made = dist / f"{name}.tar.gz"
-    files = [path for path in (work / name).rglob("*") if path.is_file()]
-    archive.write(made, {str(path.relative_to(work)): Entry(path.read_bytes()) for path in files})
-    return made
+    # Beside the sources of the package, because `go mod vendor` copies only folders with a package.
+    first, folder = next(iter(libraries.items()))
+    contents = bill.write(libraries, engine.compiler_of(folder), go_engine.CRATES)
+    (module / "seafoam.cdx.json").write_text(contents)
+    notices.write(libraries, module)
+    record = {
+        "version": version(),
+        "commit": commit(),
+        "rustc": toolchain.prepare(first).version.splitlines(),
+        "platforms": [platform.name for platform in libraries],
+    }
+    (module / RECORD).write_text(json.dumps(record, indent=1) + "\n")
+    return module
+
+
+def commit() -> str | None:
+    """Return the commit of the sources, or None if they are not in a repository."""
+    if not (TREE / ".git").exists():
+        return None
+    return command.output(["git", "rev-parse", "HEAD"], cwd=TREE).strip()
 
 
 def attempt(platforms: Iterable[Platform], made: Path, folder: Path) -> str:

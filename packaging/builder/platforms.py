@@ -36,6 +36,11 @@ class Platform:
         return self.triple.endswith("-musl")
 
     @property
+    def glibc(self) -> bool:
+        """Whether the C library is glibc."""
+        return self.system == "linux" and not self.musl
+
+    @property
     def arm64(self) -> bool:
         """Whether the processor is an ARM."""
         return self.triple.startswith("aarch64")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -25,6 +26,12 @@ class Toolchain:
     """Options of the compiler for the platform."""
     path: tuple[str, ...] = field(default=())
     """Folders with programs that the compiler calls."""
+
+    @property
+    def commit(self) -> str:
+        """The commit that the compiler was built from."""
+        found = re.search(r"^commit-hash: (\S+)$", self.version, re.MULTILINE)
+        return found[1] if found else "unknown"
 
 
 def has_library(rustc: str, triple: str) -> bool:

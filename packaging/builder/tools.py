@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+import re
 import shutil
 import sys
 from pathlib import Path
@@ -27,6 +28,12 @@ def program(name: str) -> str:
 def python() -> str:
     """Return the Python that has the tools, and pip."""
     return program("python") if BIN.is_dir() else sys.executable
+
+
+def pinned(package: str) -> str:
+    """Return the version of a tool that is installed for builds."""
+    (number,) = re.findall(rf"^{package}==(\S+)$", REQUIREMENTS.read_text(), re.MULTILINE)
+    return str(number)
 
 
 def install() -> None:

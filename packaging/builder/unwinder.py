@@ -3,10 +3,12 @@
 zig links an unwinder of its own into each library. When a thread ends by `pthread_exit`, as Python
 ends its threads at exit, glibc unwinds the stack with libgcc_s, which calls the library for each of
 the library's frames. With two unwinders, that crashes, so all libraries use that of the system.
+The command keeps that of zig, so that it starts on systems without libgcc_s.
 """
 
 from __future__ import annotations
 
+import shlex
 from pathlib import Path
 
 from builder import command, tools
@@ -32,6 +34,25 @@ _FUNCTIONS = (
     "SetGR",
     "SetIP",
 )
+
+
+_WRAPPER = """\
+#!/bin/sh
+case " $* " in *" --crate-type cdylib "*) exec "$@" {option} ;; esac
+exec "$@"
+"""
+
+
+def wrapper(platform: Platform) -> Path:
+    """Return a wrapper of rustc that links libraries with the stand-in, but not programs.
+
+    Cargo has no setting for the options of one kind of target.
+    """
+    library = stand_in(platform)
+    script = library.with_name("rustc-wrapper")
+    script.write_text(_WRAPPER.format(option=shlex.quote(f"-Clink-arg={library}")))
+    script.chmod(0o755)
+    return script
 
 
 def stand_in(platform: Platform) -> Path:

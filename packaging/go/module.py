@@ -4,9 +4,9 @@
     module.py --libs DIR --out DIR [--path MODULE_PATH] [--version vX.Y.Z]
 
 DIR/TRIPLE/ contains the shared library for the Rust target TRIPLE, under the name that cargo gives
-it: libseafoam.so, libseafoam.dylib or seafoam.dll. A release commits the result to a repository and
-tags it vX.Y.Z, so that `go get` finds it. If MODULE_PATH is the address of that repository, users
-need no `replace` line.
+it: libseafoam.so, libseafoam.dylib or seafoam.dll. For static programs with glibc, it also contains
+seafoam.o. A release commits the result to a repository and tags it vX.Y.Z, so that `go get` finds
+it. If MODULE_PATH is the address of that repository, users need no `replace` line.
 """
 
 from __future__ import annotations
@@ -22,8 +22,11 @@ from pathlib import Path
 TREE = Path(__file__).resolve().parents[2]
 SOURCE = TREE / "go"
 PATH = "seafoam.internal/seafoam"
-# What needs the rest of the repository, and the file that those for the platforms replace.
-LEFT_OUT = {"bench", "bench_door.go", "internal/gen", "embedded.go"}
+# What needs the rest of the repository, and the files that those for the platforms replace.
+LEFT_OUT = {"bench", "bench_door.go", "internal/gen", "embedded.go", "scratch_none.go"}
+# Usual .gitignore files list *.so, *.dll, *.dylib and *.o, which a vendored copy would then lack.
+LIBRARY = "engine.bin"
+OBJECT = "seafoam.o"
 
 
 @dataclass(frozen=True)
@@ -46,9 +49,12 @@ class Target:
         """Name for users."""
         return f"{self.system}/{self.processor}" + " (musl)" * self.is_musl
 
-    def condition(self, has_musl: bool) -> str:
+    def condition(self, targets: list[Target]) -> str:
         """Return the build constraint. Go does not know the C library, so a tag chooses musl."""
-        libc = f" && {'' if self.is_musl else '!'}musl" if has_musl else ""
+        has_musl = any(each.is_musl and each.processor == self.processor for each in targets)
+        libc = ""
+        if has_musl and self.system == "linux":
+            libc = " && musl" if self.is_musl else " && !musl"
         return f"{self.system} && {self.processor}{libc}"
 
 
@@ -72,7 +78,7 @@ import _ "embed"
 
 // embedded is the shared library for the platform of the program.
 //
-//go:embed lib/{name}/{library}
+//go:embed lib/{name}/{file}
 var embedded string
 
 // embeddedSum is the SHA-256 of the library, in hexadecimal digits.
@@ -88,6 +94,33 @@ package seafoam
 const embedded, embeddedSum = "", ""
 """
 
+# A text is no number, so the compiler stops and prints it.
+REFUSAL = """\
+//go:build {condition}
+
+package seafoam
+
+const _ int = "{text}"
+"""
+
+# With cgo, the program can work with an installed library, so the build goes on.
+WARNING = """\
+//go:build {condition}
+
+package seafoam
+
+// #warning "{text}"
+import "C"
+"""
+
+SCRATCH = """\
+//go:build {condition}
+
+package seafoam
+
+import _ "{path}/internal/scratch" // the engine, for the linker
+"""
+
 README = """\
 # seafoam
 
@@ -95,7 +128,7 @@ Cluster membership for Go: failure detection, messages and leader election. This
 engine as a shared library for {platforms}.
 
 ```sh
-go get {path}{at_version}
+{install}
 ```
 
 ```go
@@ -103,8 +136,14 @@ import "{path}"
 ```
 
 `go doc -all` documents every name. A script of the project writes these files, so changes belong
-into the repository of the project.
+into the repository of the project. Its docs/go.md explains static programs, libraries that depend
+on this module, and how to build the engine again and compare it.
 """
+
+# `go get` would ask the module proxy for a name that no proxy knows.
+REPLACED = """\
+go mod edit -require {path}@{version} -replace {path}=FOLDER_OF_THIS_FILE
+go mod tidy"""
 
 
 class ProblemError(Exception):
@@ -155,12 +194,51 @@ def write(libraries: Path, out: Path, path: str, version: str) -> None:
     copy_sources(out, path)
     shutil.copy2(TREE / "LICENSE", out)
     sums = [embed(target, found[target], out, targets) for target in targets]
-    (out / "lib" / "SHA256SUMS").write_text("".join(sums))
-    rest = " && ".join(sorted({f"!({each.system} && {each.processor})" for each in targets}))
-    (out / "embedded_none.go").write_text(NOT_EMBEDDED.format(condition=rest))
+    sums += link(libraries, out, path, targets)
+    (out / "SHA256SUMS").write_text("".join(sums))
     platforms = ", ".join(each.title for each in targets)
-    words = {"path": path, "platforms": platforms, "at_version": f"@{version}" if version else ""}
-    (out / "README.md").write_text(README.format_map(words))
+    refuse_other_platforms(out, targets, platforms)
+    install = f"go get {path}" + f"@{version}" * bool(version)
+    if path == PATH:
+        install = REPLACED.format(path=path, version=version or "v0.0.0")
+    (out / "README.md").write_text(README.format(path=path, platforms=platforms, install=install))
+
+
+def refuse_other_platforms(out: Path, targets: list[Target], platforms: str) -> None:
+    """Write the files that tell at build time that the module has no library for a platform."""
+    rest = " && ".join(sorted(f"!({each.condition(targets)})" for each in targets))
+    (out / "embedded_none.go").write_text(NOT_EMBEDDED.format(condition=rest))
+    rest += " && !seafoam_own_library && !seafoam_static && !seafoam_pkgconfig && !seafoam_scratch"
+    text = (
+        f"seafoam: this module has the engine only for {platforms}. To use a library that you have "
+        "built, add -tags seafoam_own_library and set SEAFOAM_LIBRARY when the program runs."
+    )
+    (out / "refused.go").write_text(REFUSAL.format(condition=f"!cgo && {rest}", text=text))
+    (out / "refused_cgo.go").write_text(WARNING.format(condition=rest, text=text))
+
+
+def link(libraries: Path, out: Path, path: str, targets: list[Target]) -> list[str]:
+    """Add the objects for the tag seafoam_scratch, and return their lines for SHA256SUMS."""
+    found = [each for each in targets if (libraries / each.triple / OBJECT).is_file()]
+    sums = []
+    for target in found:
+        # The go command links such a file if its name fits the platform.
+        place = Path("internal", "scratch", f"engine_{target.name}.syso")
+        sums.append(f"{add(libraries / target.triple / OBJECT, out / place)}  {place}\n")
+    condition = "seafoam_scratch"
+    text = "seafoam: this module has no engine for the tag seafoam_scratch. Build without the tag."
+    if found:
+        processors = " || ".join(each.processor for each in found)
+        works = "cgo && linux && !musl && " + (f"({processors})" if found[1:] else processors)
+        scratch = SCRATCH.format(condition=f"{condition} && {works}", path=path)
+        (out / "scratch.go").write_text(scratch)
+        condition += f" && !({works})"
+        text = (
+            "seafoam: the tag seafoam_scratch needs CGO_ENABLED=1 and a C compiler with glibc, as "
+            f"in the image golang, for {' or '.join(each.title for each in found)}."
+        )
+    (out / "scratch_none.go").write_text(REFUSAL.format(condition=condition, text=text))
+    return sums
 
 
 def remove(out: Path) -> None:
@@ -192,16 +270,19 @@ def copy_sources(out: Path, path: str) -> None:
 
 def embed(target: Target, library: Path, out: Path, targets: list[Target]) -> str:
     """Add a library to the module, and return its line for SHA256SUMS."""
-    place = Path(target.name, target.library)
-    (out / "lib" / place).parent.mkdir(parents=True)
-    shutil.copyfile(library, out / "lib" / place)
-    digest = hashlib.sha256(library.read_bytes()).hexdigest()
-    has_musl = any(each.is_musl and each.processor == target.processor for each in targets)
-    words = {"name": target.name, "library": target.library, "digest": digest}
-    condition = target.condition(has_musl and target.system == "linux")
-    text = EMBEDDED.format(condition=condition, **words)
+    place = Path("lib", target.name, LIBRARY)
+    digest = add(library, out / place)
+    words = {"name": target.name, "file": LIBRARY, "digest": digest}
+    text = EMBEDDED.format(condition=target.condition(targets), **words)
     (out / f"embedded_{target.name}.go").write_text(text)
     return f"{digest}  {place}\n"
+
+
+def add(source: Path, place: Path) -> str:
+    """Copy a file, and return its SHA-256."""
+    place.parent.mkdir(parents=True, exist_ok=True)
+    shutil.copyfile(source, place)
+    return hashlib.sha256(place.read_bytes()).hexdigest()
 
 
 if __name__ == "__main__":

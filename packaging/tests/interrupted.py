@@ -21,7 +21,8 @@ def main(folder: Path, arguments: list[str]) -> int:
     with (
         patch("builder.tools.install"),
         patch("builder.binaries.check"),
-        patch("builder.unwinder.stand_in", return_value=folder / "libgcc_s.so.1"),
+        patch("builder.unwinder.wrapper", return_value=folder / "rustc-wrapper"),
+        patch("builder.go_engine.build", return_value=folder),
         patch("builder.cli.assemble", return_value=[]),
     ):
         return cli.main(arguments)

@@ -200,7 +200,7 @@ def test_bill_of_materials(dist: Path) -> None:
     for name, each in components.items():
         assert each["licenses"][0]["expression"]
         assert each["purl"].endswith(f"/{name}@{each['version']}")
-        assert name in ("std", "musl") or len(each["hashes"][0]["content"]) == 64
+        assert name in ("std", "musl", "zig-libunwind") or len(each["hashes"][0]["content"]) == 64
 
 
 def test_the_same_libraries_make_the_same_packages(dist: Path, tmp_path: Path) -> None:
@@ -284,7 +284,7 @@ def test_functions_of_the_header_are_found() -> None:
 
 
 @pytest.mark.parametrize("needed", [["libc.so.6"], ["libc.so.6", "libgcc_s.so.1"]])
-def test_a_program_with_an_unwinder_of_its_own_is_refused(
+def test_only_libraries_use_the_unwinder_of_the_system(
     needed: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     exported = {"PyInit__native", "napi_register_module_v1", *binaries.functions()}
@@ -296,8 +296,13 @@ def test_a_program_with_an_unwinder_of_its_own_is_refused(
     # The library that reads binaries is not among the developers' tools.
     monkeypatch.setitem(sys.modules, "lief", SimpleNamespace(parse=lambda _: binary))
     found = list(binaries.problems(choose(["linux-x64"])[0], tmp_path))
-    assert len(found) == (0 if "libgcc_s.so.1" in needed else 4)
-    assert all("a thread that ends inside of it would crash" in each for each in found)
+    for_go = list(binaries.problems(choose(["linux-x64"])[0], tmp_path, ["shared"], False))
+    if "libgcc_s.so.1" in needed:
+        lack = "needs libgcc_s.so.1, which images with glibc alone lack"
+        assert (found, for_go) == ([f"seafoam {lack}"], [f"libseafoam.so {lack}"])
+    else:
+        assert (len(found), for_go) == (3, [])
+        assert all("a thread that ends inside of it would crash" in each for each in found)
 
 
 def runs(pid: str) -> bool:

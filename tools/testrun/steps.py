@@ -465,6 +465,15 @@ _AS_USERS = (
         needs=(tool("cmake"), tool("pkg-config")),
     ),
     Step(
+        "go module, built twice",
+        "users",
+        ("pytest", "packaging/go/tests/nightly.py"),
+        reads=pytest,
+        timeout_s=4 * _BUSY_S,
+        needs=_GO_NEEDS,
+        nightly=True,
+    ),
+    Step(
         "packages from a fresh clone",
         "users",
         ("tools/checks/fresh_clone.sh",),

@@ -7,6 +7,7 @@ dependency.
 from __future__ import annotations
 
 import os
+import re
 import resource
 import shutil
 import subprocess
@@ -26,6 +27,9 @@ BUILT = Path(os.environ.get("LIBRARY_DIR", TREE / "target" / "release"))
 HOST = "git.internal"
 OWN_PATH = "seafoam.internal/seafoam"
 VERSION = "v0.1.0"
+# Lines of common .gitignore files for Go and C.
+IGNORED = "*.exe\n*.dll\n*.so\n*.dylib\n*.test\n*.out\n*.o\n*.a\n"
+REFUSALS = ("refused.go", "scratch_none.go", "unsupported.go")
 
 PROGRAM = """\
 package main
@@ -90,6 +94,11 @@ def publish(folder: Path, path: str) -> None:
     script = str(TREE / "packaging" / "go" / "module.py")
     words = ("--libs", str(libraries), "--out", str(module), "--path", path, "--version", VERSION)
     run(folder, sys.executable, script, *words)
+    release(module)
+
+
+def release(module: Path) -> None:
+    """Commit a folder, and tag it."""
     run(module, "git", "init", "--quiet")
     run(module, "git", "add", "--force", ".")
     own = ("-c", "user.name=release", "-c", "user.email=release@example.org")
@@ -99,6 +108,10 @@ def publish(folder: Path, path: str) -> None:
 
 @pytest.fixture
 def user(tmp_path: Path) -> dict[str, str]:
+    return new_user(tmp_path)
+
+
+def new_user(tmp_path: Path) -> dict[str, str]:
     """Return the environment of a user who has downloaded nothing yet."""
     return {
         "CGO_ENABLED": "0",
@@ -124,6 +137,17 @@ def write_program(folder: Path, path: str, user: dict[str, str]) -> Path:
     return program
 
 
+def install(program: Path, place: str, user: dict[str, str]) -> None:
+    """Run the commands of the manual, and check that Go does not look for the private name."""
+    manual = (TREE / "docs" / "go.md").read_text()
+    (commands,) = re.findall(r"```sh\n(go mod edit .*?)```", manual, re.DOTALL)
+    commands = commands.replace("PLACE", place).replace("go mod tidy", "go mod tidy -x")
+    requests = re.findall(
+        r"^# get (\S+)", run(program, "sh", "-ec", commands, **user), re.MULTILINE
+    )
+    assert [each for each in requests if "seafoam.internal" in each] == []
+
+
 def test_a_published_module(tmp_path: Path, user: dict[str, str]) -> None:
     """A program gets the module from a git URL."""
     path = f"{HOST}/seafoam.git"
@@ -141,8 +165,7 @@ def test_a_published_module(tmp_path: Path, user: dict[str, str]) -> None:
 
 def test_a_program_without_a_library(tmp_path: Path, user: dict[str, str]) -> None:
     program = write_program(tmp_path, OWN_PATH, user)
-    run(program, "go", "mod", "edit", "-replace", f"{OWN_PATH}={TREE / 'go'}", **user)
-    run(program, "go", "get", OWN_PATH, **user)
+    install(program, str(TREE / "go"), user)
     # With -trimpath, the program does not know where the repository is.
     run(program, "go", "build", "-trimpath", "-o", "program", ".", **user)
     words = (str(program / "program"),)
@@ -159,8 +182,40 @@ def test_a_replaced_module(tmp_path: Path, user: dict[str, str], cgo: str) -> No
     """A program names the repository in a `replace` line."""
     publish(tmp_path, OWN_PATH)
     program = write_program(tmp_path, OWN_PATH, user)
-    replacement = f"{OWN_PATH}={HOST}/seafoam.git@{VERSION}"
-    run(program, "go", "mod", "edit", "-replace", replacement, **user)
-    run(program, "go", "get", OWN_PATH, **user)
+    install(program, f"{HOST}/seafoam.git@{VERSION}", user)
     user["CGO_ENABLED"] = cgo
     assert "two nodes have met" in run(program, "go", "run", ".", **user)
+
+
+def test_a_vendored_module_survives_gitignore(tmp_path: Path, user: dict[str, str]) -> None:
+    publish(tmp_path, OWN_PATH)
+    program = write_program(tmp_path, OWN_PATH, user)
+    install(program, str(tmp_path / "seafoam"), user)
+    run(program, "go", "mod", "vendor", **user)
+    (program / ".gitignore").write_text(IGNORED)
+    run(program, "git", "init", "--quiet")
+    run(program, "git", "clean", "-dfXq")  # what a clone lacks
+    user["GOFLAGS"] = "-mod=vendor"
+    assert "two nodes have met" in run(program, "go", "run", ".", **user)
+
+
+@pytest.mark.parametrize(
+    ("settings", "cure"),
+    [
+        ({"GOOS": "darwin"}, "only for linux/amd64. To use a library that you have built"),
+        ({"GOARCH": "386"}, "runs on 64-bit Linux, macOS and Windows"),
+        ({"GOFLAGS": "-tags=seafoam_scratch"}, "no engine for the tag seafoam_scratch"),
+    ],
+    ids=["no library", "32 bits", "no object"],
+)
+def test_the_build_says_what_cannot_work(
+    tmp_path: Path, user: dict[str, str], settings: dict[str, str], cure: str
+) -> None:
+    """The constraints choose a file that does not compile, and the compiler prints its text."""
+    publish(tmp_path, OWN_PATH)
+    module, user = tmp_path / "seafoam", {**user, **settings}
+    files = run(module, "go", "list", "-e", "-f", '{{join .GoFiles " "}}', ".", **user).split()
+    # Only these files, because another platform needs its own standard library compiled.
+    refusals = [each for each in files if each in REFUSALS]
+    said = run(module, "sh", "-c", f"! go tool compile -o refused.o {' '.join(refusals)}")
+    assert cure in said
