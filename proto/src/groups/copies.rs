@@ -9,7 +9,7 @@ use std::time::Duration;
 use crate::context::Context;
 use crate::groups::Groups;
 use crate::groups::frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
-use crate::groups::peer::Repeat;
+use crate::groups::peer::{Repeat, Sending};
 use crate::limits;
 use crate::members::MemberId;
 use crate::time::Time;
@@ -22,8 +22,6 @@ use crate::wire::{MAX_PIECE_BYTES, MIN_PACKET_BYTES, Message};
 pub(super) const FIRST_DELAY: Duration = Duration::from_millis(40);
 /// Minimum interval between two datagrams with copies to one member.
 const MIN_INTERVAL: Duration = Duration::from_millis(10);
-/// Age up to which an answer is repeated when this node leaves, because it may not have arrived.
-const LAST_ANSWERS: Duration = Duration::from_secs(1);
 /// Bytes around the payload of a piece: the record's kind, and the lengths of record and piece.
 const PIECE_OVERHEAD_BYTES: usize = 5;
 
@@ -46,18 +44,14 @@ impl Groups {
     ) {
         let Some(group) = self.joined.get_mut(&group_id) else { return };
         let Some(peer) = group.peers.get_mut(&id) else { return };
-        let Some(member) = ctx.members.get(id) else { return };
-        let (address, to) = (member.address(), member.short_id);
+        if ctx.members.get(id).is_none() {
+            return;
+        }
         let delayed = Self::first_copy(ctx, now, id);
         let room = room(ctx).saturating_sub(1 + group.name.len());
         let frames = peer.sending.due_copies(now, delayed, room);
         if !frames.is_empty() {
-            let (epoch, acknowledged) = (peer.sending.epoch, peer.sending.acknowledged);
-            let message = Message::GroupCopy { from: ctx.short_id(), to, epoch, acknowledged };
-            let mut payload = vec![group.name.len() as u8]; // at most 64
-            payload.extend_from_slice(group.name.as_bytes());
-            write(&mut payload, &frames);
-            ctx.send_piece(address, &message, payload);
+            send_copy(ctx, (&group.name, id), &peer.sending, &frames);
         }
         peer.sending.copies_at = peer.sending.next_copy().map(|at| at.max(now + MIN_INTERVAL));
         if let Some(at) = peer.sending.copies_at {
@@ -77,14 +71,20 @@ impl Groups {
         (epoch, acknowledged): (u64, u64),
         payload: &[u8],
     ) {
-        let Some((name, frames)) = read_named(payload) else {
+        let Some((name, mut frames)) = read_named(payload) else {
             ctx.stats.dropped_malformed += 1;
             return;
         };
-        let Some(group_id) = self.find(name).filter(|group| !self.is_closed(*group)) else {
+        let Some(group_id) = self.find(name) else { return };
+        self.on_farewell(ctx, (group_id, id), (epoch, acknowledged), &mut frames);
+        if frames.is_empty() {
             return;
-        };
-        self.admit_sender(ctx, now, group_id, id);
+        }
+        // After the program's last event, the node only repeats acknowledgements and answers.
+        let is_closed = self.is_closed(group_id);
+        if !is_closed {
+            self.admit_sender(ctx, now, group_id, id);
+        }
         if !self.is_current_numbering(group_id, id, (epoch, acknowledged)) {
             return;
         }
@@ -95,7 +95,8 @@ impl Groups {
             let (kind, number, next) = (frame.kind, frame.number, peer.receiving.delivered + 1);
             // The connection brings what is further ahead, or what the program has no room for.
             let is_new = kind != GroupFrameKind::Want && number == next;
-            if number > next || is_new && group.unread >= limits::SUBSCRIPTION_BYTES {
+            let has_room = !is_closed && group.unread < limits::SUBSCRIPTION_BYTES;
+            if number > next || is_new && !has_room {
                 break;
             }
             if matches!(
@@ -173,21 +174,6 @@ impl Groups {
         ctx.send_piece(address, &message, payload);
     }
 
-    /// Repeats the last answers before this node leaves a group, or all of them. Members that know
-    /// that it has left do not wait for answers.
-    pub(crate) fn repeat_last_answers(&self, ctx: &mut Context, now: Time, group: Option<u64>) {
-        let left = self.joined.iter().filter(|(id, _)| group.is_none_or(|group| group == **id));
-        for (group_id, peers) in left.map(|(id, group)| (*id, &group.peers)) {
-            for (id, peer) in peers.iter() {
-                let numbering = (peer.instance, peer.receiving.epoch.unwrap_or(0));
-                let answers = self.kept.last(numbering, now - LAST_ANSWERS);
-                if !answers.is_empty() {
-                    self.send_copied(ctx, (group_id, *id), &answers);
-                }
-            }
-        }
-    }
-
     /// Handles an acknowledgement and answers that came as a datagram.
     pub(crate) fn on_copied(
         &mut self,
@@ -224,8 +210,25 @@ impl Groups {
     }
 }
 
+/// Sends frames to a member of a group as a datagram.
+pub(super) fn send_copy(
+    ctx: &mut Context,
+    (group, id): (&str, MemberId),
+    sending: &Sending,
+    frames: &[GroupFrame],
+) {
+    let Some(member) = ctx.members.get(id) else { return };
+    let (address, to) = (member.address(), member.short_id);
+    let (epoch, acknowledged) = (sending.epoch, sending.acknowledged);
+    let message = Message::GroupCopy { from: ctx.short_id(), to, epoch, acknowledged };
+    let mut payload = vec![group.len() as u8]; // at most 64
+    payload.extend_from_slice(group.as_bytes());
+    write(&mut payload, frames);
+    ctx.send_piece(address, &message, payload);
+}
+
 /// Room for frames in a datagram, in bytes.
-fn room(ctx: &Context) -> usize {
+pub(super) fn room(ctx: &Context) -> usize {
     let most = ctx.settings.max_datagram_bytes as usize;
     most.saturating_sub(MIN_PACKET_BYTES + PIECE_OVERHEAD_BYTES).min(MAX_PIECE_BYTES)
 }

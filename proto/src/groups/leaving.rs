@@ -1,9 +1,9 @@
 //! Leaving a group. The program finishes what it has begun, and what it has sent arrives.
 //!
 //! The node first publishes that it is no member any more, so that others stop to send to it. It still
-//! delivers what arrives, until nothing has come for [`QUIET`]. Then the program gets its last event. The
-//! node gives up the group when the program has handled everything, its answers are written, and other
-//! members have its messages.
+//! delivers what arrives, until nothing has come for [`QUIET`] and the members have confirmed that nothing
+//! is on its way (`farewell`). Then the program gets its last event. The node gives up the group when the
+//! program has handled everything, and other members have its messages and answers.
 
 use std::time::Duration;
 
@@ -28,7 +28,7 @@ const OLDER_PATIENCE: Duration = Duration::from_secs(1);
 
 /// The state of a group that the program leaves.
 pub(super) struct Leaving {
-    since: Time,
+    pub(super) since: Time,
     /// When the last message or request arrived.
     pub(super) last_arrival: Time,
     /// Whether the program has its last event. Nothing is delivered after that.
@@ -90,6 +90,7 @@ impl Groups {
         now: Time,
         (id, is_urgent): (u64, bool),
     ) -> bool {
+        let awaited = self.poll_members(ctx, now, id);
         let Some(group) = self.joined.get_mut(&id) else { return true };
         let has_reader = group.reads > 0;
         let expects_nothing = group.peers.is_empty() || group.only_sends;
@@ -98,7 +99,7 @@ impl Groups {
             (leaving.progress, leaving.has_read) = ((now, group.reads), true);
         }
         let is_over = now >= leaving.since + limits::GROUP_LEAVE;
-        let is_quiet = expects_nothing || now >= leaving.last_arrival + QUIET;
+        let is_quiet = expects_nothing || now >= leaving.last_arrival + QUIET && !awaited.messages;
         if !leaving.is_closed && (is_quiet || is_over) {
             leaving.is_closed = true;
             leaving.progress.0 = now;
@@ -127,6 +128,7 @@ impl Groups {
         let can_answer = is_read || is_handling || !is_urgent;
         let is_busy = is_urgent && is_handling
             || can_answer && self.asked.0.values().any(awaits_answer)
+            || awaited.confirmations
             || self.is_working(now, id)
             || group.peers.values().any(is_sending)
             || self.is_answering(ctx, Some(id));

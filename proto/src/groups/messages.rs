@@ -11,6 +11,7 @@ use crate::context::Context;
 use crate::groups::calls::Wait;
 use crate::groups::connections::{GroupAction, GroupFlow};
 use crate::groups::copies::FIRST_DELAY;
+use crate::groups::farewell::Unconfirmed;
 use crate::groups::frame::{GroupFrame, GroupFrameKind};
 use crate::groups::peer::{Link, Peer, cost, read_missed};
 use crate::groups::{Groups, left};
@@ -504,6 +505,7 @@ impl Groups {
                     );
                     return Err(Error::new(ErrorCode::Busy, text));
                 }
+                Unconfirmed::add(&mut peer.receiving.unconfirmed, now, number);
                 let is_copied = number <= peer.receiving.copied;
                 let numbering = (peer.instance, peer.receiving.epoch.unwrap_or(0));
                 if let Some(token) = peer.receiving.connection {

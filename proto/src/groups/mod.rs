@@ -18,6 +18,7 @@ mod departures;
 mod entry;
 mod exclusive;
 mod failures;
+mod farewell;
 mod frame;
 mod handover;
 mod jobs;
@@ -63,6 +64,7 @@ use entry::{Entry, SharedState};
 pub(crate) use entry::{is_valid_group_name, names};
 use exclusive::Exclusive;
 use failures::Failures;
+use farewell::Farewell;
 use jobs::Job;
 pub use jobs::check_job_name;
 use kept_answers::KeptAnswers;
@@ -340,6 +342,7 @@ impl Groups {
             has_newer_frames,
             suspected_since: None,
             is_reported: false,
+            farewell: Farewell::default(),
         };
         group.peers.insert(id, peer);
         let event = GroupEvent::Member { node, joined: true };

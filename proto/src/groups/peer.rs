@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use crate::api::node::Node;
 use crate::groups::entry::Entry;
+use crate::groups::farewell::{Farewell, Unconfirmed};
 use crate::groups::frame::{GroupFrame, GroupFrameKind};
 use crate::limits;
 use crate::sorted::SortedMap;
@@ -56,6 +57,7 @@ pub(super) struct Peer {
     pub(super) suspected_since: Option<Time>,
     /// Whether the log says that the member's program does not read.
     pub(super) is_reported: bool,
+    pub(super) farewell: Farewell,
 }
 
 /// When a member has left the group, or the cluster after that. It finishes what it has begun.
@@ -94,10 +96,15 @@ impl Peer {
         !self.sending.asked.is_empty() && now < left.at + patience
     }
 
+    /// Whether the member has left so long before `now` that it may have given up the group.
+    pub(super) fn has_left_before(&self, now: Time) -> bool {
+        self.left.is_some_and(|left| now >= left.at + LAST_MESSAGE_TIME)
+    }
+
     /// Whether a member that has left the group accepts no more messages.
     pub(super) fn refuses(&self, now: Time) -> bool {
-        let is_over = self.left.is_some_and(|left| now >= left.at + LAST_MESSAGE_TIME);
-        is_over && matches!(self.sending.link, Link::Closed(_) | Link::Postponed(_))
+        self.has_left_before(now)
+            && matches!(self.sending.link, Link::Closed(_) | Link::Postponed(_))
     }
 
     /// Whether a member that has left the group has most likely sent everything.
@@ -317,6 +324,11 @@ impl Sending {
         !self.queue.is_empty() || !self.asked.is_empty()
     }
 
+    /// Returns the numbers of the requests without an answer.
+    pub(super) fn unanswered(&self) -> impl Iterator<Item = u64> {
+        self.asked.keys().copied()
+    }
+
     pub(super) fn has_unwritten(&self) -> bool {
         self.written < self.queue.len()
     }
@@ -456,6 +468,7 @@ pub(super) struct Receiving {
     /// Number of the last request that came as a datagram. Answers up to this one are sent as
     /// datagrams, too.
     pub(super) copied: u64,
+    pub(super) unconfirmed: Option<Unconfirmed>,
     answers: VecDeque<GroupFrame>,
     /// Sum of [`cost`] of all waiting answers.
     cost: usize,

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use crate::groups::{chat, ids, open};
-use crate::support::{Bench, PEER};
-use seafoam_proto::wire::{Carrier, Message, Packet, PacketWriter, Record};
+use crate::groups::{chat, chat_with, ids, open};
+use crate::support::{Bench, PEER, member};
+use seafoam_proto::wire::{Carrier, MemberRecord, Message, Packet, PacketWriter, Record, Status};
 use seafoam_proto::{
     GroupAction, GroupEvent, GroupFlow, GroupFrame, GroupFrameHead, GroupFrameKind, Notice,
     Transmit, hash, limits,
@@ -233,6 +233,80 @@ fn a_request_is_repeated_until_it_is_answered() {
     assert_eq!(sent(&mut bench), [], "the connection is open");
     let late = sent_within(&mut bench, Duration::from_millis(50));
     assert_eq!(late, [(40, vec![frame(GroupFrameKind::Request, 2, b"load?")])]);
+}
+
+fn want(number: u64) -> GroupFrame {
+    frame(GroupFrameKind::Want, number, b"")
+}
+
+/// Passes the reply to a poll to the node, and lets it react.
+fn reply_to_poll(bench: &mut Bench, acknowledged: u64, lacks: &[GroupFrame]) -> Vec<GroupFrame> {
+    let (from, to) = ids();
+    let message = Message::GroupCopy { from, to, epoch: EPOCH, acknowledged };
+    let payload = [b"\x04chat", &*encoded(&[want(0)]), &*encoded(lacks)].concat();
+    receive(bench, PEER, &message, &payload);
+    let answers = sent(bench).into_iter().flat_map(|(_, frames)| frames).collect();
+    sent_within(bench, Duration::from_millis(20));
+    answers
+}
+
+#[test]
+fn a_node_that_leaves_waits_for_delayed_requests_and_until_its_answers_have_arrived() {
+    let (mut bench, group) = chat_with("chat ~");
+    bench.engine.leave_group(bench.now, group);
+    let polls = sent_within(&mut bench, Duration::from_millis(300));
+    assert!(polls.len() > 5 && polls.iter().all(|(_, frames)| frames.is_empty()), "{polls:?}");
+    copy(&mut bench, EPOCH, &[frame(GroupFrameKind::Request, 1, b"load?")]);
+    let id = request_id(&events(&mut bench));
+    bench.engine.reply(bench.now, id, Ok(b"7"[..].into())).unwrap();
+    sent_within(&mut bench, Duration::from_millis(260));
+    assert_eq!(events(&mut bench), []);
+
+    let answer = frame(GroupFrameKind::Answer, 1, b"7");
+    assert_eq!(reply_to_poll(&mut bench, 1, &[want(1)]), std::slice::from_ref(&answer));
+    assert_eq!(events(&mut bench), [GroupEvent::Closed { error: None }]);
+    bench.engine.group_read_to_end(bench.now, group);
+    assert_eq!(reply_to_poll(&mut bench, 1, &[want(1)]), [answer]);
+    for (acknowledged, is_joined) in [(0, true), (1, false)] {
+        reply_to_poll(&mut bench, acknowledged, &[]);
+        assert_eq!(bench.engine.joined_group("chat").is_some(), is_joined);
+    }
+}
+
+#[test]
+fn a_poll_is_answered_when_the_leave_is_known_and_nothing_is_queued() {
+    let (mut bench, group) = chat_with("chat ~");
+    let poll = |bench: &mut Bench| {
+        sent(bench);
+        copy(bench, EPOCH, &[]);
+        sent(bench)
+    };
+    assert_eq!(poll(&mut bench), []);
+    let until = (1, Duration::from_secs(600));
+    bench.engine.ask_group(bench.now, (group, None), &b"load?"[..].into(), until).unwrap();
+    let ((from, to), epoch) = (ids(), epoch_of_last_copy(&mut bench));
+    // Version 2 of its tags, without groups.
+    let tags = Some([2, 0, 0, 0][..].into());
+    bench.meet(&MemberRecord { tags, ..member("peer", Status::Alive, 1) });
+    assert_eq!(poll(&mut bench), []);
+    let copied = Message::GroupCopied { from, to, epoch, delivered: 1 };
+    receive(&mut bench, PEER, &copied, &[]);
+    assert_eq!(poll(&mut bench), [(1, vec![want(0), want(1)])]);
+    receive(&mut bench, PEER, &copied, &encoded(&[frame(GroupFrameKind::Answer, 1, b"7")]));
+    assert_eq!(poll(&mut bench), [(1, vec![want(0)])]);
+}
+
+#[test]
+fn a_node_that_only_sends_drops_messages_and_refuses_requests() {
+    let (mut bench, group) = chat();
+    bench.engine.abandon_group(bench.now, group);
+    bench.engine.join_group_for_sending(bench.now, "chat").unwrap();
+    events(&mut bench);
+    let frames = [frame(GroupFrameKind::Message, 1, b"1"), frame(GroupFrameKind::Request, 2, b"2")];
+    copy(&mut bench, EPOCH, &frames);
+    assert_eq!(events(&mut bench), []);
+    let refusal = frame(GroupFrameKind::Refusal, 2, b"it has joined the group only to send");
+    assert_eq!(sent(&mut bench).last(), Some(&(2, vec![refusal])));
 }
 
 /// Returns the epoch in which the node numbers its messages.
