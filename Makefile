@@ -53,7 +53,7 @@ build: ## Build the engine and every binding, debug where tests use it
 test: ## Run the checks of each push; choose with ARGS='--only PATTERN', see ARGS=--list
 	@MAKEFLAGS= env -u ARGS $(RUN) $(ARGS)
 
-nightly: ## Run these checks and the slow ones: packages, valgrind, long runs of the simulator
+nightly: ## Run these checks and the slow ones: packages, valgrind, tools of other projects
 	@MAKEFLAGS= env -u ARGS $(RUN) --nightly $(ARGS)
 
 lint: ## Run only the checks that read the sources

@@ -1,4 +1,4 @@
-# Looks for defects that the tests do not know, with other random numbers each night.
+# Runs the slow checks, and looks for defects that the tests do not know, with other random numbers each night.
 name: Nightly
 
 on:
@@ -10,11 +10,24 @@ permissions:
   contents: read
 
 jobs:
+  checks:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          fetch-depth: 0 # released versions come out of the history
+          persist-credentials: false
+      - name: Install system packages
+        run: sudo env "PATH=$PATH" bash tools/setup_system.sh
+      - name: Run all checks, including the slow ones
+        run: make nightly
+
   simulator:
     strategy:
       fail-fast: false
       matrix:
-        scenario: [swarm, programs, leaders, workers]
+        scenario: [swarm, programs, leaders, workers, members]
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     steps:

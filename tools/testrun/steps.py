@@ -242,6 +242,7 @@ _BOUND = (
         ("make", "-C", "ffi-c/tests", "valgrind"),
         reads=None,
         needs=(tool("valgrind"),),
+        nightly=True,
     ),
     Step(
         "c with sanitizers",
@@ -263,6 +264,7 @@ _BOUND = (
         ("make", "-C", "examples/c", "valgrind"),
         reads=None,
         needs=(tool("valgrind"),),
+        nightly=True,
     ),
     Step(
         "event loops in c",
@@ -283,6 +285,7 @@ _BOUND = (
         ("make", "-j2", "-C", "cpp", "valgrind"),
         reads=plain,
         needs=(tool("g++"), tool("valgrind")),
+        nightly=True,
     ),
     Step(
         "c++ with sanitizers",
@@ -463,6 +466,7 @@ _AS_USERS = (
         reads=pytest,
         timeout_s=_BUSY_S,
         needs=(tool("cmake"), tool("pkg-config")),
+        nightly=True,
     ),
     Step(
         "go module, built twice",
@@ -479,6 +483,7 @@ _AS_USERS = (
         ("tools/checks/fresh_clone.sh",),
         reads=plain,
         timeout_s=2 * _BUSY_S,  # it compiles the engine twice, beside the tests on sockets
+        nightly=True,
     ),
 )
 
