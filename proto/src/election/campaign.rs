@@ -295,6 +295,7 @@ impl Election {
         index: u8,
         (accepted, durable): (&Accepted, bool),
     ) {
+        self.list.note_vote(index);
         let Some(candidate) = &mut self.campaign.candidate else { return };
         let is_current = candidate.round(now).is_some_and(|(it, _)| it.ballot == accepted.ballot);
         if durable && is_current {

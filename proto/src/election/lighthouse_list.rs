@@ -73,6 +73,9 @@ struct Proposal {
     answered: u16,
     /// Those of them that have a disk.
     durable: u16,
+    /// Lighthouses, as bits, that have answered an Accept. They use the present list, even if they
+    /// refuse the ballot and therefore ignore the query.
+    voting: u16,
     /// The list that an earlier leader proposed in the highest term.
     found: Option<AcceptedList>,
     /// The list that this leader proposes.
@@ -130,6 +133,11 @@ impl LighthouseList {
         self.end_term();
         self.proposal.query = self.proposal.query.wrapping_add(1);
         self.next = now;
+    }
+
+    /// Notes that the lighthouse at `index` votes with the present list.
+    pub(super) fn note_vote(&mut self, index: u8) {
+        self.proposal.voting |= bit(index);
     }
 
     /// Drops the proposal, because this node does not lead any more.
@@ -275,10 +283,11 @@ impl Election {
             return Err(busy(format!("a change to {list} is under way")));
         }
         let unanswered = self.all_voters() & !proposal.answered;
+        let is_unconfirmed = self.list.version > 0 && unanswered & !proposal.voting != 0;
         let answered = proposal.answered.count_ones() as usize;
         // Every lighthouse has the configured list from its start. A later one must have reached
         // all of them.
-        if answered < self.quorum() || (self.list.version > 0 && unanswered != 0) {
+        if answered < self.quorum() || is_unconfirmed {
             let names = self.names_of(unanswered);
             let text =
                 format!("these lighthouses have not confirmed the present list yet: {names}");

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::support::seconds;
 use seafoam_proto::{Config, ErrorCode};
-use seafoam_sim::World;
+use seafoam_sim::{Delay, World};
 
 fn millis(count: u64) -> Duration {
     Duration::from_millis(count)
@@ -247,4 +247,29 @@ fn slow_disks_delay_only_votes_during_a_change_of_the_list() {
     world.slow_disks(millis(5));
     assert!(world.run_until(seconds(30), |world| world.leading().next().is_some()));
     sound(&world, "slow disks");
+}
+
+/// A lighthouse keeps the high ballot of an earlier leader, and refuses those of the next one. The leader
+/// does not notice, because the other lighthouses answer first.
+#[test]
+fn a_distant_lighthouse_that_refuses_the_leader_does_not_block_a_change() {
+    for seed in 0..4 {
+        let what = format!("seed {seed}");
+        let (mut world, leader) = led(seed, 4);
+        let term = last_term(&world);
+        world.network.far_delay = Some(Delay::Uniform(millis(20), millis(30)));
+        world.network.move_far(3);
+        world.relist(leader, &[0, 1, 2, 3]).unwrap();
+        next_leader(&mut world, term, &what);
+        world.run(seconds(60));
+        world.network.partition(&[3], &[0, 1, 2]);
+        (0..3).for_each(|node| world.restart(node, &[0, 1, 2]));
+        world.run(seconds(8));
+        world.network.heal();
+        world.run(seconds(15));
+        let (leader, _) = world.leading().next().unwrap();
+        assert_eq!(world.relist(leader, &[0, 1, 2]), Ok(()), "{what}");
+        assert!(world.run_until(seconds(10), |world| all_have(world, 4, 2)), "{what}");
+        sound(&world, &what);
+    }
 }
