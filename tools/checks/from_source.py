@@ -49,6 +49,8 @@ def python(url: str, folder: Path) -> None:
 
 def node(url: str, folder: Path) -> None:
     """Install with npm, and run an example."""
+    # What the manual has `npm config set` write, which npm before 11.10 would refuse to do.
+    (folder / ".npmrc").write_text("allow-git=root\n")
     _run(folder, "npm", "install", "--no-audit", "--no-fund", f"git+{url}")
     example = (EXAMPLES / "node" / "three_nodes.mjs").read_text(encoding="utf-8")
     (folder / "main.mjs").write_text(example)
