@@ -1,53 +1,43 @@
-"""A web service for threads that knows its peers. Run it: flask_app.py HOST PORT.
+"""A web service for threads that lists its peers. Run it in this folder, in one of these ways.
 
-The cluster is configured by SEAFOAM_...; it starts and leaves with the service. A server that forks
-its workers after it has loaded the program has to start the cluster in each worker: a cluster does
-not live in the child of the process that started it.
+    flask --app flask_app run --debug
+    gunicorn --workers 4 flask_app:app
+
+The cluster is configured by SEAFOAM_... Each process that serves requests joins at its first
+request, such as a health check, and leaves when it ends. So neither Flask's reloader nor gunicorn's
+master becomes a member.
 """
 
 from __future__ import annotations
 
-import signal
-import sys
-
+import seafoam
 from flask import Flask, Response
-from seafoam import blocking
 
 LEAST_HEALTHY = 2
-"""Members, this one included, without which the service calls itself ill."""
+"""Minimum number of healthy members, this one included, for the health check to pass."""
+
+app = Flask(__name__)
 
 
-def create_app(cluster: blocking.Cluster) -> Flask:
-    """Return the service. Its threads share the cluster: any of them may make any call."""
-    app = Flask(__name__)
-
-    @app.get("/members")
-    def members() -> list[dict[str, str]]:
-        return [
-            {"name": node.name, "address": node.address, "status": str(node.status)}
-            for node in cluster.all_nodes()
-        ]
-
-    @app.get("/health")
-    def health() -> tuple[dict[str, int], int]:
-        healthy = len(cluster.healthy_nodes())
-        return {"healthy": healthy}, 200 if healthy >= LEAST_HEALTHY else 503
-
-    @app.get("/metrics")
-    def metrics() -> Response:
-        rows = cluster.stats().items()
-        text = "".join(f"seafoam_{name} {value}\n" for name, value in rows)
-        return Response(text, content_type="text/plain; version=0.0.4")
-
-    return app
+@app.get("/members")
+def members() -> list[dict[str, str]]:
+    """List the members."""
+    return [
+        {"name": node.name, "address": node.address, "status": str(node.status)}
+        for node in seafoam.shared().all_nodes()
+    ]
 
 
-def main(host: str, port: int) -> None:
-    """Serve until a signal comes; then leave, so that the others do not see a crash."""
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
-    with blocking.Cluster() as cluster:
-        create_app(cluster).run(host, port)
+@app.get("/health")
+def health() -> tuple[dict[str, int], int]:
+    """Answer with 503 while too few members are healthy."""
+    healthy = len(seafoam.shared().healthy_nodes())
+    return {"healthy": healthy}, 200 if healthy >= LEAST_HEALTHY else 503
 
 
-if __name__ == "__main__":
-    main(sys.argv[1], int(sys.argv[2]))
+@app.get("/metrics")
+def metrics() -> Response:
+    """Return the statistics for Prometheus."""
+    rows = seafoam.shared().stats().items()
+    text = "".join(f"seafoam_{name} {value}\n" for name, value in rows)
+    return Response(text, content_type="text/plain; version=0.0.4")

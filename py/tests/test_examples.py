@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import httpx
@@ -27,14 +27,25 @@ SERVICES = {
         *("-m", "uvicorn", "fastapi_app:app", "--app-dir", str(EXAMPLES)),
         *("--uds", str(path), "--log-level", "warning"),
     ],
-    "flask": lambda path: [str(EXAMPLES / "flask_app.py"), f"unix://{path}", "0"],
+    "gunicorn": lambda path: [
+        *("-m", "gunicorn", "flask_app:app", "--chdir", str(EXAMPLES), "--preload"),
+        *("--bind", f"unix:{path}", "--log-level", "warning", "--no-control-socket"),
+    ],
 }
 
 
 @contextmanager
 def service(kind: str, path: Path, peer: blocking.Cluster) -> Iterator[subprocess.Popen[bytes]]:
     with program(kind, SERVICES[kind](path), peer) as child:
+        until_it_serves(path)
+        with client_of(path) as client:
+            client.get("/health")  # Flask's example joins at its first request
         yield child
+
+
+def client_of(path: Path) -> httpx.Client:
+    transport = httpx.HTTPTransport(uds=str(path))
+    return httpx.Client(transport=transport, base_url="http://it", timeout=SECONDS)
 
 
 @contextmanager
@@ -51,12 +62,16 @@ def program(
         **more,
     }
     with subprocess.Popen(
-        [sys.executable, *words], env={**os.environ, **config}, stdout=subprocess.PIPE
+        [sys.executable, *words],
+        env={**os.environ, **config},
+        stdout=subprocess.PIPE,
+        start_new_session=True,
     ) as child:
         try:
             yield child
         finally:
-            child.kill()
+            with suppress(ProcessLookupError):
+                os.killpg(child.pid, signal.SIGKILL)  # with the workers of a server
 
 
 @pytest.mark.parametrize("kind", SERVICES)
@@ -66,12 +81,9 @@ def test_a_web_service_is_a_member(kind: str, tmp_path: Path) -> None:
         blocking.Cluster(name="peer", **own()) as peer,
         peer.events(kinds="status", timeout=SECONDS) as seen,
         service(kind, path, peer) as child,
-        httpx.Client(
-            transport=httpx.HTTPTransport(uds=str(path)), base_url="http://it", timeout=SECONDS
-        ) as client,
+        client_of(path) as client,
     ):
         wait_for(seen, kind, NodeStatus.ALIVE)
-        until_it_serves(path)
         until_health_is(client, 200, {"healthy": 2})
 
         def statuses() -> dict[str, str]:
@@ -99,9 +111,26 @@ def test_a_web_service_leaves_when_it_ends(kind: str, tmp_path: Path) -> None:
         service(kind, tmp_path / "s", peer) as child,
     ):
         wait_for(seen, kind, NodeStatus.ALIVE)
-        until_it_serves(tmp_path / "s")
         child.send_signal(signal.SIGTERM)
         wait_for(seen, kind, NodeStatus.LEFT)  # and not DEAD
+
+
+def test_the_reloader_of_flask_is_no_member() -> None:
+    port = free_port()
+    words = ["-m", "flask", "--app", str(EXAMPLES / "flask_app.py"), "run", "--debug"]
+
+    def names() -> list[str]:
+        with suppress(httpx.TransportError):
+            members = httpx.get(f"http://127.0.0.1:{port}/members", trust_env=False).json()
+            return [member["name"] for member in members if member["status"] == "alive"]
+        return []
+
+    with (
+        blocking.Cluster(name="peer", **own()) as peer,
+        program("", [*words, "--port", str(port)], peer),
+    ):
+        assert until(lambda: "peer" in names())
+        assert len(peer.all_nodes()) == 2
 
 
 def until_it_serves(path: Path) -> None:
