@@ -1,0 +1,25 @@
+#!/usr/bin/env python3
+"""A cached function in each process. Start it twice, and type `get` or `change` in each."""
+
+import functools
+import sys
+import time
+
+import seafoam.caches
+
+
+# snippet
+@functools.cache
+def price(article: str) -> str:
+    """Read a price from the database."""
+    return f"{article} as of {time.time()}"
+
+
+prices = seafoam.caches.Invalidator("prices", clear=price.cache_clear)
+# end
+
+if __name__ == "__main__":
+    for line in sys.stdin:
+        if line.strip() == "change":
+            prices.invalidate_all()
+        print(price("tea"), flush=True)

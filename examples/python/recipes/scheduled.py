@@ -1,0 +1,26 @@
+#!/usr/bin/env python3
+"""APScheduler in each process, and each run in only one of them. Start it several times."""
+
+import os
+import time
+
+import seafoam.apscheduler
+from apscheduler.schedulers.blocking import BlockingScheduler
+
+# snippet
+scheduler = BlockingScheduler(executors={"default": seafoam.apscheduler.ThreadPoolExecutor()})
+# end
+
+
+def report() -> None:
+    """Do what must happen only once each second."""
+    print(f"process {os.getpid()} sends report {int(time.time())}", flush=True)
+
+
+scheduler.add_job(report, "cron", second="*")
+
+if __name__ == "__main__":
+    try:
+        scheduler.start()
+    except KeyboardInterrupt:
+        scheduler.shutdown()

@@ -1,0 +1,116 @@
+"""Invalidations reach every process, and a cache that may be stale is emptied."""
+
+from __future__ import annotations
+
+import queue
+import uuid
+from collections.abc import Iterator
+
+import pytest
+from processes import started
+from seafoam import MessageEvent, blocking
+from seafoam.caches import Invalidator
+from support import SECONDS, own
+
+ALL = "all"
+
+
+class Cache:
+    """Records the calls of an invalidator."""
+
+    def __init__(self) -> None:
+        self.name = uuid.uuid4().hex[:8]
+        self.group = f"cache:{self.name}"
+        self.calls = queue.Queue[str]()
+        self.invalidator = Invalidator(self.name, evict=self.evict, clear=self.clear)
+
+    def evict(self, key: str) -> None:
+        if key == "fails":
+            raise RuntimeError("intended")
+        self.calls.put(key)
+
+    def clear(self) -> None:
+        self.calls.put(ALL)
+
+    def next(self) -> str:
+        return self.calls.get(timeout=SECONDS)
+
+
+@pytest.fixture
+def cache(seed: blocking.Cluster) -> Cache:
+    return Cache()
+
+
+@pytest.fixture
+def other(seed: blocking.Cluster) -> Iterator[blocking.Cluster]:
+    config = {
+        "cluster_name": seed.get("cluster_name"),
+        "initial_hosts": [seed.local_node().address],
+    }
+    with blocking.Cluster(**{**own(), **config}) as cluster:
+        yield cluster
+
+
+def messages(group: blocking.Group) -> Iterator[bytes]:
+    events = group.events(SECONDS)
+    return (event.bytes for event in events if isinstance(event, MessageEvent) and event.bytes)
+
+
+def test_a_process_that_ends_at_once_invalidates_only_its_key(cache: Cache) -> None:
+    code = f"Invalidator({cache.name!r}, clear=list).invalidate('tea ☕')"
+    with started("-c", f"from seafoam.caches import Invalidator; {code}") as process:
+        assert process.wait(3 * SECONDS) == 0
+    assert cache.next() == "tea ☕"
+
+
+def test_a_member_that_is_found_later_gets_earlier_invalidations(
+    cache: Cache, other: blocking.Cluster
+) -> None:
+    for key in ("a", "b", "a"):
+        cache.invalidator.invalidate(key)
+    assert [cache.next() for _ in range(3)] == ["a", "b", "a"]
+    with other.group(cache.group) as group:
+        received = messages(group)
+        assert [next(received), next(received)] == [b"\1a", b"\1b"]
+        cache.invalidator.invalidate_all()
+        assert (cache.next(), next(received)) == (ALL, b"\0")
+
+
+def test_many_invalidations_are_repeated_as_one(cache: Cache, other: blocking.Cluster) -> None:
+    for number in range(5000):
+        cache.invalidator.invalidate(str(number))
+    with other.group(cache.group) as group:
+        assert next(messages(group)) == b"\0"
+
+
+def test_each_doubt_empties_the_cache(cache: Cache, other: blocking.Cluster) -> None:
+    group = other.group(cache.group)
+    group.ready(2)
+    for frame in (b"\1\xff", b"\7", b"\1fails", b"", b"\1tea"):
+        group.post(frame)
+    assert [cache.next() for _ in range(4)] == [ALL, ALL, ALL, "tea"]
+    other.close()  # without leaving
+    assert cache.next() == ALL
+
+
+def test_a_forked_child_gets_invalidations(cache: Cache) -> None:
+    code = f"""if True:
+        import os, queue, seafoam.caches
+        keys = queue.Queue()
+        cache = seafoam.caches.Invalidator({cache.name!r}, evict=keys.put, clear=list)
+        if os.fork() == 0:
+            print("forked", flush=True)
+            print(keys.get(), flush=True)
+            os._exit(0)
+        os.wait()
+    """
+    with started("-c", code, pipes=True) as process:
+        assert process.stdout is not None
+        assert process.stdout.readline() == "forked\n"
+        cache.invalidator.invalidate("tea")
+        assert process.stdout.readline() == "tea\n"
+
+
+def test_a_key_must_be_text(cache: Cache) -> None:
+    with pytest.raises(TypeError, match="key 7 is refused"):
+        cache.invalidator.invalidate(7)  # type: ignore[arg-type]

@@ -1,0 +1,156 @@
+"""The recipes of docs/frameworks.md, run as their first lines say."""
+
+from __future__ import annotations
+
+import json
+import os
+import queue
+import signal
+import subprocess
+import sys
+import threading
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from pathlib import Path
+
+import pytest
+from processes import started
+from support import SECONDS, free_port, until
+from websockets.sync.client import ClientConnection, connect
+
+pytestmark = pytest.mark.usefixtures("seed")
+
+TREE = Path(__file__).resolve().parents[2]
+RECIPES = TREE / "examples" / "python" / "recipes"
+START_SECONDS = 3 * SECONDS
+
+
+@contextmanager
+def copies(*commands: tuple[str, ...], **variables: str) -> Iterator[Copies]:
+    with ExitStack() as stack:
+        run = (started(*words, folder=RECIPES, pipes=True, **variables) for words in commands)
+        yield Copies([stack.enter_context(process) for process in run])
+
+
+class Copies:
+    """Processes, and the lines that they print, in the order of their arrival."""
+
+    def __init__(self, processes: list[subprocess.Popen[str]]) -> None:
+        self.processes = processes
+        self._lines = queue.Queue[tuple[subprocess.Popen[str], str]]()
+        for process in processes:
+            threading.Thread(target=self._read, args=[process], daemon=True).start()
+
+    def _read(self, process: subprocess.Popen[str]) -> None:
+        assert process.stdout is not None
+        with suppress(ValueError):  # the test has closed the pipe
+            for line in process.stdout:
+                self._lines.put((process, line.strip()))
+
+    def next(self, text: str = "") -> tuple[subprocess.Popen[str], str]:
+        while text not in (found := self._lines.get(timeout=START_SECONDS))[1]:
+            pass
+        return found
+
+
+def uvicorn(module: str, port: int) -> tuple[str, ...]:
+    return ("-m", "uvicorn", "--log-level", "warning", "--port", str(port), f"{module}:app")
+
+
+def test_apscheduler_runs_each_second_once_although_a_process_is_killed() -> None:
+    with copies(("scheduled.py",), ("scheduled.py",), ("scheduled.py",)) as all_:
+        runs = [all_.next() for _ in range(3)]
+        runs[-1][0].kill()
+        runs += [all_.next() for _ in range(3)]
+    seconds = [int(line.split()[-1]) for _, line in runs]
+    # A run that waits for the verdict on the killed process shares its second with a later one.
+    assert len(runs) <= seconds[-1] - seconds[0] + 3, seconds
+    assert runs[-1][0] is not runs[2][0]
+
+
+def test_one_worker_of_fastapi_runs_the_job_and_another_follows() -> None:
+    with copies(*(uvicorn("background_job", 0) for _ in range(2))) as both:
+        first, line = both.next()
+        first.send_signal(signal.SIGTERM)
+        second, later = both.next()
+        assert second is not first
+        assert int(later.split()[-1]) > int(line.split()[-1])
+
+
+def test_one_celery_beat_runs_and_another_follows(tmp_path: Path) -> None:
+    command = os.environ.get("SEAFOAM", str(TREE / "target" / "debug" / "seafoam"))
+    beat = ["-m", "celery", "-A", "tasks", "beat", "-l", "info", "-f", "/dev/stdout"]
+    lead = [command, "lead", "--job", "beat", "--", sys.executable, *beat]
+    run = [[*lead, "-s", str(tmp_path / name)] for name in "ab"]
+    execute = (("-c", f"import os; os.execv({command!r}, {words!r})") for words in run)
+    with copies(*execute, CELERY_BROKER_URL="memory://", DJANGO_SETTINGS_MODULE="") as both:
+        senders = {both.next("Sending due task")[0] for _ in range(3)}
+        assert len(senders) == 1
+        (first,) = senders
+        first.kill()
+        for _ in range(3):  # its last lines may still be in the pipe
+            if both.next("Sending due task")[0] is not first:
+                return
+        pytest.fail("the killed beat goes on")
+
+
+def test_a_management_command_does_its_work_once() -> None:
+    command = ("-m", "django", "invoices")
+    outputs = []
+    for count in (2, 1):
+        with ExitStack() as stack:
+            options = {"DJANGO_SETTINGS_MODULE": "shop.settings"}
+            run = (started(*command, folder=RECIPES, pipes=True, **options) for _ in range(count))
+            processes = [stack.enter_context(process) for process in run]
+            outputs += [process.communicate(timeout=START_SECONDS)[0] for process in processes]
+            assert [process.returncode for process in processes] == [0] * count
+    assert sorted(outputs) == ["", "", "invoices sent\n"]
+
+
+def ask(both: Copies, place: int, line: str) -> str:
+    print(line, file=both.processes[place].stdin, flush=True)
+    return both.next()[1]
+
+
+def test_a_cached_function_forgets_in_all_processes() -> None:
+    with copies(("prices.py",), ("prices.py",)) as both:
+        before = ask(both, 0, "get")
+        assert ask(both, 0, "get") == before
+        ask(both, 1, "change")
+        assert until(lambda: ask(both, 0, "get") != before)
+
+
+def test_the_cache_of_django_deletes_in_all_processes() -> None:
+    code = "from django.core.cache import cache\nwhile True: print(eval(input()), flush=True)"
+    with copies(("-c", code), ("-c", code), DJANGO_SETTINGS_MODULE="shop.settings") as both:
+        ask(both, 0, "cache.set_many({'tea': 1, 'rum': 2})")
+        assert ask(both, 1, "cache.delete('tea')") == "False"
+        assert until(lambda: ask(both, 0, "cache.get_many(['tea', 'rum'])") == "{'rum': 2}")
+        ask(both, 1, "cache.clear()")
+        assert until(lambda: ask(both, 0, "cache.get('rum')") == "None")
+
+
+def client(stack: ExitStack, port: int, user: str) -> ClientConnection:
+    opened: list[ClientConnection] = []
+
+    def is_open() -> bool:
+        try:
+            opened.append(connect(f"ws://127.0.0.1:{port}/online/{user}", proxy=None))
+        except ConnectionRefusedError:
+            return False
+        return True
+
+    assert until(is_open)
+    return stack.enter_context(opened[0])
+
+
+def test_users_of_a_killed_server_go_offline() -> None:
+    ports = [free_port(), free_port()]
+    with copies(*(uvicorn("online", port) for port in ports)) as both, ExitStack() as stack:
+        first = client(stack, ports[0], "first")
+        client(stack, ports[1], "second")
+        while json.loads(first.recv(SECONDS)) != ["first", "second"]:
+            pass
+        both.processes[1].kill()
+        while json.loads(first.recv(SECONDS)) != ["first"]:
+            pass
