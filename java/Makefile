@@ -2,7 +2,7 @@
 # make check      all tests; ARGS='--select-class seafoam.GroupTest' chooses some
 # make lint       the format, and the Javadoc
 # make fmt        rewrites the sources in the format; make generate, the generated ones
-# make bench      how events reach Java, and what 1,000 clusters leave behind
+# make bench      how events reach Java, and what 1,000 clusters leave behind; ARGS=events for the first
 # LIBRARY_DIR=folder takes a library that was built elsewhere. JAVA_HOME chooses among several JDKs.
 
 SHELL := /bin/bash

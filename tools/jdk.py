@@ -57,7 +57,7 @@ def complaint(env: Mapping[str, str]) -> str:
     """Return the message for a machine without such a JDK."""
     older = sorted({version(home) for home in candidates(env)} - {0})
     found = f"only JDK {', '.join(map(str, older))}" if older else "none"
-    cure = "Run `make setup`, or install one and set JAVA_HOME."
+    cure = "Run `make setup`, or install one and set JAVA_HOME"
     return f"Java needs a JDK {OLDEST} or later, and this machine has {found}. {cure}"
 
 

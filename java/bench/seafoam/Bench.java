@@ -24,11 +24,12 @@ import java.util.concurrent.locks.LockSupport;
 /** Measures how events reach Java, and what closed clusters leave behind. Linux only. */
 final class Bench {
   private static final int RUNS = 7;
-  private static final int EVENTS = 2_000_000;
-  private static final int CAPACITY = 16_384;
-  private static final int CHUNK = 1000;
+  private static final int EVENTS = 500_000;
+  private static final int CAPACITY = 1024; // the default of event_capacity
+  private static final int CHUNK = 250;
   private static final int PAYLOAD_BYTES = 32;
-  private static final int WAKES = 3000;
+  private static final int WAKES = 2000;
+  private static final int BACKLOGS = 1000;
   private static final int CLUSTERS = 1000;
 
   private static final MethodHandle PUBLISH =
@@ -50,6 +51,9 @@ final class Bench {
     try (var cluster = Seafoam.start(config());
         var events = cluster.events(EventOptions.of(EventKind.BROADCAST).withCapacity(CAPACITY))) {
       compare(new Way(door(cluster), events::take), queue(cluster.localNode()));
+    }
+    if (arguments.length > 0 && arguments[0].equals("events")) {
+      return;
     }
     openAndClose();
     var before = resources();
@@ -98,6 +102,8 @@ final class Bench {
   }
 
   private static void compare(Way ours, Way theirs) throws Throwable {
+    print("million waiting events a second, subscription", backlogs(ours));
+    print("million waiting events a second, ArrayBlockingQueue", backlogs(theirs));
     var rates = new double[3][RUNS];
     for (var run = -1; run < RUNS; run++) { // the first run warms up
       var at = Math.max(run, 0);
@@ -105,11 +111,31 @@ final class Bench {
       rates[1][at] = rate(theirs);
       rates[2][at] = rates[0][at] / rates[1][at];
     }
-    print("million events a second, subscription", rates[0]);
-    print("million events a second, ArrayBlockingQueue", rates[1]);
-    print("ratio", rates[2]);
+    print("million events a second between threads, subscription", rates[0]);
+    print("million events a second between threads, ArrayBlockingQueue", rates[1]);
+    print("ratio between threads", rates[2]);
     print("microseconds to a waiting virtual thread, subscription", wakes(ours));
     print("microseconds to a waiting virtual thread, ArrayBlockingQueue", wakes(theirs));
+  }
+
+  /** Fills the queue and then times only the reader. */
+  private static double[] backlogs(Way way) throws Throwable {
+    var rates = new double[2 * BACKLOGS];
+    for (var index = 0; index < rates.length; index++) {
+      way.producer.publish(CAPACITY);
+      var begin = System.nanoTime();
+      for (var count = 0; count < CAPACITY; count++) {
+        read(way);
+      }
+      rates[index] = 1e3 * CAPACITY / (System.nanoTime() - begin);
+    }
+    return Arrays.copyOfRange(rates, BACKLOGS, rates.length); // the first half warms up
+  }
+
+  private static void read(Way way) throws Exception {
+    if (((BroadcastEvent) way.consumer.call()).bytes().length != PAYLOAD_BYTES) {
+      throw new IllegalStateException("a payload has another length");
+    }
   }
 
   private static double rate(Way way) throws Throwable {
@@ -119,9 +145,7 @@ final class Bench {
         onVirtualThread(
             () -> {
               for (var count = 1; count <= EVENTS; count++) {
-                if (((BroadcastEvent) way.consumer.call()).bytes().length != PAYLOAD_BYTES) {
-                  throw new IllegalStateException("a payload has another length");
-                }
+                read(way);
                 if (count % CHUNK == 0) {
                   read.set(count);
                 }
@@ -130,7 +154,7 @@ final class Bench {
             });
     for (var sent = 0; sent < EVENTS; sent += CHUNK) {
       while (sent + CHUNK - read.get() > CAPACITY && !reader.isDone()) {
-        Thread.yield(); // a subscription drops events instead of blocking the engine
+        LockSupport.parkNanos(50_000); // a full subscription would drop events
       }
       way.producer.publish(CHUNK);
     }

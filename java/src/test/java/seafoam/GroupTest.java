@@ -41,7 +41,11 @@ class GroupTest extends Support {
   void asynchronousMessagesKeepOrderAndContent() throws Exception {
     var reused = new byte[1];
     for (; reused[0] < 100; reused[0]++) {
-      var _ = reused[0] % 2 == 0 ? client.publishAsync(reused) : client.sendAsync("b", reused);
+      switch (reused[0] % 3) {
+        case 0 -> client.publishAsync(reused);
+        case 1 -> client.publishToAsync(List.of("b"), reused);
+        default -> client.sendAsync("b", reused);
+      }
     }
     for (var number = 0; number < 100; number++) {
       assertEquals(number, next(server.events(), MessageEvent.class).bytes()[0]);

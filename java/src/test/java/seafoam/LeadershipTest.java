@@ -33,6 +33,22 @@ class LeadershipTest extends Support {
   }
 
   @Test
+  void theLeadIsHandedOverAndGivenUp() throws Exception {
+    var a = startLeader();
+    a.readyValid(1, PATIENCE);
+    var term = a.leadership(PATIENCE).term();
+    var b = start(config("b").lighthouses("a=127.0.0.1:1").leaderLeaseMillis(1000));
+    b.readyValidAsync(2, PATIENCE).get();
+    assertFails(ErrorCode.NOT_LEADER, b::resign);
+    var events = a.events(EventKind.LEADER);
+    a.transferLeadershipAsync("b").get();
+    var elected = next(events, LeaderEvent.class, it -> it.leader().isPresent());
+    assertEquals("b", elected.leader().orElseThrow().name());
+    assertTrue(elected.term() > term && elected.scope().isEmpty());
+    assertEquals("b", a.leader().orElseThrow().name());
+  }
+
+  @Test
   void workIsInterruptedWhenItsTenureEnds() throws Exception {
     var a = startLeader();
     var seen = new LinkedBlockingQueue<Object>();

@@ -76,6 +76,22 @@ class LifecycleTest extends Support {
   }
 
   @Test
+  void aLoggerCanCloseItsCluster() throws Exception {
+    var a = start("a");
+    var closed = new CompletableFuture<Boolean>();
+    a.setLogger(
+        line -> {
+          if (line.text().contains("b is alive")) {
+            a.close();
+            closed.complete(a.isClosed());
+          }
+        });
+    try (var _ = Seafoam.start(config("b").initialHosts(a.localNode().address()))) {
+      assertTrue(closed.get());
+    }
+  }
+
+  @Test
   void anInterruptEndsAWait() throws Exception {
     var a = start("a");
     var end = new CompletableFuture<Exception>();

@@ -7,6 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -56,6 +57,25 @@ class ProcessTest extends Support {
     assertTrue(said.contains("UnsatisfiedLinkError: cannot load " + home.resolve("none.so")), said);
     said = run(1, "version", "-Dos.arch=riscv64");
     assertTrue(said.contains("the jar has none for") && said.contains("SEAFOAM_LIBRARY"), said);
+  }
+
+  @Test
+  void theLoggerOfTheProcessGetsLinesAboveTheThreshold() throws Exception {
+    var before = Seafoam.logLevel();
+    var lines = new CopyOnWriteArrayList<String>();
+    try {
+      Seafoam.setLogLevel(LogLevel.INFO);
+      Seafoam.setLogger(line -> lines.add(line.level() + " " + line.text()));
+      Seafoam.log(LogLevel.DEBUG, "hidden");
+      Seafoam.log(LogLevel.WARN, "shown");
+      start("logged");
+      Seafoam.flushLog(PATIENCE);
+    } finally {
+      Seafoam.setLogger(_ -> {});
+      Seafoam.setLogLevel(before);
+    }
+    assertTrue(lines.contains("warn shown") && !lines.contains("debug hidden"), lines::toString);
+    assertTrue(lines.stream().anyMatch(it -> it.startsWith("info logged: ")), lines::toString);
   }
 
   private NodeStatus statusAfter(String program) throws Exception {
