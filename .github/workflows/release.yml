@@ -23,6 +23,8 @@ jobs:
         run: test "$GITHUB_REF_NAME" = "v$(tools/version.py)"
       - name: Install the compiler for Windows, and Wine
         run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends mingw-w64 wine wine64
+      - name: Install a JDK, unless the runner has one
+        run: sudo bash tools/setup_jdk.sh
       - name: Build all packages, and try all that can run here
         run: make packages TRY=all
       - name: Show what was tried
@@ -69,6 +71,12 @@ jobs:
       - name: The command
         if: success() || failure()
         run: python packaging/trial/agents.py seafoam
+      - name: Java
+        if: success() || failure()
+        run: |
+          home=${JAVA_HOME_25_X64:-${JAVA_HOME_25_ARM64:-${JAVA_HOME_25_arm64:?the runner has no JDK 25}}}
+          python packaging/trial/pair.py "$home/bin/java" --enable-native-access=ALL-UNNAMED \
+            -cp "packages/seafoam-${GITHUB_REF_NAME#v}.jar" packaging/trial/Meet.java
       - name: Node
         if: success() || failure()
         run: |

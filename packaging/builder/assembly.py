@@ -6,13 +6,13 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from builder import bill, c_archive, engine, go, npm, report, trial, wheel
+from builder import bill, c_archive, engine, go, java, npm, report, trial, wheel
 from builder.platforms import Platform
 from builder.progress import task
 from builder.report import Package
 from builder.tree import version
 
-LANGUAGES = ("python", "free-threaded-python", "node", "c", "go")
+LANGUAGES = ("python", "free-threaded-python", "node", "c", "go", "java")
 
 
 def assemble(
@@ -51,6 +51,9 @@ def assemble(
         if libraries:
             whole = bill.write(libraries, engine.compiler(next(iter(libraries))))
             (dist / f"seafoam-{version()}.cdx.json").write_text(whole)
+            if "java" in languages:
+                jar, repository = java.build(libraries, whole, dist)
+                packages += [Package(jar, "java"), Package(repository, "maven")]
         progress.outcome = f"{len(packages)} assembled"
     return packages
 
@@ -62,6 +65,8 @@ def tried(
     platform, path = package.platform, package.path
     if package.language == "go":
         result = trial.attempt(path.name, [path], lambda at: go.attempt(platforms, path, at))
+    elif package.language == "java":
+        result = trial.attempt(path.name, [path], lambda at: java.attempt(path, at))
     elif platform is None:
         return package
     elif package.language == "node":

@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from builder import engine, go_engine, report, suites, tools
+from builder import engine, go_engine, java, report, suites, tools
 from builder.assembly import LANGUAGES, assemble, tried
 from builder.platforms import PLATFORMS, Platform, choose
 from builder.problem import ProblemError
@@ -68,6 +68,10 @@ def run(platforms: Sequence[Platform], languages: set[str], trials: Trials) -> i
     free_threaded: dict[Platform, Path] = {}
     for_go: dict[Platform, Path] = {}
     problems: dict[str, str] = {}
+    if "java" in languages and (lacking := java.lacking()):
+        languages = languages - {"java"}
+        print(f"packages: left out Java: {lacking}", file=sys.stderr, flush=True)
+        problems |= {"java": lacking} if trials.strict else {}
     for platform in platforms:
         try:
             engine.require(platform)

@@ -27,6 +27,9 @@ _INSTALL = {
     "in one command |",
     "c": "| C, C++ | unpack the archive; its `README.md` continues |",
     "go": "| Go | unpack the archive, and name its folder in a `replace` line of `go.mod` |",
+    "java": "| Java | put `seafoam-{version}.jar` on the class path |",
+    "maven": "| Maven, Gradle | unpack the archive, name its folder as a repository, and depend on "
+    "`seafoam:seafoam:{version}` |",
 }
 _TABLE = """
 `sha256sum --check SHA256SUMS` compares all files with their checksums. `seafoam-{version}.cdx.json`

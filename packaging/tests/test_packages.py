@@ -69,7 +69,7 @@ def dist(tmp_path_factory: pytest.TempPathFactory) -> Path:
         libraries[platform] = built
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(engine, "compiler", lambda _: "1.95.0")
-        made = assemble(libraries, libraries, set(LANGUAGES) - {"go"}, folder / "dist")
+        made = assemble(libraries, libraries, set(LANGUAGES) - {"go", "java"}, folder / "dist")
     report.write(folder / "dist", made)
     return folder / "dist"
 
@@ -260,7 +260,7 @@ def packages(tmp_path_factory: pytest.TempPathFactory) -> list[Package]:
         shutil.copy(path, folder / platform.libraries[purpose])
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(engine, "compiler", lambda _: "1.95.0")
-        return assemble({platform: folder}, {}, set(LANGUAGES) - {"go"}, folder / "dist")
+        return assemble({platform: folder}, {}, set(LANGUAGES) - {"go", "java"}, folder / "dist")
 
 
 @pytest.mark.parametrize("language", ["python", "node", "c"])

@@ -478,6 +478,15 @@ _AS_USERS = (
         nightly=True,
     ),
     Step(
+        "java from maven, gradle and kotlin",
+        "users",
+        ("python3", "packaging/java/consumers.py"),
+        reads=plain,
+        timeout_s=_BUSY_S,
+        needs=_JAVA_NEEDS,
+        nightly=True,
+    ),
+    Step(
         "packages from a fresh clone",
         "users",
         ("tools/checks/fresh_clone.sh",),
