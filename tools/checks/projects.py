@@ -15,8 +15,11 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
+import jdk
+
 TREE = Path(__file__).resolve().parents[2]
 LIBRARIES = TREE / os.environ.get("CARGO_TARGET_DIR", "target") / "release"
+_JAVA = str((jdk.find(os.environ) or jdk.OWN) / "bin" / "java")
 
 
 class BuildError(Exception):
@@ -71,6 +74,12 @@ def _go(code: str, folder: Path) -> list[str]:
     return ["env", f"SEAFOAM_LIBRARY={LIBRARIES / 'libseafoam.so'}", "./program"]
 
 
+def _java(code: str, folder: Path) -> list[str]:
+    (folder / "Main.java").write_text(code)
+    options = ("--enable-native-access=ALL-UNNAMED", f"-Duser.home={folder}")
+    return [_JAVA, *options, "-cp", str(LIBRARIES.with_name("java") / "seafoam.jar"), "Main.java"]
+
+
 def _compiled(name: str, *compiler: str) -> Callable[[str, Path], list[str]]:
     def build(code: str, folder: Path) -> list[str]:
         (folder / name).write_text(code)
@@ -113,6 +122,7 @@ LANGUAGES = {
     "python": Language(_python),
     "js": Language(_node),
     "go": Language(_go, ("go",)),
+    "java": Language(_java, (_JAVA,)),
     "c": Language(_compiled("main.c", "cc", "-std=c11"), ("pkg-config",)),
     "cpp": Language(_compiled("main.cpp", "c++", "-std=c++17"), ("c++", "pkg-config")),
     "rust": Language(_rust),
