@@ -34,6 +34,8 @@ APPS = Path(__file__).resolve().parents[1] / "frameworks" / "apps"
 FRAMEWORKS = ("Channels", "python-socketio")
 SIZES = {100: 1920, 20_000: 960}
 """Bytes of a message, and the number of messages in one run."""
+LOAD = '2["message",{"text"'
+"""Beginning of the Socket.IO packets of a run."""
 STARTS = 30
 AT_ONCE = 3
 FAULT_SECONDS = 2.0
@@ -109,8 +111,9 @@ class SocketIoEnd:
     send_to = send
 
     async def receive(self) -> Message:
-        """Wait for the next message."""
-        message: Message = json.loads((await self._packets.get())[1:])[1]
+        """Wait for the next message. The load is not decoded, which is the work of a browser."""
+        packet = await self._packets.get()
+        message: Message = {} if packet.startswith(LOAD) else json.loads(packet[1:])[1]
         return message
 
 

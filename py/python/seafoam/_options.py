@@ -32,8 +32,8 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_LISTEN_IP. Default: 127.0.0.1.
     """
     listen_port: int | str | None
-    """UDP and TCP port to listen on. 0 takes any free port, a range such as `9999-10030` its first
-    free port; `listen_port` then returns the port in use.
+    """UDP and TCP port to listen on. A range such as `9999-10030` means its first free port, and 0
+    any free port. On loopback, the default is that range.
 
     Environment: SEAFOAM_LISTEN_PORT. Default: 9999.
     """
