@@ -40,6 +40,7 @@ pub use sizes::Size;
 pub use crate::context::LocalNode;
 
 use std::collections::VecDeque;
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use rand_xoshiro::Xoshiro256StarStar;
@@ -174,12 +175,6 @@ impl Engine {
         let LocalNode { name, address, generation, instance, seed } = me;
         let identity = Identity { name, generation, instance };
         let quorum = Quorum::new(settings, &identity.name);
-        let record = MemberRecord {
-            datacenter: settings.datacenter,
-            is_lighthouse: quorum.is_lighthouse(),
-            candidacy: settings.candidacy(),
-            ..MemberRecord::bare(identity, address, Status::Alive)
-        };
         let cluster_tag = hash::cluster_tag(&settings.cluster_name);
         let cluster = (cluster_tag, settings.cluster_name.as_str());
         let secure = |ring| Box::new(SecureChannel::new(now, ring, cluster, entropy));
@@ -239,12 +234,18 @@ impl Engine {
             refusals_told: [Time::ZERO; 3],
             address_told: None,
         };
-        engine.start(now, &record);
+        engine.start(now, identity, address);
         engine
     }
 
-    fn start(&mut self, now: Time, record: &MemberRecord) {
-        let mut member = Member::of(record, now, self.ctx.wall_millis(now));
+    fn start(&mut self, now: Time, identity: Identity, address: SocketAddr) {
+        let record = MemberRecord {
+            datacenter: self.ctx.settings.datacenter,
+            is_lighthouse: self.quorum.is_lighthouse(),
+            candidacy: self.ctx.settings.candidacy(),
+            ..MemberRecord::bare(identity, address, Status::Alive)
+        };
+        let mut member = Member::of(&record, now, self.ctx.wall_millis(now));
         let Settings { tags, meta, .. } = &self.ctx.settings;
         member.tags = Tags::own(0, &with_meta(tags.clone(), &meta.0), "");
         member.heard = Time::NEVER; // its own address always means the node itself
