@@ -144,6 +144,10 @@ _LEADERLESS = {
 
 # No version promises the words of a message.
 _REWORDED = {
+    "core/tests/net/lifecycle.rs": (
+        'assert_eq!(error.message(), "1 of 3 healthy members after 20 ms");',
+        'assert!(error.message().starts_with("1 of 3 healthy members after 20 ms"));',
+    ),
     "core/tests/net/validity.rs": (
         "are included, 2 needed; \\\n         included:",
         "are reachable, 2 needed; reachable:",

@@ -180,7 +180,7 @@ fn the_timeout_of_ready_contains_the_number_of_members() {
     let cluster = start(config(&cluster_name()));
     let error = cluster.ready(3, false, Duration::from_millis(20)).wait().unwrap_err();
     assert_eq!(error.code(), ErrorCode::Timeout);
-    assert_eq!(error.message(), "1 of 3 healthy members after 20 ms");
+    assert!(error.message().starts_with("1 of 3 healthy members after 20 ms; "), "{error}");
     assert_eq!(cluster.ready(1, true, LONG).wait().unwrap_err().code(), ErrorCode::NotValid);
     crash(cluster);
 }

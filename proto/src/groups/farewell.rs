@@ -11,7 +11,7 @@ use crate::context::Context;
 use crate::groups::Groups;
 use crate::groups::copies::{room, send_copy};
 use crate::groups::frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
-use crate::groups::messages::Asked;
+use crate::groups::messages::{Asked, Purpose};
 use crate::groups::peer::Peer;
 use crate::limits;
 use crate::members::MemberId;
@@ -81,7 +81,10 @@ impl Groups {
         for (id, peer) in group.peers.iter_mut().filter(|(_, peer)| can_reply(peer, now)) {
             let messages = receives && !peer.farewell.is_drained;
             // A member that waits for another answer cannot confirm the earlier ones.
-            let is_unanswered = |asked: &Asked| (asked.group, asked.member) == (group_id, *id);
+            let is_unanswered = |asked: &Asked| {
+                let is_request = matches!(asked.purpose, Purpose::Answer(_));
+                is_request && (asked.group, asked.member) == (group_id, *id)
+            };
             let confirmation =
                 peer.receiving.unconfirmed.is_some_and(|it| now < it.at + ANSWER_PATIENCE)
                     && !self.asked.0.values().any(is_unanswered);

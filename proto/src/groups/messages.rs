@@ -131,6 +131,7 @@ impl Groups {
             return Err(too_many("calls with a timeout wait for members"));
         }
         let Some(group) = self.joined.get_mut(&group_id) else { return Err(left()) };
+        group.exchange.published_at = Some(now);
         group.published = group.published.wrapping_add(payloads.len() as u32);
         ctx.stats.messages_sent += (ready.len() * payloads.len()) as u64;
         if let Some(Call { ticket, timeout }) = call {

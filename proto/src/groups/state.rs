@@ -46,6 +46,10 @@ const LOST_SEARCH: Duration = Duration::from_secs(10);
 /// Additional delay for each older newcomer, in case that one does not begin.
 const TURN: Duration = Duration::from_millis(500);
 
+/// Age up to which a message of this node may not be part of the state that a newcomer takes from another
+/// member, whose program can be behind.
+const UNMERGED: Duration = Duration::from_secs(10);
+
 /// A process of this age has not just started. If it has the state when this node finds it, it got the
 /// state elsewhere.
 const GROWN_UP_MILLIS: u64 = 10_000;
@@ -90,6 +94,10 @@ pub(super) struct Exchange {
     with: Option<MemberId>,
     attempts: Vec<Attempt>,
     patience: Duration,
+    /// When the program last published a message.
+    pub(super) published_at: Option<Time>,
+    /// The last member that joined shortly after such a message, and when.
+    heir: Option<(MemberId, Time)>,
 }
 
 /// Another member that shares its state.
@@ -250,6 +258,9 @@ impl Groups {
         has_joined: bool,
     ) {
         let Some(group) = self.joined.get_mut(&group_id) else { return };
+        if has_joined && group.exchange.published_at.is_some_and(|at| now < at + UNMERGED) {
+            group.exchange.heir = Some((id, now));
+        }
         let exchange = &group.exchange;
         let Some(peer) = group.peers.get(&id).filter(|_| exchange.is_wanted) else { return };
         // Then the network was cut, and both sides have changes that the other one lacks.
@@ -294,6 +305,18 @@ impl Groups {
         if group.exchange.attempts.iter().any(|attempt| attempt.member == id) {
             group.exchange.is_due |= group.exchange.is_current;
             arm_earlier(ctx, now + FIRST_DELAY, group_id);
+        }
+    }
+
+    /// Gives the program's state to a member that has joined recently, because this node leaves. What the
+    /// program published before that member joined may be known only to members that leave too.
+    pub(crate) fn hand_over_state(&mut self, ctx: &mut Context, now: Time, group_id: u64) {
+        let Some(group) = self.joined.get_mut(&group_id) else { return };
+        let heir = group.exchange.heir.take().filter(|(_, since)| now < *since + INTERVAL);
+        let Some((heir, _)) = heir.filter(|_| group.exchange.is_wanted) else { return };
+        let staying = group.peers.iter().filter(|(_, peer)| peer.entry.shares_state());
+        if let Some(member) = staying.map(|(id, _)| *id).max_by_key(|id| *id == heir) {
+            self.ask_state(ctx, now, group_id, member);
         }
     }
 

@@ -267,3 +267,23 @@ fn a_newcomer_gets_what_is_published_while_it_joins() {
         }
     }
 }
+
+/// The publisher leaves before it has the state itself, and the only receiver loses the message.
+#[test]
+fn a_member_that_leaves_gives_its_last_entries_to_a_newcomer() {
+    let mut all = Programs::start(1, 1);
+    all.run(seconds(5));
+    let publisher = all.add(&[0]);
+    all.slowness.insert(publisher, millis(150));
+    all.run(millis(10));
+    all.publish(publisher, 7);
+    all.run(millis(10));
+    all.states[0].clear();
+    let newcomer = all.add(&[0]);
+    all.run(millis(60));
+    assert!(all.states[newcomer].is_empty());
+    all.world.crash(0);
+    all.world.command(publisher, |engine, now| engine.leave(now));
+    all.run(seconds(1));
+    assert_eq!(all.states[newcomer], BTreeSet::from([7]));
+}
