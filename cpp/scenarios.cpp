@@ -400,6 +400,8 @@ private:
     case DO_ADD_NODE:
       return static_cast<void>(
           cluster.add_node(step.value == nullptr ? step.text : addresses_.at(step.value)));
+    case DO_FORGET:
+      return static_cast<void>(cluster.forget(step.text));
     case DO_REMOVE_NODE:
       return static_cast<void>(cluster.remove_node(step.text));
     case DO_PING_NODE:

@@ -403,6 +403,8 @@ func (p *play) make(step step) (wrong, err error) {
 		_, err = cluster.AddNode(address)
 	case "remove_node":
 		_, err = cluster.RemoveNode(step.Target)
+	case "forget":
+		_, err = cluster.Forget(step.Target)
 	case "ping_node":
 		_, err = cluster.PingNode(ctx, step.Target)
 	case "update_node_status":

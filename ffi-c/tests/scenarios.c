@@ -568,6 +568,8 @@ static seafoam_code make(struct run* run, const struct step* step, seafoam_error
     return seafoam_cluster_add_node(cluster, address, NULL, error);
   case DO_REMOVE_NODE:
     return seafoam_cluster_remove_node(cluster, step->text, NULL, error);
+  case DO_FORGET:
+    return seafoam_cluster_forget(cluster, step->text, NULL, error);
   case DO_PING_NODE:
     return seafoam_cluster_ping_node(cluster, step->text, NULL, error);
   case DO_UPDATE_NODE_STATUS:

@@ -278,6 +278,7 @@ export class Run {
       set: () => node.set(camel(step.key), step.value),
       add_node: () => node.addNode(address()),
       remove_node: () => node.removeNode(step.target),
+      forget: () => node.forget(step.target),
       ping_node: async () => assert.ok((await node.pingNode(step.target)) >= 0),
       update_node_status: () => node.updateNodeStatus(step.target, step.status),
       call: () => node[camel(step.call)](),

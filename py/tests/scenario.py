@@ -487,6 +487,9 @@ class Run:
     def do_remove_node(self, step: Step) -> None:
         self.made(step, "remove_node", step["target"])
 
+    def do_forget(self, step: Step) -> None:
+        self.made(step, "forget", step["target"])
+
     def do_ping_node(self, step: Step) -> None:
         assert self.made(step, "ping_node", step["target"]) >= 0
 
