@@ -9,6 +9,8 @@
     <maven.compiler.release>22</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <kotlin.version>2.2.21</kotlin.version>
+    <!-- The daemon would outlive the trial. -->
+    <kotlin.compiler.daemon>false</kotlin.compiler.daemon>
   </properties>
   <repositories>
     <repository>
