@@ -60,6 +60,7 @@ class Invalidator:
     def __init__(
         self,
         name: str,
+        /,
         *,
         evict: Callable[[str], object] | None = None,
         clear: Callable[[], object],
