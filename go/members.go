@@ -168,7 +168,7 @@ type Why struct {
 	// Accuser is the name of the member that started the suspicion. It is empty if there was no
 	// suspicion.
 	Accuser string
-	// SuspectedMillis is the time since the suspicion began, in milliseconds, also if the node is dead
+	// SuspectedMillis is the time since the suspicion began, in milliseconds, even if the node is dead
 	// by now. It is 0 if there was no suspicion.
 	SuspectedMillis uint64
 	// HeardMillis is the time since the last packet from the node, directly or through a relay, in

@@ -2902,7 +2902,7 @@ int seafoam_why_own_health(const seafoam_why *why);
 const char *seafoam_why_accuser(const seafoam_why *why);
 
 /**
- * Returns the time since the suspicion began, in milliseconds, also if the node is dead by now.
+ * Returns the time since the suspicion began, in milliseconds, even if the node is dead by now.
  * Returns 0 if there was no suspicion, and for NULL.
  *
  * Threads: any.
@@ -3369,7 +3369,7 @@ seafoam_code seafoam_events_next_flat(seafoam_events *events,
  * thread that installed the first callback of the cluster.
  *
  * Ownership: `drop` is called exactly once with `user_data`, after the last call of `function`,
- * and also if this call fails. `drop` can be NULL. If `callback` is NULL, the function stays
+ * and even if this call fails. `drop` can be NULL. If `callback` is NULL, the function stays
  * installed until the cluster closes. Otherwise, remove it with `seafoam_callback_remove`.
  * Threads: any.
  * Errors: `SEAFOAM_INVALID_CONFIG` if `function` is NULL, `SEAFOAM_BUSY` if too many callbacks are
@@ -3612,7 +3612,7 @@ seafoam_code seafoam_cluster_leadership_resign(const seafoam_cluster *cluster,
  * library.
  *
  * Ownership: `drop` is called exactly once with `user_data`, after the last call of both
- * functions, and also if this call fails. `drop` can be NULL. If `callback` is NULL, the functions
+ * functions, and even if this call fails. `drop` can be NULL. If `callback` is NULL, the functions
  * stay installed until the cluster closes. Otherwise, remove them with `seafoam_callback_remove`.
  * Threads: any.
  * Errors: `SEAFOAM_INVALID_CONFIG` if a function is NULL, `SEAFOAM_NOT_VALID` if this node can
@@ -3705,7 +3705,7 @@ void seafoam_stats_free(seafoam_stats *stats);
  * starts inherits this.
  *
  * Ownership: `drop` is called exactly once with `user_data`, when the logger will not be called
- * again, and also if this call fails. `drop` can be NULL.
+ * again, and even if this call fails. `drop` can be NULL.
  * Threads: any, but not from inside the logger.
  * Errors: `SEAFOAM_BUSY` if the logger calls this function.
  */

@@ -8,7 +8,7 @@ TARGET := $(abspath $(or $(CARGO_TARGET_DIR),$(TOP)/target))
 LIB := $(TARGET)/go-lib/$(PROFILE)
 OUT := $(TARGET)/examples-go
 
-# The programs find the library also if it was built elsewhere. `go run ./three_nodes` needs no flags.
+# The programs find the library even if it was built elsewhere. `go run ./three_nodes` needs no flags.
 export CGO_LDFLAGS := -Wl,-rpath,$(LIB)
 export GOTOOLCHAIN := local
 export GOWORK := off

@@ -16,7 +16,7 @@ async def main(interval: float) -> None:
     """Send a report at each multiple of the interval, unless another process does."""
     async with seafoam.Cluster() as cluster:
         while True:
-            # All processes compute the same name for a run, also if one of them is late.
+            # All processes compute the same name for a run, even if one of them is late.
             run = int(time.time() // interval) + 1
             await asyncio.sleep(run * interval - time.time())
             if await cluster.claim(f"report {run}"):

@@ -60,7 +60,7 @@ pub(crate) fn installed(handle: Installed, out: Option<Out<*mut seafoam_callback
 /// thread that installed the first callback of the cluster.
 ///
 /// Ownership: `drop` is called exactly once with `user_data`, after the last call of `function`,
-/// and also if this call fails. `drop` can be NULL. If `callback` is NULL, the function stays
+/// and even if this call fails. `drop` can be NULL. If `callback` is NULL, the function stays
 /// installed until the cluster closes. Otherwise, remove it with `seafoam_callback_remove`.
 /// Threads: any.
 /// Errors: `SEAFOAM_INVALID_CONFIG` if `function` is NULL, `SEAFOAM_BUSY` if too many callbacks are

@@ -53,7 +53,7 @@ fn check_thread() -> Result<()> {
 /// starts inherits this.
 ///
 /// Ownership: `drop` is called exactly once with `user_data`, when the logger will not be called
-/// again, and also if this call fails. `drop` can be NULL.
+/// again, and even if this call fails. `drop` can be NULL.
 /// Threads: any, but not from inside the logger.
 /// Errors: `SEAFOAM_BUSY` if the logger calls this function.
 #[unsafe(no_mangle)]

@@ -114,7 +114,7 @@ pub unsafe extern "C" fn seafoam_cluster_leadership_resign(
 /// library.
 ///
 /// Ownership: `drop` is called exactly once with `user_data`, after the last call of both
-/// functions, and also if this call fails. `drop` can be NULL. If `callback` is NULL, the functions
+/// functions, and even if this call fails. `drop` can be NULL. If `callback` is NULL, the functions
 /// stay installed until the cluster closes. Otherwise, remove them with `seafoam_callback_remove`.
 /// Threads: any.
 /// Errors: `SEAFOAM_INVALID_CONFIG` if a function is NULL, `SEAFOAM_NOT_VALID` if this node can

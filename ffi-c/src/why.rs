@@ -122,7 +122,7 @@ pub unsafe extern "C" fn seafoam_why_accuser(why: *const seafoam_why) -> *const 
     plain!({ maybe_handle!(why).map_or(ptr::null(), |why| why.accuser.as_ptr()) })
 }
 
-/// Returns the time since the suspicion began, in milliseconds, also if the node is dead by now.
+/// Returns the time since the suspicion began, in milliseconds, even if the node is dead by now.
 /// Returns 0 if there was no suspicion, and for NULL.
 ///
 /// Threads: any.

@@ -153,7 +153,7 @@ struct Why {
   std::uint32_t own_health;
   /// Name of the member that started the suspicion. Empty if there was no suspicion.
   std::string accuser;
-  /// Time since the suspicion began, in milliseconds, also if the node is dead by now. 0 if there
+  /// Time since the suspicion began, in milliseconds, even if the node is dead by now. 0 if there
   /// was no suspicion.
   std::uint64_t suspected_millis;
   /// Time since the last packet from the node, directly or through a relay, in milliseconds.

@@ -107,7 +107,7 @@ export interface Why {
   /** Name of the member that started the suspicion. Empty if there was no suspicion. */
   readonly accuser: string
   /**
-   * Time since the suspicion began, in milliseconds, also if the node is dead by now. 0 if there
+   * Time since the suspicion began, in milliseconds, even if the node is dead by now. 0 if there
    * was no suspicion.
    */
   readonly suspectedMillis: number

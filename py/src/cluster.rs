@@ -352,7 +352,7 @@ impl ClusterBase {
         self.setup.set_logger(logger)
     }
 
-    /// Returns whether the cluster was started, also if it has been closed since.
+    /// Returns whether the cluster was started, even if it has been closed since.
     fn _is_started(&self) -> bool {
         self.running.get().is_some()
     }

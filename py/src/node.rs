@@ -178,7 +178,7 @@ record! {
         own_health: u32 = this.own_health;
         /// Name of the member that started the suspicion. Empty if there was no suspicion.
         accuser: &str = &this.accuser;
-        /// Time since the suspicion began, in milliseconds, also if the node is dead by now. 0 if
+        /// Time since the suspicion began, in milliseconds, even if the node is dead by now. 0 if
         /// there was no suspicion.
         suspected_millis: u64 = this.suspected_millis;
         /// Time since the last packet from the node, directly or through a relay, in milliseconds.

@@ -121,7 +121,7 @@ fn locked(bells: &Mutex<Vec<Arc<Bell>>>) -> MutexGuard<'_, Vec<Arc<Bell>>> {
 
 /// What a reader takes from the events that are ready.
 struct Share<T> {
-    /// Whether a whole batch is moved from the queue, also if other threads are waiting. Otherwise
+    /// Whether a whole batch is moved from the queue, even if other threads are waiting. Otherwise
     /// they get events too.
     whole: bool,
     take: fn(&mut VecDeque<AnyEvent>) -> Option<T>,

@@ -490,7 +490,7 @@ impl Groups {
         };
         let (group_id, member) = (asked.group, asked.member);
         if asked.purpose == Purpose::Merged {
-            self.merged(ctx, now, (group_id, member), reason.is_none()); // also if the member is gone
+            self.merged(ctx, now, (group_id, member), reason.is_none()); // even if the member is gone
             return Ok(());
         }
         let Some(group) = self.joined.get_mut(&group_id) else { return Ok(()) };
