@@ -432,7 +432,8 @@ impl Groups {
             return self.fail_exchange(ctx, now, (group_id, member));
         }
         let Some(group) = self.joined.get_mut(&group_id) else { return };
-        if group.exchange.finish(member) {
+        // A node that leaves exchanges its state with a newcomer too, which may have none.
+        if group.leaving.is_none() && group.exchange.finish(member) {
             ctx.notices.push_back(Notice::GroupCurrent { group: group_id });
             ctx.timers.arm(now, Timer::GroupEntries);
             ctx.timers.arm(now + SECOND_DELAY, Timer::GroupState(group_id));

@@ -286,4 +286,5 @@ fn a_member_that_leaves_gives_its_last_entries_to_a_newcomer() {
     all.world.command(publisher, |engine, now| engine.leave(now));
     all.run(seconds(1));
     assert_eq!(all.states[newcomer], BTreeSet::from([7]));
+    assert!(!all.current.contains_key(&publisher), "a newcomer's answer is not the group's state");
 }
