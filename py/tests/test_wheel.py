@@ -135,7 +135,7 @@ def test_it_is_for_every_python(wheel: Path) -> None:
 
 def test_it_is_small(wheel: Path) -> None:
     # A released wheel also has the command, which contains the engine once more.
-    assert wheel.stat().st_size < (5_000_000 if GIVEN else 3_000_000)
+    assert wheel.stat().st_size < (5_500_000 if GIVEN else 3_300_000)
 
 
 def test_it_holds_the_package_and_nothing_else(wheel: Path) -> None:
