@@ -7,10 +7,13 @@ import os
 import signal
 import subprocess
 import sys
+import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any
+
+from support import SECONDS
 
 APPS = Path(__file__).resolve().parent / "apps"
 
@@ -51,7 +54,12 @@ class Peer:
     def result(self) -> Any:  # noqa: ANN401 - depends on the call
         """Wait for the result of the oldest call."""
         assert self.process.stdout is not None
-        return json.loads(self.process.stdout.readline())
+        deadline = threading.Timer(SECONDS, self.process.kill)
+        deadline.start()
+        line = self.process.stdout.readline()
+        deadline.cancel()
+        assert line, f"the process has ended, or did not answer within {SECONDS} s"
+        return json.loads(line)
 
     def call(self, method: str, *arguments: object) -> Any:  # noqa: ANN401 - depends on the call
         """Make a call and return its result."""
@@ -60,7 +68,7 @@ class Peer:
 
     def end(self) -> None:
         """Let the process end in an orderly way, and wait for that."""
-        self.process.communicate()
+        self.process.communicate(timeout=SECONDS)
         assert self.process.returncode == 0
 
 

@@ -29,7 +29,7 @@ PATIENCE_SECONDS = 0.05
 _START_SECONDS = 5.0
 """Maximum time that the first call waits for the node to find the others."""
 
-_GREETING_SECONDS = 0.1
+_GREETING_SECONDS = 0.2
 """Maximum time that the first call then waits for their greetings."""
 
 _POLL_SECONDS = 0.001
@@ -100,9 +100,14 @@ class Link(ABC):
             self.is_ready = not self._cluster.is_closed()
 
     def _pauses(self) -> Iterator[float]:
-        """Yield times to sleep while greetings are missing."""
-        deadline = time.monotonic() + (_GREETING_SECONDS if self._reads else 0.0)
-        while not self._greeted.issuperset(self.others()) and time.monotonic() < deadline:
+        """Yield times to sleep while greetings are missing.
+
+        Any member of the cluster may still greet: the seed may not know yet that it has just joined
+        the group.
+        """
+        deadline = time.monotonic() + _GREETING_SECONDS
+        others = {node.name for node in self._cluster.healthy_nodes()} - {self.node}
+        while not self._greeted.issuperset(others) and time.monotonic() < deadline:
             yield _POLL_SECONDS
 
     def others(self) -> list[str]:
