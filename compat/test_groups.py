@@ -146,7 +146,8 @@ def test_no_two_members_do_exclusive_work_at_once(
         leader.leave()
         join(fleet, "a", current).ask("exclusively", ",".join(JOBS))
         fleet.wait("all three have jobs", lambda: divided(fleet))
-        assert all(fence >= first[job] for job, fence in fences(fleet).items())
+        later = fences(fleet)
+        assert all(later[job] >= first[job] for job in JOBS), (first, later)
         assert double_work(fleet.history) == []
         assert fleet.unreadable() == {}
         # The control: a second worker must be noticed.
@@ -155,8 +156,17 @@ def test_no_two_members_do_exclusive_work_at_once(
 
 
 def fences(fleet: Fleet) -> dict[str, int]:
-    """Return the number for writes about each job."""
-    return {job: int(fleet.members[name].ask("fence", job)) for job, name in workers(fleet)}
+    """Return the number for writes about each job. A worker has none while its job moves."""
+    found: dict[str, int] = {}
+
+    def has_all() -> bool:
+        for job, name in workers(fleet):
+            if fence := int(fleet.members[name].ask("fence", job)):
+                found.setdefault(job, fence)
+        return len(found) == len(JOBS)
+
+    fleet.wait("each job has a fence", has_all)
+    return found
 
 
 @dataclass

@@ -312,7 +312,8 @@ fn a_call_ends_soon_if_its_receiver_has_left_before_the_message_came() {
     let (mut world, groups) = chat(9, 2);
     world.network.partition(&[0], &[1]);
     world.command(1, |engine, now| engine.leave_group(now, groups[1]));
-    world.run(Duration::from_millis(300));
+    let has_left = |world: &World| world.engine(1).unwrap().joined_group("chat").is_none();
+    assert!(world.run_until(Duration::from_secs(3), has_left));
     world.network.heal();
     let payload = [vec![7; 5000].into()];
     let sent =
