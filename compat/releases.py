@@ -107,6 +107,7 @@ class Release:
 
 
 _NO_LEADER = "a node on loopback could not lead without lighthouses"
+_ENDED_SERVE = "one message that a handler could not read ended `serve`, and blocked the group"
 
 
 def _start_leaderless(variable: str, group: str) -> tuple[str, str]:
@@ -241,6 +242,14 @@ RELEASES = (
         corrected={
             "cli/tests/test_lead.py::test_without_voters_it_says_so": _NO_LEADER,
             "go/groups_test.go::TestExclusiveWorkNeedsLighthouses": _NO_LEADER,
+            "node/test/group.test.mjs::a signal ends serve, and the next reader gets what arrives": (  # noqa: E501
+                "a program stayed in the group after `serve`, and others waited for it"
+            ),
+            "node/test/group.test.mjs::an exception of a handler rejects serve": _ENDED_SERVE,
+            "node/test/group.test.mjs::each message has a receipt of its own": (
+                "a program that had begun to leave could not send its last messages"
+            ),
+            "py/tests/test_group.py::test_an_exception_of_a_handler_ends_serve": _ENDED_SERVE,
             "node/test/group.test.mjs::exclusive work needs lighthouses": _NO_LEADER,
             "py/tests/test_group.py::test_exclusive_work_needs_lighthouses": _NO_LEADER,
             "py/tests/test_leadership.py::test_whoever_can_never_lead_is_told_at_once": _NO_LEADER,
@@ -258,6 +267,11 @@ RELEASES = (
                 'plain.group("feeds").share_exclusively(keys); }',
             ),
             "ffi-c/tests/groups.c": _start_leaderless("cluster", "group-names"),
+            # A node that leaves the cluster now leaves its groups first, which ends their events.
+            "scenarios/scenarios.json": (
+                '"message a 68656c6c6f", "message a -"]',
+                '"message a 68656c6c6f", "message a -", "closed"]',
+            ),
             # A successor can begin before the test has seen the end of a killed process.
             "py/tests/exclusive.py": (
                 "self.process.kill()\n        self.process.wait()\n",
