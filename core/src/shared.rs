@@ -38,7 +38,7 @@ use crate::runtime::{
 use crate::sync::{Mutex, RwLock};
 use crate::view::View;
 use crate::waiters::{Deliveries, Readiness, Report, Waiters, Wanted};
-use seafoam_proto::{Engine, GroupAction, LocalNode, Notice, Time, WorkQuery};
+use seafoam_proto::{Engine, GroupAction, LocalNode, Notice, Time, WorkNotice, WorkQuery};
 
 /// A call of the engine. It is behind a pointer, so that the code around it is compiled once and not
 /// for each closure. [`Shared::run`] calls it once.
@@ -363,6 +363,9 @@ impl Shared {
         self.valid_until.store(engine.valid_until().0, Ordering::Release);
         let mut output = EngineOutput::default();
         output.group_actions.extend(std::iter::from_fn(|| engine.poll_group_action()));
+        while let Some(notice) = engine.poll_work_notice() {
+            self.apply_work_notice(notice, &mut output);
+        }
         let mut change = engine.poll_change();
         let mut notice = engine.poll_notice();
         if change.is_none() && notice.is_none() {
@@ -393,6 +396,17 @@ impl Shared {
         output
     }
 
+    fn apply_work_notice(&self, notice: WorkNotice, output: &mut EngineOutput) {
+        match notice {
+            WorkNotice::Report { ticket, report } => output.work.push((ticket, *report)),
+            WorkNotice::GroupProbe { group } => self.inboxes.probe(group),
+            WorkNotice::JobLease { job, lease } => {
+                self.jobs.update(self.now(), &job, lease);
+                output.changed = true;
+            }
+        }
+    }
+
     /// Applies a notice of the engine, or adds it to `output`. Returns it if it is an event of the cluster.
     fn apply_notice(&self, notice: Notice, output: &mut EngineOutput) -> Option<Event> {
         match notice {
@@ -400,7 +414,6 @@ impl Shared {
             Notice::Pong { ticket, millis } => output.pongs.push((ticket, millis)),
             Notice::Sent { ticket, acknowledged } => output.sent.push((ticket, acknowledged)),
             Notice::Keys { ticket, outcome } => output.reports.push((ticket, outcome)),
-            Notice::Work { ticket, report } => output.work.push((ticket, *report)),
             Notice::Receipt { ticket, index, confirmed, missing } => {
                 let label = Label::new(self.advertised(), index);
                 output.receipts.push((ticket, Receipt { label, confirmed, missing }));
@@ -408,11 +421,6 @@ impl Shared {
             Notice::Group { group, event } => {
                 output.changed |= matches!(event, GroupEvent::Member { .. });
                 self.inboxes.publish(group, event);
-            }
-            Notice::GroupProbe { group } => self.inboxes.probe(group),
-            Notice::JobLease { job, lease } => {
-                self.jobs.update(self.now(), &job, lease);
-                output.changed = true;
             }
             Notice::GroupCurrent { group } => {
                 self.inboxes.note_current(group);

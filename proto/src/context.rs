@@ -16,7 +16,7 @@ use crate::api::stats::Stats;
 use crate::buffer_pool::Spare;
 use crate::gossip_queue::GossipQueue;
 use crate::members::{Member, MemberId, Members, SELF};
-use crate::output::{Notice, Transmit};
+use crate::output::{Notice, Transmit, WorkNotice};
 use crate::time::Time;
 use crate::timers::{Timer, Timers};
 use crate::wire::{Carrier, Identity, MemberRecord, Message, Packet, PacketWriter, Record, Status};
@@ -61,6 +61,9 @@ pub(crate) struct Context {
     pub(crate) spare: Spare,
     /// Outputs for the host program.
     pub(crate) notices: VecDeque<Notice>,
+    pub(crate) work_notices: VecDeque<WorkNotice>,
+    /// Whether the driver reads `work_notices`. Drivers of released versions do not.
+    pub(crate) reads_work_notices: bool,
     /// Difference between the wall clock and the engine's clock.
     pub(crate) wall_offset_millis: u64,
     /// The last id that a TCP connection got.
@@ -221,6 +224,8 @@ impl Context {
             transmits: VecDeque::new(),
             spare: Spare::default(),
             notices: VecDeque::new(),
+            work_notices: VecDeque::new(),
+            reads_work_notices: false,
             wall_offset_millis: 0,
             token: 0,
             traces: false,

@@ -106,6 +106,34 @@ pub enum StreamFailure {
     Broken,
 }
 
+/// Reports about exclusive work and jobs. Returned by [`crate::Engine::poll_work_notice`].
+///
+/// They are not variants of [`Notice`], because released programs match that without a wildcard.
+#[derive(Clone, PartialEq, Debug)]
+pub enum WorkNotice {
+    /// Result of a survey of the cluster's work.
+    Report {
+        /// Number that was passed to [`crate::Engine::survey_work`].
+        ticket: u64,
+        /// The merged answers.
+        report: Box<WorkReport>,
+    },
+    /// The engine wants to know whether the program of a group still runs. Call
+    /// [`crate::Engine::group_alive`] when the program next looks for events of the group.
+    GroupProbe {
+        /// Id of the group.
+        group: u64,
+    },
+    /// This node has got a job, has renewed its permit for it, or has lost it.
+    JobLease {
+        /// Name of the job.
+        job: Arc<str>,
+        /// The term and the end of the permit, or `None` if the node does not hold the job. Compare the
+        /// end with the clock before each use.
+        lease: Option<(u64, Time)>,
+    },
+}
+
 /// Reports for the host program. Returned by [`crate::Engine::poll_notice`].
 #[derive(Clone, PartialEq, Debug)]
 pub enum Notice {
@@ -132,13 +160,6 @@ pub enum Notice {
         /// The keys of the members, ordered by name, or the reason why a rotation stopped.
         outcome: Result<Vec<MemberKeys>>,
     },
-    /// Result of a survey of the cluster's work.
-    Work {
-        /// Number that was passed to [`crate::Engine::survey_work`].
-        ticket: u64,
-        /// The merged answers.
-        report: Box<WorkReport>,
-    },
     /// Receipts of a broadcast, after all have arrived or the timeout has expired.
     Receipt {
         /// Number that was passed to [`crate::Engine::broadcast_with_receipt`].
@@ -163,20 +184,6 @@ pub enum Notice {
     GroupCurrent {
         /// Id of the group.
         group: u64,
-    },
-    /// The engine wants to know whether the program of a group still runs. Call
-    /// [`crate::Engine::group_alive`] when the program next looks for events of the group.
-    GroupProbe {
-        /// Id of the group.
-        group: u64,
-    },
-    /// This node has got a job, has renewed its permit for it, or has lost it.
-    JobLease {
-        /// Name of the job.
-        job: Arc<str>,
-        /// The term and the end of the permit, or `None` if the node does not hold the job. Compare the
-        /// end with the clock before each use.
-        lease: Option<(u64, Time)>,
     },
     /// Result of a message to members of a group.
     GroupSent {

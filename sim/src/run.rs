@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use seafoam_proto::election::StoredTerm;
-use seafoam_proto::{Change, Notice, StreamFailure, StreamKind, Time, Transmit};
+use seafoam_proto::{Change, Notice, StreamFailure, StreamKind, Time, Transmit, WorkNotice};
 use seafoam_proto::{Event, GroupEvent, limits};
 
 use crate::connections::AtEnd;
@@ -325,6 +325,7 @@ impl World {
         let (mut leases, mut told_terms) = (Vec::new(), Vec::new());
         let (mut read, mut stopped) = (Vec::new(), Vec::new());
         let mut told = self.take_changes(node);
+        self.take_work_notices(node, &mut read);
         let Some(host) = self.hosts.get_mut(node) else { return };
         while let Some(notice) = host.engine.as_mut().and_then(|engine| engine.poll_notice()) {
             self.trace.notice(&notice);
@@ -347,18 +348,15 @@ impl World {
                     }
                     self.seen_in_groups.push(SeenInGroup { at: self.now, by: node, group, event });
                 }
-                Notice::GroupProbe { group } => read.push((group, 0)),
                 Notice::Lease(lease) => leases.push(lease),
                 Notice::Left => host.left = true,
                 outcome @ (Notice::Pong { .. }
                 | Notice::Sent { .. }
                 | Notice::Keys { .. }
-                | Notice::Work { .. }
                 | Notice::Resigned { .. }
                 | Notice::Receipt { .. }
                 | Notice::GroupSent { .. }
                 | Notice::GroupCurrent { .. }
-                | Notice::JobLease { .. }
                 | Notice::GroupAnswer { .. }
                 | Notice::NameTaken { .. }) => {
                     self.notices.push((node, outcome));
@@ -380,6 +378,20 @@ impl World {
             self.act_for_program(node, &read, &stopped);
         }
         self.finish_turn(node);
+    }
+
+    /// Adds the groups whose programs must give a sign of life to `read`, and keeps reports.
+    fn take_work_notices(&mut self, node: usize, read: &mut Vec<(u64, usize)>) {
+        let engine = self.hosts.get_mut(node).and_then(|host| host.engine.as_mut());
+        let Some(engine) = engine else { return };
+        while let Some(notice) = engine.poll_work_notice() {
+            self.trace.work_notice(&notice);
+            match notice {
+                WorkNotice::Report { ticket, report } => self.work_reports.push((ticket, *report)),
+                WorkNotice::GroupProbe { group } => read.push((group, 0)),
+                WorkNotice::JobLease { .. } => {}
+            }
+        }
     }
 
     fn finish_turn(&mut self, node: usize) {

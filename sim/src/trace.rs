@@ -8,7 +8,7 @@ use std::hash::Hasher;
 use std::net::SocketAddr;
 
 use seafoam_proto::Node;
-use seafoam_proto::{Change, GroupEvent, Notice, Time, Transmit};
+use seafoam_proto::{Change, GroupEvent, Notice, Time, Transmit, WorkNotice};
 use siphasher::sip::SipHasher24;
 
 /// Number of bytes of a group's payload that are hashed. The engine does not read payloads, and hashing
@@ -106,6 +106,16 @@ impl Trace {
         self.0.write(payload.get(..HASHED_BYTES).unwrap_or(payload));
     }
 
+    pub(crate) fn work_notice(&mut self, notice: &WorkNotice) {
+        match notice {
+            WorkNotice::Report { ticket, report } => {
+                self.text(format_args!("work {ticket} {}", report.idle_count()));
+            }
+            WorkNotice::GroupProbe { group } => self.text(format_args!("group probe {group}")),
+            WorkNotice::JobLease { job, lease } => self.text(format_args!("job {job} {lease:?}")),
+        }
+    }
+
     pub(crate) fn notice(&mut self, notice: &Notice) {
         match notice {
             Notice::Event(event) => self.text(format_args!("{event:?}")),
@@ -117,9 +127,6 @@ impl Trace {
                 let members = outcome.as_ref().map_err(seafoam_proto::Error::code);
                 self.text(format_args!("keys {ticket} {members:?}"));
             }
-            Notice::Work { ticket, report } => {
-                self.text(format_args!("work {ticket} {}", report.idle_count()));
-            }
             Notice::Receipt { ticket, index, confirmed, missing } => {
                 let (confirmed, missing) = (confirmed.len(), missing.len());
                 self.text(format_args!("receipt {ticket} {index} {confirmed} {missing}"));
@@ -128,8 +135,6 @@ impl Trace {
                 self.0.write_u64(*group);
                 self.group_event(event);
             }
-            Notice::GroupProbe { group } => self.text(format_args!("group probe {group}")),
-            Notice::JobLease { job, lease } => self.text(format_args!("job {job} {lease:?}")),
             Notice::GroupCurrent { group } => self.text(format_args!("group current {group}")),
             Notice::GroupSent { ticket, number, confirmed, missing } => {
                 let (confirmed, missing) = (confirmed.len(), missing.len());

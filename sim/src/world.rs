@@ -7,6 +7,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use seafoam_proto::api::work::WorkReport;
 use seafoam_proto::election::StoredTerm;
 use seafoam_proto::{Config, LogLevel, Node, NodeStatus, Settings, Stats};
 use seafoam_proto::{Engine, LocalNode, Notice, Time};
@@ -40,6 +41,8 @@ pub struct World {
     /// Results of calls of [`Engine::claim`], with their tickets. The vector grows until the caller
     /// clears it.
     pub claimed: Vec<(u64, seafoam_proto::Result<bool>)>,
+    /// Results of surveys of work, with their tickets.
+    pub(crate) work_reports: Vec<(u64, WorkReport)>,
     /// Number of datagrams sent so far.
     pub datagrams: u64,
     /// Bytes of all datagrams, without IP and UDP headers.
@@ -94,6 +97,7 @@ impl World {
             seen_in_groups: Vec::new(),
             notices: Vec::new(),
             claimed: Vec::new(),
+            work_reports: Vec::new(),
             datagrams: 0,
             bytes: 0,
             streams: 0,

@@ -57,8 +57,7 @@ renamed! {
         Log = Log(level: LogLevel, text: String),
     } else {
         // Version 0.1.0 has no groups, so its programs join none and get none of these.
-        Now::Group { .. } | Now::GroupCurrent { .. } | Now::GroupProbe { .. } | Now::JobLease { .. }
-        | Now::Work { .. }
+        Now::Group { .. } | Now::GroupCurrent { .. }
         | Now::GroupSent { .. } | Now::GroupAnswer { .. } => Self::Left,
     }
 }

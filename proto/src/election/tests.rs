@@ -103,6 +103,8 @@ fn context(settings: Settings, me: &LocalNode) -> Context {
         transmits: VecDeque::new(),
         spare: Spare::default(),
         notices: VecDeque::new(),
+        work_notices: VecDeque::new(),
+        reads_work_notices: false,
         wall_offset_millis: 0,
         token: 0,
         traces: false,

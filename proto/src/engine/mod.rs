@@ -193,6 +193,8 @@ impl Engine {
                 transmits: VecDeque::new(),
                 spare: Spare::default(),
                 notices: VecDeque::new(),
+                work_notices: VecDeque::new(),
+                reads_work_notices: false,
                 wall_offset_millis: wall_millis.saturating_sub(now.millis()),
                 token: 0,
                 traces: false,

@@ -8,7 +8,7 @@ use crate::groups::assignment::{Ask, Assignment, Offer, token_of};
 use crate::groups::permit::Permit;
 use crate::groups::{Groups, is_valid_group_name};
 use crate::limits;
-use crate::output::Notice;
+use crate::output::WorkNotice;
 use crate::time::Time;
 
 /// First character of the name under which the leader knows a job.
@@ -37,7 +37,7 @@ impl Job {
     fn report(&self, ctx: &mut Context) {
         let lease = self.tenure.map(|(term, _)| (term, self.permit.worker.until()));
         let job = job_of(&self.name).unwrap_or_default().into();
-        ctx.notices.push_back(Notice::JobLease { job, lease });
+        ctx.work_notices.push_back(WorkNotice::JobLease { job, lease });
     }
 
     /// Ends the tenure. The program confirms nothing: it stops by the clock, or has stopped before.

@@ -11,7 +11,7 @@ use crate::groups::exclusive::Exclusive;
 use crate::groups::permit::Permit;
 use crate::groups::sharing::{check_weight, checked_keys, shares_otherwise};
 use crate::groups::{Groups, left};
-use crate::output::Notice;
+use crate::output::WorkNotice;
 use crate::time::Time;
 use crate::timers::Timer;
 
@@ -108,8 +108,8 @@ impl Groups {
         let timeout = Duration::from_millis(ctx.settings.work_timeout_millis.into());
         if work.check_program(ctx, now, &group.name) {
             self.take_keys(ctx, now, id);
-        } else if work.watchdog.probe(now, timeout) {
-            ctx.notices.push_back(Notice::GroupProbe { group: id });
+        } else if ctx.reads_work_notices && work.watchdog.probe(now, timeout) {
+            ctx.work_notices.push_back(WorkNotice::GroupProbe { group: id });
         }
     }
 

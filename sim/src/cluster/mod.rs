@@ -207,11 +207,13 @@ impl Cluster {
         for (ticket, result) in std::mem::take(&mut self.world.claimed) {
             self.tickets.claimed(ticket, result);
         }
+        for (ticket, report) in std::mem::take(&mut self.world.work_reports) {
+            self.tickets.reported(ticket, report);
+        }
         for (_, notice) in std::mem::take(&mut self.world.notices) {
             match notice {
                 Notice::Sent { ticket, acknowledged } => self.tickets.sent(ticket, acknowledged),
                 Notice::Resigned { ticket, done } => self.tickets.resigned(ticket, done),
-                Notice::Work { ticket, report } => self.tickets.reported(ticket, *report),
                 Notice::GroupSent { ticket, missing, .. } => {
                     self.tickets.sent_to_group(ticket, &missing);
                 }
@@ -224,8 +226,6 @@ impl Cluster {
                 | Notice::Receipt { .. }
                 | Notice::Group { .. }
                 | Notice::GroupCurrent { .. }
-                | Notice::GroupProbe { .. }
-                | Notice::JobLease { .. }
                 | Notice::Lease(_)
                 | Notice::Left
                 | Notice::Lighthouses { .. }

@@ -11,6 +11,7 @@ use crate::groups::assignment::{Ask, Assignment, KeySet, token_of};
 use crate::groups::work_view::LocalWork;
 use crate::groups::{Leader, permit_of, work_wire};
 use crate::members::{MemberId, SELF};
+use crate::output::WorkNotice;
 use crate::time::Time;
 use crate::wire::Message;
 
@@ -19,6 +20,13 @@ const UNASKED: Time = Time::ZERO;
 
 /// **Exclusive work and jobs**
 impl Engine {
+    /// Returns the next report about exclusive work and jobs. Call it whenever you call
+    /// [`poll_notice`](Self::poll_notice). The engine requests no signs of life before the first call.
+    pub fn poll_work_notice(&mut self) -> Option<WorkNotice> {
+        self.ctx.reads_work_notices = true;
+        self.ctx.work_notices.pop_front()
+    }
+
     /// Shares keys with the other members of a group so that one member at most works on each.
     /// [`GroupEvent::Work`](crate::GroupEvent::Work) reports those of this node. It must be answered with
     /// [`reply`](Self::reply) when the program has stopped to work on the removed ones.
@@ -60,12 +68,12 @@ impl Engine {
     }
 
     /// Reports that the program of a group runs: it has looked for events after a
-    /// [`Notice::GroupProbe`](crate::Notice::GroupProbe), or has asked for the number of a key.
+    /// [`WorkNotice::GroupProbe`], or has asked for the number of a key.
     pub fn group_alive(&mut self, now: Time, group: u64) {
         self.groups.on_sign_of_life(now, group);
     }
 
-    /// Sets whether this node is a candidate for a job. [`Notice::JobLease`](crate::Notice::JobLease)
+    /// Sets whether this node is a candidate for a job. [`WorkNotice::JobLease`]
     /// reports when it holds the job. A node that stops being a candidate gives the job back.
     ///
     /// # Errors

@@ -11,7 +11,7 @@ use crate::engine::Engine;
 use crate::groups::is_valid_group_name;
 use crate::limits;
 use crate::members::{Member, SELF};
-use crate::output::{Notice, StreamFailure, StreamKind, Transmit};
+use crate::output::{StreamFailure, StreamKind, Transmit, WorkNotice};
 use crate::time::Time;
 use crate::wire::report::{Fact, Question, encode_answer, from_stream, to_stream};
 use crate::wire::{DecodeError, Message};
@@ -22,7 +22,7 @@ const WATCH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// **Reports on work**
 impl Engine {
-    /// Asks the members who works on which keys and jobs. [`Notice::Work`] with this `ticket` reports
+    /// Asks the members who works on which keys and jobs. [`WorkNotice::Report`] with this `ticket` reports
     /// the result within `timeout`.
     ///
     /// # Errors
@@ -137,7 +137,9 @@ impl Engine {
             (None, _) => self.work_reports.surveys.push((ticket, survey)),
             (Some(report), None) => self.work_reports.watch.on_report(&mut self.ctx, now, &report),
             (Some(report), Some(ticket)) => {
-                self.ctx.notices.push_back(Notice::Work { ticket, report: Box::new(report) });
+                self.ctx
+                    .work_notices
+                    .push_back(WorkNotice::Report { ticket, report: Box::new(report) });
             }
         }
     }
