@@ -65,11 +65,11 @@ deny: ## Check licences, sources and known vulnerabilities of the Rust dependenc
 
 compat: ## Check that programs, files and nodes of the released versions work with today's build (minutes)
 	@$(RUN) --only builds/
-	@pytest compat
+	@pytest testing/compat
 
 TIME ?= 600
 
-fuzz: ## Look for inputs that break decoders or engine, for TIME=600 seconds in all (docs/testing.md)
+fuzz: ## Look for inputs that break decoders or engine, for TIME=600 seconds in all (docs/internals/testing.md)
 	@$(PYTHON) tools/fuzz.py --seconds $(TIME) $(ARGS)
 
 model: ## Walk through all states of the election's rules, at length (docs/leadership.md; minutes, up to 12 GiB); choose with ARGS='WORD ...'
@@ -84,7 +84,7 @@ demo: $(DEMO_READY) ## Run one cluster whose members are written in different la
 from-source: ## Install from a git URL with pip, npm and cargo, and run nodes that meet (minutes); ARGS='pip npm' chooses
 	@$(PYTHON) tools/checks/from_source.py $(ARGS)
 
-sim: ## Run a scenario of the simulator: ARGS='--scenario swarm --seed 7 --verbose' (docs/testing.md)
+sim: ## Run a scenario of the simulator: ARGS='--scenario swarm --seed 7 --verbose' (docs/internals/testing.md)
 	@cargo run --quiet --release --locked -p seafoam-sim -- run $(ARGS)
 
 SEEDS ?= 1..100000
@@ -103,13 +103,13 @@ soak: setup ## One cluster of six languages under churn, loss, kills and key rot
 gate: ## Count instructions of what an engine does most, and fail above the baseline; BLESS=1 rewrites it (valgrind; 4 minutes)
 	@$(PYTHON) tools/gate.py
 
-bench: setup ## Measure: a hundred nodes on loopback, events into each language (docs/measurements.md; 6 minutes)
+bench: setup ## Measure: a hundred nodes on loopback, events into each language (docs/internals/measurements.md; 6 minutes)
 	@echo "bench: 100 nodes in one process, quiet, then with both cores kept busy"
 	@SEAFOAM_LOG_LEVEL=warn cargo run --quiet --release --locked -p seafoam-bench --bin loopback -- --nodes 100 --rest 60
 	@SEAFOAM_LOG_LEVEL=warn cargo run --quiet --release --locked -p seafoam-bench --bin loopback -- --nodes 100 --rest 60 --busy 2
 	@$(MAKE) --no-print-directory bench-bindings
 
-bench-bindings: setup ## Measure how events reach each language, and write table and chart into docs/measurements.md (5 minutes)
+bench-bindings: setup ## Measure how events reach each language, and write table and chart into docs/internals/measurements.md (5 minutes)
 	@npm --prefix node run --silent build
 	@$(PYTHON) tools/bench_bindings.py
 
@@ -117,7 +117,7 @@ bench-frameworks: setup ## Measure Channels and python-socketio on seafoam besid
 	@$(RUN) --only 'builds/python module'
 	@$(VENV)/bin/python py/bench/frameworks.py $(ARGS)
 
-bench-peers: setup ## Measure seafoam beside its peers, in turns (docs/benchmarks.md; root; hours; QUICK=1 PEERS= NODES= RUNS= ...)
+bench-peers: setup ## Measure seafoam beside its peers, in turns (docs/internals/benchmarks.md; root; hours; QUICK=1 PEERS= NODES= RUNS= ...)
 	@$(PYTHON) tools/bench_peers.py $(if $(PEERS),--peers $(PEERS)) $(if $(NODES),--nodes $(NODES)) $(if $(RUNS),--runs $(RUNS)) \
 	  $(if $(KINDS),--kinds $(KINDS)) $(if $(FEW),--few $(FEW)) $(if $(QUICK),--quick) $(if $(MINUTES),--minutes $(MINUTES)) $(ARGS)
 
@@ -134,27 +134,27 @@ bless: ## Rewrite what is generated and committed: headers, manifest, tables of 
 	@BLESS=1 cargo test --quiet -p seafoam --test manifest
 	@BLESS=1 cargo test --quiet -p seafoam --test net_admin documentation
 	@BLESS=1 cargo test --quiet -p seafoam-ffi --test header --lib
-	@$(PYTHON) cpp/generate.py
+	@$(PYTHON) ffi-c/cpp/generate.py
 	@$(PYTHON) java/generate.py
 	@$(PYTHON) tools/checks/docs.py --fix
 
 key: ## Print a new key for `keys` or a `keys_file`: 32 random bytes in base64
 	@openssl rand -base64 32 2>/dev/null || head -c 32 /dev/urandom | base64
 
-packages: ## Build everything that users install into dist/, and try it (packaging/README.md); PLATFORMS='linux-x64 windows-x64', TRY=0, TRY=all or TRY=suites
-	@$(PYTHON) packaging/build.py $(PLATFORMS) $(if $(filter 0,$(TRY)),--no-trials) $(if $(filter all,$(TRY)),--all-trials) $(if $(filter suites,$(TRY)),--suites)
+packages: ## Build everything that users install into dist/, and try it (tools/packaging/README.md); PLATFORMS='linux-x64 windows-x64', TRY=0, TRY=all or TRY=suites
+	@$(PYTHON) tools/packaging/build.py $(PLATFORMS) $(if $(filter 0,$(TRY)),--no-trials) $(if $(filter all,$(TRY)),--all-trials) $(if $(filter suites,$(TRY)),--suites)
 
 wheels: ## Build the packages for Python and Node, for this machine's platform, into dist/ (needs cargo, python3 and npm)
-	@$(PYTHON) packaging/build.py host --no-trials --for python node
+	@$(PYTHON) tools/packaging/build.py host --no-trials --for python node
 
 # Where the library for C and C++ goes, and where packagers collect it.
 WHERE = DESTDIR='$(DESTDIR)' PREFIX='$(PREFIX)' LIBDIR='$(LIBDIR)' INCLUDEDIR='$(INCLUDEDIR)'
 
 install: ## Install the library for C and C++; PREFIX=/usr/local DESTDIR= LIBDIR=PREFIX/lib
-	@$(WHERE) $(PYTHON) packaging/install.py
+	@$(WHERE) $(PYTHON) tools/packaging/install.py
 
 uninstall: ## Remove the library for C and C++; with the same variables as for install
-	@$(WHERE) $(PYTHON) packaging/install.py --remove
+	@$(WHERE) $(PYTHON) tools/packaging/install.py --remove
 
 clean: ## Remove everything that was built, but not the installed tools
 	@cargo clean

@@ -13,7 +13,7 @@ LIBRARY_DIR ?= $(TARGET)/$(PROFILE)
 LIB := $(abspath $(TARGET)/go-lib/$(PROFILE))
 DOOR := $(abspath $(TARGET)/c-tests/$(PROFILE)/door)
 # Folders with a module of their own.
-MODULES := . $(wildcard $(TOP)/examples/go $(TOP)/lab/agents/go)
+MODULES := . $(wildcard $(TOP)/examples/go $(TOP)/testing/lab/agents/go)
 ARGS ?=
 
 export LD_LIBRARY_PATH := $(LIB):$(LD_LIBRARY_PATH)

@@ -54,7 +54,7 @@ func TestAModuleOfItsOwnUsesThePackage(t *testing.T) {
 		write(name+".pc", fmt.Sprintf("Name: %s\nDescription: cluster membership\nVersion: %s\nCflags: -I%s\nLibs: -L%s %s\n",
 			name, seafoam.Version(), include, library, libraries))
 	}
-	native := strings.TrimSpace(string(must1(os.ReadFile(filepath.Join("..", "packaging", "c", "native-static-libs")))(t)))
+	native := strings.TrimSpace(string(must1(os.ReadFile(filepath.Join("..", "tools", "packaging", "c", "native-static-libs")))(t)))
 	describe("seafoam", "-lseafoam")
 	describe("seafoam-static", "-l:libseafoam.a "+native)
 	for _, tags := range []string{"", "seafoam_pkgconfig", "seafoam_static"} {

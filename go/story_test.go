@@ -21,7 +21,7 @@ import (
 	"seafoam.internal/seafoam"
 )
 
-// The reader of the list of scenarios that every language plays (scenarios/README.md).
+// The reader of the list of scenarios that every language plays (testing/scenarios/README.md).
 
 type story struct {
 	Name   string
@@ -64,7 +64,7 @@ type storyList struct {
 func stories(t *testing.T) storyList {
 	t.Helper()
 	var list storyList
-	reader := json.NewDecoder(bytes.NewReader(must1(os.ReadFile(filepath.Join("..", "scenarios", "scenarios.json")))(t)))
+	reader := json.NewDecoder(bytes.NewReader(must1(os.ReadFile(filepath.Join("..", "testing", "scenarios", "scenarios.json")))(t)))
 	must(t, reader.Decode(&list))
 	if list.Format != 2 || len(list.Scenarios) == 0 || len(list.Controls) == 0 || len(list.Normalisation) == 0 {
 		t.Fatalf("the list is of format %d, or lacks a part", list.Format)

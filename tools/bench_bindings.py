@@ -6,7 +6,8 @@ usage: bench_bindings.py [--from FILE] [LANGUAGE...]
 Each language has a bench of its own that prints one JSON object a line: `language`, `measure`,
 `unit`, `values` (one a run), and where something is compared, `peer` and `peer_values`. This runs
 them, keeps all lines in build/bench-bindings.jsonl, and replaces what stands between the markers in
-docs/measurements.md. With --from nothing runs: the lines of an earlier run are drawn again.
+docs/internals/measurements.md. With --from nothing runs: the lines of an earlier run are drawn
+again.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ import pygal
 from pygal.style import Style
 
 TREE = Path(__file__).resolve().parents[1]
-PAGE = TREE / "docs" / "measurements.md"
+PAGE = TREE / "docs" / "internals" / "measurements.md"
 CHART = TREE / "docs" / "charts" / "bindings.svg"
 LINES = TREE / "build" / "bench-bindings.jsonl"
 BLOCK = re.compile(r"(<!-- measured: bindings -->\n).*?(<!-- end -->)", re.DOTALL)
@@ -37,7 +38,7 @@ BLOCK = re.compile(r"(<!-- measured: bindings -->\n).*?(<!-- end -->)", re.DOTAL
 # In this order; each builds what it needs.
 COMMANDS: dict[str, tuple[str, ...]] = {
     "c": ("make", "--no-print-directory", "-C", "ffi-c/tests", "bench"),
-    "c++": ("make", "--no-print-directory", "-C", "cpp", "bench"),
+    "c++": ("make", "--no-print-directory", "-C", "ffi-c/cpp", "bench"),
     "go": ("make", "--no-print-directory", "-C", "go", "bench"),
     "python": ("py/bench/run.sh",),
     "node": ("npm", "--prefix", "node", "run", "--silent", "bench"),

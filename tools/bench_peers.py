@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Run seafoam and its peers in alternation, and write docs/benchmarks.md.
+"""Run seafoam and its peers in alternation, and write docs/internals/benchmarks.md.
 
 usage: bench_peers.py [--peers NAMES] [--nodes SIZES] [--runs N] [--quick] [--minutes M]
                       [--add | --renew]

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Draw the table of large clusters of docs/measurements.md as a chart.
+"""Draw the table of large clusters of docs/internals/measurements.md as a chart.
 
 Each figure is shown in percent of its own at a hundred nodes, against the number of nodes.
 
@@ -17,7 +17,7 @@ import sys
 from pathlib import Path
 
 TREE = Path(__file__).resolve().parents[1]
-PAGE = TREE / "docs" / "measurements.md"
+PAGE = TREE / "docs" / "internals" / "measurements.md"
 CHART = TREE / "docs" / "charts" / "large.svg"
 HEADING = "### Thousands of nodes in virtual time"
 BASE = 100

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Build the guided fuzzers and run them for a while: `make fuzz` (docs/testing.md).
+"""Build the guided fuzzers and run them for a while: `make fuzz` (docs/internals/testing.md).
 
 libFuzzer is linked by a crate and guided by the coverage that the compiler itself can write into
 a program, by flags of the stable toolchain. So it takes a C++ compiler and nothing else.
@@ -17,7 +17,7 @@ import time
 from pathlib import Path
 
 TREE = Path(__file__).resolve().parents[1]
-HARNESS = TREE / "fuzz"
+HARNESS = TREE / "testing" / "fuzz"
 WORK = TREE / "build" / "fuzz"
 TARGET_DIR = TREE / "target" / "fuzz"
 

@@ -19,7 +19,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 TREE = Path(__file__).resolve().parents[1]
-BASELINE = TREE / "bench" / "gate.json"
+BASELINE = TREE / "testing" / "bench" / "gate.json"
 # A count may be so many times what it was.
 MARGIN = 1.05
 NAMES = ("decode", "apply", "encode", "seal", "open", "second", "second-sealed")

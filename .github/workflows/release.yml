@@ -64,19 +64,19 @@ jobs:
       - name: Python
         run: |
           pip install --no-index --only-binary=:all: --find-links packages seafoam
-          python packaging/trial/pair.py python packaging/trial/meet.py
+          python tools/packaging/trial/pair.py python tools/packaging/trial/meet.py
           for program in hello until_sigterm; do
-            python packaging/trial/terminals.py --copies=2 --expect='says hello' python -u "examples/python/$program.py"
+            python tools/packaging/trial/terminals.py --copies=2 --expect='says hello' python -u "examples/python/$program.py"
           done
       - name: The command
         if: success() || failure()
-        run: python packaging/trial/agents.py seafoam
+        run: python tools/packaging/trial/agents.py seafoam
       - name: Java
         if: success() || failure()
         run: |
           home=${JAVA_HOME_25_X64:-${JAVA_HOME_25_ARM64:-${JAVA_HOME_25_arm64:?the runner has no JDK 25}}}
-          python packaging/trial/pair.py "$home/bin/java" --enable-native-access=ALL-UNNAMED \
-            -cp "packages/seafoam-${GITHUB_REF_NAME#v}.jar" packaging/trial/Meet.java
+          python tools/packaging/trial/pair.py "$home/bin/java" --enable-native-access=ALL-UNNAMED \
+            -cp "packages/seafoam-${GITHUB_REF_NAME#v}.jar" tools/packaging/trial/Meet.java
       - name: Node
         if: success() || failure()
         run: |
@@ -84,9 +84,9 @@ jobs:
           platform=$(node -p "require('./node/lib/platform.js').platform()")
           mkdir project && cd project && echo '{"private": true}' >package.json
           npm install --offline "../packages/seafoam-$version.tgz" "../packages/seafoam-$platform-$version.tgz"
-          cp ../packaging/trial/meet.mjs .
+          cp ../tools/packaging/trial/meet.mjs .
           npx seafoam --version
-          python ../packaging/trial/pair.py node meet.mjs
+          python ../tools/packaging/trial/pair.py node meet.mjs
 
   # The registries accept the identity of these jobs, so there are no passwords. Each registry names
   # this file and the environment `release`, in which a person can be asked to approve.

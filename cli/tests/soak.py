@@ -23,7 +23,7 @@ from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "lab"))  # as pytest.ini does
+sys.path.append(str(Path(__file__).resolve().parents[2] / "testing" / "lab"))  # as pytest.ini does
 
 from hosts import HARMS, SECOND, hosts, repair, resigned
 

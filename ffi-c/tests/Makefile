@@ -89,8 +89,8 @@ $(OUT)/streams $(OUT)/streams-sanitized: | door
 
 $(OUT)/scenarios $(OUT)/scenarios-sanitized: $(OUT)/scenarios_table.h
 
-$(OUT)/scenarios_table.h: scenarios.py $(TOP)/scenarios/scenarios.json | library
-	@python3 scenarios.py $(TOP)/scenarios/scenarios.json > $@.new && mv $@.new $@
+$(OUT)/scenarios_table.h: scenarios.py $(TOP)/testing/scenarios/scenarios.json | library
+	@python3 scenarios.py $(TOP)/testing/scenarios/scenarios.json > $@.new && mv $@.new $@
 
 clean:
 	@rm -rf $(OUT)

@@ -1,4 +1,4 @@
-/* Lines of text: what a stream told, and how scenarios compare it (scenarios/README.md). */
+/* Lines of text: what a stream told, and how scenarios compare it (testing/scenarios/README.md). */
 #ifndef SEAFOAM_LINES_H
 #define SEAFOAM_LINES_H
 

@@ -1,4 +1,4 @@
-/* The list of scenarios (scenarios/README.md) as C and C++ see it: scenarios.py makes tables of
+/* The list of scenarios (testing/scenarios/README.md) as C and C++ see it: scenarios.py makes tables of
  * this form out of it. Lists of texts end with NULL; what a step does not have is NULL or -1. */
 #ifndef SEAFOAM_SCENARIO_H
 #define SEAFOAM_SCENARIO_H

@@ -1,4 +1,4 @@
-/* Plays the list of scenarios (scenarios/README.md): every stream must have exactly the lines that
+/* Plays the list of scenarios (testing/scenarios/README.md): every stream must have exactly the lines that
  * are written there. All of them run side by side. */
 #include <inttypes.h>
 #include <pthread.h>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Made by cpp/generate.py from seafoam-api.json; not to be edited.
+// Made by ffi-c/cpp/generate.py from seafoam-api.json; not to be edited.
 #ifndef SEAFOAM_SETTINGS_HPP
 #define SEAFOAM_SETTINGS_HPP
 

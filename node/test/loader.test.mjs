@@ -57,7 +57,7 @@ test('where there is no addon, the platform, the package and the ways out are na
 test('the loader names the package of each platform that is built', () => {
   const read = (path) => readFileSync(new URL(path, import.meta.url), 'utf8')
   const named = [...read('../native.js').matchAll(/here === '(.+)'\).*require\('@seafoam\/\1'\)/g)]
-  const built = read('../../packaging/builder/platforms.py').matchAll(
+  const built = read('../../tools/packaging/builder/platforms.py').matchAll(
     /"((?:linux-\w+-(?:gnu|musl)|(?:darwin|win32)-\w+))"/g,
   )
   const names = (found) => new Set([...found].map(([, name]) => name))

@@ -1,4 +1,4 @@
-// One reader of the scenario list (scenarios/README.md has its rules).
+// One reader of the scenario list (testing/scenarios/README.md has its rules).
 
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
@@ -8,7 +8,7 @@ import { Cluster, SeafoamError } from 'seafoam'
 
 import { camel, manifest, turns } from './helpers.mjs'
 
-export const list = JSON.parse(readFileSync(new URL('../../scenarios/scenarios.json', import.meta.url)))
+export const list = JSON.parse(readFileSync(new URL('../../testing/scenarios/scenarios.json', import.meta.url)))
 const deadlineMillis = list.deadline_millis
 const keys = new Set(manifest.config_keys.map(({ name }) => name))
 

@@ -1,4 +1,4 @@
-// The scenarios that every language plays (scenarios/README.md): the same events everywhere.
+// The scenarios that every language plays (testing/scenarios/README.md): the same events everywhere.
 
 import assert from 'node:assert/strict'
 import { describe, it, test } from 'node:test'

@@ -3,7 +3,7 @@
 //! All but one are SipHash-2-4. Each purpose has its own 16-byte ASCII key, so that equal inputs
 //! have different hashes. The keys are public: the hashes distribute and identify, but do not
 //! authenticate. Below, `lp(x)` is the length of `x` as u32 followed by `x`. Integers are little
-//! endian. `docs/wire.md` specifies the same for other languages.
+//! endian. `docs/internals/wire.md` specifies the same for other languages.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

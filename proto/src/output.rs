@@ -32,7 +32,7 @@ pub enum Transmit {
         to: SocketAddr,
         /// Id of the exchange.
         token: u64,
-        /// Frames to write (`docs/wire.md`).
+        /// Frames to write (`docs/internals/wire.md`).
         request: Vec<u8>,
         /// Purpose of the exchange.
         kind: StreamKind,

@@ -1,4 +1,4 @@
-"""One reader of the scenario list (scenarios/README.md), for both kinds of cluster."""
+"""One reader of the scenario list (testing/scenarios/README.md), for both kinds of cluster."""
 
 # What the two kinds of cluster return is told apart by their drivers alone.
 # ruff: noqa: ANN401
@@ -22,7 +22,9 @@ from seafoam import blocking
 from support import TREE
 
 FORMAT = 2
-LIST: dict[str, Any] = json.loads((TREE / "scenarios" / "scenarios.json").read_text("utf-8"))
+LIST: dict[str, Any] = json.loads(
+    (TREE / "testing" / "scenarios" / "scenarios.json").read_text("utf-8")
+)
 SCENARIOS: dict[str, dict[str, Any]] = {entry["name"]: entry for entry in LIST["scenarios"]}
 CONTROLS: dict[str, dict[str, Any]] = {entry["name"]: entry for entry in LIST["controls"]}
 DEADLINE = LIST["deadline_millis"] / 1000

@@ -67,7 +67,7 @@ def test_the_list_has_its_format() -> None:
 
 def test_no_field_is_misspelled() -> None:
     # The players ignore unknown fields: without `error` a step would only have to succeed.
-    schema = json.loads((TREE / "scenarios" / "schema.json").read_text("utf-8"))
+    schema = json.loads((TREE / "testing" / "scenarios" / "schema.json").read_text("utf-8"))
     step = jsonschema.Draft202012Validator(schema)
     step.check_schema(schema)
     for scenario in ALL.values():

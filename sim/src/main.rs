@@ -1,4 +1,4 @@
-//! The command `seafoam-sim`, which runs the simulator. See docs/testing.md.
+//! The command `seafoam-sim`, which runs the simulator. See docs/internals/testing.md.
 
 #![allow(clippy::print_stdout, clippy::print_stderr)] // a command
 

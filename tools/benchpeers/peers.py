@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 TREE = Path(__file__).resolve().parents[2]
-HOME = TREE / "bench" / "peers"
+HOME = TREE / "testing" / "bench" / "peers"
 BUILT = TREE / "build" / "peers"
 SMUDGE = "https://github.com/clockworksoul/smudge"
 SMUDGE_COMMIT = "936065ee451b9a935a5f0fbcb1c289e312468cbc"

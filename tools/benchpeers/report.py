@@ -1,4 +1,4 @@
-"""What came out, as tables and charts in docs/benchmarks.md."""
+"""What came out, as tables and charts in docs/internals/benchmarks.md."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from typing import Any
 from benchpeers.peers import BY_NAME, PEERS, TREE, USUAL
 
 DATA = TREE / "docs" / "benchmarks.json"
-PAGE = TREE / "docs" / "benchmarks.md"
+PAGE = TREE / "docs" / "internals" / "benchmarks.md"
 FRONT = TREE / "README.md"
 CHARTS = TREE / "docs" / "charts"
 BLOCK = r"(<!-- measured: {} -->\n).*?(<!-- end -->)"

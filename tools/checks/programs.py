@@ -32,12 +32,12 @@ from sources import Tree
 from checks.docs import IMPORTS, is_program  # the path above makes them importable
 from checks.projects import LANGUAGES, TREE, BuildError, has_tests
 
-TERMINALS = TREE / "packaging" / "trial" / "terminals.py"
+TERMINALS = TREE / "tools" / "packaging" / "trial" / "terminals.py"
 BLOCK = re.compile(
     r"^(?P<indent> *)```(?P<language>\w+)\n(?P<code>.*?)^(?P=indent)```$", re.MULTILINE | re.DOTALL
 )
 MANUAL = re.compile(
-    r"((py|node|java|packaging/c)/)?README\.md|docs/(python|node|go|c|cpp|rust|java)\.md"
+    r"((py|node|java|tools/packaging/c)/)?README\.md|docs/(python|node|go|c|cpp|rust|java)\.md"
 )
 GREETING = "hello"
 

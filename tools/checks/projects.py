@@ -83,7 +83,7 @@ def _java(code: str, folder: Path) -> list[str]:
 def _compiled(name: str, *compiler: str) -> Callable[[str, Path], list[str]]:
     def build(code: str, folder: Path) -> list[str]:
         (folder / name).write_text(code)
-        prefix, install = folder / "prefix", str(TREE / "packaging" / "install.py")
+        prefix, install = folder / "prefix", str(TREE / "tools" / "packaging" / "install.py")
         _run(folder, sys.executable, install, PREFIX=str(prefix), LIBRARY_DIR=str(LIBRARIES))
         ask = ("pkg-config", "--cflags", "--libs", "seafoam")
         flags = _run(folder, *ask, PKG_CONFIG_PATH=str(prefix / "lib" / "pkgconfig")).split()

@@ -55,7 +55,7 @@ _RELEASED = (
     Step(
         "library of the released versions",
         "builds",
-        ("python3", "compat/releases.py"),
+        ("python3", "testing/compat/releases.py"),
         reads=None,
         timeout_s=8 * MINUTE,
     ),

@@ -90,18 +90,18 @@ _LINT = (
     _python("python bench", "py/bench"),
     _python("python examples", "examples/python"),
     _python("mixed example", "examples/mixed"),
-    _python("lab", "lab"),
+    _python("lab", "testing/lab"),
     _python("fenced examples", "examples/fenced/run_job.py", "examples/fenced/run_crawler.py"),
-    _python("compatibility", "compat"),
+    _python("compatibility", "testing/compat"),
     _python("tests of the command", "cli/tests"),
-    _python("c++ generators", "cpp"),
+    _python("c++ generators", "ffi-c/cpp"),
     _python("c generators", "ffi-c"),
     _python("java generator", "java"),
     Step(
         "generated java is current", "lint", ("python3", "java/generate.py", "--check"), reads=None
     ),
     Step("java style", "lint", ("make", "-C", "java", "lint"), reads=None, needs=_JAVA_NEEDS),
-    _python("packaging", "packaging"),
+    _python("packaging", "tools/packaging"),
     Step(
         "stubs match module",
         "lint",
@@ -213,7 +213,7 @@ _BOUND = (
     Step(
         "checker of the lab",
         "bindings",
-        ("pytest", "lab"),
+        ("pytest", "testing/lab"),
         reads=pytest,
     ),
     Step(
@@ -275,14 +275,14 @@ _BOUND = (
     Step(
         "c++",
         "bindings",
-        ("make", "-j2", "-C", "cpp", "check"),
+        ("make", "-j2", "-C", "ffi-c/cpp", "check"),
         reads=plain,
         needs=(tool("g++"),),
     ),
     Step(
         "c++ under valgrind",
         "bindings",
-        ("make", "-j2", "-C", "cpp", "valgrind"),
+        ("make", "-j2", "-C", "ffi-c/cpp", "valgrind"),
         reads=plain,
         needs=(tool("g++"), tool("valgrind")),
         nightly=True,
@@ -290,14 +290,14 @@ _BOUND = (
     Step(
         "c++ with sanitizers",
         "bindings",
-        ("make", "-j2", "-C", "cpp", "sanitize"),
+        ("make", "-j2", "-C", "ffi-c/cpp", "sanitize"),
         reads=plain,
         needs=(tool("g++"),),
     ),
     Step(
         "installed for c and c++",
         "bindings",
-        ("packaging/c/check.sh",),
+        ("tools/packaging/c/check.sh",),
         reads=plain,
         needs=(tool("g++"), tool("cmake"), tool("pkg-config")),
     ),
@@ -455,14 +455,14 @@ _AS_USERS = (
     Step(
         "released versions",
         "users",
-        ("pytest", "compat", "-m", "not whole"),
+        ("pytest", "testing/compat", "-m", "not whole"),
         reads=pytest,
         needs=(tool("gcc"), tool("abidiff")),
     ),
     Step(
         "packages of all platforms",
         "users",
-        ("pytest", "packaging"),
+        ("pytest", "tools/packaging"),
         reads=pytest,
         timeout_s=_BUSY_S,
         needs=(tool("cmake"), tool("pkg-config")),
@@ -471,7 +471,7 @@ _AS_USERS = (
     Step(
         "go module, built twice",
         "users",
-        ("pytest", "packaging/go/tests/nightly.py"),
+        ("pytest", "tools/packaging/go/tests/nightly.py"),
         reads=pytest,
         timeout_s=4 * _BUSY_S,
         needs=_GO_NEEDS,
@@ -480,7 +480,7 @@ _AS_USERS = (
     Step(
         "java from maven, gradle and kotlin",
         "users",
-        ("python3", "packaging/java/consumers.py"),
+        ("python3", "tools/packaging/java/consumers.py"),
         reads=plain,
         timeout_s=_BUSY_S,
         needs=_JAVA_NEEDS,

@@ -1,6 +1,6 @@
 //! TCP connections that carry sequences of frames, with or without encryption.
 //!
-//! A frame of length 0 ends a sequence (docs/wire.md, "Streams"). One connection can therefore
+//! A frame of length 0 ends a sequence (docs/internals/wire.md, "Streams"). One connection can therefore
 //! carry several requests, each followed by its answer.
 
 use std::io;

@@ -26,7 +26,7 @@ use crate::log::logged;
 use crate::shared::Shared;
 use seafoam_proto::secure::{Greeting, HELLO_BYTES};
 
-/// Bytes that a TCP probe sends: the beginning of a frame (docs/wire.md, "Streams"). Some proxies
+/// Bytes that a TCP probe sends: the beginning of a frame (docs/internals/wire.md, "Streams"). Some proxies
 /// connect to the process behind them only after they have received data.
 pub(super) const CHECK: [u8; 8] = [14, 0, 0, 0, 1, 0, 0, 0];
 

@@ -12,7 +12,7 @@ use crate::net_support::{
     within,
 };
 
-/// Bytes that a TCP probe sends (docs/wire.md).
+/// Bytes that a TCP probe sends (docs/internals/wire.md).
 const CHECK: [u8; 8] = [14, 0, 0, 0, 1, 0, 0, 0];
 
 #[test]

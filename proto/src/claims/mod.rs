@@ -3,7 +3,7 @@
 //! A *keeper* gives its vote for a claim to the first caller, and stores it. A caller wins with the
 //! votes of a quorum of keepers. A vote ends only when it expires or its caller returns it, so two
 //! quorums that share a keeper cannot both vote for a winner. No leader takes part.
-//! `docs/protocol.md` describes the rules.
+//! `docs/internals/protocol.md` describes the rules.
 
 mod caller;
 mod copying;

@@ -1,4 +1,4 @@
-//! Frames on the connections of groups (docs/wire.md, "Group connections").
+//! Frames on the connections of groups (docs/internals/wire.md, "Group connections").
 
 use std::sync::Arc;
 

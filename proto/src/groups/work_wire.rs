@@ -1,4 +1,4 @@
-//! Questions and answers about exclusive work as datagrams (`docs/wire.md`).
+//! Questions and answers about exclusive work as datagrams (`docs/internals/wire.md`).
 //!
 //! The piece has what version 0.1.0 knows: whole slots and the name. The record
 //! [`WorkDetails`](Record::WorkDetails) has the rest.

@@ -1,4 +1,4 @@
-//! What the nodes of one machine send each other on the connections of the lock (`docs/wire.md`).
+//! What the nodes of one machine send each other on the connections of the lock (`docs/internals/wire.md`).
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The format of encrypted datagrams, which `docs/wire.md` specifies. These functions have no
+//! The format of encrypted datagrams, which `docs/internals/wire.md` specifies. These functions have no
 //! state.
 //!
 //! Both forms use XChaCha20-Poly1305. A long packet contains the whole nonce. A short one leaves

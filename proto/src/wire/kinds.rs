@@ -1,5 +1,5 @@
 //! Kind numbers and flags of the format. A number is never reused for another purpose;
-//! `docs/wire.md` lists the reserved ones.
+//! `docs/internals/wire.md` lists the reserved ones.
 
 /// Message kinds.
 pub(crate) mod message {

@@ -5,7 +5,7 @@
 //! proposer and an [`Acceptor`] is the state of one lighthouse.
 //!
 //! The rules are functions over plain state. The caller passes in the messages and the current
-//! time, and sends what the functions return. The model checker in `model/` explores these same
+//! time, and sends what the functions return. The model checker in `testing/model/` explores these same
 //! functions.
 
 mod acceptor;

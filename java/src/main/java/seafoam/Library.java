@@ -83,7 +83,7 @@ final class Library {
     }
   }
 
-  /** Returns the name of this platform, as in packaging/builder/platforms.py. */
+  /** Returns the name of this platform, as in tools/packaging/builder/platforms.py. */
   static String platform() throws IOException {
     var system = System.getProperty("os.name").toLowerCase(Locale.ROOT);
     var processor = System.getProperty("os.arch");

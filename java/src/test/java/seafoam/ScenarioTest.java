@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
 
-/** The stories that every language plays: scenarios/README.md. */
+/** The stories that every language plays: testing/scenarios/README.md. */
 class ScenarioTest extends Support {
   private final Story.Book book;
 

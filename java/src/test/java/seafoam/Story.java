@@ -9,7 +9,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 
-/** A scenario of scenarios/scenarios.json. Fields that the file leaves out are null or zero. */
+/** A scenario of testing/scenarios/scenarios.json. Fields that the file leaves out are null or zero. */
 record Story(
     String name,
     Map<String, String> config,
@@ -74,7 +74,7 @@ record Story(
 
   static Book read() throws IOException {
     var naming = FieldNamingPolicy.LOWER_CASE_WITH_UNDERSCORES;
-    var text = Files.readString(Support.TOP.resolve("scenarios/scenarios.json"));
+    var text = Files.readString(Support.TOP.resolve("testing/scenarios/scenarios.json"));
     return new GsonBuilder().setFieldNamingPolicy(naming).create().fromJson(text, Book.class);
   }
 }

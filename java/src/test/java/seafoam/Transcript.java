@@ -11,7 +11,7 @@ import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** A stream of a story: its events as the lines that scenarios/README.md defines. */
+/** A stream of a story: its events as the lines that testing/scenarios/README.md defines. */
 final class Transcript {
   final List<String> lines = new ArrayList<>();
 

@@ -1,0 +1,88 @@
+# Builds the library and the programs of this folder, and runs them.
+#   make check      headers, parity with the manifest and all programs; last line: `N passed, N failed`
+#   make valgrind   the programs under memcheck
+#   make sanitize   the programs with AddressSanitizer and UBSan
+#   make bench      what the header adds on an event's way, one JSON object a line
+# PROFILE=debug takes the debug build, LIBRARY_DIR=folder a library that was built elsewhere.
+
+TOP := ../..
+PROFILE ?= release
+TARGET := $(or $(CARGO_TARGET_DIR),$(TOP)/target)
+LIBRARY_DIR ?= $(TARGET)/$(PROFILE)
+OUT := $(TARGET)/cpp-tests/$(PROFILE)
+
+C_TESTS := $(TOP)/ffi-c/tests
+RUN := $(C_TESTS)/run.sh
+
+CXX ?= c++
+CXXFLAGS ?= -g1 -O0
+STRICT := -std=c++17 -Wall -Wextra -Werror -pedantic -Wshadow -Wconversion -I$(TOP)/include -I$(C_TESTS) -I$(OUT)
+SANITIZE := -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
+LINK = -L$(OUT) -Wl,-rpath,$(abspath $(OUT)) -lseafoam -lpthread
+
+PROGRAMS := values cluster events callbacks groups leadership lifecycle streams torture scenarios
+PARITY := $(OUT)/parity.cpp
+HEADERS := $(wildcard $(TOP)/include/*.h $(TOP)/include/*.hpp $(TOP)/include/seafoam/*.hpp *.hpp) \
+  $(C_TESTS)/scenario.h
+MEMCHECK := valgrind --quiet --fair-sched=try --leak-check=full --show-leak-kinds=definite,indirect \
+  --errors-for-leak-kinds=definite,indirect \
+  --error-exitcode=99 --child-silent-after-fork=yes
+
+.PHONY: check valgrind sanitize bench library door clean
+
+check: $(PROGRAMS:%=$(OUT)/%) $(OUT)/parity
+	@CHECKS=checks.sh $(RUN) $(OUT) $(PROGRAMS) parity
+
+valgrind: $(PROGRAMS:%=$(OUT)/%)
+	@RUNNER="$(MEMCHECK)" $(RUN) $(OUT) $(filter-out scenarios streams torture,$(PROGRAMS))
+
+sanitize: $(PROGRAMS:%=$(OUT)/%-sanitized)
+	@ASAN_OPTIONS=detect_stack_use_after_return=1 UBSAN_OPTIONS=print_stacktrace=1 \
+	  $(RUN) $(OUT) $(PROGRAMS:%=%-sanitized)
+
+# Its own target folder, the same as for C: another feature makes another library.
+bench:
+	@cargo build --quiet --locked --release -p seafoam-ffi --features bench --target-dir $(TARGET)/c-bench
+	@$(MAKE) --no-print-directory OUT=$(TARGET)/c-bench/out LIBRARY_DIR=$(TARGET)/c-bench/release \
+	  CXXFLAGS='-g -O2' $(TARGET)/c-bench/out/bench-cpp
+	@$(TARGET)/c-bench/out/bench-cpp
+
+library:
+ifeq ($(LIBRARY_DIR),$(TARGET)/$(PROFILE))
+	@cargo build --quiet --locked $(if $(filter release,$(PROFILE)),--release) -p seafoam-ffi
+endif
+	@mkdir -p $(OUT)
+	@cmp --silent $(LIBRARY_DIR)/libseafoam.so $(OUT)/libseafoam.so || \
+	  cp $(LIBRARY_DIR)/libseafoam.so $(OUT)/libseafoam.so
+	@ln -sf libseafoam.so $(OUT)/libseafoam.so.0
+
+$(OUT)/%-sanitized: %.cpp $(HEADERS) Makefile | library
+	@$(CXX) $(STRICT) $(CXXFLAGS) $(SANITIZE) $< -o $@ $(LINK)
+
+$(OUT)/%: %.cpp $(HEADERS) Makefile | library
+	@$(CXX) $(STRICT) $(CXXFLAGS) $< -o $@ $(LINK)
+
+$(OUT)/bench-cpp: bench.cpp $(HEADERS) Makefile | library
+	@$(CXX) $(STRICT) $(CXXFLAGS) $< -o $@ $(LINK)
+
+# Floods come through a door that the library itself does not have; its build is that of C's tests.
+DOOR := $(TARGET)/c-tests/$(PROFILE)/door
+$(OUT)/streams $(OUT)/streams-sanitized: LINK = -L$(DOOR) -Wl,-rpath,$(abspath $(DOOR)) -lseafoam -lpthread
+$(OUT)/streams $(OUT)/streams-sanitized: | door
+
+door:
+	@$(MAKE) --no-print-directory -C $(C_TESTS) PROFILE=$(PROFILE) door
+
+$(OUT)/parity: $(PARITY) $(HEADERS) Makefile | library
+	@$(CXX) $(STRICT) $(CXXFLAGS) -I. $< -o $@ $(LINK)
+
+$(OUT)/scenarios $(OUT)/scenarios-sanitized: $(OUT)/scenarios_table.h
+
+$(OUT)/scenarios_table.h: $(C_TESTS)/scenarios.py $(TOP)/testing/scenarios/scenarios.json | library
+	@python3 $< $(TOP)/testing/scenarios/scenarios.json > $@.new && mv $@.new $@
+
+$(PARITY): parity.py $(TOP)/include/seafoam-api.json | library
+	@python3 parity.py > $@.new && mv $@.new $@
+
+clean:
+	@rm -rf $(OUT)

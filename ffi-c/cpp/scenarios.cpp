@@ -1,0 +1,607 @@
+// Plays the list of scenarios (testing/scenarios/README.md): every stream must have exactly the lines that
+// are written there. All of them run side by side.
+#include <algorithm>
+#include <deque>
+#include <future>
+#include <iomanip>
+#include <map>
+#include <sstream>
+#include <thread>
+
+#include "nodes.hpp"
+#include "scenarios_table.h"
+
+using namespace nodes;
+
+namespace {
+
+using Lines = std::vector<std::string>;
+
+/// What is wrong with a run. One where a line did not come proves nothing in a control.
+struct Wrong {
+  std::string what;
+  bool line_missing = false;
+};
+
+template <class... Parts> std::string text_of(const Parts&... parts) {
+  std::ostringstream text;
+  (text << ... << parts);
+  return text.str();
+}
+
+std::string joined(const Lines& lines) {
+  std::string all;
+  for (const std::string& line : lines) {
+    all += (all.empty() ? "" : ", ") + line;
+  }
+  return all;
+}
+
+Lines lines_of(const char* const* texts) {
+  Lines lines;
+  for (; *texts != nullptr; texts++) {
+    lines.emplace_back(*texts);
+  }
+  return lines;
+}
+
+/// Bytes of a payload that are written in full.
+constexpr std::size_t longest = 1024;
+
+std::string digits_of(std::string_view bytes) {
+  if (bytes.size() > longest) {
+    return text_of(bytes.size(), " bytes");
+  }
+  std::ostringstream digits;
+  digits << std::hex << std::setfill('0');
+  for (const char byte : bytes) {
+    digits << std::setw(2) << int{static_cast<unsigned char>(byte)};
+  }
+  return bytes.empty() ? "-" : digits.str();
+}
+
+/// The event as the list writes it; none for kinds that it leaves out.
+std::optional<std::string> line_of(const Event& event) {
+  switch (event.kind()) {
+  case EventKind::status:
+    return text_of("status ", event.node()->name(), ' ', *event.previous(), '>', *event.status());
+  case EventKind::broadcast:
+    return text_of("broadcast ", event.origin()->name(), ' ', digits_of(*event.bytes()));
+  case EventKind::message:
+    return text_of("message ", event.sender()->name(), ' ', digits_of(*event.bytes()));
+  case EventKind::request:
+    return text_of("request ", event.sender()->name(), ' ', digits_of(*event.bytes()));
+  case EventKind::answer:
+    return event.error() ? text_of("answer ", event.node()->name(), ' ', event.error()->code())
+                         : text_of("answer ", event.node()->name(), ' ', digits_of(*event.bytes()));
+  case EventKind::state:
+    return text_of("state ", event.node() ? event.node()->name() : "-", ' ',
+                   digits_of(*event.bytes()));
+  case EventKind::member:
+    return text_of("member ", event.node()->name(), *event.joined() ? " joined" : " gone");
+  case EventKind::node: {
+    std::string tags;
+    for (const auto& [name, value] : event.node()->tags()) {
+      tags += (tags.empty() ? "" : ",") + name + "=" + value;
+    }
+    return text_of("node ", event.node()->name(), ' ', tags.empty() ? "-" : tags);
+  }
+  case EventKind::conflict:
+    return text_of("conflict ", event.node()->name());
+  case EventKind::datacenter:
+    return text_of("datacenter ", static_cast<int>(*event.number()),
+                   *event.lost() ? " lost" : " back");
+  case EventKind::lagged:
+    return text_of("lagged ", *event.missed());
+  case EventKind::closed:
+    return event.error() ? text_of("closed ", event.error()->code()) : "closed";
+  default:
+    return std::nullopt;
+  }
+}
+
+/// Whom a line is about: `lagged` sorts before all names, `closed` behind them.
+std::string subject_of(const std::string& line) {
+  std::istringstream words(line);
+  std::string kind, subject;
+  words >> kind >> subject;
+  return kind == "lagged" ? "!" : kind == "closed" ? "~" : subject;
+}
+
+/// Leaves `suspected` out, and puts the lines of one subject together.
+Lines normalised(const Lines& lines) {
+  std::map<std::string, std::string> held;
+  Lines kept;
+  for (const std::string& line : lines) {
+    std::istringstream words(line);
+    std::string kind, name, previous, now;
+    words >> kind >> name;
+    if (kind != "status") {
+      kept.push_back(line);
+      continue;
+    }
+    std::getline(words >> std::ws, previous, '>');
+    words >> now;
+    const auto before = held.find(name);
+    if (previous == "suspected" && before != held.end()) {
+      previous = before->second;
+      held.erase(before);
+    }
+    if (now == "suspected") {
+      held[name] = previous;
+    } else if (now != previous) {
+      kept.push_back(text_of("status ", name, ' ', previous, '>', now));
+    }
+  }
+  std::stable_sort(kept.begin(), kept.end(), [](const auto& left, const auto& right) {
+    return subject_of(left) < subject_of(right);
+  });
+  return kept;
+}
+
+using Clock = std::chrono::steady_clock;
+
+/// One subscription, what was read of it, and how far `await` has looked.
+class Stream {
+public:
+  explicit Stream(Events events) : events_(std::move(events)) {}
+  explicit Stream(seafoam::Group group) : group_(std::move(group)) {}
+
+  const seafoam::Group& group() const { return group_.value(); }
+
+  const Lines& lines() const { return lines_; }
+
+  /// Id of the last event that the program can answer.
+  std::uint64_t asked() const { return asked_; }
+
+  /// Takes one event in; false where there was none.
+  bool read(Millis timeout) {
+    const auto event = (group_ ? group_->events() : *events_).next(timeout);
+    if (!event) {
+      return false;
+    }
+    asked_ = event->id().value_or(asked_);
+    for (const auto& key : event->added().value_or(std::vector<std::string>())) {
+      lines_.push_back(text_of("work ", key, " added"));
+    }
+    for (const auto& key : event->removed().value_or(std::vector<std::string>())) {
+      lines_.push_back(text_of("work ", key, " removed"));
+    }
+    if (const auto line = line_of(*event)) {
+      lines_.push_back(*line);
+    }
+    return true;
+  }
+
+  /// Reads until something holds; whether it does.
+  template <class Done> bool until(Done done) {
+    const auto end = Clock::now() + Millis(DEADLINE_MILLIS);
+    while (!done()) {
+      const auto left = std::chrono::duration_cast<Millis>(end - Clock::now());
+      if (left <= Millis(0) || !read(left)) {
+        return done();
+      }
+    }
+    return true;
+  }
+
+  void await(const std::string& line) {
+    std::size_t& from = seen_[subject_of(line)];
+    const auto place = [&] {
+      const auto begin = lines_.begin() + static_cast<std::ptrdiff_t>(from);
+      return std::find(begin, lines_.end(), line);
+    };
+    if (!until([&] { return place() != lines_.end(); })) {
+      throw Wrong{text_of('"', line, "\" did not come; there are ", joined(lines_)), true};
+    }
+    from = static_cast<std::size_t>(place() - lines_.begin()) + 1;
+  }
+
+  void compare(const char* name, const Lines& written) {
+    const Lines wanted = normalised(written);
+    const bool enough = until([&] { return normalised(lines_).size() >= wanted.size(); });
+    while (read(Millis(0))) {
+    }
+    const Lines got = normalised(lines_);
+    if (got != wanted) {
+      throw Wrong{text_of(name, " has ", joined(got), " instead of ", joined(wanted)), !enough};
+    }
+  }
+
+  void check_end(const std::string& name) {
+    until([] { return false; });
+    const auto closes = [](const std::string& line) { return line.rfind("closed", 0) == 0; };
+    if (std::count_if(lines_.begin(), lines_.end(), closes) != 1 || !closes(lines_.back())) {
+      throw Wrong{text_of(name, " did not end with one `closed`: ", joined(lines_))};
+    }
+  }
+
+private:
+  std::optional<Events> events_;
+  std::optional<seafoam::Group> group_; // instead of a subscription
+  Lines lines_;
+  std::uint64_t asked_ = 0;
+  std::map<std::string, std::size_t> seen_;
+};
+
+/// One scenario, from its first step to the comparison.
+class Run {
+public:
+  explicit Run(const scenario& written) : written_(written), thread_([this] { play(); }) {}
+
+  const char* name() const { return written_.name; }
+  /// What went wrong, or none.
+  const std::optional<Wrong>& wrong() {
+    if (thread_.joinable()) {
+      thread_.join();
+    }
+    return wrong_;
+  }
+
+private:
+  void play() {
+    try {
+      for (std::size_t i = 0; i < written_.step_count; i++) {
+        make_step(i);
+      }
+      for (const expectation* each = written_.expectations; each->stream != nullptr; each++) {
+        streams_.at(each->stream).compare(each->stream, lines_of(each->lines));
+      }
+      close_all();
+      check_ends();
+    } catch (const Wrong& wrong) {
+      wrong_ = wrong;
+    } catch (const std::exception& thrown) {
+      wrong_ = Wrong{text_of("threw ", thrown.what())};
+    }
+    close_all();
+  }
+
+  void close_all() {
+    for (auto& [label, cluster] : clusters_) {
+      cluster.close();
+    }
+  }
+
+  void check_ends() {
+    for (auto& [name, stream] : streams_) {
+      stream.check_end(name);
+    }
+    for (auto group = written_.same; group != nullptr && *group != nullptr; group++) {
+      const Lines names = lines_of(*group);
+      for (const std::string& name : names) {
+        if (streams_.at(name).lines() != streams_.at(names.front()).lines()) {
+          throw Wrong{text_of(name, " and ", names.front(), " differ")};
+        }
+      }
+    }
+  }
+
+  /// Makes one step; where it names an error, exactly that one must come.
+  void make_step(std::size_t number) {
+    const step& step = written_.steps[number];
+    const auto wanted = static_cast<seafoam::ErrorCode>(step.error);
+    seafoam::Error failure;
+    try {
+      make(step);
+    } catch (const seafoam::Error& error) {
+      failure = error;
+    } catch (const Wrong& wrong) {
+      throw Wrong{text_of("step ", number + 1, ": ", wrong.what), wrong.line_missing};
+    }
+    if (failure.code() != wanted) {
+      throw Wrong{text_of("step ", number + 1, ": ", failure.code(), " \"", failure.message(),
+                          "\" instead of ", wanted)};
+    }
+    for (const std::string& text : lines_of(step.says)) {
+      if (failure.message().find(text) == std::string_view::npos) {
+        throw Wrong{text_of("step ", number + 1, ": ", failure.message(), " does not say ", text)};
+      }
+    }
+  }
+
+  void make(const step& step) {
+    switch (step.action) {
+    case DO_START:
+      return start(step);
+    case DO_SUBSCRIBE:
+      return subscribe(step);
+    case DO_AWAIT:
+      return streams_.at(step.stream).await(step.text);
+    case DO_ANSWER:
+      return answer(step);
+    case DO_STEP_DOWN:
+      return tenures_.at(step.stream).resign();
+    case DO_CLAIM:
+      return claim(step);
+    default:
+      return step.node == nullptr ? make(step, streams_.at(step.stream))
+                                  : make(step, clusters_.at(step.node));
+    }
+  }
+
+  static Millis limit_of(const step& step) {
+    return Millis(step.within_millis < 0 ? std::int64_t{DEADLINE_MILLIS} : step.within_millis);
+  }
+
+  static std::string_view payload_of(const step& step) {
+    return std::string_view(step.payload, step.payload_length);
+  }
+
+  /// Makes a call of a group, whose events are the stream.
+  void make(const step& step, const Stream& stream) {
+    const seafoam::Group& group = stream.group();
+    switch (step.action) {
+    case DO_READY:
+      return step.number < 0 ? group.ready(limit_of(step))
+                             : group.ready(static_cast<std::uint32_t>(step.number), limit_of(step));
+    case DO_PUBLISH:
+      return check_names(step, publish(step, group).missing);
+    case DO_POST:
+      return step.to == nullptr ? group.post(payload_of(step))
+                                : group.post_to(lines_of(step.to), payload_of(step));
+    case DO_OWNER:
+      return owner(step, group);
+    case DO_SEND:
+      return group.send(step.text, payload_of(step));
+    case DO_REQUEST:
+      requests_[step.value] = std::async(std::launch::async, [&step, &group] {
+        return group.request(step.text, payload_of(step), limit_of(step));
+      });
+      return;
+    case DO_ASK:
+      return static_cast<void>(streams_.insert_or_assign(
+          step.value, Stream(group.ask(payload_of(step), limit_of(step)))));
+    case DO_REPLY:
+      return group.reply(stream.asked(), payload_of(step));
+    case DO_REFUSE:
+      return group.refuse(stream.asked(), payload_of(step));
+    case DO_SHARE:
+      return group.share(lines_of(step.texts));
+    case DO_SHARE_EXCLUSIVELY:
+      return group.share_exclusively(lines_of(step.texts));
+    case DO_TOKEN:
+      return token(step, group);
+    case DO_LEAVE_GROUP:
+      return group.leave();
+    default:
+      throw Wrong{text_of("no step ", static_cast<int>(step.action), " of a group")};
+    }
+  }
+
+  void make(const step& step, const Cluster& cluster) {
+    switch (step.action) {
+    case DO_READY:
+      return step.number < 0
+                 ? cluster.ready(limit_of(step))
+                 : cluster.ready(static_cast<std::uint32_t>(step.number), limit_of(step));
+    case DO_HEALTHY:
+      return check_names(step, cluster.healthy_nodes());
+    case DO_BROADCAST:
+      return static_cast<void>(cluster.broadcast(step.payload, step.payload_length));
+    case DO_SEND:
+      return cluster.send(step.text, payload_of(step));
+    case DO_JOIN_GROUP:
+      return static_cast<void>(streams_.insert_or_assign(
+          step.stream, Stream(step.only_sends ? cluster.group_for_sending(step.text)
+                                              : cluster.group(step.text, step.flag == 1))));
+    case DO_LEAD:
+      return lead(step, cluster.job(step.text));
+    case DO_LEADS:
+      return leads(step, cluster.job(step.text));
+    case DO_SET_TAGS:
+      return cluster.set_tags(tags_of(step));
+    case DO_LEAVE:
+      return cluster.leave(Millis(DEADLINE_MILLIS));
+    case DO_CLOSE:
+      return cluster.close();
+    case DO_SET:
+      return cluster.set(step.text, step.value);
+    case DO_ADD_NODE:
+      return static_cast<void>(
+          cluster.add_node(step.value == nullptr ? step.text : addresses_.at(step.value)));
+    case DO_FORGET:
+      return static_cast<void>(cluster.forget(step.text));
+    case DO_REMOVE_NODE:
+      return static_cast<void>(cluster.remove_node(step.text));
+    case DO_PING_NODE:
+      return static_cast<void>(cluster.ping_node(step.text));
+    case DO_UPDATE_NODE_STATUS:
+      return cluster.update_node_status(step.text, static_cast<NodeStatus>(step.status));
+    default:
+      return call(step.text, cluster);
+    }
+  }
+
+  void start(const step& step) {
+    std::string hosts;
+    for (const char* const* label = step.texts; label != nullptr && *label != nullptr; label++) {
+      hosts += (hosts.empty() ? "" : ",") + addresses_.at(*label);
+    }
+    Config config;
+    config.ignore_environment().listen_port(0).multicast_enabled(false);
+    config.cluster_name(group_name(written_.name)).initial_hosts(hosts);
+    for (const setting* each = step.settings; each->key != nullptr; each++) {
+      config.set(each->key, each->value);
+    }
+    const Cluster& cluster = clusters_.insert_or_assign(step.node, Cluster(config)).first->second;
+    addresses_[step.node] = cluster.local_node().address();
+    streams_.insert_or_assign(step.node, Stream(everything(cluster)));
+  }
+
+  static seafoam::Receipt publish(const step& step, const seafoam::Group& group) {
+    const std::string_view bytes = payload_of(step);
+    if (step.to == nullptr) {
+      return step.within_millis < 0 ? group.publish(bytes) : group.publish(bytes, limit_of(step));
+    }
+    return step.within_millis < 0 ? group.publish_to(lines_of(step.to), bytes)
+                                  : group.publish_to(lines_of(step.to), bytes, limit_of(step));
+  }
+
+  static void owner(const step& step, const seafoam::Group& group) {
+    const auto node = group.owner(step.text);
+    const std::string_view name = node ? node->name() : "";
+    if (name != (step.value == nullptr ? "" : step.value)) {
+      throw Wrong{text_of("the owner is \"", name, '"')};
+    }
+  }
+
+  void answer(const step& step) {
+    const std::string answer = requests_.at(step.stream).get();
+    if (answer != payload_of(step)) {
+      throw Wrong{text_of("the answer is ", answer)};
+    }
+  }
+
+  /// Checks a token or a term, and keeps it under `name` unless that is null.
+  void check_number(const step& step, const char* name, std::uint64_t number) {
+    const std::uint64_t least = step.above == nullptr ? 0 : numbers_.at(step.above);
+    if (number <= least || number >= std::uint64_t{1} << 53) {
+      throw Wrong{text_of(number, " is not between ", least, " and 2^53")};
+    }
+    if (name != nullptr) {
+      numbers_[name] = number;
+    }
+  }
+
+  void token(const step& step, const seafoam::Group& group) {
+    const auto token = group.token(step.text);
+    const std::uint64_t fence = group.fence(step.text).value_or(0);
+    if (token.has_value() != (step.flag == 1) || token.value_or(0) != fence / 2048) {
+      throw Wrong{text_of("the token is ", token.value_or(0), ", and the fence is ", fence)};
+    }
+    if (token) {
+      check_number(step, step.value, *token);
+    }
+  }
+
+  void lead(const step& step, const seafoam::Job& job) {
+    auto tenure = job.leadership().next(limit_of(step));
+    if (!tenure && step.error == SEAFOAM_OK) {
+      throw Wrong{"the tenure did not come", true};
+    }
+    if (!tenure) {
+      throw seafoam::Error(seafoam::ErrorCode::timeout, "no tenure began");
+    }
+    check_number(step, step.stream, tenure->term());
+    tenures_.insert_or_assign(step.stream, std::move(*tenure));
+  }
+
+  static void leads(const step& step, const seafoam::Job& job) {
+    const bool is_leader = job.is_leader(), held = job.lease().has_value();
+    if (is_leader != (step.flag == 1) || held != is_leader) {
+      throw Wrong{text_of("is_leader is ", is_leader, ", and held is ", held)};
+    }
+  }
+
+  void claim(const step& step) {
+    const auto remember =
+        step.remember_millis < 0 ? std::nullopt : std::optional(Millis(step.remember_millis));
+    std::vector<std::future<bool>> claims;
+    for (const std::string& name : lines_of(step.texts)) {
+      claims.push_back(std::async(std::launch::async, [&, cluster = &clusters_.at(name)] {
+        return cluster->claim(step.text, remember, Millis(DEADLINE_MILLIS));
+      }));
+    }
+    const auto winners =
+        std::count_if(claims.begin(), claims.end(), [](auto& each) { return each.get(); });
+    if (winners != step.number) {
+      throw Wrong{text_of(winners, " claims have won")};
+    }
+  }
+
+  void subscribe(const step& step) {
+    std::optional<std::uint32_t> capacity;
+    if (step.number >= 0) {
+      capacity = static_cast<std::uint32_t>(step.number);
+    }
+    streams_.insert_or_assign(step.stream, Stream(clusters_.at(step.node).events(
+                                               kinds_of(step.kinds), capacity, step.flag == 1)));
+  }
+
+  static seafoam::EventKinds kinds_of(std::uint32_t bits) {
+    seafoam::EventKinds kinds;
+    for (int number = 0; number < 32; number++) {
+      if ((bits & SEAFOAM_EVENT_BIT(number)) != 0) {
+        kinds |= static_cast<EventKind>(number);
+      }
+    }
+    return kinds;
+  }
+
+  static seafoam::Tags tags_of(const step& step) {
+    seafoam::Tags tags;
+    for (const setting* each = step.settings; each->key != nullptr; each++) {
+      tags.emplace(each->key, each->value);
+    }
+    return tags;
+  }
+
+  static void check_names(const step& step, const std::vector<seafoam::Node>& nodes) {
+    Lines names;
+    for (const seafoam::Node& node : nodes) {
+      names.emplace_back(node.name());
+    }
+    if (names != (step.texts == nullptr ? Lines() : lines_of(step.texts))) {
+      throw Wrong{text_of("the nodes are ", joined(names))};
+    }
+  }
+
+  static void call(const std::string& name, const Cluster& cluster) {
+    static const std::map<std::string, void (*)(const Cluster&)> calls = {
+        {"local_node", [](const Cluster& on) { on.local_node(); }},
+        {"all_nodes", [](const Cluster& on) { on.all_nodes(); }},
+        {"healthy_nodes", [](const Cluster& on) { on.healthy_nodes(); }},
+        {"stats", [](const Cluster& on) { on.stats(); }},
+        {"leader", [](const Cluster& on) { on.leader(); }},
+        {"lease", [](const Cluster& on) { on.lease(); }},
+        {"validity", [](const Cluster& on) { on.validity(); }},
+        {"resign", [](const Cluster& on) { on.resign(); }},
+    };
+    calls.at(name)(cluster);
+  }
+
+  const scenario& written_;
+  std::map<std::string, Cluster> clusters_;
+  std::map<std::string, std::string> addresses_;
+  std::map<std::string, Stream> streams_;
+  std::map<std::string, std::future<std::string>> requests_; // they use the groups
+  std::map<std::string, seafoam::Tenure> tenures_;           // they use the clusters
+  std::map<std::string, std::uint64_t> numbers_;
+  std::optional<Wrong> wrong_;
+  std::thread thread_; // the last member: it uses the others
+};
+
+void normalisation_is_as_written() {
+  for (const normalisation& each : cases) {
+    if (normalised(lines_of(each.lines)) != lines_of(each.gives)) {
+      check::fail(__FILE__, __LINE__, each.what);
+    }
+  }
+}
+
+} // namespace
+
+int main() {
+  std::fill(std::begin(filled), std::end(filled), 'x');
+  RUN(normalisation_is_as_written);
+  std::deque<Run> runs, misleading;
+  for (const scenario& each : scenarios) {
+    runs.emplace_back(each);
+  }
+  for (const scenario& each : controls) {
+    misleading.emplace_back(each);
+  }
+  for (Run& run : runs) {
+    check::run(run.name(), [&] {
+      if (run.wrong()) {
+        check::fail(__FILE__, __LINE__, run.wrong()->what);
+      }
+    });
+  }
+  // One that passes, or that waited in vain, shows that nobody looks.
+  for (Run& run : misleading) {
+    check::run(run.name(), [&] { CHECK(run.wrong() && !run.wrong()->line_missing); });
+  }
+  return check::report();
+}

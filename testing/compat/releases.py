@@ -1,0 +1,329 @@
+"""The releases that today's build must stay compatible with, and their files.
+
+A new release is one more row in `RELEASES`.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+import sys
+from dataclasses import dataclass, field
+from pathlib import Path
+
+TREE = Path(__file__).resolve().parents[2]
+BUILD = TREE / "build" / "compat"
+# Cargo's folder for everything that is compiled from a released commit. The releases share their
+# dependencies there.
+TARGET = BUILD / "target"
+
+
+class UnavailableError(Exception):
+    """The files of a release are not in this clone."""
+
+
+@dataclass(frozen=True)
+class Release:
+    """One version that users run."""
+
+    version: str
+    commit: str
+    changed: dict[str, str] = field(default_factory=dict)
+    """Entries of the manifest that differ on purpose, each with the reason."""
+    corrected: dict[str, str] = field(default_factory=dict)
+    """Tests of the release that demand what was a defect, each with the defect: FILE::TEST, or FILE
+    for a program that cannot leave out one of its tests."""
+    replaced: dict[str, str] = field(default_factory=dict)
+    """Files of the tests that expect what has changed, each with the reason: today's files are
+    used."""
+    adapted: dict[str, tuple[str, str]] = field(default_factory=dict)
+    """Texts in files of the release, each with its replacement, because the file expects more than
+    the documentation of the release promises."""
+
+    @property
+    def name(self) -> str:
+        """The version and the commit, because two releases can have one version."""
+        return f"{self.version}-{self.commit[:7]}"
+
+    @property
+    def folder(self) -> Path:
+        """Everything that is made from the commit."""
+        return BUILD / self.commit[:7]
+
+    def skipped(self, folder: str) -> list[str]:
+        """Return the names of the corrected tests in a folder."""
+        found = [key for key in self.corrected if key.startswith(folder) and "::" in key]
+        return [key.partition("::")[2] for key in found]
+
+    def tree(self) -> Path:
+        """Return the files of the commit, taken out of git at the first call.
+
+        Raises `UnavailableError` in a shallow clone that does not have the commit.
+        """
+        tree = self.folder / "tree"
+        if tree.is_dir():
+            return tree
+        archive = subprocess.run(
+            ["git", "archive", self.commit], cwd=TREE, capture_output=True, check=False
+        )
+        if archive.returncode != 0:
+            raise UnavailableError(
+                f"release {self.version} is commit {self.commit}, which this clone does not have; "
+                f"`git fetch --unshallow` brings it ({archive.stderr.decode().strip()})"
+            )
+        fresh = self.folder / "tree.new"
+        shutil.rmtree(fresh, ignore_errors=True)
+        fresh.mkdir(parents=True)
+        subprocess.run(["tar", "-x", "-C", str(fresh)], input=archive.stdout, check=True)
+        return fresh.rename(tree)
+
+    def library(self) -> Path:
+        """Return the folder of the shared library, compiled at the first call."""
+        folder = self.folder / "lib"
+        if not folder.is_dir():
+            self._build("seafoam-ffi")
+            _install(TARGET / "debug" / "libseafoam.so", folder)
+        return folder
+
+    def command(self) -> Path:
+        """Return the program `seafoam`, compiled at the first call."""
+        program = self.folder / "seafoam"
+        if not program.is_file():
+            self._build("seafoam-cli")
+            shutil.copy2(TARGET / "debug" / "seafoam", program)
+        return program
+
+    def _build(self, package: str) -> None:
+        build = ["cargo", "build", "--quiet", "--locked", "-p", package]
+        # This compiles in half of the time.
+        fast = {"CARGO_PROFILE_DEV_OPT_LEVEL": "0", "CARGO_PROFILE_DEV_DEBUG": "0"}
+        subprocess.run(
+            [*build, "--target-dir", str(TARGET)],
+            cwd=self.tree(),
+            env={**os.environ, **fast},
+            check=True,
+        )
+
+
+_NO_LEADER = "a node on loopback could not lead without lighthouses"
+_ENDED_SERVE = "one message that a handler could not read ended `serve`, and blocked the group"
+
+
+def _start_leaderless(variable: str, group: str) -> tuple[str, str]:
+    """Return a line of a test in C that starts a node, and one that starts it with `fallback`."""
+    return (
+        f'{variable} = start_node("{group}", "a", "");',
+        f'{variable} = NULL; seafoam_config* leaderless = test_config("{group}", "a", "");'
+        'CHECK(seafoam_config_set(leaderless, "fallback", "true", NULL) == SEAFOAM_OK);'
+        f"CHECK(seafoam_cluster_start(leaderless, &{variable}, NULL) == SEAFOAM_OK);"
+        "seafoam_config_free(leaderless);",
+    )
+
+
+# These tests need a node that can have no leader. On loopback, that takes `fallback` now.
+_LEADERLESS = {
+    "cpp/leadership.cpp": (
+        'plain = start("plain", "a")',
+        'plain(config("plain", "a").fallback(true))',
+    ),
+    "ffi-c/tests/leadership.c": _start_leaderless("plain", "plain"),
+    "go/tenure_test.go": (
+        "start(t).Leadership(soon(t))",
+        "start(t, seafoam.WithFallback(true)).Leadership(soon(t))",
+    ),
+    "node/test/leadership.test.mjs": (
+        "[plain] = await cluster(t)",
+        "[plain] = await cluster(t, 1, { fallback: true })",
+    ),
+    "py/tests/test_leadership.py": ("own()) as plain", "own(fallback=True)) as plain"),
+    "core/tests/net/leadership.rs": (
+        "plain = start(config(&cluster_name()))",
+        "plain = start(config(&cluster_name()).fallback(true))",
+    ),
+}
+
+# No version promises the words of a message.
+_REWORDED = {
+    "core/tests/net/lifecycle.rs": (
+        'assert_eq!(error.message(), "1 of 3 healthy members after 20 ms");',
+        'assert!(error.message().starts_with("1 of 3 healthy members after 20 ms"));',
+    ),
+    "core/tests/net/validity.rs": (
+        "are included, 2 needed; \\\n         included:",
+        "are reachable, 2 needed; reachable:",
+    ),
+    "node/test/validity.test.mjs": (
+        "are included, 2 needed; included:",
+        "are reachable, 2 needed; reachable:",
+    ),
+}
+
+RELEASES = (
+    Release(
+        "0.1.0",
+        "8c08920d4e919d7d181709830b5e34cb282ae5be",
+        changed={"/limits/name_bytes": "nodes can have the names of hosts"},
+        corrected={
+            "core/tests/engine/rules.rs::a_name_is_given_up_to_a_rival_that_speaks_and_to_no_other": (  # noqa: E501
+                "a newcomer took the name of a running node"
+            ),
+            "core/tests/net/identity.rs::the_older_of_two_with_one_name_gives_way": (
+                "a newcomer took the name of a running node"
+            ),
+            "core/tests/net/identity.rs::the_older_one_gives_way_also_where_nobody_else_had_heard_of_it": (  # noqa: E501
+                "a newcomer took the name of a running node"
+            ),
+            "core/tests/net/messages.rs::tags_are_seen_by_all_from_the_start_and_as_they_change": (
+                "the value of a tag could not end with white space"
+            ),
+            "core/tests/net_hostile.rs::garbage_is_counted_and_never_answered": (
+                "a refused connection looked like that of a process that has ended"
+            ),
+            "core/tests/net_log.rs::the_library_holds_up_neither_signals_nor_whoever_waits_for_the_log": (  # noqa: E501
+                "programs that a callback started inherited blocked signals"
+            ),
+            "ffi-c/tests/misuse.c": "a program could not start with the defaults by passing NULL",
+            "fuzz/corpus/engine/5d8a6245ae1dd462": "a newcomer took the name of a running node",
+            "node/test/process.test.mjs::workers that are terminated amid busy events harm nobody": (  # noqa: E501
+                "the first subscription missed what had arrived before it"
+            ),
+            "py/tests/test_leadership.py::test_whoever_can_never_lead_is_told_at_once": _NO_LEADER,
+            "py/tests/test_refused.py::test_nothing_works_before_the_start": (
+                "a program could not subscribe before the start"
+            ),
+            "sim/tests/world/cluster.rs::of_two_living_nodes_with_one_name_the_older_run_learns_of_it": (  # noqa: E501
+                "a newcomer took the name of a running node"
+            ),
+            "sim/tests/world/scenarios.rs::a_cluster_whose_tables_were_filled_does_as_one_that_came_together": (  # noqa: E501
+                "a node at rest sent twice as many datagrams"
+            ),
+            "sim/tests/world/scenarios.rs::a_node_of_three_hundred_sends_at_rest_what_a_node_of_ten_does": (  # noqa: E501
+                "a node at rest sent twice as many datagrams"
+            ),
+            "sim/tests/world/scenarios.rs::the_others_give_a_row_for_each_case": (
+                "a node at rest sent twice as many datagrams"
+            ),
+            "sim/tests/world/swarm.rs::what_must_hold_holds_for_the_first_seeds": (
+                "the event that a node left came before its last broadcasts"
+            ),
+            "sim/tests/world/swarm.rs::what_must_hold_holds_whatever_programs_do": (
+                "the event that a node left came before its last broadcasts"
+            ),
+            "sim/tests/world/swarm.rs::what_seeds_once_found_is_mended": (
+                "the event that a node left came before its last broadcasts"
+            ),
+            "sim/tests/world/validity.rs::beacons_cost_little": (
+                "a node at rest sent as much without lighthouses as with them"
+            ),
+        },
+        adapted={
+            **_LEADERLESS,
+            **_REWORDED,
+            # No version promises that a longer name is refused for ever.
+            "core/tests/engine/config.rs": ('"n".repeat(65)', '"n".repeat(254)'),
+            "core/tests/engine/wire_hostile.rs": ('"x".repeat(65)', '"x".repeat(254)'),
+            "py/tests/test_refused.py": ("takes 1 to 64 bytes", "takes 1 to 253 bytes"),
+            # No program can set tags with these names. They hold groups and metadata now.
+            "fuzz/src/tags.rs": (
+                "    Some(pairs)\n",
+                '    pairs.remove("");\n    pairs.remove("=");\n    Some(pairs)\n',
+            ),
+        },
+        replaced={
+            "node/test/callbacks.test.mjs": "a flag of the manifest, true everywhere",
+            "node/test/programs/stays.mjs": "a newcomer took the name of a running node",
+            "scenarios/scenarios.json": "a newcomer took the name of a running node",
+        },
+    ),
+    Release(
+        "0.1.0",
+        "4a7dfba0e35f586b102c390d77de4e7a58501d10",
+        corrected={
+            "cli/tests/test_lead.py::test_without_voters_it_says_so": _NO_LEADER,
+            "go/groups_test.go::TestExclusiveWorkNeedsLighthouses": _NO_LEADER,
+            "node/test/group.test.mjs::a signal ends serve, and the next reader gets what arrives": (  # noqa: E501
+                "a program stayed in the group after `serve`, and others waited for it"
+            ),
+            "node/test/group.test.mjs::an exception of a handler rejects serve": _ENDED_SERVE,
+            "node/test/group.test.mjs::each message has a receipt of its own": (
+                "a program that had begun to leave could not send its last messages"
+            ),
+            "py/tests/test_group.py::test_an_exception_of_a_handler_ends_serve": _ENDED_SERVE,
+            "node/test/group.test.mjs::exclusive work needs lighthouses": _NO_LEADER,
+            "py/tests/test_group.py::test_exclusive_work_needs_lighthouses": _NO_LEADER,
+            "py/tests/test_leadership.py::test_whoever_can_never_lead_is_told_at_once": _NO_LEADER,
+        },
+        adapted={
+            **_LEADERLESS,
+            # An answer of the admin endpoint can gain fields.
+            "core/tests/net_admin.rs": ("NODE_FIELDS, &[])", 'NODE_FIELDS, &["about"])'),
+            # The sentence for people had wrong grammar. It still begins with the status.
+            "cli/tests/test_agent.py": ('"b is dead for "', '"b is dead (for "'),
+            **_REWORDED,
+            "cpp/groups.cpp": (
+                "[&] { b.share_exclusively(keys); }",
+                '[&] { Cluster plain(config("plain", "a").fallback(true));'
+                'plain.group("feeds").share_exclusively(keys); }',
+            ),
+            "ffi-c/tests/groups.c": _start_leaderless("cluster", "group-names"),
+            # A node that leaves the cluster now leaves its groups first, which ends their events.
+            "scenarios/scenarios.json": (
+                '"message a 68656c6c6f", "message a -"]',
+                '"message a 68656c6c6f", "message a -", "closed"]',
+            ),
+            # A successor can begin before the test has seen the end of a killed process.
+            "py/tests/exclusive.py": (
+                "self.process.kill()\n        self.process.wait()\n",
+                "self.stops.append(time.monotonic())\n        self.process.kill()\n"
+                "        self.process.wait()\n",
+            ),
+        },
+        replaced={"node/test/callbacks.test.mjs": "it makes every call of today's manifest"},
+    ),
+)
+# The releases that have groups, the admin endpoint and the command `seafoam`.
+WITH_GROUPS = RELEASES[1:]
+
+
+def current_library() -> Path:
+    """Return a folder with today's shared library.
+
+    PROFILE=debug takes the debug build, LIBRARY_DIR=folder a library that was built elsewhere.
+    """
+    built = os.environ.get("LIBRARY_DIR")
+    if built is None:
+        profile = os.environ.get("PROFILE", "release")
+        build = ["cargo", "build", "--quiet", "--locked", "-p", "seafoam-ffi"]
+        subprocess.run([*build, *(["--release"] * (profile == "release"))], cwd=TREE, check=True)
+        built = str(TREE / os.environ.get("CARGO_TARGET_DIR", "target") / profile)
+    folder = BUILD / "current"
+    shutil.rmtree(folder, ignore_errors=True)
+    _install(Path(built) / "libseafoam.so", folder)
+    return folder
+
+
+def current_command() -> Path:
+    """Return today's program `seafoam`."""
+    subprocess.run(
+        ["cargo", "build", "--quiet", "--locked", "-p", "seafoam-cli"], cwd=TREE, check=True
+    )
+    return TREE / os.environ.get("CARGO_TARGET_DIR", "target") / "debug" / "seafoam"
+
+
+def _install(library: Path, folder: Path) -> None:
+    """Copy a library to where the loader finds it under its soname."""
+    fresh = folder.with_name(f"{folder.name}.new")
+    shutil.rmtree(fresh, ignore_errors=True)
+    fresh.mkdir(parents=True)
+    shutil.copy2(library, fresh / "libseafoam.so.0")
+    (fresh / "libseafoam.so").symlink_to("libseafoam.so.0")
+    fresh.rename(folder)
+
+
+if __name__ == "__main__":
+    try:
+        for each in RELEASES:
+            each.library()
+    except UnavailableError as error:
+        sys.exit(str(error))

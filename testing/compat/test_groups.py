@@ -1,0 +1,216 @@
+"""Groups with members of a release and of the current version.
+
+`pytest testing/compat/test_groups.py` runs these tests alone. The current library is the one that
+cargo builds, or the `libseafoam.so` in the folder LIBRARY_DIR.
+"""
+
+from __future__ import annotations
+
+import socket
+from collections.abc import Iterable
+from dataclasses import dataclass
+from itertools import combinations
+from pathlib import Path
+
+import pytest
+
+from members import Fleet, Line, Member, complaints
+
+pytestmark = pytest.mark.with_groups
+
+JOBS = [f"job{number}" for number in range(24)]
+# Repetitions of a text in a payload of 1 MB and more. The length of the text is odd, so exchanged
+# blocks would be noticed.
+LARGE = 200_001
+
+
+def join(fleet: Fleet, name: str, library: Path) -> Member:
+    """Start a member, and wait until all list each other and it has merged the state of another."""
+    member = fleet.start(name, library)
+    member.ask("join", state_of(name))
+    for each in fleet.members.values():
+        each.ask("ready", str(len(fleet.members)))
+    return member
+
+
+def state_of(name: str) -> str:
+    """Return the state of a member."""
+    return f"state-{name}*{LARGE}"
+
+
+def test_members_exchange_messages_answers_and_states(
+    program: Path, released: Path, current: Path, tmp_path: Path, keys: str
+) -> None:
+    with Fleet(program, tmp_path, lighthouses="b", keys=keys) as fleet:
+        join(fleet, "a", released)
+        join(fleet, "b", current)
+        expect_states(fleet, since=0)
+        talk(fleet, "a", "b")
+        talk(fleet, "b", "a")
+
+        fleet.members["a"].leave()
+        begin = len(fleet.history)
+        join(fleet, "a", released)
+        expect_states(fleet, since=begin)
+        talk(fleet, "b", "a")
+        talk(fleet, "a", "b")
+        assert complaints(fleet.history) == []
+        assert fleet.unreadable() == {}
+        # The control: garbage must be counted.
+        with socket.socket(type=socket.SOCK_DGRAM) as stranger:
+            stranger.sendto(b"garbage", ("127.0.0.1", fleet.ports["a"]))
+        fleet.wait("a counts the garbage", lambda: fleet.unreadable().keys() == {"a"})
+
+
+def expect_states(fleet: Fleet, since: int) -> None:
+    """Wait until a and b have merged the state of each other."""
+    wanted = {Line("a", "merged", ("b", state_of("b"))), Line("b", "merged", ("a", state_of("a")))}
+    fleet.wait("both merge a state", lambda: wanted <= set(fleet.history[since:]))
+
+
+def talk(fleet: Fleet, one: str, other: str) -> None:
+    """Let a member send messages and requests of all sizes to the only other one."""
+    begin = len(fleet.history)
+    sender = fleet.members[one]
+    payloads = ["small*1", f"large*{LARGE}"]
+    for payload in payloads:
+        assert sender.ask("publish", payload) == "1 0"
+        assert sender.ask("request", f"{other} {payload}") == payload
+    assert sender.ask("ask", "small") == f"{other}=small*1"
+    assert sender.ask("ask", "no") == f"{other}=not_available"
+    assert received(fleet, other, begin) == payloads
+
+
+def received(fleet: Fleet, name: str, since: int) -> list[str]:
+    """Return the messages that a member received, in order."""
+    lines = fleet.history[since:]
+    return [line.words[1] for line in lines if (line.member, line.kind) == (name, "received")]
+
+
+def test_a_lost_connection_neither_loses_nor_repeats_messages(
+    program: Path, released: Path, current: Path, tmp_path: Path
+) -> None:
+    with Fleet(program, tmp_path, lighthouses="ab") as fleet:
+        join(fleet, "a", released)
+        join(fleet, "b", current)
+        interrupt(fleet, "a", "b")
+        interrupt(fleet, "b", "a")
+        assert fleet.unreadable() == {}
+
+
+def interrupt(fleet: Fleet, one: str, other: str) -> None:
+    """Break the connections while a member sends more than the other one's queue can take."""
+    begin = len(fleet.history)
+    sender, reader = fleet.members[one], fleet.members[other]
+    payloads = [f"piece-{number}*{LARGE}" for number in range(5)]
+
+    def published() -> int:
+        return sum(line.member == one and line.kind == "done" for line in fleet.history[begin:])
+
+    reader.ask("hold")
+    for payload in payloads:
+        sender.tell("publish", payload)
+    fleet.wait("the first message arrives", published)
+    assert int(reader.ask("cut")) > 0
+    assert published() < len(payloads)
+    reader.ask("resume")
+    fleet.wait("all messages arrive", lambda: published() == len(payloads))
+    # The other program reads all messages before this request.
+    assert sender.ask("request", f"{other} end") == "end*1"
+    assert received(fleet, other, begin) == payloads
+
+
+def test_members_divide_work(program: Path, released: Path, current: Path, tmp_path: Path) -> None:
+    with Fleet(program, tmp_path, lighthouses="ab") as fleet:
+        for name, library in zip("abcd", [released, current] * 2, strict=True):
+            join(fleet, name, library).ask("share", ",".join(JOBS))
+        fleet.wait("all four have jobs", lambda: divided(fleet))
+        for name in "ab":
+            fleet.members[name].leave()
+            fleet.wait("the others take over", lambda: divided(fleet))
+        assert fleet.unreadable() == {}
+
+
+def test_no_two_members_do_exclusive_work_at_once(
+    program: Path, released: Path, current: Path, tmp_path: Path
+) -> None:
+    with Fleet(program, tmp_path, lighthouses="a") as fleet:  # only a can lead
+        for name, library in {"a": released, "b": released, "c": current}.items():
+            join(fleet, name, library).ask("exclusively", ",".join(JOBS))
+        fleet.wait("all three have jobs", lambda: divided(fleet))
+        first = fences(fleet)
+
+        leader = fleet.members["a"]
+        leader.ask("exclusively", "")
+        fleet.wait("a has stopped", lambda: "a" not in dict(workers(fleet)).values())
+        leader.leave()
+        join(fleet, "a", current).ask("exclusively", ",".join(JOBS))
+        fleet.wait("all three have jobs", lambda: divided(fleet))
+        later = fences(fleet)
+        assert all(later[job] >= first[job] for job in JOBS), (first, later)
+        assert double_work(fleet.history) == []
+        assert fleet.unreadable() == {}
+        # The control: a second worker must be noticed.
+        job = workers(fleet)[0][0]
+        assert len(double_work([*fleet.history, Line("d", "work", ("1", f"+{job}"))])) >= 1
+
+
+def fences(fleet: Fleet) -> dict[str, int]:
+    """Return the number for writes about each job. A worker has none while its job moves."""
+    found: dict[str, int] = {}
+
+    def has_all() -> bool:
+        for job, name in workers(fleet):
+            if fence := int(fleet.members[name].ask("fence", job)):
+                found.setdefault(job, fence)
+        return len(found) == len(JOBS)
+
+    fleet.wait("each job has a fence", has_all)
+    return found
+
+
+@dataclass
+class Shift:
+    """The time for which a member works on a job, in milliseconds. A lasting one has no end."""
+
+    member: str
+    job: str
+    start: int
+    end: int | None = None
+
+
+def shifts(history: Iterable[Line]) -> list[Shift]:
+    """Return the shifts of all processes, but not those that a process left unfinished."""
+    found: list[Shift] = []
+    for line in history:
+        lasting = {s.job: s for s in found if s.member == line.member and s.end is None}
+        if line.kind == "ended":
+            found = [shift for shift in found if shift not in lasting.values()]
+        elif line.kind == "work":
+            millis, *changes = line.words
+            for change in changes:
+                if change.startswith("+"):
+                    found.append(Shift(line.member, change[1:], int(millis)))
+                else:
+                    lasting[change[1:]].end = int(millis)
+    return found
+
+
+def workers(fleet: Fleet) -> list[tuple[str, str]]:
+    """Return each job with each member that works on it."""
+    return sorted((s.job, s.member) for s in shifts(fleet.history) if s.end is None)
+
+
+def divided(fleet: Fleet) -> bool:
+    """Return whether each job has one worker, and each member a job."""
+    now = workers(fleet)
+    return [job for job, _ in now] == sorted(JOBS) and {name for _, name in now} == {*fleet.members}
+
+
+def double_work(history: Iterable[Line]) -> list[str]:
+    """Return where two members worked on one job at a time."""
+    wrong = []
+    for one, other in combinations(sorted(shifts(history), key=lambda shift: shift.start), 2):
+        if one.job == other.job and (one.end is None or one.end > other.start):
+            wrong.append(f"{one.member} had {one.job} when {other.member} got it")
+    return wrong

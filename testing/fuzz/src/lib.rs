@@ -1,0 +1,36 @@
+//! Fuzz targets for the decoders and the engine. Each target accepts any bytes and panics if a rule
+//! is violated. See `docs/internals/testing.md`.
+//!
+//! To add a target, write a function here, add it to [`TARGETS`] and add a program in `src/bin`.
+
+// Each check handles only the kinds of output that it knows.
+#![allow(clippy::wildcard_enum_match_arm)]
+
+mod packets;
+mod script;
+mod source;
+mod tags;
+mod watch;
+mod wire;
+mod words;
+mod world;
+
+pub mod mutate;
+
+pub use script::engine;
+pub use tags::tags;
+pub use wire::{datagram, stream};
+
+/// A fuzz target. It accepts any bytes and panics if a rule is violated.
+pub type Target = fn(&[u8]);
+
+/// All targets with the names of their corpora.
+pub const TARGETS: &[(&str, Target)] =
+    &[("datagram", datagram), ("stream", stream), ("tags", tags), ("engine", engine)];
+
+/// Name of the cluster in all targets.
+const CLUSTER: &str = "seafoam";
+
+fn tag() -> u32 {
+    seafoam_proto::hash::cluster_tag(CLUSTER)
+}

@@ -1,0 +1,68 @@
+# make demo     leadership on loopback: an election, a crash, a cut, the heal; VERBOSE=1 shows what each node tells
+# make lab      real processes in network namespaces (root); ONLY=words, LONG=1
+# make soak     hours of work and trouble for one cluster (root); MINUTES=10, LONG=1, SEED=
+# make lead     `seafoam lead` on three hosts, whose leader is harmed again and again; MINUTES=10, SEED=, LOAD=, JOB=
+# make exclusive  processes that share work exclusively, under random faults (root); MINUTES=5, SEED=, ARGS=
+# make agents   the programs of the nodes, and what they need
+
+SHELL := /bin/bash
+.SHELLFLAGS := -euo pipefail -c
+
+TOP := $(abspath ../..)
+export CARGO_TARGET_DIR := $(abspath $(or $(CARGO_TARGET_DIR),$(TOP)/target))
+# The developers' environment, or the small one of `make demo`.
+VENV := $(firstword $(wildcard $(TOP)/.venv $(TOP)/.tools/demo) $(TOP)/.venv)
+export PATH := $(VENV)/bin:$(PATH)
+PYTHON := $(VENV)/bin/python
+OUT := $(CARGO_TARGET_DIR)/lab
+C_OUT := $(CARGO_TARGET_DIR)/examples-c
+GO_LIB := $(CARGO_TARGET_DIR)/go-lib/release
+# C++ and Go take part where they are installed, and Go is not too old for the package.
+CPP := $(if $(shell command -v c++),cpp-agent)
+GO := $(if $(shell go env GOVERSION 2>/dev/null | grep -E '^go1\.(2[3-9]|[3-9][0-9])'),go-agent)
+STRICT := -std=c11 -D_POSIX_C_SOURCE=200809L -Wall -Wextra -Werror -pedantic -I$(TOP)/include
+STRICT_CPP := -std=c++17 -Wall -Wextra -Werror -pedantic -Wshadow -I$(TOP)/include
+
+.PHONY: help demo lab soak lead exclusive agents c-agent cpp-agent rust-agent go-agent
+
+help:
+	@sed -n 's/^# //p' Makefile
+
+demo: agents
+	@$(PYTHON) demo.py $(if $(VERBOSE),--verbose) $(ARGS)
+
+lab: agents
+	@$(PYTHON) lab.py $(if $(ONLY),--only '$(ONLY)') $(if $(LONG),--long) $(ARGS)
+
+soak: agents
+	@$(PYTHON) soak.py $(if $(LONG),--long) $(if $(MINUTES),--minutes $(MINUTES)) $(if $(SEED),--seed $(SEED)) $(ARGS)
+
+lead:
+	@cd $(TOP) && cargo build --locked -p seafoam-cli
+	@$(PYTHON) $(TOP)/cli/tests/soak.py $(if $(MINUTES),--minutes $(MINUTES)) $(if $(SEED),--seed $(SEED)) $(if $(LOAD),--load $(LOAD)) $(if $(JOB),--job $(JOB))
+
+exclusive:
+	@$(MAKE) --no-print-directory -C $(TOP)/examples module-python
+	@$(PYTHON) sharing.py $(if $(MINUTES),--minutes $(MINUTES)) $(if $(SEED),--seed $(SEED)) $(ARGS)
+
+# What `make build` has built is not built again.
+agents: rust-agent c-agent $(CPP) $(GO)
+	@$(MAKE) --no-print-directory -C $(TOP)/examples module-python addon-node
+
+c-agent:
+	@$(MAKE) --no-print-directory -C $(TOP)/examples programs-c
+	@mkdir -p $(OUT)
+	@cc $(STRICT) -g -O2 agents/agent.c agents/work.c -o $(OUT)/agent-c -L$(C_OUT) -Wl,-rpath,$(C_OUT) -lseafoam -lpthread
+
+cpp-agent: c-agent
+	@c++ $(STRICT_CPP) -g -O2 agents/agent.cpp -o $(OUT)/agent-cpp -L$(C_OUT) -Wl,-rpath,$(C_OUT) -lseafoam -lpthread
+
+rust-agent:
+	@$(MAKE) --no-print-directory -C $(TOP)/examples programs-rust
+	@mkdir -p $(OUT)
+	@cp $(CARGO_TARGET_DIR)/release/agent-rust $(OUT)/agent-rust
+
+go-agent: c-agent
+	@$(MAKE) --no-print-directory -C $(TOP)/go library
+	@cd agents/go && CGO_ENABLED=1 GOTOOLCHAIN=local GOWORK=off \
+	  CGO_LDFLAGS='-L$(GO_LIB) -Wl,-rpath,$(GO_LIB)' go build -o $(OUT)/agent-go .

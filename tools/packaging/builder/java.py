@@ -1,0 +1,109 @@
+"""The jar for Java, which contains the libraries of all platforms, and a repository for Maven."""
+
+from __future__ import annotations
+
+import hashlib
+import shutil
+import sys
+import zipfile
+from collections.abc import Mapping
+from pathlib import Path
+
+from builder import archive, command, trial
+from builder.archive import Entry
+from builder.platforms import Platform, own
+from builder.problem import ImpossibleError, ProblemError
+from builder.runner import Runner
+from builder.tree import BUILT, TREE, version
+
+REPOSITORY = "seafoam-maven"
+_SOURCES = [TREE / "java" / "src" / part / "java" for part in ("main", "generated")]
+
+
+def jdk() -> Path:
+    """Return the folder of a JDK that is new enough."""
+    return Path(command.output([sys.executable, str(TREE / "tools" / "jdk.py")]).strip())
+
+
+def lacking() -> str:
+    """Return why this machine cannot build the jar, or an empty string if it can."""
+    try:
+        jdk()
+    except ProblemError as error:
+        return str(error).splitlines()[-1]
+    return ""
+
+
+def build(libraries: Mapping[Platform, Path], bill: str, dist: Path) -> tuple[Path, Path]:
+    """Write the jar, and an archive of a repository that has it with its sources and Javadoc."""
+    work = BUILT / "java"
+    words = ["make", "-C", str(TREE / "java"), "classes", "javadoc", f"OUT={work}"]
+    command.run(words, log=command.log_file("java"))
+    natives = {
+        f"seafoam/native/{platform.name}/{name}": Entry((folder / name).read_bytes())
+        for platform, folder in libraries.items()
+        for name in [platform.libraries["shared"]]
+    }
+    pom = (
+        (TREE / "tools" / "packaging" / "java" / "pom.xml.in")
+        .read_text()
+        .replace("@VERSION@", version())
+    )
+    contents = {
+        **_files(work / "classes"),
+        **natives,
+        "META-INF/sbom/cdx.json": Entry(bill.encode()),
+    }
+    parts = {
+        ".jar": _jar(contents, work),
+        "-sources.jar": _jar(_files(*_SOURCES), work),
+        "-javadoc.jar": _jar(_files(work / "javadoc"), work),
+        ".pom": pom.encode(),
+    }
+    stem = f"{REPOSITORY}/seafoam/seafoam/{version()}/seafoam-{version()}"
+    files = {stem + ending: content for ending, content in parts.items()}
+    # Maven warns about a file without this checksum.
+    files |= {f"{path}.sha1": hashlib.sha1(it).hexdigest().encode() for path, it in files.items()}
+    jar, repository = dist / f"seafoam-{version()}.jar", dist / f"{REPOSITORY}-{version()}.zip"
+    jar.write_bytes(parts[".jar"])
+    archive.write(repository, {path: Entry(content) for path, content in files.items()})
+    return jar, repository
+
+
+def _files(*folders: Path) -> dict[str, Entry]:
+    return {
+        path.relative_to(folder).as_posix(): Entry(path.read_bytes())
+        for folder in folders
+        for path in folder.rglob("*")
+        if path.is_file()
+    }
+
+
+def _jar(files: Mapping[str, Entry], work: Path) -> bytes:
+    manifest = ("Manifest-Version: 1.0", f"Implementation-Version: {version()}", "")
+    # The manifest must be the first entry, and `archive` sorts them.
+    about = {
+        "META-INF/MANIFEST.MF": Entry("\r\n".join(manifest).encode()),
+        "META-INF/licenses/LICENSE": Entry((TREE / "LICENSE").read_bytes()),
+    }
+    archive.write(work / "jar.zip", {**files, **about})
+    return (work / "jar.zip").read_bytes()
+
+
+def runner(home: Path, *words: str) -> Runner:
+    """Return what runs Java with these arguments, and unpacks the library into a folder."""
+    java = (str(jdk() / "bin" / "java"), "-XX:TieredStopAtLevel=1", f"-Duser.home={home}")
+    return Runner((*java, *words), "natively", {"SEAFOAM_LIBRARY": ""})
+
+
+def attempt(jar: Path, folder: Path) -> str:
+    """Use the jar on the class path and as a module, on the platform of this machine."""
+    with zipfile.ZipFile(jar) as files:
+        if not any(f"/{own().name}/" in name for name in files.namelist()):
+            raise ImpossibleError("The jar is tried on the platform of this machine only")
+    log = command.log_file("try-java")
+    hello = str(shutil.copy(TREE / "examples" / "java" / "Hello.java", folder))
+    trial.greet(runner(folder, "--enable-native-access=ALL-UNNAMED", "-cp", str(jar), hello), log)
+    as_module = ("--enable-native-access=seafoam", "-p", str(jar), "--add-modules=seafoam")
+    said = trial.meet(runner(folder, *as_module, str(trial.PROGRAMS / "Meet.java")), log)
+    return f"{own().name} natively, on the class path and as a module; {said}"
