@@ -243,7 +243,7 @@ fn actions_change_the_cluster() {
 }
 
 #[test]
-fn groups_are_listed_and_asked() {
+fn groups_can_be_listed_and_queried() {
     let name = cluster_name();
     let first = start(with_endpoint(&name).name("first"));
     let second = join(&name, &first);
@@ -378,7 +378,7 @@ fn the_state_of_a_node_is_readable() {
 }
 
 #[test]
-fn wrong_requests_get_an_error_that_helps() {
+fn invalid_requests_get_a_helpful_error() {
     let cluster = start(with_endpoint(&cluster_name()));
     let at = endpoint(&cluster);
     let cases = [
@@ -409,7 +409,7 @@ fn wrong_requests_get_an_error_that_helps() {
 }
 
 #[test]
-fn web_pages_of_others_are_rejected() {
+fn requests_from_other_origins_are_rejected() {
     let cluster = start(with_endpoint(&cluster_name()));
     let at = endpoint(&cluster);
     for headers in ["Host: example.com\r\n", "Origin: http://example.com\r\n", "Origin: null\r\n"] {

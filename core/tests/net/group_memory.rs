@@ -32,7 +32,7 @@ fn members_that_stop_within_large_messages_do_not_delay_others() {
 }
 
 #[test]
-fn a_connection_closes_if_a_begun_message_does_not_go_on() {
+fn a_connection_closes_if_a_partial_message_stalls() {
     let name = cluster_name();
     let receiver = start(config(&name));
     let _inbox = receiver.group("files").unwrap();

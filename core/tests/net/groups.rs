@@ -59,7 +59,7 @@ fn messages_of_any_size_arrive_once_and_in_order() {
 /// Calls do not wait for a program that reads nothing, unless they are told to. It loses nothing, and
 /// other members are not affected.
 #[test]
-fn a_program_that_reads_nothing_holds_up_nobody() {
+fn a_program_that_does_not_read_delays_no_other_member() {
     let members = chat(3, false);
     let [(_, sender), (node, slow), (_, quick)] = &members[..] else { panic!("three members") };
     // On a busy machine, the quick one can be missing as well.
@@ -143,7 +143,7 @@ fn a_reply_of_any_length_arrives_if_its_program_ends_right_after_it() {
 }
 
 #[test]
-fn who_is_gone_is_named_and_who_returns_takes_part_again() {
+fn a_lost_member_is_reported_and_takes_part_again_after_a_restart() {
     let mut members = chat(3, false);
     let (dead, group) = members.remove(2);
     let name = dead.local_node().unwrap().name.clone();
@@ -169,7 +169,7 @@ fn who_is_gone_is_named_and_who_returns_takes_part_again() {
 }
 
 #[test]
-fn a_name_that_is_not_accepted_is_refused() {
+fn an_invalid_group_name_is_refused() {
     let cluster = start(config(&cluster_name()));
     let refused = |name: &str| cluster.group(name).map(drop).map_err(|error| error.code());
     for name in ["", "two words", "ä", &"x".repeat(65)] {

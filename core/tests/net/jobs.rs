@@ -47,7 +47,7 @@ fn jobs_have_their_own_leaders_and_move_when_a_tenure_ends() {
 }
 
 #[test]
-fn a_job_goes_on_to_the_next_node_if_nobody_takes_the_result() {
+fn a_job_moves_to_the_next_node_if_no_program_takes_the_result() {
     retry_if_paused(|| {
         let (first, second) = pair();
         let here = first.job("mailer").unwrap();

@@ -53,7 +53,7 @@ fn names(joined: &Joined) -> Vec<&str> {
 }
 
 #[test]
-fn join_returns_who_answered_and_why_others_did_not() {
+fn join_returns_the_members_that_answered_and_the_failures() {
     let name = cluster_name();
     let newcomer = start(config(&name).name("newcomer"));
     let (first, second) = (start(config(&name).name("first")), start(config(&name).name("second")));
@@ -97,7 +97,7 @@ fn join_returns_who_answered_and_why_others_did_not() {
 }
 
 #[test]
-fn join_changes_nothing_if_an_address_is_not_accepted() {
+fn join_changes_nothing_if_an_address_is_invalid() {
     let name = cluster_name();
     let (cluster, other) = (start(config(&name)), start(config(&name)));
     let code = |addresses: &[&str]| {
@@ -194,7 +194,7 @@ fn join_takes_a_file_and_names_each_of_its_lines() {
 }
 
 #[test]
-fn the_error_of_ready_says_what_is_known_of_each_seed() {
+fn the_error_of_ready_reports_the_state_of_each_seed() {
     let (name, closed) = (cluster_name(), format!("127.0.0.1:{}", free_ports(1)[0]));
     let (member, foreign) = (start(config(&name)), start(config(&cluster_name())));
     let (member_at, foreign_at) = (address(&member), address(&foreign));
@@ -229,7 +229,7 @@ fn a_seed_without_the_key_is_not_blamed_on_a_firewall() {
 }
 
 #[test]
-fn the_error_for_a_port_in_use_says_if_this_process_holds_it() {
+fn the_error_for_a_port_in_use_reports_if_this_process_holds_it() {
     let port = free_ports(1)[0];
     let error = || Cluster::start(config(&cluster_name()).listen_port(port)).wait().unwrap_err();
     let first = start(config(&cluster_name()).listen_port(port));

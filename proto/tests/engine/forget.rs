@@ -107,7 +107,7 @@ fn old_gossip_does_not_bring_it_back_but_a_refutation_or_a_restart_does() {
 }
 
 #[test]
-fn a_process_that_sends_itself_is_accepted_and_outlives_its_tombstone() {
+fn a_forgotten_process_that_sends_packets_is_accepted_and_outlives_its_tombstone() {
     let mut bench = bench_that_forgot();
     bench.wait(Duration::from_millis(100));
     let own = Message::Gossip { from: identity("gone").short_id() };

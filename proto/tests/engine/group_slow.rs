@@ -204,7 +204,7 @@ fn a_node_reports_that_its_program_has_no_room() {
 }
 
 #[test]
-fn a_member_of_the_first_version_gets_no_frames_that_it_does_not_know() {
+fn a_member_of_the_first_version_gets_no_newer_frames() {
     let (bench, _) = chat();
     assert_eq!(fill(bench).2, [GroupFrameKind::Ack]);
 }

@@ -61,7 +61,7 @@ fn a_query_through_a_relay_returns_the_time_of_the_last_direct_datagram() {
 }
 
 #[test]
-fn senders_that_are_no_members_at_their_address_get_no_reply() {
+fn only_members_at_their_own_address_get_a_reply() {
     let mut bench = Bench::new();
     let (relay, requester) = (member("relay", Status::Alive, 0), at(3000));
     bench.meet(&relay);

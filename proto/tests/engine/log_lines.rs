@@ -39,7 +39,7 @@ fn datagrams_are_logged_only_while_they_are_traced() {
 }
 
 #[test]
-fn a_lighthouse_without_a_list_does_not_call_itself_valid() {
+fn a_lighthouse_without_a_list_does_not_log_that_it_is_valid() {
     let mut bench = Bench::with(Config::new().is_lighthouse(true));
     bench.wait(Duration::from_secs(10));
     assert_eq!((lines(&bench, "stays false"), lines(&bench, "valid:")), (1, 0));

@@ -133,7 +133,7 @@ fn both_sides_of_a_partition_learn_that_they_missed_broadcasts() {
 }
 
 #[test]
-fn a_member_learns_of_its_absence_if_it_hears_a_newcomer_first() {
+fn a_member_learns_of_its_absence_if_a_newcomer_reaches_it_first() {
     for seed in 0..5 {
         let mut world = in_some_phase(seed, 4);
         world.network.partition(&[3], &[0, 1, 2]);

@@ -119,7 +119,7 @@ fn a_voter_without_its_memory_waits_for_the_one_that_has_the_claim() {
 }
 
 #[test]
-fn a_claim_expires_although_it_is_asked_for_all_the_time() {
+fn a_claim_expires_although_it_is_requested_continuously() {
     for voters in [3, 0] {
         let mut cluster = start(voters, true);
         let mut wins = Vec::new();

@@ -171,7 +171,7 @@ fn no_fault_loses_a_confirmed_message_or_changes_the_order() {
 }
 
 #[test]
-fn a_request_is_answered_by_all_or_names_who_cannot() {
+fn a_question_returns_an_answer_or_an_error_for_each_member() {
     let (mut world, groups) = chat(4, 6);
     let ask = |world: &mut World, ticket, timeout| {
         let asked = world.command(0, |engine, now| {
@@ -422,7 +422,7 @@ fn work(world: &World) -> BTreeMap<usize, BTreeSet<String>> {
 }
 
 #[test]
-fn work_is_divided_among_the_living() {
+fn work_is_divided_among_the_live_members() {
     let (mut world, groups) = chat(7, 5);
     let keys: Vec<Arc<str>> = (0..1000).map(|number| format!("feed {number}").into()).collect();
     let share = |world: &mut World, node: usize, weight| {

@@ -52,7 +52,7 @@ fn violations(only: &str, habits: Habits) -> Vec<String> {
 }
 
 #[test]
-fn programs_with_worse_habits_are_found_out() {
+fn the_checkers_detect_misbehaving_programs() {
     let habits = Habits::default();
     let stops = Habits { stops_at_failure: true, ..habits };
     let in_turn = Habits { answers_in_turn: true, ..habits };
