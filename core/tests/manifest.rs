@@ -1,6 +1,9 @@
 //! Compares `include/seafoam-api.json` with the tables of the public API. The tests of the bindings use
 //! that file. `BLESS=1` rewrites it.
 
+#[path = "../../proto/tests/engine/wire_support/rows.rs"]
+mod rows;
+
 use std::fmt::Write as _;
 use std::path::Path;
 
@@ -192,7 +195,7 @@ fn manifest() -> Value {
 #[test]
 fn the_committed_manifest_matches_the_tables() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../include/seafoam-api.json");
-    let made = format!("{:#}\n", manifest());
+    let made = rows::one_row_a_line(&manifest());
     if std::env::var_os("BLESS").is_some_and(|value| value == "1") {
         std::fs::write(&path, &made).expect("the manifest can be written");
     }

@@ -93,7 +93,7 @@ fn made() -> Value {
 #[test]
 fn encryption_gives_the_committed_vectors() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/vectors/seal.json");
-    let made = format!("{:#}\n", made());
+    let made = crate::wire_support::rows::one_row_a_line(&made());
     if std::env::var_os("BLESS").is_some_and(|value| value == "1") {
         std::fs::write(&path, &made).expect("the vectors can be written");
     }

@@ -4,7 +4,7 @@
 
 use crate::wire_support::cases::{broadcast, identity, typical};
 use crate::wire_support::json::{hex, unhex};
-use crate::wire_support::{CLUSTER, cases, decode, encode, foreign, json, tag};
+use crate::wire_support::{CLUSTER, cases, decode, encode, foreign, json, rows, tag};
 use seafoam_proto::hash;
 use seafoam_proto::wire::{
     Carrier, FrameReader, FrameStep, FrameWriter, Identity, Message, Packet, Record, StatusClass,
@@ -18,7 +18,7 @@ use std::sync::LazyLock;
 static SAVED: LazyLock<Value> = LazyLock::new(|| {
     let path = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/vectors/wire.json");
     if std::env::var_os("BLESS").is_some_and(|value| value == "1") {
-        let text = serde_json::to_string_pretty(&document()).unwrap() + "\n";
+        let text = rows::one_row_a_line(&document());
         std::fs::write(&path, text).expect("tests/vectors can be written");
     }
     let text = std::fs::read_to_string(path).expect("tests/vectors/wire.json exists");

@@ -6,6 +6,7 @@ pub mod cases;
 pub mod claims;
 pub mod foreign;
 pub mod json;
+pub mod rows;
 
 use proptest::collection::vec;
 use proptest::option;
