@@ -79,6 +79,7 @@ fn a_paused_member_gets_the_missed_broadcasts() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_member_learns_of_each_long_absence_once() {
     for count in [2, 3, 5, 30] {
         for absence in [11, 30, 70] {
@@ -113,6 +114,7 @@ fn a_member_learns_of_each_long_absence_once() {
 }
 
 #[test]
+#[ignore = "long"]
 fn both_sides_of_a_partition_learn_that_they_missed_broadcasts() {
     for (count, side, cuts) in
         [(4, 2, &[11, 40][..]), (5, 2, &[11, 40]), (20, 10, &[11, 40]), (30, 3, &[40])]

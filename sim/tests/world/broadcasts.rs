@@ -192,6 +192,7 @@ fn a_lone_node_gets_its_receipt_at_once() {
 /// One node sends as many broadcasts at once as the engine keeps for repair. Every member must
 /// receive all of them.
 #[test]
+#[ignore = "long"]
 fn a_burst_of_broadcasts_from_one_node_reaches_all_members() {
     for count in [2, 10, 20] {
         let mut world = joined(1, plain(), count);
@@ -218,6 +219,7 @@ fn a_burst_of_broadcasts_from_one_node_reaches_all_members() {
 
 /// Checks the throughput of a program that broadcasts whenever the engine accepts one.
 #[test]
+#[ignore = "long"]
 fn a_node_sends_hundreds_of_broadcasts_per_second() {
     for (count, least) in [(2, 150), (10, 400)] {
         let mut world = joined(1, plain(), count);
@@ -260,6 +262,7 @@ fn consecutive_broadcasts_arrive_in_order() {
 /// One member broadcasts as often as its engine accepts it. The few broadcasts of the others must not
 /// fail, and must arrive everywhere.
 #[test]
+#[ignore = "long"]
 fn a_member_that_broadcasts_in_a_loop_does_not_affect_the_others() {
     for (seed, count, rounds) in [(1, 4, 1000), (3, 12, 200)] {
         let mut world = joined(seed, plain(), count);

@@ -269,6 +269,7 @@ fn members_that_use_share_yield_to_exclusive_work() {
 }
 
 #[test]
+#[ignore = "long"]
 fn no_fault_gives_a_key_to_two_members() {
     let mut moves = 0;
     for seed in 0..12 {

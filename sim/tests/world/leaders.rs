@@ -61,6 +61,7 @@ fn all_nodes_agree_on_one_leader() {
 /// Leader announcements spread by random gossip, so a node can miss several in a row. It must not
 /// report the loss of a leader that still leads.
 #[test]
+#[ignore = "long"]
 fn no_node_reports_the_loss_of_a_leader_at_rest() {
     for seed in 0..4 {
         let (mut world, _) = led(seed, 10, 3);

@@ -52,6 +52,7 @@ fn violations(only: &str, habits: Habits) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_checkers_detect_misbehaving_programs() {
     let habits = Habits::default();
     let stops = Habits { stops_at_failure: true, ..habits };

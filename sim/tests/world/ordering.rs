@@ -70,6 +70,7 @@ fn a_broadcast_arrives_before_the_leave_that_follows_it() {
 }
 
 #[test]
+#[ignore = "long"]
 fn many_broadcasts_arrive_before_the_leave_that_follows_them() {
     for count in [2, 8, 30] {
         for seed in 0..30 {

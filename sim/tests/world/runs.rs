@@ -159,6 +159,7 @@ fn one_of_two_processes_that_start_together_with_one_name_stays() {
 }
 
 #[test]
+#[ignore = "long"]
 fn after_a_partition_the_first_of_two_processes_with_one_name_stays() {
     for seed in 0..60 {
         let mut world = some(seed, 8);

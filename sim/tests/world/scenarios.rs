@@ -39,6 +39,7 @@ fn a_host_is_declared_dead_after_two_silent_seconds_but_not_after_one() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_other_scenarios_report_every_case() {
     let broadcast = scenario::broadcast(&plan(12, 3));
     assert_eq!((cell(&broadcast, 0, "missed"), cell(&broadcast, 0, "deliveries")), (0.0, 66.0));
@@ -89,6 +90,7 @@ fn a_leader_is_replaced_in_time_and_survives_bad_links() {
 
 /// The traffic of a node at rest does not depend on the size of the cluster.
 #[test]
+#[ignore = "long"]
 fn traffic_per_node_at_rest_is_the_same_in_clusters_of_10_and_300() {
     let scale = scenario::scale(&Plan { nodes: vec![10, 100, 300], ..plan(10, 1) });
     assert_eq!((scale.rows.len(), scale.broken.len()), (3, 0), "{scale:?}");

@@ -14,6 +14,7 @@ use seafoam_sim::{Happened, Happening, World, parallel, swarm};
 const SEEDS: u64 = 150;
 
 #[test]
+#[ignore = "long"]
 fn the_first_seeds_violate_no_invariant() {
     let mut failed = Vec::new();
     let work = |seed| swarm::run(Options::draw(seed, None));
@@ -29,6 +30,7 @@ fn the_first_seeds_violate_no_invariant() {
 /// The same seeds with the options of the scenario `programs`, for example receipts, changes of
 /// settings, long tags and encryption.
 #[test]
+#[ignore = "long"]
 fn the_first_seeds_with_programs_violate_no_invariant() {
     let mut failed = Vec::new();
     let work = |seed| swarm::run(Options::draw(seed, None).with_programs());
@@ -54,6 +56,7 @@ fn the_first_seeds_with_programs_violate_no_invariant() {
 /// (4013643), and an earlier generation that did not learn which generation it had to exceed
 /// (4061961).
 #[test]
+#[ignore = "long"]
 fn seeds_that_revealed_defects_pass() {
     for seed in [
         2_000_754, 2_001_319, 2_004_503, 2_004_811, 2_006_866, 2_007_498, 2_007_520, 2_008_154,

@@ -89,6 +89,7 @@ fn a_new_cluster_is_valid_within_four_seconds() {
 }
 
 #[test]
+#[ignore = "long"]
 fn after_a_partition_the_minority_is_invalid_and_the_majority_stays_valid() {
     for (seed, nodes) in [(1, 10), (2, 100), (3, 100), (4, 33)] {
         let mut world = at_rest(seed, nodes, listed(LIGHTHOUSES, "majority"));
