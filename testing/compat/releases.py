@@ -37,9 +37,11 @@ class Release:
     replaced: dict[str, str] = field(default_factory=dict)
     """Files of the tests that expect what has changed, each with the reason: today's files are
     used."""
-    adapted: dict[str, tuple[str, str]] = field(default_factory=dict)
-    """Texts in files of the release, each with its replacement, because the file expects more than
-    the documentation of the release promises."""
+    adapted: dict[str, tuple[str, ...]] = field(default_factory=dict)
+    """Texts in files of the release, each followed by its replacement, because the file expects
+    more than the documentation of the release promises."""
+    broken: dict[str, str] = field(default_factory=dict)
+    """Files that no longer compile, each with the reason. docs/status.md lists these breaks."""
 
     @property
     def name(self) -> str:
@@ -121,6 +123,11 @@ def _start_leaderless(variable: str, group: str) -> tuple[str, str]:
     )
 
 
+def _with_last_arm(end: str) -> tuple[str, str]:
+    """Return the end of a `match` in Rust, and the same with an arm for new variants."""
+    return end, f"_ => unreachable!(),\n{end}"
+
+
 # These tests need a node that can have no leader. On loopback, that takes `fallback` now.
 _LEADERLESS = {
     "cpp/leadership.cpp": (
@@ -165,6 +172,9 @@ RELEASES = (
         "8c08920d4e919d7d181709830b5e34cb282ae5be",
         changed={"/limits/name_bytes": "nodes can have the names of hosts"},
         corrected={
+            "core/tests/engine/hostile.rs::broadcasts_are_delivered_once_and_their_queue_is_bounded": (  # noqa: E501
+                "the broadcasts of another member made those of this node fail with `busy`"
+            ),
             "core/tests/engine/rules.rs::a_name_is_given_up_to_a_rival_that_speaks_and_to_no_other": (  # noqa: E501
                 "a newcomer took the name of a running node"
             ),
@@ -210,6 +220,9 @@ RELEASES = (
             "sim/tests/world/swarm.rs::what_must_hold_holds_whatever_programs_do": (
                 "the event that a node left came before its last broadcasts"
             ),
+            "sim/tests/world/swarm.rs::what_seeds_of_programs_once_found_is_mended": (
+                "the event that a node left came before its last broadcasts"
+            ),
             "sim/tests/world/swarm.rs::what_seeds_once_found_is_mended": (
                 "the event that a node left came before its last broadcasts"
             ),
@@ -224,6 +237,8 @@ RELEASES = (
             "core/tests/engine/config.rs": ('"n".repeat(65)', '"n".repeat(254)'),
             "core/tests/engine/wire_hostile.rs": ('"x".repeat(65)', '"x".repeat(254)'),
             "py/tests/test_refused.py": ("takes 1 to 64 bytes", "takes 1 to 253 bytes"),
+            # After 40 clusters the allocator still grows, which looks like a leak.
+            "py/tests/test_lifecycle.py": ("cycles(40)", "cycles(1000)"),
             # No program can set tags with these names. They hold groups and metadata now.
             "fuzz/src/tags.rs": (
                 "    Some(pairs)\n",
@@ -266,7 +281,20 @@ RELEASES = (
                 '[&] { Cluster plain(config("plain", "a").fallback(true));'
                 'plain.group("feeds").share_exclusively(keys); }',
             ),
-            "ffi-c/tests/groups.c": _start_leaderless("cluster", "group-names"),
+            "ffi-c/tests/groups.c": (
+                *_start_leaderless("cluster", "group-names"),
+                # A program that has begun to leave can send its last messages.
+                'CHECK(seafoam_group_publish(b.group, "x", 1, NULL, &error) == SEAFOAM_CLOSED);\n'
+                "  seafoam_error_free(error);",
+                "",
+            ),
+            # The protocol has new kinds of messages and records.
+            "proto/tests/engine/wire_hostile.rs": ("| Record::Want(_) => 0,", "| _ => 0,"),
+            "proto/tests/engine/wire_support/json.rs": (
+                *_with_last_arm("    }\n}\n\nfn elect("),
+                *_with_last_arm("    }\n}\n\nfn witnesses("),
+            ),
+            "model/src/lib.rs": ("mod work;", "", "pub use work::", "// "),
             # A node that leaves the cluster now leaves its groups first, which ends their events.
             "scenarios/scenarios.json": (
                 '"message a 68656c6c6f", "message a -"]',
@@ -280,6 +308,10 @@ RELEASES = (
             ),
         },
         replaced={"node/test/callbacks.test.mjs": "it makes every call of today's manifest"},
+        broken=dict.fromkeys(
+            ("model/src/main.rs", "model/src/work.rs", "model/tests/work.rs"),
+            "the state machines in `seafoam_proto::assignment` assign keys instead of slots",
+        ),
     ),
 )
 # The releases that have groups, the admin endpoint and the command `seafoam`.

@@ -26,6 +26,8 @@ TESTS = {
     "scenarios": "*",
     "sim": "**/*",
 }
+# Today's places of these folders. The tests of a release find each other at the old places.
+MOVED = {"cpp": "ffi-c/cpp", **{name: f"testing/{name}" for name in ("fuzz", "model", "scenarios")}}
 # Released tests that do not use the public API. They check tables, generated files, messages or the
 # packages, which today's tests do as well.
 PRIVATE = {
@@ -82,29 +84,51 @@ def overlay(release: Release) -> Path:
     folder = release.folder / "overlay"
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
-    for entry in TREE.iterdir():
-        if entry.is_file():
-            shutil.copy2(entry, folder)  # cargo may write its lock file
-        elif entry.name not in {*TESTS, "build", ".git"}:
-            (folder / entry.name).symlink_to(entry)
+    _link_sources(folder)
+    left_out = {*release.corrected, *release.broken}
     for name, pattern in TESTS.items():
-        _link(TREE / name, folder / name, pattern)
         for source in (release.tree() / name).glob(pattern):
             path = source.relative_to(release.tree())
-            if source.is_file() and not _is_private(path) and str(path) not in release.corrected:
+            if source.is_file() and not _is_private(path) and str(path) not in left_out:
                 (folder / path).parent.mkdir(parents=True, exist_ok=True)
                 shutil.copy2(source, folder / path)
     for name in RELEASED:
         (folder / name).unlink()
         shutil.copy2(release.tree() / name, folder / name)
     for name in release.replaced:
-        shutil.copy2(TREE / name, folder / name)
-    for name, (old, new) in release.adapted.items():
+        top, _, rest = name.partition("/")
+        shutil.copy2(TREE / MOVED.get(top, top) / rest, folder / name)
+    for name, texts in release.adapted.items():
         text = (folder / name).read_text("utf-8")
-        assert old in text, f"{name} of release {release.version} has no {old!r}"
-        (folder / name).write_text(text.replace(old, new), "utf-8")
+        for old, new in zip(texts[::2], texts[1::2], strict=True):
+            assert old in text, f"{name} of release {release.version} has no {old!r}"
+            text = text.replace(old, new)
+        (folder / name).write_text(text, "utf-8")
     _leave_out_new_steps(release, folder)
     return folder
+
+
+def _link_sources(folder: Path) -> None:
+    """Fill a folder with today's tree, but for the tests that a release brings."""
+    for entry in (*TREE.iterdir(), *(TREE / "testing").iterdir()):
+        name = entry.relative_to(TREE).as_posix()
+        (folder / name).parent.mkdir(exist_ok=True)
+        if entry.is_file():
+            shutil.copy2(entry, folder / name)  # cargo may write its lock file
+        elif name not in {*TESTS, *MOVED.values(), "testing", "build", ".git"}:
+            (folder / name).symlink_to(entry)
+    for name, pattern in TESTS.items():
+        if name not in MOVED:
+            _link(TREE / name, folder / name, pattern)
+    for released in (folder / MOVED["cpp"]).glob(TESTS["cpp"]):
+        released.unlink()
+    # Today's makefiles use the new places.
+    (folder / "cpp").symlink_to(MOVED["cpp"])
+    (folder / MOVED["scenarios"]).symlink_to(folder / "scenarios")
+    workspace = (folder / "Cargo.toml").read_text("utf-8")
+    for name in ("fuzz", "model"):
+        workspace = workspace.replace(f'"{MOVED[name]}"', f'"{name}"')
+    (folder / "Cargo.toml").write_text(workspace, "utf-8")
 
 
 def _is_private(path: Path) -> bool:

@@ -152,7 +152,11 @@ def out(release: Release, name: str) -> str:
 
 
 def test_every_test_that_is_left_out_exists(release: Release) -> None:
-    paths = {*release.replaced, *(key.partition("::")[0] for key in release.corrected)}
+    paths = {
+        *release.replaced,
+        *release.broken,
+        *(key.partition("::")[0] for key in release.corrected),
+    }
     assert {path for path in paths if not (release.tree() / path).exists()} == set()
     trees = [each.tree() for each in RELEASES]
     assert {path for path in PRIVATE if not any((tree / path).exists() for tree in trees)} == set()
