@@ -49,12 +49,15 @@ node/node_modules/.ready: node/package.json node/package-lock.json
 build: ## Build the engine and every binding, debug where tests use it
 	@$(RUN) --only builds/
 
-# ARGS must not reach the steps that call make themselves.
-test: ## Run the checks of each push; choose with ARGS='--only PATTERN', see ARGS=--list
-	@MAKEFLAGS= env -u ARGS $(RUN) $(ARGS)
+# CHANGED=1 compares the working tree with HEAD. Any other value is a commit, such as CHANGED=main.
+CHOICE = $(if $(CHANGED),--changed '$(if $(filter 1,$(CHANGED)),HEAD,$(CHANGED))') $(ARGS)
 
-nightly: ## Run these checks and the slow ones: packages, valgrind, tools of other projects
-	@MAKEFLAGS= env -u ARGS $(RUN) --nightly $(ARGS)
+# These variables must not reach the steps that call make themselves.
+test: ## Run the checks of each push; CHANGED=1 only those that your changes can affect; ARGS='--only PATTERN', ARGS=--list
+	@MAKEFLAGS= env -u ARGS -u CHANGED $(RUN) $(CHOICE)
+
+nightly: ## Run these checks and the slow ones: long tests, models, valgrind, released versions, packages
+	@MAKEFLAGS= env -u ARGS -u CHANGED $(RUN) --nightly $(CHOICE)
 
 lint: ## Run only the checks that read the sources
 	@$(RUN) --only lint/

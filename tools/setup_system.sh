@@ -7,6 +7,10 @@ set -euo pipefail
 needed=(cargo cc python3 node npm git)
 # program:package
 wanted=(valgrind:valgrind clang:clang g++:g++ cmake:cmake pkg-config:pkg-config abidw:abigail-tools chromium:chromium mvn:maven)
+# Only `make nightly` uses these.
+if [[ -n ${SLOW_TESTS:-} ]]; then
+  wanted+=(nginx:nginx-light haproxy:haproxy)
+fi
 
 absent=()
 for program in "${needed[@]}"; do

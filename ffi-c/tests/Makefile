@@ -65,11 +65,10 @@ endif
 	  cp $(LIBRARY_DIR)/libseafoam.so $(OUT)/libseafoam.so
 	@ln -sf libseafoam.so $(OUT)/libseafoam.so.0
 
-# The whole workspace is named, with its examples, so that cargo chooses the same features as `make build`: the engine
-# is there already.
+# With the packages and features of the tests in Rust (tools/testrun/steps.py), cargo finds the engine compiled.
 door:
-	@cargo build --quiet --locked --workspace --exclude seafoam-py --exclude seafoam-node --lib --bins --examples \
-	  --features seafoam-ffi/bench
+	@cargo build --quiet --locked --lib --test header --features seafoam/tracing,seafoam-ffi/bench \
+	  -p seafoam $(addprefix -p seafoam-,proto os cli ffi sim fuzz)
 	@mkdir -p $(OUT)/door
 	@# By a rename, for Go's tests come here too, while programs of this folder may have the old file mapped.
 	@cmp --silent $(TARGET)/debug/libseafoam.so $(OUT)/door/libseafoam.so || \

@@ -43,8 +43,6 @@ _ANSI = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 _CARGO_TEST = re.compile(
     r"^test result: \w+\. (\d+) passed; (\d+) failed; (\d+) ignored;", re.MULTILINE
 )
-_NEXTEST = re.compile(r"^\s*Summary \[.*?\]\s+(\d+)(?:/\d+)? tests? run: (.*)$", re.MULTILINE)
-_NEXTEST_PART = re.compile(r"(\d+) (passed|failed|timed out|exec failed|skipped)")
 _PYTEST = re.compile(
     r"^=*\s*((?:\d+ [a-z]+(?:, )?)+|no tests ran) in [\d.]+s(?: \([^)]*\))?\s*=*$", re.MULTILINE
 )
@@ -69,14 +67,9 @@ def _sum(found: list[Counts]) -> Counts | None:
 
 
 def cargo(output: str) -> Counts | None:
-    """Read `cargo test` (one summary a test binary) or `cargo nextest`."""
-    text = plain_text(output)
-    found = [Counts(int(m[1]), int(m[2]), int(m[3])) for m in _CARGO_TEST.finditer(text)]
-    for summary in _NEXTEST.finditer(text):
-        parts = _tally(_NEXTEST_PART, summary[2])
-        failed = parts.get("failed", 0) + parts.get("timed out", 0) + parts.get("exec failed", 0)
-        found.append(Counts(parts.get("passed", 0), failed, parts.get("skipped", 0)))
-    return _sum(found)
+    """Read `cargo test`, which prints one summary for each program."""
+    summaries = _CARGO_TEST.finditer(plain_text(output))
+    return _sum([Counts(int(m[1]), int(m[2]), int(m[3])) for m in summaries])
 
 
 def pytest(output: str) -> Counts | None:

@@ -1,23 +1,18 @@
-"""Decide which failed tests run once more, alone, and are named as flaky if they pass.
+"""Decide which failed test runs once more, alone, and is named as flaky if it passes.
 
-These are tests that are known to fail on a busy machine, and a single failed test of a room whose
-tests have time limits on real sockets. Any other failure counts at once, and no step is repeated as
-a whole: what fails now and then is usually a race.
+This is a single failed test of a step whose tests have time limits on real sockets. Any other
+failure counts at once, and no step is repeated as a whole: what fails now and then is often a race.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 
 from testrun.counts import Reader, cargo, plain_text, pytest
 
-# Test: why it can fail although nothing is wrong. Each needs a reason outside of the product.
-FLAKY: Mapping[str, str] = {}
-
 # Rooms whose tests wait for real sockets and processes, which a busy machine delays.
 REAL_TIME = frozenset({"bindings", "network"})
-_REAL_TIME_REASON = "time limit on real sockets"
 
 _CARGO_LIST = re.compile(r"^failures:\n((?:    \S+\n)+)\ntest result: FAILED", re.MULTILINE)
 _CARGO_FAILED = re.compile(r"^test result: FAILED", re.MULTILINE)
@@ -27,12 +22,7 @@ _PYTEST = re.compile(r"^(?:FAILED|ERROR) (\S+::.+?)(?: - .*)?$", re.MULTILINE)
 
 def may_repeat(room: str, names: Sequence[str]) -> bool:
     """Tell whether these failed tests of a room run once more."""
-    return bool(names) and (FLAKY.keys() >= set(names) or (room in REAL_TIME and len(names) == 1))
-
-
-def reason(name: str) -> str:
-    """Return why a repeated test can fail although nothing is wrong."""
-    return FLAKY.get(name, _REAL_TIME_REASON)
+    return room in REAL_TIME and len(names) == 1
 
 
 def failed_tests(reads: Reader, output: str, failed: int) -> list[str]:

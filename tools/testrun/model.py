@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import enum
-import os
 import re
 import shutil
 import subprocess
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 
 import jdk
@@ -61,33 +60,27 @@ def java() -> Need:
     return Need(f"no JDK {jdk.OLDEST} or later is installed", lambda env: jdk.find(env) is not None)
 
 
-def root() -> Need:
-    """Need the rights of the superuser."""
-    return Need("needs root", lambda _env: os.geteuid() == 0)
-
-
 @dataclass(frozen=True)
 class Step:
-    """One command of the test run, and how to judge it.
-
-    `needs` lists what the machine may lack; then the step is skipped.
-
-    Neighbours that name a `lane` run side by side with those of other lanes, and one after another
-    within their own: for tests that mostly wait, beside others that keep a core busy.
-
-    A `nightly` step is slow, and a push rarely needs it. Only `make nightly` and `--only` run it.
-    """
+    """One command of the test run, and how to judge it."""
 
     name: str
     room: str
-    command: Sequence[str]
-    reads: Reader
-    needs: tuple[Need, ...] = ()
-    env: Mapping[str, str] = field(default_factory=dict)
-    timeout_s: float = 5 * MINUTE
-    always: bool = False
+    command: str
+    """Words as a shell separates them. No shell runs them."""
+    reads: Reader = None
+    covers: tuple[str, ...] = ()
+    """Patterns of the files that can change the result. `*` also matches a slash."""
+    after: tuple[str, ...] = ()
+    """Names of the earlier steps whose products this one uses."""
     lane: str = ""
+    """The steps of a lane run in turn, and the lanes run side by side."""
+    needs: tuple[Need, ...] = ()
+    """What the machine may lack. The step is then skipped."""
+    env: Mapping[str, str] = field(default_factory=dict)
+    timeout_s: float = 15 * MINUTE
     nightly: bool = False
+    """The step is slow and a push rarely needs it, so only `make nightly` and `--only` run it."""
 
     @property
     def label(self) -> str:
@@ -117,5 +110,3 @@ class Result:
     reason: str = ""
     flaky: tuple[str, ...] = ()
     """The tests that failed in the first try and ran once more."""
-    share_s: float = 0.0
-    """Its part of the time that the whole run took: less than `seconds` where others ran beside."""

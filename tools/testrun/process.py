@@ -6,8 +6,9 @@ import contextlib
 import os
 import signal
 import subprocess
+import threading
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -31,9 +32,9 @@ def run(
     env: Mapping[str, str],
     log: Path,
     timeout_s: float,
-    tick: Callable[[float], None],
+    stop: threading.Event,
 ) -> Ended:
-    """Run to the end or to the deadline; `tick` is called with the seconds so far.
+    """Run to the end, to the deadline, or until `stop` is set.
 
     The command gets a session of its own, so that a deadline reaches its children too: a test that
     hangs is usually a grandchild of the command that was started.
@@ -56,23 +57,19 @@ def run(
             sink.write(f"cannot start: {error}\n".encode())
             return Ended(127, 0.0, timed_out=False)
         try:
-            timed_out = _wait(child, started, timeout_s, tick)
+            timed_out = _wait(child, started + timeout_s, stop)
         finally:
             _end_group(child)
     return Ended(child.returncode, time.monotonic() - started, timed_out)
 
 
-def _wait(
-    child: subprocess.Popen[bytes], started: float, timeout_s: float, tick: Callable[[float], None]
-) -> bool:
-    while True:
-        elapsed = time.monotonic() - started
-        tick(elapsed)
-        if elapsed >= timeout_s:
-            return child.poll() is None
+def _wait(child: subprocess.Popen[bytes], deadline: float, stop: threading.Event) -> bool:
+    """Return True if the command has not ended."""
+    while time.monotonic() < deadline and not stop.is_set():
         with contextlib.suppress(subprocess.TimeoutExpired):
-            child.wait(min(POLL_S, timeout_s - elapsed))
+            child.wait(POLL_S)
             return False
+    return child.poll() is None
 
 
 def _end_group(child: subprocess.Popen[bytes]) -> None:

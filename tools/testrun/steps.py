@@ -1,503 +1,341 @@
-"""The steps of the test run, in order. Adding a check means adding an entry here and nowhere else.
+"""The steps of the test run. A new check is one more entry here.
 
-Order matters: what takes longest to fail comes after what fails fast, and what uses a build comes
-after it.
+Four lanes run side by side, so that tests which wait overlap with the compilers. Steps that would
+disturb each other share a lane: those that lock cargo's folder for debug builds, and those that use
+the default ports or install the Python package.
 """
 
 from __future__ import annotations
 
 from dataclasses import replace
 
-from testrun.builds import BUILDS, CARGO_TEST
 from testrun.counts import cargo, go, junit, node, plain, pytest
 from testrun.model import MINUTE, Need, Step, go_since, java, tool
 
-# What each room may use on a machine with two cores, from a clean clone. The report prints use
-# against it.
-BUDGET_MINUTES = {
-    "builds": 8.0,
-    "lint": 1.0,
-    "unit": 2.5,
-    "bindings": 5.0,
-    "simulator": 1.5,
-    "network": 3.0,
-    "users": 4.0,
-}
-
+# The sources of each product, with those of the products that it contains.
+_ENGINE = ("proto/src/*",)
+_SIMULATOR = (*_ENGINE, "sim/*")
+_RUNTIME = (*_ENGINE, "core/src/*", "core/os/src/*")
+_COMMAND = (*_RUNTIME, "cli/*", "sim/src/*")
+_STORIES = ("testing/scenarios/*", "include/*")
+_C = (*_RUNTIME, *_STORIES, "ffi-c/*")
+_PYTHON = (*_COMMAND, *_STORIES, "py/*", "examples/python/*")
+_NODE = (*_COMMAND, *_STORIES, "node/*", "examples/node/*")
+_GO = (*_RUNTIME, *_STORIES, "ffi-c/src/*", "go/*", "examples/go/*", "testing/lab/agents/go/*")
+_JAVA = (*_RUNTIME, *_STORIES, "ffi-c/src/*", "java/*", "examples/java/*")
+_EXAMPLES = (*_C, *_PYTHON, *_NODE, *_GO, *_JAVA, "examples/*", "testing/lab/*")
+_PACKAGES = (*_EXAMPLES, "tools/packaging/*")
+_PAGES = ("README.md", "docs/*", "*.md")
 _PAGE = "core/src/admin/page"
-# For what takes a minute or two, and several times as long on a busy machine.
-_BUSY_S = 10 * MINUTE
-# The race detector and cgo need a C compiler too.
-_GO_NEEDS = (go_since(23), tool("gcc"))
-# Maven fetches JUnit and the formatter.
-_JAVA_NEEDS = (java(), tool("mvn"))
+_PAGE_FILES = (f"{_PAGE}/*", "cli/src/play/page/*", "node/*.json")
+_RUST = ("*.rs",)
+
+_SETUP = ("setup",)
+_LIBRARY = (*_SETUP, "library for C")
+_COMPILED = (*_SETUP, "tests of the engine")
+_MODULE = ("python module",)
+_BINDINGS = (*_MODULE, "node addon", "programs in rust", "jar for java")
+
+_GCC, _GXX, _VALGRIND = tool("gcc"), tool("g++"), tool("valgrind")
+_GO_NEEDS = (go_since(23), _GCC)  # cgo and the race detector need a C compiler
+_JAVA_NEEDS = (java(), tool("mvn"))  # Maven fetches JUnit and the formatter
+_INSTALL_NEEDS = (_GXX, tool("cmake"), tool("pkg-config"))
+
+# All steps name the same packages and features, so cargo compiles the engine once.
+_CARGO_TEST = (
+    "cargo test --locked --no-fail-fast --features seafoam/tracing,seafoam-ffi/bench -p seafoam "
+    "-p seafoam-proto -p seafoam-os -p seafoam-cli -p seafoam-ffi -p seafoam-sim -p seafoam-fuzz"
+)
+_ALL_FEATURES = "seafoam-py/bench,seafoam-node/bench,seafoam-ffi/bench,seafoam/tracing"
 
 
-def _tests(*names: str) -> list[str]:
-    """Pick integration tests; cargo cannot leave any out."""
-    return [word for name in names for word in ("--test", name)]
+def _make(folder: str, target: str) -> str:
+    return f"make --no-print-directory -C {folder} {target}"
 
 
-def _python(name: str, *paths: str) -> Step:
-    """Strict types over one tree of Python."""
-    return Step(
-        f"types of {name}",
-        "lint",
-        ("mypy", "--strict", *paths),
-        reads=None,
-    )
+def _rust(name: str, room: str, words: str, covers: tuple[str, ...]) -> Step:
+    return Step(name, room, f"{_CARGO_TEST} {words}", cargo, covers, _COMPILED)
 
 
-def _three_nodes(language: str, needs: tuple[Need, ...] = ()) -> Step:
-    """Run the same small program in one language: three nodes meet, and one leaves."""
-    return Step(
-        f"three_nodes {language}",
-        "network",
-        ("make", "-C", "examples", f"three_nodes-{language}"),
-        reads=None,
-        needs=needs,
-    )
+def _lint(name: str, line: str, *covers: str, after: tuple[str, ...] = _SETUP) -> Step:
+    return Step(name, "lint", line, None, covers, after)
 
+
+def _check(name: str, script: str, *covers: str) -> Step:
+    return Step(name, "lint", f"python3 tools/checks/{script}", plain, covers, _SETUP)
+
+
+def _types(*paths: str) -> Step:
+    """Check one tree of Python. A single run cannot, because module names repeat between trees."""
+    return _lint(f"types of {paths[0]}", f"mypy --strict {' '.join(paths)}", "*.py", "*.pyi")
+
+
+def _example(name: str, target: str, needs: tuple[Need, ...] = ()) -> Step:
+    return Step(name, "network", _make("examples", target), None, _EXAMPLES, _BINDINGS, needs=needs)
+
+
+def _c(name: str, command: str, *needs: Need) -> Step:
+    return Step(name, "bindings", command, plain, (*_C, "examples/c/*"), _LIBRARY, needs=needs)
+
+
+def _lane(name: str, *steps: Step) -> list[Step]:
+    return [replace(step, lane=name) for step in steps]
+
+
+def _nightly(*steps: Step) -> list[Step]:
+    return [replace(step, nightly=True, timeout_s=45 * MINUTE) for step in steps]
+
+
+_DEBUG_BUILDS = (
+    Step(
+        "engine without runtime",
+        "builds",
+        "cargo check --locked -p seafoam --no-default-features",
+        covers=_RUNTIME,
+    ),
+    Step("engine trees", "builds", "python3 tools/checks/engine_tree.py", plain),
+    _lint(
+        "clippy",
+        f"cargo clippy --locked --workspace --all-targets -F {_ALL_FEATURES} -- -D warnings",
+        *_RUST,
+    ),
+    Step("tests of the engine", "builds", f"{_CARGO_TEST} --no-run --lib --tests"),
+)
+
+_RELEASE_BUILDS = (
+    Step("library for C", "builds", "cargo build --locked --release -p seafoam-ffi"),
+    Step(
+        "python module",
+        "builds",
+        "maturin develop --release --locked -m py/Cargo.toml",
+        after=_SETUP,
+    ),
+    Step("node addon", "builds", "npm --prefix node run build", after=_SETUP),
+    Step("programs in rust", "builds", _make("examples", "programs-rust")),
+    Step("jar for java", "builds", _make("java", "jar"), after=_LIBRARY, needs=(java(),)),
+)
 
 _LINT = (
-    Step("tools", "lint", ("pytest", "tools/tests"), reads=pytest),
-    Step("tidy", "lint", ("python3", "tools/tidy.py"), reads=None),
-    Step("rust format", "lint", ("cargo", "fmt", "--all", "--check"), reads=None),
-    Step("ruff", "lint", ("ruff", "check", "."), reads=None),
-    Step("python format", "lint", ("ruff", "format", "--check", "."), reads=None),
-    Step(
-        "documentation",
-        "lint",
-        ("python3", "tools/checks/docs.py"),
-        reads=plain,
-    ),
-    Step(
-        "documentation of c and c++",
-        "lint",
-        ("python3", "tools/checks/c_docs.py"),
-        reads=plain,
-    ),
-    Step(
-        "c format",
-        "lint",
-        ("python3", "tools/checks/c_format.py"),
-        reads=plain,
-    ),
-    _python("tools", "tools"),
-    _python("python package", "py/python"),
-    _python("python tests", "py/tests"),
-    _python("python frameworks", "py/frameworks"),
-    _python("python bench", "py/bench"),
-    _python("python examples", "examples/python"),
-    _python("mixed example", "examples/mixed"),
-    _python("lab", "testing/lab"),
-    _python("fenced examples", "examples/fenced/run_job.py", "examples/fenced/run_crawler.py"),
-    _python("compatibility", "testing/compat"),
-    _python("tests of the command", "cli/tests"),
-    _python("c++ generators", "ffi-c/cpp"),
-    _python("c generators", "ffi-c"),
-    _python("java generator", "java"),
-    Step(
-        "generated java is current", "lint", ("python3", "java/generate.py", "--check"), reads=None
-    ),
-    Step("java style", "lint", ("make", "-C", "java", "lint"), reads=None, needs=_JAVA_NEEDS),
-    _python("packaging", "tools/packaging"),
-    Step(
-        "stubs match module",
-        "lint",
-        ("python3", "-m", "mypy.stubtest", "seafoam._native"),
-        reads=None,
-    ),
-    Step(
-        "types of node",
-        "lint",
-        ("npm", "--prefix", "node", "run", "typecheck"),
-        reads=None,
-    ),
-    Step(
-        "node style",
-        "lint",
-        ("npm", "--prefix", "node", "run", "lint"),
-        reads=None,
-    ),
-    Step(
-        "types of the page's mock",
-        "lint",
-        ("mypy", "--strict", f"{_PAGE}/test"),
-        reads=None,
-        env={"MYPYPATH": f"{_PAGE}/test"},
-    ),
-    Step(
-        "types of page",
-        "lint",
-        ("npm", "--prefix", _PAGE, "run", "typecheck"),
-        reads=None,
-    ),
-    Step(
-        "page style",
-        "lint",
-        ("npm", "--prefix", _PAGE, "run", "lint"),
-        reads=None,
-    ),
-    Step(
-        "hosted workflows",
-        "lint",
-        ("go", "run", "github.com/rhysd/actionlint/cmd/actionlint@v1.7.12"),
-        reads=None,
+    _lint("tidy", "python3 tools/tidy.py", "*"),
+    _lint("rust format", "cargo fmt --all --check", *_RUST),
+    _lint("ruff", "ruff check .", "*.py", "*.pyi"),
+    _lint("python format", "ruff format --check .", "*.py", "*.pyi"),
+    _check("documentation", "docs.py", "*", *_PAGES),
+    _check("documentation of c and c++", "c_docs.py", "include/*", *_PAGES),
+    _check("c format", "c_format.py", "*.c", "*.h", "*.cpp", "*.hpp"),
+    _types("tools", "--exclude", "^tools/packaging/"),
+    *map(_types, ("tools/packaging", "py/python", "py/tests", "py/frameworks", "py/bench")),
+    *map(_types, ("examples/python", "examples/mixed", "testing/lab", "testing/compat")),
+    *map(_types, ("cli/tests", "ffi-c/cpp", "java")),
+    _types("ffi-c", "--exclude", "^ffi-c/cpp/"),
+    _types("examples/fenced/run_job.py", "examples/fenced/run_crawler.py"),
+    replace(_types(f"{_PAGE}/test"), env={"MYPYPATH": f"{_PAGE}/test"}),
+    _lint("generated java is current", "python3 java/generate.py --check", "java/*", "include/*"),
+    replace(_lint("java style", "make -C java lint", "*.java"), needs=_JAVA_NEEDS),
+    _lint("types of node", "npm --prefix node run typecheck", "node/*", "examples/node/*"),
+    _lint("node style", "npm --prefix node run lint", "node/*"),
+    _lint("types of the page", f"npm --prefix {_PAGE} run typecheck", *_PAGE_FILES),
+    _lint("page style", f"npm --prefix {_PAGE} run lint", *_PAGE_FILES),
+    replace(
+        _lint(
+            "workflows", "go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12", ".github/*"
+        ),
         needs=(go_since(25),),
         env={"GOTOOLCHAIN": "local"},
     ),
-    Step(
-        "generated files are current",
-        "lint",
-        (*CARGO_TEST, *_tests("header", "manifest")),
-        reads=cargo,
+)
+
+_WITHOUT_BUILDS = (
+    Step("tools", "unit", "pytest tools/tests", pytest, ("tools/*", "examples/*"), _SETUP),
+    Step("demo", "unit", "pytest examples/mixed", pytest, ("examples/mixed/*",), _SETUP),
+    Step("lab", "unit", "pytest testing/lab", pytest, ("testing/lab/*",), _SETUP),
+    Step("page", "unit", f"npm --prefix {_PAGE} test", node, _PAGE_FILES, _SETUP),
+)
+
+_C_AND_CPP = (
+    _c("header with gcc", "python3 tools/checks/headers.py gcc g++", _GCC, _GXX),
+    _c(
+        "header with clang",
+        "python3 tools/checks/headers.py clang clang++",
+        tool("clang"),
+        tool("clang++"),
+    ),
+    _c("interface of c", _make("ffi-c/tests", "abi"), tool("abidw"), _GCC),
+    _c("event loops in c", _make("examples/c", "loops")),
+    replace(_c("c++", _make("ffi-c/cpp", "-j2 check"), _GXX), after=(*_LIBRARY, *_COMPILED)),
+    replace(_c("c", _make("ffi-c/tests", "-j2 check")), after=(*_LIBRARY, *_COMPILED)),
+    _c("c with sanitizers", _make("ffi-c/tests", "-j2 sanitize"), _GCC),
+    *_nightly(
+        _c("c++ with sanitizers", _make("ffi-c/cpp", "-j2 sanitize"), _GXX),
+        _c("c under valgrind", _make("ffi-c/tests", "-j2 valgrind"), _VALGRIND),
+        _c("c++ under valgrind", _make("ffi-c/cpp", "-j2 valgrind"), _GXX, _VALGRIND),
+        replace(
+            _c("c example under valgrind", _make("examples/c", "valgrind"), _VALGRIND), reads=None
+        ),
     ),
 )
 
-_UNIT = (
-    Step(
+_IN_VIRTUAL_TIME = (
+    _rust("generated files", "lint", "--test header --test manifest", (*_C, *_PAGES, "core/*")),
+    _rust(
         "engine",
         "unit",
-        (*CARGO_TEST, "--lib", "--bin", "seafoam", *_tests("engine", "environment", "parity")),
-        reads=cargo,
+        "--lib --bin seafoam --test engine --test environment --test parity",
+        (*_COMMAND, *_C, "proto/*", "core/*", "testing/fuzz/*"),
     ),
-    Step(
-        "fuzz",
-        "unit",
-        (*CARGO_TEST, *_tests("corpus")),
-        reads=cargo,
-    ),
-    Step(
-        "allocations",
-        "unit",
-        (*CARGO_TEST, *_tests("allocations", "running")),
-        reads=cargo,
-        timeout_s=_BUSY_S,
-    ),
-    Step(
-        "models",
-        "unit",
-        (*CARGO_TEST, *_tests("claims", "rules", "will", "work")),
-        reads=cargo,
-        timeout_s=5 * MINUTE,
-    ),
-    Step(
-        "doc examples",
-        "unit",
-        (*CARGO_TEST, "--doc"),
-        reads=cargo,
-    ),
-    Step(
-        "page",
-        "unit",
-        ("npm", "--prefix", _PAGE, "test"),
-        reads=node,
-    ),
-    Step(
-        "docs of engine and C library",
-        "unit",
-        ("cargo", "doc", "--locked", "--no-deps", "-p", "seafoam", "-p", "seafoam-ffi"),
-        reads=None,
+    _rust("fuzz", "unit", "--test corpus", (*_ENGINE, "testing/fuzz/*")),
+    _rust("doc examples", "unit", "--doc", (*_RUST, *_PAGES)),
+    _rust("simulator", "unit", "--test world", _SIMULATOR),
+    replace(
+        _lint("rustdoc", "cargo doc --locked --no-deps -p seafoam -p seafoam-ffi", *_RUST),
         env={"RUSTDOCFLAGS": "-D warnings"},
     ),
-)
-
-_BOUND = (
-    Step(
-        "checker of the mixed example",
-        "bindings",
-        ("pytest", "examples/mixed"),
-        reads=pytest,
-    ),
-    Step(
-        "checker of the lab",
-        "bindings",
-        ("pytest", "testing/lab"),
-        reads=pytest,
-    ),
-    Step(
-        "c",
-        "bindings",
-        ("make", "-j2", "-C", "ffi-c/tests", "check"),
-        reads=plain,
-    ),
-    Step(
-        "header with gcc",
-        "bindings",
-        ("python3", "tools/checks/headers.py", "gcc", "g++"),
-        reads=plain,
-        needs=(tool("gcc"), tool("g++")),
-    ),
-    Step(
-        "header with clang",
-        "bindings",
-        ("python3", "tools/checks/headers.py", "clang", "clang++"),
-        reads=plain,
-        needs=(tool("clang"), tool("clang++")),
-    ),
-    Step(
-        "c under valgrind",
-        "bindings",
-        ("make", "-C", "ffi-c/tests", "valgrind"),
-        reads=None,
-        needs=(tool("valgrind"),),
-        nightly=True,
-    ),
-    Step(
-        "c with sanitizers",
-        "bindings",
-        ("make", "-j2", "-C", "ffi-c/tests", "sanitize"),
-        reads=plain,
-        needs=(tool("gcc"),),
-    ),
-    Step(
-        "interface of c",
-        "bindings",
-        ("make", "-C", "ffi-c/tests", "abi"),
-        reads=plain,
-        needs=(tool("abidw"), tool("gcc")),
-    ),
-    Step(
-        "c example under valgrind",
-        "bindings",
-        ("make", "-C", "examples/c", "valgrind"),
-        reads=None,
-        needs=(tool("valgrind"),),
-        nightly=True,
-    ),
-    Step(
-        "event loops in c",
-        "bindings",
-        ("make", "--no-print-directory", "-C", "examples/c", "loops"),
-        reads=plain,
-    ),
-    Step(
-        "c++",
-        "bindings",
-        ("make", "-j2", "-C", "ffi-c/cpp", "check"),
-        reads=plain,
-        needs=(tool("g++"),),
-    ),
-    Step(
-        "c++ under valgrind",
-        "bindings",
-        ("make", "-j2", "-C", "ffi-c/cpp", "valgrind"),
-        reads=plain,
-        needs=(tool("g++"), tool("valgrind")),
-        nightly=True,
-    ),
-    Step(
-        "c++ with sanitizers",
-        "bindings",
-        ("make", "-j2", "-C", "ffi-c/cpp", "sanitize"),
-        reads=plain,
-        needs=(tool("g++"),),
-    ),
-    Step(
-        "installed for c and c++",
-        "bindings",
-        ("tools/packaging/c/check.sh",),
-        reads=plain,
-        needs=(tool("g++"), tool("cmake"), tool("pkg-config")),
-    ),
-    Step(
-        "python",
-        "bindings",
-        # Most of these tests wait.
-        ("pytest", "-n", "4", "--dist", "loadfile", "py/tests"),
-        reads=pytest,
-        timeout_s=_BUSY_S,
-    ),
-    Step(
-        "python frameworks",
-        "bindings",
-        ("pytest", "-n", "3", "--dist", "loadfile", "py/frameworks"),
-        reads=pytest,
-        timeout_s=_BUSY_S,
-    ),
-    Step(
-        "node",
-        "bindings",
-        ("npm", "--prefix", "node", "test"),
-        reads=node,
-        timeout_s=_BUSY_S,
-    ),
-    Step(
-        "node with bundlers, npm, jest and pm2",
-        "bindings",
-        ("npm", "--prefix", "node", "run", "test:nightly"),
-        reads=node,
-        timeout_s=_BUSY_S,
-        nightly=True,
-    ),
-    Step(
-        "go",
-        "bindings",
-        ("make", "--no-print-directory", "-C", "go", "check"),
-        reads=go,
-        needs=_GO_NEEDS,
-    ),
-    Step("java", "bindings", ("make", "-C", "java", "check"), reads=junit, needs=_JAVA_NEEDS),
-)
-
-# Half of this room's time is waiting: for timers, for silence, for a process that ends. The hosts'
-# tests wait most, and run beside what compiles and what valgrind slows down.
-_HOSTS = ("python", "python frameworks", "node", "go", "java")
-_BINDINGS = tuple(
-    replace(step, lane="hosts" if step.name in _HOSTS else "c and c++") for step in _BOUND
-)
-
-_SIMULATOR = (
-    Step(
-        "cluster in virtual time",
-        "simulator",
-        (*CARGO_TEST, *_tests("world")),
-        reads=cargo,
-        timeout_s=_BUSY_S,
+    *_nightly(
+        _rust("long tests", "unit", "--test world --test engine -- --ignored", _SIMULATOR),
+        Step(
+            "models",
+            "unit",
+            "cargo test --locked --no-fail-fast -p seafoam-model",
+            cargo,
+            (*_ENGINE, "testing/model/*"),
+        ),
+        Step(
+            "allocations",
+            "unit",
+            "cargo test --locked --no-fail-fast -p seafoam-bench",
+            cargo,
+            (*_RUNTIME, "testing/bench/*"),
+        ),
     ),
 )
 
 _ON_SOCKETS = (
-    Step(
+    _rust(
         "engine on sockets",
         "network",
-        (*CARGO_TEST, *_tests("net*", "last_will"), "--", "--test-threads=8"),
-        reads=cargo,
-        timeout_s=_BUSY_S,
+        "--test net* --test last_will -- --test-threads=8",
+        (*_RUNTIME, *_PAGES, "core/*", "examples/deploy/*"),
     ),
-    Step(
+    _rust(
         "operating system",
         "network",
-        (
-            *CARGO_TEST,
-            *_tests("forked_child", "functions", "refused_threads"),
-            "--",
-            "--test-threads=1",
-        ),
-        reads=cargo,
+        "--test forked_child --test functions --test refused_threads -- --test-threads=1",
+        (*_RUNTIME, "core/*"),
+    ),
+    _rust("command with nodes", "network", "--test groups --test play", _COMMAND),
+    Step("command", "network", "pytest cli/tests", pytest, (*_COMMAND, *_PAGES), _COMPILED),
+)
+
+_HOSTS = (
+    _lint("stubs", "python3 -m mypy.stubtest seafoam._native", "py/*", after=_MODULE),
+    Step("python", "bindings", "pytest -n 4 --dist loadfile py/tests", pytest, _PYTHON, _MODULE),
+    Step(
+        "python frameworks",
+        "bindings",
+        "pytest -n 3 --dist loadfile py/frameworks",
+        pytest,
+        _PYTHON,
+        _MODULE,
     ),
     Step(
-        "command",
-        "network",
-        ("pytest", "cli/tests"),
-        reads=pytest,
-        timeout_s=_BUSY_S,
+        "node",
+        "bindings",
+        "npm --prefix node test",
+        node,
+        (*_NODE, *_PAGES),
+        ("node addon", *_MODULE),
     ),
     Step(
-        "command with nodes of its tests",
-        "network",
-        (*CARGO_TEST, *_tests("groups", "play")),
-        reads=cargo,
-    ),
-    Step(
-        "page of running programs",
-        "network",
-        ("npm", "--prefix", _PAGE, "run", "test:programs"),
-        reads=node,
-    ),
-    Step(
-        "page behind proxies and in many tabs",
-        "network",
-        ("npm", "--prefix", _PAGE, "run", "test:slow"),
-        reads=node,
-        nightly=True,
-    ),
-    Step(
-        "mixed languages",
-        "network",
-        ("make", "--no-print-directory", "demo"),
-        reads=None,
-    ),
-    Step(
-        "programs of the readme",
-        "network",
-        ("make", "-C", "examples", "hello"),
-        reads=None,
+        "java",
+        "bindings",
+        _make("java", "check"),
+        junit,
+        _JAVA,
+        ("jar for java",),
+        needs=_JAVA_NEEDS,
     ),
     Step(
         "programs of the pages",
         "network",
-        ("python3", "tools/checks/programs.py"),
-        reads=plain,
+        "python3 tools/checks/programs.py",
+        plain,
+        (*_PACKAGES, *_PAGES),
+        _BINDINGS,
     ),
+    _example("programs of the readme", "hello"),
+    Step("make demo", "network", "make demo", None, _EXAMPLES, _BINDINGS),
+    Step("go", "bindings", _make("go", "check"), go, _GO, (*_LIBRARY, *_COMPILED), needs=_GO_NEEDS),
     Step(
-        "work is shared",
+        "page of running programs",
         "network",
-        ("make", "-C", "examples", "sharing"),
-        reads=None,
+        f"npm --prefix {_PAGE} run test:programs",
+        node,
+        _COMMAND,
+        (*_MODULE, *_COMPILED),
     ),
-    Step(
-        "a database fences a leader",
-        "network",
-        ("make", "--no-print-directory", "-C", "examples/fenced", "check-job"),
-        reads=plain,
-        timeout_s=3 * MINUTE,
-    ),
-    Step(
-        "a database fences crawlers",
-        "network",
-        ("make", "--no-print-directory", "-C", "examples/fenced", "check-crawler"),
-        reads=plain,
-        timeout_s=5 * MINUTE,
-    ),
-    _three_nodes("rust"),
-    _three_nodes("c"),
-    _three_nodes("cpp"),
-    _three_nodes("python"),
-    _three_nodes("node"),
-    _three_nodes("go", needs=_GO_NEEDS),
-    _three_nodes("java", needs=(java(),)),
-)
-
-# What users have, and what they do first.
-_AS_USERS = (
-    Step(
-        "released versions",
-        "users",
-        ("pytest", "testing/compat", "-m", "not whole"),
-        reads=pytest,
-        needs=(tool("gcc"), tool("abidiff")),
-    ),
-    Step(
-        "packages of all platforms",
-        "users",
-        ("pytest", "tools/packaging"),
-        reads=pytest,
-        timeout_s=_BUSY_S,
-        needs=(tool("cmake"), tool("pkg-config")),
-        nightly=True,
-    ),
-    Step(
-        "go module, built twice",
-        "users",
-        ("pytest", "tools/packaging/go/tests/nightly.py"),
-        reads=pytest,
-        timeout_s=4 * _BUSY_S,
-        needs=_GO_NEEDS,
-        nightly=True,
-    ),
-    Step(
-        "java from maven, gradle and kotlin",
-        "users",
-        ("python3", "tools/packaging/java/consumers.py"),
-        reads=plain,
-        timeout_s=_BUSY_S,
-        needs=_JAVA_NEEDS,
-        nightly=True,
-    ),
-    Step(
-        "packages from a fresh clone",
-        "users",
-        ("tools/checks/fresh_clone.sh",),
-        reads=plain,
-        timeout_s=2 * _BUSY_S,  # it compiles the engine twice, beside the tests on sockets
-        nightly=True,
+    *_nightly(
+        _example("work is shared", "sharing"),
+        *(
+            _example(f"three_nodes {name}", f"three_nodes-{name}")
+            for name in ("rust", "c", "cpp", "python", "node")
+        ),
+        _example("three_nodes go", "three_nodes-go", _GO_NEEDS),
+        _example("three_nodes java", "three_nodes-java", (java(),)),
+        *(
+            Step(
+                f"a database fences the {name}",
+                "network",
+                _make("examples/fenced", f"check-{name}"),
+                plain,
+                _EXAMPLES,
+                _BINDINGS,
+            )
+            for name in ("job", "crawler")
+        ),
+        Step(
+            "page behind proxies and in many tabs",
+            "network",
+            f"npm --prefix {_PAGE} run test:slow",
+            node,
+            _RUNTIME,
+            (*_MODULE, *_COMPILED),
+        ),
+        Step(
+            "node with bundlers, npm, jest and pm2",
+            "bindings",
+            "npm --prefix node run test:nightly",
+            node,
+            (*_NODE, *_PAGES),
+            ("node addon",),
+        ),
     ),
 )
 
-# The first of these wait, and the others compile.
-_NETWORK = tuple(replace(step, lane="sockets") for step in _ON_SOCKETS)
-_USERS = tuple(replace(step, lane="packages") for step in _AS_USERS)
 
-STEPS: tuple[Step, ...] = (*BUILDS, *_LINT, *_UNIT, *_BINDINGS, *_SIMULATOR, *_NETWORK, *_USERS)
+def _as_user(name: str, line: str, *needs: Need) -> Step:
+    reads = pytest if line.startswith("pytest") else plain
+    covers = (*_PACKAGES, "testing/compat/*")
+    return Step(name, "users", line, reads, covers, (*_BINDINGS, *_COMPILED), needs=needs)
+
+
+_AS_USERS = _nightly(
+    _as_user("installed for c and c++", "tools/packaging/c/check.sh", *_INSTALL_NEEDS),
+    _as_user("released versions", "pytest testing/compat", _GCC, tool("abidiff")),
+    _as_user("packages of all platforms", "pytest tools/packaging", *_INSTALL_NEEDS),
+    _as_user("go module, built twice", "pytest tools/packaging/go/tests/nightly.py", *_GO_NEEDS),
+    _as_user(
+        "java from maven and gradle", "python3 tools/packaging/java/consumers.py", *_JAVA_NEEDS
+    ),
+    _as_user("packages from a fresh clone", "tools/checks/fresh_clone.sh"),
+)
+
+# A step comes after the steps that it uses.
+STEPS: tuple[Step, ...] = (
+    *_lane("c", Step("setup", "builds", "make --no-print-directory setup")),
+    *_lane("engine", *_DEBUG_BUILDS),
+    *_lane("hosts", *_RELEASE_BUILDS),
+    *_lane("c", *_LINT, *_WITHOUT_BUILDS, *_C_AND_CPP),
+    *_lane("engine", *_IN_VIRTUAL_TIME),
+    *_lane("sockets", *_ON_SOCKETS),
+    *_lane("hosts", *_HOSTS, *_AS_USERS),
+)

@@ -20,9 +20,6 @@ test result: ok. 0 passed; 0 failed; 0 ignored; 0 measured; 0 filtered out; fini
 """
 PYTEST_LONG = "=== 2 failed, 3 passed, 1 skipped, 4 warnings in 61.20s (0:01:01) ==="
 PLAIN_TWO = "abi: 5 passed, 1 failed\r\nhpp: 2 passed, 0 failed, 3 skipped\n"
-NEXTEST = (
-    "     Summary [   0.509s] 12 tests run: 9 passed (1 slow), 2 failed, 1 timed out, 3 skipped\n"
-)
 NODE_TAP = "# tests 7\n# suites 1\n# pass 4\n# fail 1\n# cancelled 1\n# skipped 1\n# todo 0\n"
 NODE_SPEC = "\u2139 tests 2\n\u2139 pass 2\n\u2139 fail 0\n\u2139 cancelled 0\n\u2139 skipped 0\n"
 
@@ -44,7 +41,6 @@ GO_NO_BUILD = "# seafoam [seafoam.test]\n./a.go:1:1: no\nFAIL\tseafoam [build fa
     [
         (counts.cargo, CARGO, Counts(5, 1, 1)),
         (counts.cargo, CARGO_EMPTY, Counts()),
-        (counts.cargo, NEXTEST, Counts(9, 3, 3)),
         (counts.pytest, "===== 3 passed in 0.12s =====", Counts(3)),
         (counts.pytest, PYTEST_LONG, Counts(3, 2, 1)),
         (counts.pytest, "1 passed, 1 xfailed, 1 xpassed, 2 errors in 0.12s", Counts(2, 2, 1)),

@@ -1,8 +1,9 @@
-"""After a failure, only tests that are known as flaky run again."""
+"""After a failure, only a single test on real sockets runs again."""
 
 from __future__ import annotations
 
 import io
+import shlex
 import sys
 from pathlib import Path
 
@@ -79,9 +80,7 @@ def test_flaky():
     tries.write_text(tries.read_text() + "x" if tries.exists() else "x")
     assert len(tries.read_text()) > LIMIT
 """
-LISTED = {"test_it.py::test_flaky": "the machine may be busy"}
-PASSED = "flaky: unit/a: test_it.py::test_flaky (the machine may be busy)"
-FAILED = "failed: unit/a: 1 of "
+PASSED = "flaky: network/a: test_it.py::test_flaky"
 
 
 def test_a_single_failure_on_real_sockets_has_one_more_try() -> None:
@@ -92,27 +91,20 @@ def test_a_single_failure_on_real_sockets_has_one_more_try() -> None:
 
 
 @pytest.mark.parametrize(
-    ("limit", "listed", "tries", "said", "last"),
+    ("limit", "room", "tries", "said", "last"),
     [
-        (1, LISTED, 2, PASSED, "2 passed, 0 failed"),
-        (2, LISTED, 2, f"{FAILED}1 tests failed", "1 passed, 1 failed"),
-        (1, {}, 1, f"{FAILED}2 tests failed", "1 passed, 1 failed"),
+        (1, "network", 2, PASSED, "2 passed, 0 failed"),
+        (2, "network", 2, "failed: network/a: 1 of 1 tests failed", "1 passed, 1 failed"),
+        (1, "unit", 1, "failed: unit/a: 1 of 2 tests failed", "1 passed, 1 failed"),
     ],
 )
-def test_a_test_that_is_listed_has_one_more_try(
-    tmp_path: Path,
-    monkeypatch: pytest.MonkeyPatch,
-    limit: int,
-    listed: dict[str, str],
-    tries: int,
-    said: str,
-    last: str,
+def test_the_second_try_decides(
+    tmp_path: Path, limit: int, room: str, tries: int, said: str, last: str
 ) -> None:
-    monkeypatch.setattr(flaky, "FLAKY", listed)
     (tmp_path / "test_it.py").write_text(TESTS.replace("LIMIT", str(limit)))
-    command = (sys.executable, "-m", "pytest", "-ra", "-p", "no:cacheprovider", "test_it.py")
+    command = f"{shlex.quote(sys.executable)} -m pytest -ra -p no:cacheprovider test_it.py"
     out = io.StringIO()
-    status = cli.main((), steps=[Step("a", "unit", command, counts.pytest)], tree=tmp_path, out=out)
+    status = cli.main((), steps=[Step("a", room, command, counts.pytest)], tree=tmp_path, out=out)
     lines = out.getvalue().splitlines()
     assert (status, lines[-1]) == (int("1 failed" in last), last)
     assert said in lines

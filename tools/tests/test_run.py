@@ -5,8 +5,11 @@ from __future__ import annotations
 import io
 import os
 import re
+import shlex
+import signal
 import subprocess
 import sys
+import threading
 import time
 from collections.abc import Callable
 from fnmatch import fnmatchcase
@@ -15,10 +18,10 @@ from pathlib import Path
 
 import pytest
 from sources import Tree
-from testrun import cli, report
+from testrun import cli
 from testrun.counts import Reader, plain
 from testrun.model import Need, Step, go_since, tool
-from testrun.steps import BUDGET_MINUTES, STEPS
+from testrun.steps import STEPS
 
 TOOLS = Path(__file__).resolve().parents[1]
 GOOD = "print('2 passed, 0 failed')"
@@ -29,7 +32,8 @@ Run = Callable[..., tuple[int, str]]
 
 def step(name: str, code: str, reads: Reader = plain, **more: object) -> Step:
     """Return a step that runs a line of Python."""
-    return Step(name, "unit", (sys.executable, "-c", code), reads, **more)  # type: ignore[arg-type]
+    command = shlex.join((sys.executable, "-c", code))
+    return Step(name, "unit", command, reads, **more)  # type: ignore[arg-type]
 
 
 @pytest.fixture
@@ -79,12 +83,6 @@ def test_one_failing_step_fails_the_run_and_the_others_still_run(run: Run) -> No
     assert "failed: unit/a: 1 of 2 tests failed" in output
 
 
-def test_stops_at_first_failure_if_asked(run: Run) -> None:
-    status, output = run(step("a", BAD), step("b", GOOD), argv=("--no-keep-going",))
-    assert status == 1
-    assert last(output) == "1 passed, 1 failed"
-
-
 @pytest.mark.parametrize(
     ("argv", "passed"), [((), 1), (("--nightly",), 3), (("--only", "slow"), 2)]
 )
@@ -94,55 +92,58 @@ def test_nightly_steps_run_only_on_request(run: Run, argv: tuple[str, ...], pass
     assert last(run(quick, slow, argv=argv)[1]) == f"{passed} passed, 0 failed"
 
 
-def test_lanes_run_side_by_side_and_each_in_turn(run: Run, tmp_path: Path) -> None:
+def test_only_the_nightly_run_asks_for_slow_tests(
+    run: Run, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delenv("SLOW_TESTS", raising=False)
+    slow = step("a", "import os; os.environ['SLOW_TESTS']", reads=None)
+    assert (run(slow)[0], run(slow, argv=("--nightly",))[0]) == (1, 0)
+
+
+def test_lanes_run_side_by_side_and_their_steps_in_turn(run: Run) -> None:
     def waits_for(other: str, mine: str) -> str:
         return (
             "import pathlib, time; here = pathlib.Path('.');"
             f"(here / {mine!r}).touch(); end = time.monotonic() + 20\n"
-            f"while not (here / {other!r}).exists(): assert time.monotonic() < end\n" + GOOD
+            f"while not (here / {other!r}).exists(): assert time.monotonic() < end\n"
+            f"(here / '{mine}-ended').touch();{GOOD}"
         )
 
     status, output = run(
         step("a", waits_for("two", "one"), lane="left"),
         step("b", waits_for("one", "two"), lane="right"),
-        step("c", f"import pathlib; assert pathlib.Path('two').exists(); {BAD}", lane="right"),
-        step("d", GOOD),
+        step("c", f"open('two-ended'); {GOOD}", lane="right"),
+        step("d", f"open('one-ended'); {GOOD}", after=("a",)),
     )
-    assert status == 1
-    assert last(output) == "7 passed, 1 failed"
-    lines = output.splitlines()
-    assert lines[0] == "side by side: left, right"
-    assert sum("unit/" in line and "  pass  " in line for line in lines) == 3
-    table = [line.split()[1] for line in lines if line.startswith("unit  ")]
-    assert table == ["a", "b", "c", "d"]
+    assert (status, last(output)) == (0, "8 passed, 0 failed")
 
 
-def test_lanes_share_the_time_that_they_took(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(report, "MINUTE", 1.0)  # the budget is told in seconds
-    waits = "import time; time.sleep(3); " + GOOD
-    _, output = run(step("a", waits, lane="left"), step("b", waits, lane="right"))
-    lines = output.splitlines()
-    alone = sum(float(line.split()[-1]) for line in lines if line.startswith("unit  "))
-    used = next(line for line in lines if line.startswith("  total "))
-    assert float(used.split()[1]) < alone, output
+def test_a_step_fails_without_running_if_its_build_has_failed(run: Run, tmp_path: Path) -> None:
+    _, output = run(step("build", BAD), step("a", "open('ran', 'w')", after=("build",), lane="b"))
+    assert "failed: unit/a: needs 'build'" in output
+    assert not (tmp_path / "ran").exists()
 
 
-def test_first_failure_ends_the_other_lanes_if_asked(run: Run, tmp_path: Path) -> None:
-    mark = tmp_path / "child.pid"
-    # Renamed into its place, so that it is never seen empty.
+def test_an_interrupt_ends_the_commands_of_all_lanes(tmp_path: Path) -> None:
+    os.mkfifo(tmp_path / "pid")
     waits = (
-        "import os, time; print(os.getpid(), file=open('part', 'w'));"
-        "os.rename('part', 'child.pid');"
+        "import os, time; print(os.getpid(), file=open('pid', 'w'), flush=True); time.sleep(600)"
     )
-    fails = "import time, glob\nwhile not glob.glob('child.pid'): time.sleep(0.01)\n"
-    status, output = run(
-        step("a", waits + "time.sleep(600)", lane="left"),
-        step("b", GOOD, lane="left"),
-        step("c", fails + BAD, lane="right"),
-        argv=("--no-keep-going",),
-    )
-    assert (status, last(output)) == (1, "1 passed, 1 failed")
-    assert ends(int(mark.read_text()))
+    steps = [step("a", waits), step("b", "open('ran', 'w')", after=("a",), lane="b")]
+    started: list[int] = []
+
+    def interrupt() -> None:
+        with (tmp_path / "pid").open() as pipe:
+            started.append(int(pipe.readline()))
+        signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGINT)
+
+    previous = signal.signal(signal.SIGINT, signal.default_int_handler)
+    threading.Thread(target=interrupt).start()
+    with pytest.raises(KeyboardInterrupt):
+        cli.main((), steps=steps, tree=tmp_path, out=io.StringIO())
+    signal.signal(signal.SIGINT, previous)
+    assert ends(started[0])
+    assert not (tmp_path / "ran").exists()
 
 
 def test_output_without_summary_is_no_pass(run: Run) -> None:
@@ -159,7 +160,7 @@ def test_runner_that_ran_nothing_is_no_pass(run: Run) -> None:
 
 
 def test_command_that_does_not_exist_fails(run: Run) -> None:
-    status, output = run(Step("a", "unit", ("no-such-program-here",), None))
+    status, output = run(Step("a", "unit", "no-such-program-here"))
     assert status == 1
     assert last(output) == "0 passed, 1 failed"
 
@@ -186,9 +187,9 @@ def test_go_that_is_too_old_is_not_there(tmp_path: Path, answer: str, met: bool)
 
 
 def test_run_in_which_all_is_skipped_proves_nothing(run: Run) -> None:
-    setup = step("setup", "pass", reads=None, always=True)
-    never = step("a", GOOD, needs=(Need("not today", lambda _env: False),))
-    status, output = run(setup, never)
+    setup = step("setup", "pass", reads=None)
+    never = step("a", GOOD, needs=(Need("not today", lambda _env: False),), after=("setup",))
+    status, output = run(setup, never, argv=("--only", "unit/a"))
     assert status == 1
     assert last(output) == "1 passed, 1 failed, 1 skipped"
 
@@ -260,36 +261,39 @@ def test_steps_have_no_input_and_the_tools_of_the_project(run: Run, tmp_path: Pa
     assert status == 0, output
 
 
-def test_only_picks_by_part_or_glob_and_keeps_what_always_runs(run: Run) -> None:
-    steps = (step("setup", GOOD, always=True), step("alpha", GOOD), step("beta", GOOD))
+def test_only_picks_by_part_or_glob_and_adds_the_builds(run: Run) -> None:
+    steps = (
+        step(
+            "setup",
+            GOOD,
+        ),
+        step("alpha", GOOD, after=("setup",)),
+        step("beta", GOOD),
+    )
     for pattern in ("alp", "unit/al*"):
         _, output = run(*steps, argv=("--only", pattern))
         assert last(output) == "4 passed, 0 failed"
     assert run(*steps, argv=("--only", "gamma"))[0] == cli.USAGE_ERROR
 
 
-def test_overspent_budget_shows(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(cli, "BUDGET_MINUTES", {"unit": 0.0})
-    _, output = run(step("a", GOOD))
-    assert "OVER" in output
-
-
 def test_declared_steps_are_well_formed() -> None:
-    labels = [one.label for one in STEPS]
-    assert len(set(labels)) == len(labels)
+    names = [one.name for one in STEPS]
+    assert len(set(names)) == len(names)
+    for place, one in enumerate(STEPS):  # otherwise lanes could wait for each other
+        assert set(one.after) <= set(names[:place]), one.label
     assert len({one.log_name for one in STEPS}) == len(STEPS)
-    assert {one.room for one in STEPS} <= BUDGET_MINUTES.keys()
-    assert sum(BUDGET_MINUTES.values()) <= 25.0
-    scripts = [w for one in STEPS for w in one.command if w.startswith("tools/")]
+    scripts = [w for one in STEPS for w in one.command.split() if w.startswith("tools/")]
     assert scripts
     assert all((TOOLS.parent / script).exists() for script in scripts)
 
 
 def test_every_integration_test_has_a_step() -> None:
     files = [path for path in Tree(TOOLS.parent).files if path.suffix == ".rs"]
+    whole = ("testing/model/", "testing/bench/")  # their steps name no program
+    files = [path for path in files if not path.as_posix().startswith(whole)]
     named = {path.stem for path in files if path.parent.name == "tests"}
     named |= {path.parent.name for path in files if path.match("tests/*/main.rs")}
-    words = [pair for one in STEPS for pair in pairwise(one.command)]
+    words = [pair for one in STEPS for pair in pairwise(one.command.split())]
     picks = [word for option, word in words if option == "--test"]
     assert {name for name in named if not any(fnmatchcase(name, pick) for pick in picks)} == set()
     assert {pick for pick in picks if not any(fnmatchcase(name, pick) for name in named)} == set()
