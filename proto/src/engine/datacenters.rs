@@ -11,7 +11,6 @@
 
 use super::Engine;
 use super::probe::{Probe, ProbeKind};
-use super::suspicion::confirmations_wanted;
 use crate::api::event::Event;
 use crate::api::level::LogLevel;
 use crate::gossip_queue::{GossipQueue, retransmit_limit};
@@ -31,7 +30,7 @@ use std::time::Duration;
 pub(super) const BRIDGES: usize = 3;
 /// A datacenter with fewer healthy members has too few witnesses. The bridges of other datacenters
 /// then probe its members as well.
-const SMALL: usize = 5;
+pub(super) const SMALL: usize = 5;
 /// Number of probes in a row that must fail before a bridge reports a datacenter as silent.
 pub(super) const TRIES: u32 = 3;
 
@@ -77,7 +76,7 @@ impl Datacenters {
     }
 
     /// Returns whether this node is a bridge to a datacenter.
-    fn bridges(&self, number: u8) -> bool {
+    pub(super) fn bridges(&self, number: u8) -> bool {
         self.bridged.iter().any(|(other, _)| *other == number)
     }
 
@@ -131,19 +130,13 @@ impl Engine {
         self.ctx.members.groups.healthy(self.ctx.settings.datacenter)
     }
 
-    /// Returns how often this node transmits an update within its datacenter.
-    pub(super) fn near_times(&self) -> u16 {
-        let alone = self.ctx.members.is_alone_in(self.ctx.settings.datacenter);
-        if self.is_split() && alone { 0 } else { retransmit_limit(self.near()) }
-    }
-
     /// Returns how often this node transmits an update about a member of `home` to other
     /// datacenters, or 0 if other nodes do.
     ///
     /// Each bridge sends updates about its own datacenter three times. Other datacenters learn of
     /// third ones directly from there, unless those are small, or there are too many for each to
     /// reach each.
-    pub(super) fn far_times(&self, home: u8) -> u16 {
+    pub(super) fn far_retransmits(&self, home: u8) -> u16 {
         let groups = &self.ctx.members.groups;
         let ways = u16::try_from(self.datacenters.bridged.len()).unwrap_or(u16::MAX);
         let crosses = home == self.ctx.settings.datacenter
@@ -267,7 +260,7 @@ impl Engine {
     pub(super) fn end_across(&mut self, id: MemberId, probe: &Probe) -> bool {
         let Some(number) = self.far_of(id) else { return true };
         let tries = self.ctx.members.get(id).map_or(0, |member| u32::from(member.timeouts));
-        let judges = self.judges(id);
+        let judges = self.monitors(id);
         let view = self.datacenters.view(number);
         view.failed = view.failed.saturating_add(1);
         tries >= TRIES && (view.lost || judges && view.heard > probe.sent)
@@ -291,33 +284,6 @@ impl Engine {
         self.restore(now, id);
         // That member knows which others are running there.
         self.sync_with(now, address);
-    }
-
-    // Which members this node monitors.
-
-    /// Returns whether this node probes this member, confirms suspicions of it and declares it
-    /// dead.
-    pub(super) fn judges(&self, id: MemberId) -> bool {
-        self.far_of(id).is_none_or(|number| {
-            self.ctx.members.groups.healthy(number) < SMALL && self.datacenters.bridges(number)
-        })
-    }
-
-    /// Returns how many confirmations a suspicion of this member needs beside the first witness.
-    pub(super) fn wanted(&self, id: MemberId) -> usize {
-        let groups = &self.ctx.members.groups;
-        let number =
-            self.ctx.members.get(id).map_or(self.ctx.settings.datacenter, |m| m.datacenter);
-        let inside = groups.healthy(number);
-        if !self.is_split() {
-            return confirmations_wanted(self.running_beside(id));
-        }
-        if inside >= SMALL {
-            return confirmations_wanted(inside);
-        }
-        let outside = groups.iter().filter(|(other, _)| *other != number);
-        let outside: usize = outside.map(|(_, group)| group.healthy.min(BRIDGES)).sum();
-        confirmations_wanted(inside + outside)
     }
 
     /// Returns the position at which a bridge confirms a suspicion in another datacenter: after the
@@ -397,7 +363,7 @@ impl Engine {
     }
 
     fn enqueue_datacenter_record(&mut self, now: Time, number: u8) {
-        let times = self.near_times();
+        let times = self.retransmits();
         self.datacenters.reports.begin(usize::from(number), times);
         self.ctx.schedule_gossip(now);
     }
@@ -544,7 +510,7 @@ impl Engine {
     /// Starts to send a member's record to other datacenters, if that is this node's task.
     pub(super) fn pass_across(&mut self, id: MemberId) {
         let home = self.ctx.members.get(id).map_or(self.ctx.settings.datacenter, |m| m.datacenter);
-        let times = self.far_times(home);
+        let times = self.far_retransmits(home);
         if times > 0 {
             self.datacenters.across.begin(id, times);
         }
@@ -601,7 +567,7 @@ impl Engine {
         let suspected = |id: &MemberId| {
             self.ctx.members.get(*id).is_some_and(|member| member.status == Status::Suspected)
         };
-        if let Some(id) = probe.target.filter(suspected).filter(|id| !self.judges(*id)) {
+        if let Some(id) = probe.target.filter(suspected).filter(|id| !self.monitors(*id)) {
             let silent = probe.sent + probe.timeout * 2;
             self.ctx.timers.arm(silent.max(now), Timer::Confirm(id));
         }

@@ -208,7 +208,7 @@ impl Engine {
     /// failure detector declares it dead.
     fn accept_tombstone(&mut self, now: Time, tombstone: Tombstone, gossips: bool) {
         let id = self.ctx.members.by_name(&tombstone.identity.name);
-        let times = if gossips { self.near_times() } else { 0 };
+        let times = if gossips { self.retransmits() } else { 0 };
         self.forgotten.insert(now, tombstone, times);
         if gossips {
             self.ctx.schedule_gossip(now);

@@ -7,6 +7,7 @@ use std::time::Duration;
 use super::Engine;
 use super::heartbeat::Repeat;
 use crate::context::GOSSIP_INTERVAL;
+use crate::gossip_queue::retransmit_limit;
 use crate::links::LinkRecord;
 use crate::members::{Member, MemberId, SELF};
 use crate::output::Transmit;
@@ -62,6 +63,12 @@ pub(super) struct Attachments {
 impl Engine {
     pub(super) fn is_quiet(&self) -> bool {
         self.ctx.updates.is_empty()
+    }
+
+    /// Returns how often this node transmits an update within its datacenter.
+    pub(super) fn retransmits(&self) -> u16 {
+        let alone = self.ctx.members.is_alone_in(self.ctx.settings.datacenter);
+        if self.is_split() && alone { 0 } else { retransmit_limit(self.near()) }
     }
 
     pub(super) fn gossip_round(&mut self, now: Time) {

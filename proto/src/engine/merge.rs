@@ -400,7 +400,7 @@ impl Engine {
 
     /// Gossips a member's record, as often as the size of the cluster requires.
     pub(super) fn enqueue_update(&mut self, now: Time, id: MemberId) {
-        let times = self.near_times();
+        let times = self.retransmits();
         self.ctx.updates.begin(id, times);
         self.pass_across(id);
         self.ctx.members.mark(id);

@@ -1,6 +1,7 @@
 //! The suspicion timeout (Lifeguard, LHA-Suspicion; section IV-B).
 
 use super::Engine;
+use super::datacenters::{BRIDGES, SMALL};
 use super::probe::{Probe, ProbeKind};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::node::NodeStatus;
@@ -22,7 +23,7 @@ pub(super) const MOST_WITNESSES: usize = 4;
 
 /// Returns how many confirmations shorten the timeout to its minimum: 3, or fewer in a small
 /// cluster.
-pub(super) fn confirmations_wanted(living: usize) -> usize {
+fn confirmations_wanted(living: usize) -> usize {
     living.saturating_sub(2).min(MOST_WITNESSES - 1)
 }
 
@@ -208,6 +209,31 @@ impl Engine {
         }
     }
 
+    /// Returns whether this node probes this member, confirms suspicions of it and declares it
+    /// dead.
+    pub(super) fn monitors(&self, id: MemberId) -> bool {
+        self.far_of(id).is_none_or(|number| {
+            self.ctx.members.groups.healthy(number) < SMALL && self.datacenters.bridges(number)
+        })
+    }
+
+    /// Returns how many confirmations a suspicion of this member needs beside the first witness.
+    pub(super) fn confirmations_needed(&self, id: MemberId) -> usize {
+        let groups = &self.ctx.members.groups;
+        let number =
+            self.ctx.members.get(id).map_or(self.ctx.settings.datacenter, |m| m.datacenter);
+        let inside = groups.healthy(number);
+        if !self.is_split() {
+            return confirmations_wanted(self.running_beside(id));
+        }
+        if inside >= SMALL {
+            return confirmations_wanted(inside);
+        }
+        let outside = groups.iter().filter(|(other, _)| *other != number);
+        let outside: usize = outside.map(|(_, group)| group.healthy.min(BRIDGES)).sum();
+        confirmations_wanted(inside + outside)
+    }
+
     /// Plans this node's own probe of a suspected member. The five observers with the lowest rank
     /// probe at once, the next five after twice the ping timeout if confirmations are missing, and
     /// so on.
@@ -230,8 +256,8 @@ impl Engine {
         let suspected =
             self.ctx.members.get(id).filter(|member| member.status == Status::Suspected);
         let held = suspected.and_then(|member| member.suspicion());
-        let wanted = self.wanted(id) + 1;
-        let judges = self.judges(id);
+        let wanted = self.confirmations_needed(id) + 1;
+        let judges = self.monitors(id);
         let asks = |held: Suspicion| match held.own_failed {
             true => !judges, // it asks on until others have judged
             false => held.witnesses.len() < wanted,
@@ -311,7 +337,7 @@ impl Engine {
     }
 
     fn suspicion_timeout_of(&self, id: MemberId, held: &Suspicion, health_factor: u32) -> Duration {
-        let wanted = self.wanted(id);
+        let wanted = self.confirmations_needed(id);
         let gone = held.witnesses.count(Evidence::Gone);
         let hung = held.witnesses.count(Evidence::Hung);
         if gone > wanted && hung == 0 {
@@ -330,7 +356,7 @@ impl Engine {
     /// Returns the position at which this node confirms a suspicion. A hash of suspect and observer
     /// gives the same order on every node without coordination.
     fn confirmer_rank(&self, id: MemberId) -> Option<usize> {
-        let suspect = self.ctx.members.get(id).filter(|_| self.judges(id))?;
+        let suspect = self.ctx.members.get(id).filter(|_| self.monitors(id))?;
         if self.far_of(id).is_some() {
             return Some(self.far_rank(suspect));
         }
@@ -376,7 +402,7 @@ impl Engine {
         }
         self.ctx.members.update(id, |member| member.incarnation = incarnation);
         self.learn_suspicion(now, id, record.witnesses, record.source);
-        if !self.judges(id) {
+        if !self.monitors(id) {
             self.claim_death(id); // its own datacenter has the word
         } else if before == NodeStatus::Alive {
             self.probe(now, id, ProbeKind::Confirm);
@@ -419,15 +445,15 @@ impl Engine {
             self.recheck_suspicion(id, later);
             return;
         }
-        let wanted = self.wanted(id) + 1;
-        let claimed = held.claimed && !self.judges(id);
+        let wanted = self.confirmations_needed(id) + 1;
+        let claimed = held.claimed && !self.monitors(id);
         // While this node is isolated, its own failed probes are no evidence until the isolation
         // timeout has passed.
         let outlived = self.is_isolated_except(now, id)
             && self.ctx.members.get(id).is_some_and(|member| member.timeouts > 0);
         if held.own_failed || claimed || outlived || held.witnesses.len() >= wanted {
             self.declare_dead(now, id);
-        } else if !self.judges(id) && now < due + LONGEST {
+        } else if !self.monitors(id) && now < due + LONGEST {
             self.recheck_suspicion(id, due + LONGEST); // those who judge it have not ended yet
         } else {
             // No member is declared dead on the report of others alone: this node probes it first.

@@ -69,6 +69,6 @@ impl Engine {
 
     /// How many times this node transmits a broadcast whose origin is in the datacenter `home`.
     fn fanout(&self, home: u8) -> Fanout {
-        Fanout { near: self.near_times(), far: self.far_times(home) }
+        Fanout { near: self.retransmits(), far: self.far_retransmits(home) }
     }
 }

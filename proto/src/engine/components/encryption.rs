@@ -1,4 +1,4 @@
-//! Encryption of what the engine sends, the keys of this node, and the greetings of TCP streams.
+//! The keys of this node, and the greetings of TCP streams.
 
 use std::net::SocketAddr;
 
@@ -6,7 +6,6 @@ use crate::api::config::Settings;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::keys::KeyInfo;
 use crate::engine::Engine;
-use crate::output::Transmit;
 use crate::secure::{
     DropReason, Greeting, Key, KeyId, KeyList, KeyRing, SecureChannel, StreamError, StreamKeys,
     StreamOpener, StreamSealer, unencrypted_cluster,
@@ -14,56 +13,6 @@ use crate::secure::{
 use crate::time::Time;
 
 impl Engine {
-    /// Returns the next output for the network or the disk.
-    pub fn poll_transmit(&mut self) -> Option<Transmit> {
-        if self.name_taken && !self.established {
-            // Another process has the name of this node, and no member has heard of this one yet.
-            self.ctx.transmits.clear();
-            return None;
-        }
-        let Some(channel) = &mut self.channel else {
-            return self.ctx.pop_transmit();
-        };
-        if let Some((to, bytes)) = channel.poll_out() {
-            return Some(Transmit::Datagram { to, bytes });
-        }
-        // A packet that waits for a challenge leaves the channel later, through `poll_out`.
-        while let Some(transmit) = self.ctx.pop_transmit() {
-            let encrypted = match transmit {
-                Transmit::Datagram { to, bytes } => {
-                    let encrypted = channel.seal(to, &bytes, &mut self.ctx.spare);
-                    self.ctx.spare.give(bytes);
-                    encrypted.map(|bytes| Transmit::Datagram { to, bytes })
-                }
-                Transmit::Announce { bytes } => {
-                    channel.seal_announcement(&bytes).map(|bytes| Transmit::Announce { bytes })
-                }
-                // The driver encrypts streams, a TCP probe has no content, and files stay on this
-                // host.
-                Transmit::Stream { .. }
-                | Transmit::TcpProbe { .. }
-                | Transmit::Persist { .. }
-                | Transmit::PersistList { .. } => Some(transmit),
-            };
-            if encrypted.is_some() {
-                return encrypted;
-            }
-        }
-        None
-    }
-
-    /// Returns true if [`poll_transmit`](Self::poll_transmit) may have an output.
-    #[must_use]
-    pub fn has_transmits(&self) -> bool {
-        !self.ctx.transmits.is_empty()
-            || self.channel.as_ref().is_some_and(|channel| channel.has_out())
-    }
-
-    /// Takes back the memory of a datagram that was sent, and uses it for a later one.
-    pub fn recycle(&mut self, bytes: Vec<u8>) {
-        self.ctx.spare.give(bytes);
-    }
-
     /// Returns true if this cluster is encrypted. Every TCP stream then begins with two greetings.
     #[must_use]
     pub fn is_sealed(&self) -> bool {
