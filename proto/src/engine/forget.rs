@@ -194,7 +194,8 @@ impl Engine {
         }
         if identity.name == self.ctx.me().identity.name {
             let death = MemberRecord::bare(tombstone.identity, tombstone.address, Status::Dead);
-            return self.apply_update(now, &MemberRecord { incarnation, ..death }, source);
+            self.apply_update(now, &MemberRecord { incarnation, ..death }, source);
+            return;
         }
         // A released version returns without a refutation.
         if member.is_some_and(|it| it.spoke && now.since(it.heard) < age) {

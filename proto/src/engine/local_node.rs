@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
 use super::Engine;
-use super::merge::UpdateSource;
+use super::merge::{Applied, UpdateSource};
 use crate::api::node::{META_TAG, with_meta};
 use crate::members::tags::{Tags, version_of};
 use crate::members::{Member, MemberId, SELF};
@@ -92,20 +92,17 @@ impl Engine {
         id: MemberId,
         record: &MemberRecord,
         source: UpdateSource,
-    ) {
+    ) -> Applied {
         let (Some(bytes), Some(member)) = (&record.tags, self.ctx.members.get(id)) else {
-            return;
+            return Applied::Silently;
         };
         let (theirs, ours) = (version_of(bytes).unwrap_or(0), member.tags.version());
         if theirs < ours {
-            if let Some(to) = source.reply_to {
-                self.send_update(now, to, id);
-            }
-            return;
+            return self.send_correction(now, source, id);
         }
         let tags = Tags::of(Some(bytes));
         if theirs == ours || tags.bytes().is_none() {
-            return;
+            return Applied::Silently;
         }
         let shows = tags.map() != member.tags.map() || record.is_lighthouse != member.is_lighthouse;
         let moved = self.relocate(id, record.address);
@@ -121,6 +118,7 @@ impl Engine {
         if source.gossips {
             self.enqueue_update(now, id);
         }
+        Applied::Silently
     }
 
     /// Returns at most `most` members on other hosts.
@@ -190,20 +188,18 @@ impl Engine {
         me: &MemberRecord,
         record: &MemberRecord,
         source: UpdateSource,
-    ) {
+    ) -> Applied {
         let accuses = matches!(record.status, Status::Suspected | Status::Dead | Status::Left);
         if self.leaving.is_some() {
-            return;
+            return Applied::Silently;
         }
         if !accuses {
-            return self.supersede(now, record);
+            self.supersede(now, record);
+            return Applied::Silently;
         }
         if record.status == Status::Left {
             self.refute(now, u32::MAX); // nothing goes before LEFT but a new run
-            if let Some(to) = source.reply_to {
-                self.send_update(now, to, SELF);
-            }
-            return;
+            return self.send_correction(now, source, SELF);
         }
         if record.incarnation < me.incarnation {
             // The suspicion has an old incarnation. The current one is gossiped again, because the
@@ -212,9 +208,7 @@ impl Engine {
         } else {
             self.refute(now, record.incarnation);
         }
-        if let Some(to) = source.reply_to {
-            self.send_update(now, to, SELF);
-        }
+        self.send_correction(now, source, SELF)
     }
 
     /// Refutes a suspicion of this node that has this incarnation (SWIM, section 4.2).

@@ -32,6 +32,24 @@ pub(super) struct UpdateSource {
     pub(super) gossips: bool,
 }
 
+impl UpdateSource {
+    /// Returns the source of the next record of a datagram. One datagram causes at most one
+    /// correction, because its source address may be forged.
+    pub(super) const fn after(self, applied: Applied) -> Self {
+        match applied {
+            Applied::Silently => self,
+            Applied::WithCorrection => Self { reply_to: None, ..self },
+        }
+    }
+}
+
+/// Whether applying a member record sent a newer one back to the sender.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Applied {
+    Silently,
+    WithCorrection,
+}
+
 pub(super) fn run_of(identity: &Identity) -> (u64, u64) {
     (identity.generation, identity.instance)
 }
@@ -44,23 +62,27 @@ fn is_past(record: &MemberRecord, source: UpdateSource) -> bool {
 
 impl Engine {
     /// Applies a received member record, as far as it is newer than the table.
-    pub(super) fn apply_update(&mut self, now: Time, record: &MemberRecord, source: UpdateSource) {
+    pub(super) fn apply_update(
+        &mut self,
+        now: Time,
+        record: &MemberRecord,
+        source: UpdateSource,
+    ) -> Applied {
         if !self.is_plausible(now, &record.identity) {
-            return;
+            return Applied::Silently;
         }
         if record.identity.name == self.ctx.me().identity.name {
-            self.apply_to_self(now, record, source);
-            return;
+            return self.apply_to_self(now, record, source);
         }
         if record.status == Status::Unknown || !is_usable(record.address) {
-            return;
+            return Applied::Silently;
         }
         let Some(id) = self.ctx.members.by_name(&record.identity.name) else {
             self.add_new_member(now, record, source);
-            return;
+            return Applied::Silently;
         };
         let Some(member) = self.ctx.members.get(id) else {
-            return;
+            return Applied::Silently;
         };
         match run_of(&record.identity).cmp(&run_of(&member.identity)) {
             std::cmp::Ordering::Less => {
@@ -69,20 +91,29 @@ impl Engine {
                 if member.lost && record.status == Status::Alive {
                     self.ctx.members.update(id, |member| member.lost = false);
                 }
-                self.correct(now, id, record, source);
+                let applied = self.correct(now, id, record, source);
                 if source.reply_to.is_none() && record.status == Status::Alive {
                     self.notify_of_newer_generation(now, id, record.address);
                 }
+                applied
             }
             // A wall clock that was set back gives a new process a lower generation than one that
             // has ended. The end of that earlier process must not end the running one, which soon
             // learns that it must raise its generation. If the running one is really the older
             // process, its own failed probes will show it.
-            std::cmp::Ordering::Greater if member.is_healthy() && is_past(record, source) => {}
-            std::cmp::Ordering::Greater => self.replace_instance(now, id, record, source),
+            std::cmp::Ordering::Greater if member.is_healthy() && is_past(record, source) => {
+                Applied::Silently
+            }
+            std::cmp::Ordering::Greater => {
+                self.replace_instance(now, id, record, source);
+                Applied::Silently
+            }
             std::cmp::Ordering::Equal => {
-                self.apply_to_known_member(now, id, record, source);
-                self.take_tags(now, id, record, source);
+                let applied = self.apply_to_known_member(now, id, record, source);
+                match self.take_tags(now, id, record, source.after(applied)) {
+                    Applied::Silently => applied,
+                    Applied::WithCorrection => Applied::WithCorrection,
+                }
             }
         }
     }
@@ -227,14 +258,13 @@ impl Engine {
         id: MemberId,
         record: &MemberRecord,
         source: UpdateSource,
-    ) {
+    ) -> Applied {
         let Some(member) = self.ctx.members.get(id) else {
-            return;
+            return Applied::Silently;
         };
         let (status, incarnation) = (member.status, member.incarnation);
         if record.incarnation < incarnation {
-            self.correct(now, id, record, source);
-            return;
+            return self.correct(now, id, record, source);
         }
         let newer = record.incarnation > incarnation;
         match record.status {
@@ -263,6 +293,7 @@ impl Engine {
                 }
             }
         }
+        Applied::Silently
     }
 
     /// Applies a record with which a member refutes a suspicion or its death.
@@ -316,12 +347,32 @@ impl Engine {
 
     /// Tells the sender of an outdated suspicion or death that the member is alive, so that the
     /// member itself need not.
-    fn correct(&mut self, now: Time, id: MemberId, record: &MemberRecord, source: UpdateSource) {
+    fn correct(
+        &mut self,
+        now: Time,
+        id: MemberId,
+        record: &MemberRecord,
+        source: UpdateSource,
+    ) -> Applied {
         let accuses = matches!(record.status, Status::Suspected | Status::Dead);
         let known_alive = self.ctx.members.get(id).is_some_and(Member::is_healthy);
-        if let (Some(to), true, true) = (source.reply_to, accuses, known_alive) {
-            self.send_update(now, to, id);
+        if accuses && known_alive {
+            self.send_correction(now, source, id)
+        } else {
+            Applied::Silently
         }
+    }
+
+    /// Sends this node's record of a member to the sender of an outdated one, if `source` allows it.
+    pub(super) fn send_correction(
+        &mut self,
+        now: Time,
+        source: UpdateSource,
+        about: MemberId,
+    ) -> Applied {
+        let Some(to) = source.reply_to else { return Applied::Silently };
+        self.send_update(now, to, about);
+        Applied::WithCorrection
     }
 
     /// Tells a process with a lower generation about a later instance that has ended. The process

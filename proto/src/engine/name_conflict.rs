@@ -12,7 +12,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::Engine;
-use super::merge::{UpdateSource, is_usable, run_of};
+use super::merge::{Applied, UpdateSource, is_usable, run_of};
 use super::probe::ProbeKind;
 use super::shared_address::WARNING_PAUSE;
 use crate::api::event::Event;
@@ -68,7 +68,12 @@ struct Rival {
 
 impl Engine {
     /// Applies a received record with this node's own name.
-    pub(super) fn apply_to_self(&mut self, now: Time, record: &MemberRecord, source: UpdateSource) {
+    pub(super) fn apply_to_self(
+        &mut self,
+        now: Time,
+        record: &MemberRecord,
+        source: UpdateSource,
+    ) -> Applied {
         let me = self.ctx.me();
         let order = run_of(&record.identity).cmp(&run_of(&me.identity));
         if order.is_eq() {
@@ -78,24 +83,27 @@ impl Engine {
         let asked = self.own_name.rival.as_ref().filter(|rival| rival.is_open);
         if !lives && asked.is_some_and(|rival| rival.identity == record.identity) {
             if self.is_newcomer(now) {
-                return self.rival_is_gone(now);
+                self.rival_is_gone(now);
+                return Applied::Silently;
             }
             self.close_question();
         }
         let competes = lives && self.leaving.is_none() && !self.name_taken;
         let is_elsewhere = record.address != me.address && is_usable(record.address);
         if competes && is_elsewhere && (order.is_gt() || self.is_newcomer(now)) {
-            return self.ask_rival(now, record, source);
+            self.ask_rival(now, record, source);
+            return Applied::Silently;
         }
         let speaks = source.speaker == record.identity.short_id();
         if competes && !is_elsewhere && speaks {
-            return self.warn_of_twin(now, record);
+            self.warn_of_twin(now, record);
+            return Applied::Silently;
         }
         if order.is_gt() {
             self.top_earlier_run(now, record);
-        } else if let Some(to) = source.reply_to {
-            self.send_update(now, to, SELF); // the sender believes in an earlier run
+            return Applied::Silently;
         }
+        self.send_correction(now, source, SELF) // the sender lists an earlier run
     }
 
     // Earlier instances of this node, which have ended.

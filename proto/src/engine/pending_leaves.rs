@@ -12,7 +12,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::Engine;
-use super::merge::UpdateSource;
+use super::merge::{Applied, UpdateSource};
 use crate::api::event::Event;
 use crate::api::node::NodeStatus;
 use crate::members::MemberId;
@@ -61,12 +61,12 @@ impl Engine {
         record: &MemberRecord,
         offered: &[IndexSet],
         source: UpdateSource,
-    ) {
+    ) -> Applied {
         let origin = record.identity.short_id();
         let sets = offered.iter().filter(|set| set.origin == origin).take(LISTED);
         self.pending_leaves.missing =
             Some(sets.filter_map(|set| self.broadcasts.missing(&self.ctx, *set)).collect());
-        self.apply_update(now, record, source);
+        let applied = self.apply_update(now, record, source);
         // Still there if the leave was known already.
         let missing = self.pending_leaves.missing.take();
         if let Some(id) = self.ctx.members.by_short_id(origin)
@@ -78,6 +78,7 @@ impl Engine {
             self.on_last_broadcast(id);
             self.schedule_pending_leaves();
         }
+        applied
     }
 
     /// Publishes that a member has left, as soon as its last broadcasts have arrived.

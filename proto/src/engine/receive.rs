@@ -187,13 +187,7 @@ impl Engine {
                 // left.
                 Ok(Record::Member(member)) if member.status == Status::Left => left.push(member),
                 Ok(Record::Member(member)) => {
-                    let sent = self.ctx.transmits.len();
-                    self.apply_update(now, &member, source);
-                    // One datagram causes at most one correction, because its source address may be
-                    // forged.
-                    if self.ctx.transmits.len() > sent {
-                        source.reply_to = None;
-                    }
+                    source = source.after(self.apply_update(now, &member, source));
                 }
                 Ok(Record::Broadcast(broadcast)) => self.receive_broadcast(now, from, broadcast),
                 Ok(Record::Digest(digest)) => self.compare_digest(now, speaker, digest),
@@ -234,7 +228,7 @@ impl Engine {
             }
         }
         for member in left {
-            self.on_left(now, &member, &offered, source);
+            source = source.after(self.on_left(now, &member, &offered, source));
         }
         let asks = !offered.is_empty() || !wanted.is_empty() || tally.is_some() || about.is_some();
         if asks && let Some(id) = self.member_at(speaker, from) {

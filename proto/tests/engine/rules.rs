@@ -118,9 +118,25 @@ fn records_with_an_irrefutable_generation_are_dropped() {
 
 #[test]
 fn one_datagram_causes_at_most_one_correction() {
+    for status in [Status::Dead, Status::Left] {
+        let mut bench = Bench::new();
+        let old = accusation(&Identity::new("me", 1, 1).unwrap(), status, 0);
+        bench.hear("127.0.0.1:4000", &Message::Gossip { from: 9 }, &vec![old; 500]);
+        assert_eq!(bench.sent.iter().filter(|(to, _)| to.port() == 4000).count(), 1, "{status:?}");
+    }
+}
+
+#[test]
+fn a_table_exchange_does_not_use_up_the_correction_of_a_datagram() {
     let mut bench = Bench::new();
+    bench.meet(&member("peer", Status::Alive, 0));
+    let (from, streams) = (identity("peer").short_id(), bench.streams.len());
+    // A later process with this node's name, which this node asks in a table exchange.
+    let rival = Identity::new("me", 2000, 1).unwrap();
+    let rival = MemberRecord::bare(rival, "127.0.0.1:5000".parse().unwrap(), Status::Alive);
     let old = accusation(&Identity::new("me", 1, 1).unwrap(), Status::Dead, 0);
-    bench.hear("127.0.0.1:4000", &Message::Gossip { from: 9 }, &vec![old; 500]);
+    bench.hear("127.0.0.1:4000", &Message::Gossip { from }, &[Record::Member(rival), old]);
+    assert!(bench.streams.len() > streams);
     assert_eq!(bench.sent.iter().filter(|(to, _)| to.port() == 4000).count(), 1);
 }
 
