@@ -301,3 +301,6 @@ pub const LIST_OVERHEAD: usize = 160;
 
 /// Maximum number of lighthouses.
 pub const LIGHTHOUSES: usize = 15;
+/// Terms for each millisecond of the wall clock. A new term is at least that of the clock, so terms
+/// rise even if every lighthouse loses its disk.
+pub const TERMS_PER_MILLI: u64 = 16;

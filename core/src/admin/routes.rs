@@ -30,8 +30,6 @@ use seafoam_proto::WorkQuery;
 
 /// Timeout of calls that ask other members, if the client gives none.
 const USUAL: Duration = Duration::from_secs(5);
-/// Terms follow the wall clock of the nodes: a new one is at least its milliseconds times this.
-const TERMS_PER_MILLI: u64 = 16;
 /// Start of 2020. A term that is lower does not tell a time.
 const EARLIEST_MILLIS: u64 = 1_577_836_800_000;
 
@@ -315,7 +313,7 @@ async fn leader(asked: Asked) -> Outcome {
     let Leader { node, term, lease } = asked.member.leader()?;
     // A term that does not follow the clock comes from a cluster whose clocks were set back.
     // After quick changes of the leader, a term is a little ahead of the clock.
-    let (start, now) = (term / TERMS_PER_MILLI, now_millis());
+    let (start, now) = (term / crate::limits::TERMS_PER_MILLI, now_millis());
     let is_time = node.is_some() && (EARLIEST_MILLIS..=now + 1000).contains(&start);
     Ok(Answer::Json(object!({
         "leader": node.as_deref().map(json::node),

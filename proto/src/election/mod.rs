@@ -40,6 +40,7 @@ use crate::api::value::LeaderScope;
 use crate::context::Context;
 use crate::context::LocalNode;
 use crate::hash;
+use crate::limits::TERMS_PER_MILLI;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::{ElectionMessage, NO_DATACENTER};
@@ -49,10 +50,6 @@ use ended::EndedProcesses;
 use lighthouse_list::LighthouseList;
 use rules::{Timing, majority};
 use voter::Voter;
-
-/// Terms for each millisecond of the wall clock. A new term is at least that of the clock, so terms
-/// rise even if every lighthouse loses its disk.
-const TERMS_PER_MILLI: u64 = 16;
 
 /// The state of the election on this node.
 ///

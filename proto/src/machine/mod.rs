@@ -24,6 +24,7 @@ use std::time::Duration;
 use crate::api::event::Event;
 use crate::context::Context;
 use crate::groups::{Permits, hold_of};
+use crate::limits::TERMS_PER_MILLI;
 use crate::members::MemberId;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -32,8 +33,6 @@ use holding::{Holding, Resignation};
 use status::Status;
 use waiting::Waiting;
 
-/// Terms for each millisecond of the wall clock, as in elections.
-const TERMS_PER_MILLI: u64 = 16;
 /// Minimum difference between two terms. The numbers of exclusive work use the terms in between.
 const TERM_STEP: u64 = 2048;
 /// Maximum difference between a received term and that of the wall clock: 139 years.

@@ -53,7 +53,7 @@ pub const MIN_PACKET_BYTES: usize = 48;
 pub const MAX_ELECTION_BYTES: usize = 90;
 
 /// Longest member name, in bytes. Names are ASCII.
-pub const MAX_NAME_BYTES: usize = 253;
+pub const MAX_NAME_BYTES: usize = crate::limits::NAME_BYTES;
 
 /// Longest name in the records that version 0.1.0 reads. Longer ones have records of their own, which
 /// it skips.
@@ -75,4 +75,4 @@ pub const INDEX_SET_RECORD_BYTES: usize = 14;
 pub const MAX_PIECE_BYTES: usize = 1024;
 
 /// Datacenter number of a node without a datacenter. Member records omit it.
-pub const NO_DATACENTER: u8 = 255;
+pub const NO_DATACENTER: u8 = crate::api::node::DATACENTER_NONE;
