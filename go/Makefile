@@ -1,5 +1,4 @@
 # make check      the format, go vet, and all tests: with cgo under the race detector, and without cgo
-# make bench      how events reach Go, as JSON lines (ARGS='-runs 5'), and the test of a flood
 # make fmt        rewrites the sources in the format; make generate, the generated ones
 # LIBRARY_DIR=folder takes a library that was built elsewhere, PROFILE=debug the debug build.
 
@@ -14,14 +13,13 @@ LIB := $(abspath $(TARGET)/go-lib/$(PROFILE))
 DOOR := $(abspath $(TARGET)/c-tests/$(PROFILE)/door)
 # Folders with a module of their own.
 MODULES := . $(wildcard $(TOP)/examples/go $(TOP)/testing/lab/agents/go)
-ARGS ?=
 
 export LD_LIBRARY_PATH := $(LIB):$(LD_LIBRARY_PATH)
 # The toolchain that is there, and no look at the network for it.
 export GOTOOLCHAIN := local
 export GOWORK := off
 
-.PHONY: check test bench fmt generate library door
+.PHONY: check test fmt generate library door
 
 check: library
 	@unformatted=$$(gofmt -l $(MODULES)); \
@@ -35,14 +33,6 @@ test: library door
 	@CGO_ENABLED=0 go test -v -count=1 .
 	@cd $(TOP)/examples/go && CGO_ENABLED=0 go test -v -count=1 ./...
 	@LD_LIBRARY_PATH=$(DOOR) go test -v -tags seafoam_bench -run Sleeps -count=1 .
-
-# A library of its own, with a door through which events come without a network.
-bench:
-	@cargo build --quiet --locked --release -p seafoam-ffi --features bench --target-dir $(TARGET)/c-bench
-	@ln -sf libseafoam.so $(TARGET)/c-bench/release/libseafoam.so.0
-	@export LD_LIBRARY_PATH=$(abspath $(TARGET)/c-bench/release); \
-	  go test -tags seafoam_bench -run 'Sleeps' -count=1 . >&2 && \
-	  go run -tags seafoam_bench ./bench $(ARGS)
 
 fmt:
 	@gofmt -w $(MODULES)

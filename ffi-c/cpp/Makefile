@@ -2,7 +2,6 @@
 #   make check      headers, parity with the manifest and all programs; last line: `N passed, N failed`
 #   make valgrind   the programs under memcheck
 #   make sanitize   the programs with AddressSanitizer and UBSan
-#   make bench      what the header adds on an event's way, one JSON object a line
 # PROFILE=debug takes the debug build, LIBRARY_DIR=folder a library that was built elsewhere.
 
 TOP := ../..
@@ -28,7 +27,7 @@ MEMCHECK := valgrind --quiet --fair-sched=try --leak-check=full --show-leak-kind
   --errors-for-leak-kinds=definite,indirect \
   --error-exitcode=99 --child-silent-after-fork=yes
 
-.PHONY: check valgrind sanitize bench library door clean
+.PHONY: check valgrind sanitize library door clean
 
 check: $(PROGRAMS:%=$(OUT)/%) $(OUT)/parity
 	@CHECKS=checks.sh $(RUN) $(OUT) $(PROGRAMS) parity
@@ -39,13 +38,6 @@ valgrind: $(PROGRAMS:%=$(OUT)/%)
 sanitize: $(PROGRAMS:%=$(OUT)/%-sanitized)
 	@ASAN_OPTIONS=detect_stack_use_after_return=1 UBSAN_OPTIONS=print_stacktrace=1 \
 	  $(RUN) $(OUT) $(PROGRAMS:%=%-sanitized)
-
-# Its own target folder, the same as for C: another feature makes another library.
-bench:
-	@cargo build --quiet --locked --release -p seafoam-ffi --features bench --target-dir $(TARGET)/c-bench
-	@$(MAKE) --no-print-directory OUT=$(TARGET)/c-bench/out LIBRARY_DIR=$(TARGET)/c-bench/release \
-	  CXXFLAGS='-g -O2' $(TARGET)/c-bench/out/bench-cpp
-	@$(TARGET)/c-bench/out/bench-cpp
 
 library:
 ifeq ($(LIBRARY_DIR),$(TARGET)/$(PROFILE))
@@ -60,9 +52,6 @@ $(OUT)/%-sanitized: %.cpp $(HEADERS) Makefile | library
 	@$(CXX) $(STRICT) $(CXXFLAGS) $(SANITIZE) $< -o $@ $(LINK)
 
 $(OUT)/%: %.cpp $(HEADERS) Makefile | library
-	@$(CXX) $(STRICT) $(CXXFLAGS) $< -o $@ $(LINK)
-
-$(OUT)/bench-cpp: bench.cpp $(HEADERS) Makefile | library
 	@$(CXX) $(STRICT) $(CXXFLAGS) $< -o $@ $(LINK)
 
 # Floods come through a door that the library itself does not have; its build is that of C's tests.

@@ -11,8 +11,6 @@
 
 #![allow(unsafe_code)] // for one call in `check_interpreter`
 
-#[cfg(feature = "bench")]
-mod bench;
 mod cluster;
 mod config;
 mod error;
@@ -112,14 +110,6 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<subscription::Subscription>()?;
     module.add_class::<wake::WakeHub>()?;
     event::add_classes(module)?;
-    #[cfg(feature = "bench")]
-    {
-        module.add_function(wrap_pyfunction!(bench::publish, module)?)?;
-        module.add_function(wrap_pyfunction!(bench::publish_now, module)?)?;
-        module.add_function(wrap_pyfunction!(bench::publish_paced, module)?)?;
-        module.add_function(wrap_pyfunction!(bench::clock, module)?)?;
-        module.add_function(wrap_pyfunction!(bench::sent, module)?)?;
-    }
     module.add_function(wrap_pyfunction!(words::vocabularies, module)?)?;
     module.add_function(wrap_pyfunction!(words::install, module)?)?;
     module.add_function(wrap_pyfunction!(config::config_keys, module)?)?;

@@ -28,9 +28,6 @@ const BATCH: usize = 512;
 pub(crate) struct Subscription {
     home: Home,
     events: AnyEvents,
-    /// Number of events that the program has received. Benchmarks use it to lose no events.
-    #[cfg(feature = "bench")]
-    pub(crate) given: Arc<std::sync::atomic::AtomicU64>,
 }
 
 impl Subscription {
@@ -38,8 +35,6 @@ impl Subscription {
         Self {
             home: Home::here(),
             events: events.into(),
-            #[cfg(feature = "bench")]
-            given: Arc::default(),
         }
     }
 }
@@ -55,8 +50,6 @@ impl Subscription {
         let mut events = Vec::with_capacity(most); // not while the queue is locked
         match self.events.drain(&mut events, most, Duration::ZERO) {
             Ok(_) => {
-                #[cfg(feature = "bench")]
-                self.given.fetch_add(events.len() as u64, Ordering::Release);
                 list(py, events).map(Some)
             }
             Err(_) => Ok(None),
@@ -110,9 +103,6 @@ pub(crate) struct BlockingEvents {
     bells: Arc<Mutex<Vec<Arc<Bell>>>>,
     /// Maximum time that an iteration waits for an event.
     timeout: Option<Duration>,
-    /// Number of events that were taken from the queue. Benchmarks use it to lose no events.
-    #[cfg(feature = "bench")]
-    pub(crate) given: Arc<std::sync::atomic::AtomicU64>,
 }
 
 fn locked(bells: &Mutex<Vec<Arc<Bell>>>) -> MutexGuard<'_, Vec<Arc<Bell>>> {
@@ -147,8 +137,6 @@ impl BlockingEvents {
             readers: AtomicUsize::new(0),
             bells: Arc::default(),
             timeout,
-            #[cfg(feature = "bench")]
-            given: Arc::default(),
         }
     }
 
@@ -234,8 +222,6 @@ impl BlockingEvents {
         if self.events.drain(&mut moved, most, Duration::ZERO).is_err() {
             return Some(Waited::Ended);
         }
-        #[cfg(feature = "bench")]
-        self.given.fetch_add(moved.len() as u64, Ordering::Release);
         ready.extend(moved);
         (share.take)(&mut ready).map(Waited::Ready)
     }

@@ -46,7 +46,7 @@ _CARGO_TEST = (
     "cargo test --locked --no-fail-fast --features seafoam/tracing,seafoam-ffi/bench -p seafoam "
     "-p seafoam-proto -p seafoam-os -p seafoam-cli -p seafoam-ffi -p seafoam-sim -p seafoam-fuzz"
 )
-_ALL_FEATURES = "seafoam-py/bench,seafoam-node/bench,seafoam-ffi/bench,seafoam/tracing"
+_ALL_FEATURES = "seafoam-node/bench,seafoam-ffi/bench,seafoam/tracing"
 
 
 def _make(folder: str, target: str) -> str:
