@@ -82,7 +82,7 @@ demo: $(DEMO_READY) ## Run one cluster whose members are written in different la
 	@$(MAKE) --no-print-directory -C examples mixed
 	@echo
 	@echo "build: nodes for one leader among many languages"
-	@$(MAKE) --no-print-directory -C lab demo SAID=1
+	@$(MAKE) --no-print-directory -C testing/lab demo SAID=1
 
 from-source: ## Install from a git URL with pip, npm and cargo, and run nodes that meet (minutes); ARGS='pip npm' chooses
 	@$(PYTHON) tools/checks/from_source.py $(ARGS)
@@ -98,21 +98,21 @@ traces: ## Show whether a change of the engine's code changed its behaviour: fir
 	@cargo run --quiet --profile traces --locked -p seafoam-sim -- traces $(if $(RECORD),--record)
 
 lab: setup ## Real processes in network namespaces under cuts, stops, crashes, losses (root; 3 minutes): ONLY='cut pause', LONG=1
-	@$(MAKE) --no-print-directory -C lab lab
+	@$(MAKE) --no-print-directory -C testing/lab lab
 
 soak: setup ## One cluster of six languages under churn, loss, kills and key rotation (root; 12 minutes): MINUTES=, LONG=1 (two hours), SEED=
-	@$(MAKE) --no-print-directory -C lab soak
+	@$(MAKE) --no-print-directory -C testing/lab soak
 
 gate: ## Count instructions of what an engine does most, and fail above the baseline; BLESS=1 rewrites it (valgrind; 4 minutes)
 	@$(PYTHON) tools/gate.py
 
-bench: setup ## Measure: a hundred nodes on loopback, events into each language (docs/internals/measurements.md; 6 minutes)
+bench: setup ## Measure: a hundred nodes on loopback, events into C and Node (docs/internals/measurements.md; minutes)
 	@echo "bench: 100 nodes in one process, quiet, then with both cores kept busy"
 	@SEAFOAM_LOG_LEVEL=warn cargo run --quiet --release --locked -p seafoam-bench --bin loopback -- --nodes 100 --rest 60
 	@SEAFOAM_LOG_LEVEL=warn cargo run --quiet --release --locked -p seafoam-bench --bin loopback -- --nodes 100 --rest 60 --busy 2
 	@$(MAKE) --no-print-directory bench-bindings
 
-bench-bindings: setup ## Measure how events reach each language, and write table and chart into docs/internals/measurements.md (5 minutes)
+bench-bindings: setup ## Measure how events reach C and Node, and write the table of docs/internals/measurements.md
 	@npm --prefix node run --silent build
 	@$(PYTHON) tools/bench_bindings.py
 

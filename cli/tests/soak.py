@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Harms the leader of three hosts with `seafoam lead` again and again, in random order.
 
-    make -C lab lead MINUTES=10 SEED=1 LOAD=4
+    make -C testing/lab lead MINUTES=10 SEED=1 LOAD=4
 
 LOAD is the number of processes that keep the processors busy meanwhile. The run fails as soon as
 two commands have run at once, or if no host takes over. It prints for each harm how often it

@@ -205,7 +205,9 @@ def main(argv: Sequence[str]) -> int:
     console = Console(highlight=False)
     spoken = [each for each in languages() if each in arguments.languages.split(",")]
     if len(spoken) < 2:
-        console.print("the agents are not there; `make -C lab agents` builds them", style="red")
+        console.print(
+            "the agents are not there; `make -C testing/lab agents` builds them", style="red"
+        )
         return 1
     with tempfile.TemporaryDirectory(prefix="seafoam-demo-") as folder:
         demo = Demo(console, Path(folder), spoken, arguments.verbose)

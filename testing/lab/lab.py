@@ -49,7 +49,9 @@ def main(argv: Sequence[str]) -> int:
         return 0
     spoken = languages()
     if len(spoken) < 2:
-        console.print("the agents are not there; `make -C lab agents` builds them", style="red")
+        console.print(
+            "the agents are not there; `make -C testing/lab agents` builds them", style="red"
+        )
         return 1
     chosen = [
         each

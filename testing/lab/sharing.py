@@ -1,6 +1,6 @@
 """Five processes share work exclusively, in network namespaces, under random faults (root).
 
-    make -C lab exclusive MINUTES=5 SEED=1
+    make -C testing/lab exclusive MINUTES=5 SEED=1
 
 The run fails if two programs have worked on a key at once, or if the numbers for fencing do not
 rise. For each kind of fault, it prints the longest time for which a key had no worker.

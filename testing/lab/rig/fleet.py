@@ -38,7 +38,7 @@ class Cast:
 
 
 def built() -> Path:
-    """Where `make -C lab agents` puts programs."""
+    """Where `make -C testing/lab agents` puts programs."""
     return Path(os.environ.get("CARGO_TARGET_DIR", TOP / "target")) / "lab"
 
 
