@@ -4,9 +4,9 @@
 usage: bench_peers.py [--peers NAMES] [--nodes SIZES] [--runs N] [--quick] [--minutes M]
                       [--add | --renew]
 
-Builds what is needed, then does one job after the other: never two at a time, every peer once
-before any has its next turn. All results go to docs/benchmarks.json; the tables and charts are made
-from it. With --report nothing runs. With --minutes no job begins that would not end in time.
+Builds the runners and runs one job at a time, each library once before any has its next turn. The
+results go to build/peers/results.json, from which the tables and charts are made. With --report
+nothing runs. With --minutes no job begins that would not end in time.
 """
 
 from __future__ import annotations
@@ -130,6 +130,8 @@ def main() -> int:
     kept: dict[str, Any] = {"runs": []}
     if (chosen.add or chosen.renew or chosen.report) and report.DATA.exists():
         kept = json.loads(report.DATA.read_text())
+    elif chosen.report:
+        raise SystemExit(f"bench-peers: --report needs the results of a run in {report.DATA}")
     if not chosen.report:
         kept["measured"] = datetime.now(timezone.utc).strftime("%Y-%m-%d")
         kept["machine"] = f"{os.cpu_count()} cores, {platform.system()} {platform.machine()}"

@@ -19,7 +19,7 @@ from pathlib import Path
 TREE = Path(__file__).resolve().parents[1]
 PAGE = TREE / "docs" / "internals" / "measurements.md"
 CHART = TREE / "docs" / "charts" / "large.svg"
-HEADING = "### Thousands of nodes in virtual time"
+HEADING = "## Large clusters"
 BASE = 100
 # What is drawn, and where it stands: the column, and which of its numbers.
 FIGURES = {

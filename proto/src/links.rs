@@ -5,6 +5,15 @@
 //! query: when did a datagram last arrive directly from this node? The reply, and the time of the
 //! last datagram that arrived directly from the member, show which direction is broken. The queried
 //! member monitors its side of the link as well, so both ends report the result.
+//!
+//! | from the member | to the member | event `link` |
+//! | --- | --- | --- |
+//! | works | broken | `inbound` |
+//! | broken | works | `outbound` |
+//! | works | works | none: packet loss |
+//! | broken | broken | none: a cut in both directions |
+//!
+//! If the member dies or leaves, only its status is reported.
 
 use std::time::Duration;
 

@@ -51,7 +51,9 @@ def main(argv: Sequence[str]) -> int:
         return 0
     spoken = languages()
     if len(spoken) < 2:
-        console.print("the agents are not there; `make -C lab agents` builds them", style="red")
+        console.print(
+            "the agents are not there; `make -C testing/lab agents` builds them", style="red"
+        )
         return 1
     console.print(f"soak: {arguments.minutes:.0f} minutes, seed {arguments.seed}")
     with tempfile.TemporaryDirectory(prefix="seafoam-soak-") as folder:
@@ -180,11 +182,10 @@ def _conclude(console: Console, record: Record, out: Path, docs: bool) -> int:
     found = judge.problems(record)
     record.write(out / "record.json")
     paper.draw(record, out, "soak")
-    text = paper.markdown(record, found)
-    (out / "report.md").write_text(text, encoding="utf-8")
+    (out / "report.md").write_text(paper.markdown(record, found), encoding="utf-8")
     if docs:
         paper.draw(record, TOP / "docs" / "charts", "soak")
-        paper.put(TOP / "docs" / "internals" / "measurements.md", text)
+        paper.put(TOP / "docs" / "internals" / "measurements.md", paper.summary(record, found))
     for title, headings, rows in paper.tables(record):
         table = Table(title=title, title_justify="left")
         for heading in headings:

@@ -71,7 +71,6 @@ def _run(*words: str, where: Path = TREE) -> None:
 
 
 def _build_rust() -> None:
-    # Not --locked: what the engine depends on may have changed since; the peers stay as they are.
     _run("cargo", "build", "--release", where=HOME / "rust")
 
 

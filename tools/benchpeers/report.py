@@ -1,8 +1,9 @@
-"""What came out, as tables and charts in docs/internals/benchmarks.md."""
+"""Writes the results: all of them to build/peers, and a summary to the documentation."""
 
 from __future__ import annotations
 
 import re
+import shutil
 import statistics
 from collections import defaultdict
 from collections.abc import Iterable
@@ -10,23 +11,25 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from benchpeers.peers import BY_NAME, PEERS, TREE, USUAL
+from benchpeers.peers import BUILT, BY_NAME, PEERS, TREE, USUAL
 
-DATA = TREE / "docs" / "benchmarks.json"
+DATA = BUILT / "results.json"
 PAGE = TREE / "docs" / "internals" / "benchmarks.md"
-FRONT = TREE / "README.md"
-CHARTS = TREE / "docs" / "charts"
+CHART = TREE / "docs" / "charts" / "peers-kill.svg"
 BLOCK = r"(<!-- measured: {} -->\n).*?(<!-- end -->)"
 OURS = "seafoam"
-# What the front page shows of all that.
-FRONT_NODES = 100
-FRONT_KEYS = (
+# The cluster size and the measures of the summary.
+BRIEF_NODES = 100
+BRIEF_KEYS = (
     "converge_s",
     "broadcast_s",
     "kill_all_s",
+    "silent_first_s",
     "silent_all_s",
     "false_deaths_20",
+    "false_deaths_busy",
     "bytes_per_s",
+    "cpu_s_per_minute",
     "cpu_spread_s_per_minute",
     "rss_kib_per_node",
 )
@@ -41,8 +44,6 @@ class Measure:
     # Whether a number of zero is as good as it can be, so that no ratio is told.
     count: bool = False
     chart: str | None = None
-    # What it is called where the row above it is not there.
-    alone: str | None = None
 
 
 MEASURES = (
@@ -64,7 +65,6 @@ MEASURES = (
         "cpu_spread_s_per_minute",
         "the same, of nodes that were started over a second",
         chart="cpu-spread",
-        alone="processor seconds a minute and node at rest",
     ),
     Measure("rss_kib_per_node", "memory a node, KiB", chart="memory"),
 )
@@ -140,6 +140,12 @@ def verdict(row: dict[str, Cell], measure: Measure) -> str:
     return f"**{best}**{ratio}"
 
 
+def counts(runs: list[dict[str, Any]], size: int, names: list[str]) -> str:
+    """Return a sentence with the number of runs of each library."""
+    done = [run["peer"] for run in runs if (run["nodes"], run["kind"]) == (size, "main")]
+    return "Runs: " + ", ".join(f"{name} {done.count(name)}" for name in names) + "."
+
+
 def tables(runs: list[dict[str, Any]]) -> list[str]:
     """One table a size."""
     found = cells(runs)
@@ -160,11 +166,7 @@ def tables(runs: list[dict[str, Any]]) -> list[str]:
             if row:
                 texts = [row[name].text() if name in row else "" for name in names]
                 lines.append(f"| {measure.text} | {' | '.join(texts)} | {verdict(row, measure)} |")
-        counts: dict[str, int] = defaultdict(int)
-        for run in runs:
-            if run["nodes"] == size and run["kind"] == "main":
-                counts[run["peer"]] += 1
-        lines += ["", "Runs: " + ", ".join(f"{name} {counts[name]}" for name in names) + "."]
+        lines += ["", counts(runs, size, names)]
         failed = {
             (run["peer"], run["kind"], run["failed"])
             for run in runs
@@ -175,20 +177,20 @@ def tables(runs: list[dict[str, Any]]) -> list[str]:
 
 
 def brief(runs: list[dict[str, Any]]) -> list[str]:
-    """Medians of a hundred nodes, for the front page."""
-    found = cells(run for run in runs if run["nodes"] == FRONT_NODES)
+    """Return the medians of a hundred nodes."""
+    found = cells(run for run in runs if run["nodes"] == BRIEF_NODES)
     names = [name for name in USUAL if any(peer == name for _, _, peer in found)]
-    lines = [f"| {FRONT_NODES} nodes | {' | '.join(names)} |", "| --- |" + " --- |" * len(names)]
+    lines = [f"| {BRIEF_NODES} nodes | {' | '.join(names)} |", "| --- |" + " --- |" * len(names)]
     for measure in MEASURES:
-        if measure.key in FRONT_KEYS:
-            row = [found.get((FRONT_NODES, measure.key, name), Cell((), 0)) for name in names]
+        if measure.key in BRIEF_KEYS:
+            row = [found.get((BRIEF_NODES, measure.key, name), Cell((), 0)) for name in names]
             texts = [short(cell.middle) if cell.middle is not None else cell.text() for cell in row]
-            lines.append(f"| {measure.alone or measure.text} | {' | '.join(texts)} |")
-    return lines
+            lines.append(f"| {measure.text} | {' | '.join(texts)} |")
+    return [*lines, "", counts(runs, BRIEF_NODES, names)]
 
 
-def charts(runs: list[dict[str, Any]]) -> list[str]:
-    """Draw the charts; what shows them."""
+def charts(runs: list[dict[str, Any]], folder: Path) -> list[str]:
+    """Draw the charts, and return the lines that show them."""
     import pygal
     from pygal.style import Style
 
@@ -218,23 +220,29 @@ def charts(runs: list[dict[str, Any]]) -> list[str]:
             values = [found.get((size, measure.key, peer.name), Cell((), 0)).middle for size in at]
             if any(value is not None for value in values):
                 chart.add(peer.name, values)
-        path = CHARTS / f"peers-{measure.chart}.svg"
+        path = folder / f"peers-{measure.chart}.svg"
         path.write_text(chart.render(is_unicode=True) + "\n")
-        lines += ["", f"![{measure.text}](charts/{path.name})"]
+        lines += ["", f"![{measure.text}]({path.name})"]
     return lines
 
 
 def write(kept: dict[str, Any]) -> None:
-    """Put it all into the page, and the least of it into the front page."""
+    """Write the whole report, and the summary if the runs have its cluster size."""
     runs: list[dict[str, Any]] = kept["runs"]
     loads = [run["load"] for run in runs] or [0.0]
     head = (
-        f"Measured on {kept['measured']}: {kept['machine']}; load average while it ran "
-        f"{min(loads):.1f} to {max(loads):.1f}, the cluster's own and the busy loops included. "
-        "Median (least to most) of the runs."
+        f"Measured on {kept['measured']}: {kept['machine']}; load average "
+        f"{min(loads):.1f} to {max(loads):.1f}, including the cluster and the busy loops."
     )
-    put(PAGE, "peers", [head, *tables(runs), *charts(runs), ""])
-    put(FRONT, "peers-brief", brief(runs))
+    whole = DATA.with_name("report.md")
+    lines = [f"{head} Median (least to most).", *tables(runs), *charts(runs, whole.parent), ""]
+    whole.write_text("\n".join(lines))
+    print(f"bench-peers: all tables and charts are in {whole}")
+    if (BRIEF_NODES, "kill_all_s", OURS) not in cells(runs):
+        print(f"bench-peers: {OURS} did not run with {BRIEF_NODES} nodes; {PAGE.name} is unchanged")
+        return
+    put(PAGE, "peers", [f"{head} Medians:", "", *brief(runs)])
+    shutil.copyfile(whole.with_name(CHART.name), CHART)
 
 
 def put(page: Path, name: str, lines: list[str]) -> None:

@@ -1,8 +1,7 @@
-"""What is told of the peers is what was measured, and whoever is best is named."""
+"""The report on other libraries shows what was measured, and names the best one."""
 
 from __future__ import annotations
 
-import json
 import subprocess
 import sys
 from pathlib import Path
@@ -26,13 +25,22 @@ def row(**middles: float) -> dict[str, Cell]:
     return {name: Cell((value,), 0) for name, value in middles.items()}
 
 
-def test_pages_say_what_the_data_say() -> None:
-    runs = json.loads(report.DATA.read_text())["runs"]
-    page, front = report.PAGE.read_text(), report.FRONT.read_text()
-    assert "\n".join(report.tables(runs)) in page
-    brief = report.brief(runs)
-    assert "\n".join(brief) in front
-    assert len(brief) == 2 + len(report.FRONT_KEYS)
+@pytest.mark.parametrize("nodes", [10, 100])
+def test_only_runs_with_a_hundred_nodes_rewrite_the_page(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, nodes: int
+) -> None:
+    before = report.PAGE.read_text()
+    page, chart = tmp_path / "page.md", tmp_path / "docs" / report.CHART.name
+    page.write_text(before)
+    chart.parent.mkdir()
+    for name, path in {"PAGE": page, "CHART": chart, "DATA": tmp_path / "results.json"}.items():
+        monkeypatch.setattr(report, name, path)
+    runs = [run(name, nodes, kill_all_s=7.0, load=0.5) for name in ("seafoam", "foca")]
+    report.write({"measured": "today", "machine": "2 cores", "runs": runs})
+    line = "| killed node: all others report it dead, s | 7 | 7 |"
+    assert line in (tmp_path / "report.md").read_text()
+    assert (line in page.read_text()) == chart.exists() == (nodes == 100)
+    assert (page.read_text() == before) == (nodes == 10)
 
 
 def test_what_is_measured_anew_replaces_its_like_alone() -> None:
@@ -45,8 +53,8 @@ def test_what_is_measured_anew_replaces_its_like_alone() -> None:
     assert bench_peers.without(runs, run("foca", 10)) == runs[1:]
 
 
-def test_each_row_of_the_front_page_is_a_measure() -> None:
-    assert set(report.FRONT_KEYS) <= {measure.key for measure in report.MEASURES}
+def test_each_row_of_the_summary_is_a_measure() -> None:
+    assert set(report.BRIEF_KEYS) <= {measure.key for measure in report.MEASURES}
 
 
 @pytest.mark.parametrize(

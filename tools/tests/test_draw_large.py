@@ -6,7 +6,7 @@ import draw_large
 import pytest
 
 PAGE = """
-### Thousands of nodes in virtual time
+## Large clusters
 
 | nodes | KiB | at rest | broadcast | killed | silent |
 | --- | --- | --- | --- | --- | --- |

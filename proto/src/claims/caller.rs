@@ -1,4 +1,15 @@
 //! The calls of this node's program: they collect votes, and report the outcome to the keepers.
+//!
+//! 1. The caller asks all keepers. A keeper with a `state_dir` answers when its vote is on disk.
+//! 2. With enough votes, the caller has won. It reports that, and the keepers record the name as
+//!    taken. A caller that gets this answer from any keeper has lost.
+//! 3. A caller that finds a vote for a caller with a lower random number returns its votes when it
+//!    cannot win, or after 50 ms. It begins a new attempt 12 to 25 ms later. These times double up
+//!    to 1 s and 0.5 s.
+//! 4. If one attempt of another caller has enough votes for 2 s, that caller counts as the winner.
+//!
+//! A vote counts for 1 s from the question, and only within half of `remember` from the start of
+//! the attempt. The caller asks again to keep it valid.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;

@@ -3,6 +3,13 @@
 //! A keeper offers its rows to each keeper that may lack them, which then pulls them page by page.
 //! A voter that has lost its memory, or has a new list of voters, votes only after it has copied
 //! from enough others. A cluster that has never had a claim sends none of these messages.
+//!
+//! A voter copies from each healthy voter that answers, and from at least these:
+//!
+//! | voter | sources |
+//! | --- | --- |
+//! | It has no disk, or its file is damaged | Enough voters with intact claims that every majority includes one: both others of three, three of five. Or a majority, itself included, that has no memory at the same moment, as at the first start. |
+//! | Its disk is empty, or the list has changed | A majority of the present list, itself included. |
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

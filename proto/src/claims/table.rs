@@ -1,4 +1,8 @@
 //! The rows that a keeper stores, and which of them are on disk.
+//!
+//! The file `claims` in `state_dir` is a log with a checksum in each line. Changes that occur
+//! during a write share the next one. The node replaces the file at its first write, and when more
+//! than half of the lines are outdated. It ignores a last line that a crash has cut.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -8,6 +8,40 @@
 //! a refutation.
 //!
 //! If all members are in one datacenter, or in none, this module does nothing.
+//!
+//! - A bridge sends one PING to another datacenter in each probe interval, to its datacenters in
+//!   turn. The target is a bridge, or any member after a PING without an answer.
+//! - It sends each update and broadcast three times for each datacenter that it connects to, at
+//!   most `max(8, int(2.5 ln d + 0.5))` times in all, for d datacenters. Those of a third
+//!   datacenter it sends only if that has fewer than five healthy members, or if d is five or more.
+//!
+//! **Single deaths.** Other datacenters follow the witnesses and the verdict of the member's own
+//! one.
+//!
+//! - With fewer than five healthy members, a datacenter has too few witnesses, so the bridges of
+//!   the others probe and judge after them. They also suspect a member that failed three probes in
+//!   a row while others there answered.
+//! - The neighbours of a member may have removed it from their tables. So a node probes the member
+//!   itself if the verdict is 10 s late, and probes up to three members that a received table does
+//!   not list.
+//!
+//! **Lost datacenters.** A bridge reports a datacenter of two or more members as silent after three
+//! failed probes and 2 × (two probe intervals + suspicion floor) without a message from there,
+//! 4.4 s by default. That is twice the time for one member, because more depends on it and new
+//! bridges may have to replace dead ones. An isolated bridge waits at least as long as for a member.
+//!
+//! - The datacenter is lost if three members agree, or all if there are fewer. Each datacenter
+//!   decides for itself. A member that received something from there within two probe intervals
+//!   cancels the report.
+//! - The event `datacenter` (lost) comes first, then `status` DEAD for each member listed before
+//!   the report. No member is accused, so none has to refute. The event also comes if two or more
+//!   members died one by one and none is left, unless the last one left.
+//! - The bridges ping one lost member a second. When one answers, `datacenter` (back) follows and
+//!   tables are exchanged. Members that their own datacenter lists as ALIVE return with their old
+//!   incarnation.
+//! - If one direction is cut, the side that receives nothing reports the loss. With keys the other
+//!   side follows later, because new sessions need both directions. If a third datacenter reaches
+//!   both, neither is lost.
 
 use super::Engine;
 use super::probe::{Probe, ProbeKind};

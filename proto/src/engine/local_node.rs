@@ -1,5 +1,15 @@
 //! The local node's own record: refuting suspicions, changing tags and candidacy, and following the
 //! host to a new address, as laptops and machines with DHCP get it.
+//!
+//! A node that listens on all addresses, without `advertise_address`, checks its host every 3 s, or
+//! every second while no member on another machine is healthy. If the host has lost the node's
+//! address, or others cannot use it, the node moves to the source address of a route to members and
+//! seeds. It returns when the first address is back.
+//!
+//! - It announces the move with a new version of its tags and a new incarnation, which also refutes
+//!   a DEAD.
+//! - Members with the same old IP address, unless that was loopback, are on the same host, so it
+//!   expects them at the new one too.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};

@@ -29,7 +29,7 @@ pub enum GroupAction {
         token: u64,
         /// Receiver.
         to: SocketAddr,
-        /// Frames to write first (`docs/internals/wire.md`).
+        /// Frames to write first (see the module `frame`).
         request: Vec<u8>,
     },
     /// Write what [`crate::Engine::next_group_frame`] returns, until it returns `None`. Then call

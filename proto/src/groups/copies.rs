@@ -3,6 +3,28 @@
 //!
 //! The numbers of the frames keep the order, and tell the receiver what it has. The connection
 //! carries the same frames, so a lost copy does no harm.
+//!
+//! | kind | message | fields |
+//! | --- | --- | --- |
+//! | 48 | GROUP_COPY | from u32, to u32, epoch u64, last acknowledged number u64; a piece follows: length u8 and name of the group, frames |
+//! | 49 | GROUP_COPIED | from u32, to u32, epoch u64 of the receiver, last delivered number u64; a piece with answers may follow |
+//!
+//! A GROUP_COPY has the frames that the receiver has not acknowledged, from the first one on, as
+//! far as they fit. For an acknowledged request without an answer, it has a frame of kind 7 with
+//! the number and no payload.
+//!
+//! - The receiver delivers a frame with the next number, as if it had come on the connection. It
+//!   drops higher numbers, and frames for which the program has no room.
+//! - GROUP_COPY begins a numbering, as GROUP_OPEN does, if its epoch is newer than that of the
+//!   connection and of former ones: epochs rise within an instance. Copies of an older epoch are
+//!   dropped.
+//! - GROUP_COPIED acknowledges messages and repeated requests, and contains the answers that the
+//!   receiver still has. A new request gets none until the program answers.
+//! - A node that leaves the group polls members with the entry `~` by a GROUP_COPY without frames.
+//!   A member that knows of the leave and has no unacknowledged frames replies with a GROUP_COPY:
+//!   kind 7 with the number 0, then kind 7 for each answer that it lacks.
+//!
+//! Nodes that do not know these messages drop them, and get everything on the connection.
 
 use std::time::Duration;
 

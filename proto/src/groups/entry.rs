@@ -1,10 +1,19 @@
-//! What a member publishes about its groups, with its tags: their names, separated by spaces. After a
-//! name follow `+` if the member shares state, and `?` while it still lacks that of the others. If the
-//! member shares work, `=` and the digest of its keys follow, and `*` and its weight, or `^` and its
-//! weight until it has begun. Exclusive work has `!` and the digest instead. `?` and the digest are left out if there is no room for them.
-//! A member that only sends has `>` and nothing else.
+//! A member publishes its groups as the value of the empty tag name: their names in order,
+//! separated by spaces. After a name follow, in this order:
 //!
-//! The entry [`NEWER_FRAMES`] says that the member understands the frames from kind 8 on.
+//! | characters | meaning |
+//! | --- | --- |
+//! | `+`, or `+?` | The member exchanges its state. With `?`, it still lacks that of the others. `?` is missing if there is no room for it. |
+//! | `!` | The member takes part in exclusive work. |
+//! | `>` | The member only sends. It drops messages and refuses requests, so others send it none. |
+//! | `=` and 6 hexadecimal digits | Digest of the keys that the member shares. It is missing if the names take more than 200 bytes with it. |
+//! | `*` or `^`, and a weight from 1 to 100 | The member shares work. With `^`, it has not begun yet. |
+//!
+//! Readers ignore other characters there. The entry `~` ([`NEWER_FRAMES`]) says that the member
+//! understands the frames from 8 on.
+//!
+//! The digest is the sum of the scores of the keys with the empty name, modulo 2^24. The answer to
+//! a frame of kind 10 contains these scores, each as u64.
 
 use crate::limits;
 

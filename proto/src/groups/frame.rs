@@ -1,4 +1,30 @@
-//! Frames on the connections of groups (docs/internals/wire.md, "Group connections").
+//! Frames on the connections of groups.
+//!
+//! A member sends the messages of one group to one other member on a connection of their own. It
+//! begins with GROUP_OPEN in one sequence of frames, which the receiver answers with GROUP_OPENED,
+//! or by closing the connection. Then both send group frames until one of them closes the
+//! connection:
+//!
+//! | field | type | |
+//! | --- | --- | --- |
+//! | length | u32 | of the payload, at most 64 MiB |
+//! | kind | u8 | 1 message, 2 request, 3 acknowledgement, 4 answer, 5 refusal, 6 state, 8 no room, 9 missed messages, 10 request for the keys |
+//! | number | u64 | |
+//! | payload | bytes | of a refusal: the reason, in UTF-8; of missed messages: their number, u64 |
+//!
+//! The opening member sends messages, requests, states and the numbers of missed messages, numbered
+//! from 1 without a gap. The number of an acknowledgement covers all lower ones; that of an answer
+//! or a refusal is the number of the request or state. "No room" has the number of the last
+//! delivered message. Another kind or a gap closes the connection, and so does a frame whose rest
+//! does not arrive. The sender then connects again, and repeats what follows the number in
+//! GROUP_OPENED. Numbers start again with another epoch.
+//!
+//! The messages that open a connection:
+//!
+//! | kind | message | fields |
+//! | --- | --- | --- |
+//! | 36 | GROUP_OPEN | from u32, to u32, epoch u64, last acknowledged number u64; the sender's member record and the group's name as a piece follow |
+//! | 37 | GROUP_OPENED | from u32, last delivered number u64 |
 
 use std::sync::Arc;
 

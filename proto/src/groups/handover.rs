@@ -2,6 +2,16 @@
 //!
 //! The note lists the workers that may hold permits. Each of them reports its keys to the next leader
 //! itself, so the note need not have them.
+//!
+//! - A leader that ends in order attaches a *handover note* to its release: the workers that may
+//!   hold permits, and how long it would still have waited itself. The voters attach the note to
+//!   their promises. The successor uses it if a majority knows that tenure and no later term. It
+//!   then waits only until each listed worker has reported, or its permit has expired.
+//! - A worker that has reported to a new leader ignores late answers of the old one.
+//! - A note has room for about 170 holders, counted once for each group and job. The successor
+//!   waits for the permits of groups that do not fit.
+//! - A voter that restarts with a shorter lease attaches the time until the longer permits have
+//!   expired.
 
 use std::time::Duration;
 

@@ -1,4 +1,7 @@
 //! Jobs: named leaders. A job is exclusive work with a single key, under a name that no group can have.
+//!
+//! The holder of a job keeps it. A free job goes to the candidate whose host, and then whose
+//! process, holds the fewest jobs; the last holder comes last.
 
 use std::sync::Arc;
 

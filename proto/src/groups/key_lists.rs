@@ -3,6 +3,12 @@
 //!
 //! A worker publishes a digest of its list. Members with another list ask one worker of each digest for
 //! the hashes of its keys, once.
+//!
+//! In exclusive work, a worker declines a slot if another list has all of its keys in that slot and
+//! more. If two lists each have a key in a slot that the other lacks, the leader assigns these keys
+//! singly, as exceptions to the slot. A group can have 32 exceptions; further keys of this kind
+//! have no worker. While a worker fetches a list, it also declines the slots in which it has no
+//! key. With `max_datagram_bytes` below 1000 there are no exceptions.
 
 use std::sync::Arc;
 

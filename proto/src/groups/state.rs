@@ -4,6 +4,11 @@
 //! A newcomer publishes that it lacks the state, and asks a member that has it. If no member has it,
 //! because all of them have just started, the oldest one begins with its own state, and the others
 //! ask that one.
+//!
+//! A newcomer asks a random member of the older half of those that have the state, and until its
+//! second exchange also each of them that leaves. A member that leaves exchanges its state with the
+//! last newcomer of the past minute that joined within [`UNMERGED`] after one of its messages,
+//! because the members that got this message may all be leaving too.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,7 +1,23 @@
-//! Questions and answers about exclusive work as datagrams (`docs/internals/wire.md`).
+//! Questions and answers about exclusive work as datagrams.
 //!
-//! The piece has what version 0.1.0 knows: whole slots and the name. The record
-//! [`WorkDetails`](Record::WorkDetails) has the rest.
+//! The piece has what version 0.1.0 knows: whole slots and the name. The record [`WorkDetails`](Record::WorkDetails)
+//! has the rest.
+//!
+//! | kind | message | fields |
+//! | --- | --- | --- |
+//! | 38 | WORK_ASK | from u32, to u32, time u64 of the question by the sender's clock, version u64 of its last assignment, weight u8; a piece follows: slots 128 bytes on which it works, slots 128 bytes on which it must stop, name of the group |
+//! | 39 | WORK_TELL | from u32, to u32, time u64 of the question, version u64; a piece follows: slots 128 bytes of the receiver, name of the group |
+//!
+//! **WORK_DETAILS** of a WORK_ASK: term u64 of the leader that it is for, flags u8 (bit 0: the
+//! sender accepts exceptions), the exceptions of its two sets of slots, and optionally the slots
+//! (128 bytes) and exceptions that it declines. Of a WORK_TELL: duration of the permit in
+//! milliseconds u32, and the exceptions of its slots. *Exceptions* are two lists, each a count u8
+//! and the low 32 bits of the scores of keys: those that the set has without the rest of their
+//! slot, and those that it lacks. The slots of both are set in the 128 bytes. A WORK_TELL with the
+//! time 0 requests a WORK_ASK. The name of a job begins with `#`.
+//!
+//! The slot of a key of exclusive work is its score with the empty name, modulo 1024. In a set of
+//! slots, slot 0 is the lowest bit of the first byte.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -1,4 +1,25 @@
-//! What the nodes of one machine send each other on the connections of the lock (`docs/internals/wire.md`).
+//! What the nodes of one machine send each other on the connections of the lock.
+//!
+//! Without voters, nodes on loopback use Unix stream sockets in Linux's abstract namespace. The
+//! lock is `seafoam/HASH`, and its slots are `seafoam/HASH/0` to `seafoam/HASH/255`. `HASH` has 16
+//! hexadecimal digits in lower case: SipHash-2-4 over the cluster's name after its length as u32,
+//! with the key `seafoam elector1`.
+//!
+//! Connections to the lock carry no bytes. On a connection from the holder to a slot, each side
+//! writes its status at once and after each change. It is not encrypted.
+//!
+//! | field | type | meaning |
+//! | --- | --- | --- |
+//! | length | u16 | of the remaining fields; later versions append some |
+//! | kind | u8 | 60 |
+//! | flags | u8 | bit 0: leads; 1: assigns exclusive work; 2: may lead; 3: its program waits for leadership |
+//! | priority | u8 | `leader_priority` |
+//! | instance id, short id | u64, u32 | of the sender |
+//! | term | u64 | the highest one that the sender knows |
+//! | successor | u32 | short id of the node to which the holder transfers the lead, or 0 |
+//! | lease | u32 | `leader_lease_millis` of the sender |
+//! | hold | u32 | milliseconds after which every permit of the sender has expired |
+//! | permits | count u16, u64 each | the groups and jobs in which it may hold one, hashed as in a handover note |
 
 use std::time::Duration;
 

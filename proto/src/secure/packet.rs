@@ -1,8 +1,52 @@
-//! The format of encrypted datagrams, which `docs/internals/wire.md` specifies. These functions have no
-//! state.
+//! The format of encrypted datagrams. These functions have no state.
 //!
 //! Both forms use XChaCha20-Poly1305. A long packet contains the whole nonce. A short one leaves
-//! out what a receiver that knows the sender's session can add.
+//! out what a receiver that knows the sender's session can add. A process draws its session at
+//! random when it joins. The counter rises with each datagram, whatever the receiver is.
+//!
+//! | long form | bytes | short form | bytes |
+//! | --- | --- | --- | --- |
+//! | version: 1 | 1 | version: 0x81 | 1 |
+//! | key id | 2 | key id | 2 |
+//! | cluster tag | 4 | | |
+//! | nonce: session u64, counter u64, random 8 bytes | 24 | low bytes of the counter | 3 |
+//! | | | random part of the nonce | 8 |
+//! | *encrypted:* `to`, session of the receiver, or 0 | 8 | | |
+//! | *encrypted:* length of the cookie, 0 or 12, and cookie | 1 or 13 | | |
+//! | *encrypted:* message and records | | *encrypted:* message and records | |
+//! | authentication tag | 16 | authentication tag | 16 |
+//! | **sum** (7 without encryption) | 56 or 68 | | 30 |
+//!
+//! The associated data is the header (7 or 3 bytes) and the cluster name, in the short form with
+//! cluster tag and receiver's session (u64) between them. The receiver of a short datagram finds
+//! the sender's session by the source address, and takes the counter nearest to the highest one
+//! received.
+//!
+//! # Sessions
+//!
+//! A receiver accepts a datagram of a known session, in the short form or with its own session in
+//! `to`, if the counter is new within a window of 128 below the highest. Any other long datagram
+//! only causes a CHALLENGE, and only if it is not shorter than one (78 bytes). Senders pad with a
+//! record of kind 0.
+//!
+//! 1. The first datagram to an address is a HELLO of 78 bytes. Up to four packets for the address
+//!    wait.
+//! 2. The CHALLENGE is a long datagram with the sender's session in `to`. It quotes the random part
+//!    of the datagram that it answers, and contains a cookie.
+//! 3. The quote proves that the challenger is sending now. The sender stores its session and sends
+//!    the waiting packets with this session in `to` and the cookie.
+//! 4. The cookie authenticates address, session and time for the receiver that made it. It is valid
+//!    for 10 s, and once for each address. The window of the session begins at the counter of this
+//!    packet.
+//!
+//! A sender uses the short form after it has received a datagram encrypted for its own session. It
+//! returns to the long form while a PING has had no answer for 60 ms, because a restarted process
+//! can open only that. Short datagrams on their way during a restart cannot be opened. For 10 s
+//! after a session has taken an address, they count as `dropped_unknown_session`, later as
+//! `dropped_forged`.
+//!
+//! Announcements are long datagrams with `to` 0 and need no challenge, because they only make a
+//! node request the table of the announced address.
 
 use chacha20poly1305::aead::{AeadInOut, KeyInit};
 use chacha20poly1305::{Tag, XChaCha20Poly1305, XNonce};

@@ -3,6 +3,20 @@
 //! Each end begins with a greeting that contains 32 random bytes. Both greetings and the shared key
 //! give one key for each direction of the connection, so that frames of one connection are invalid
 //! in any other.
+//!
+//! A greeting has 39 bytes: version 0x41, key id u16, cluster tag u32, 32 random bytes. The server
+//! uses the key id of the client, or closes without a byte, as does a node without keys.
+//!
+//! | HKDF-SHA256 | value |
+//! | --- | --- |
+//! | input key | the cluster's key |
+//! | salt | random bytes of the client ++ those of the server |
+//! | info | `seafoam stream 1` ++ first 7 bytes of the greeting ++ cluster name ++ direction u8 (0 to the server, 1 to the client) |
+//! | output | 32 bytes, the key of the direction |
+//!
+//! Then follow frames: length u32, encrypted bytes (at most 65 536), authentication tag. The length
+//! covers both parts and is the associated data. The nonce is 16 zero bytes and the number of
+//! earlier frames in this direction as u64. The decrypted bytes, joined, are the stream.
 
 use chacha20poly1305::aead::{AeadInOut, KeyInit};
 use chacha20poly1305::{Tag, XChaCha20Poly1305, XNonce};

@@ -1,4 +1,28 @@
 //! The bytes of wills in datagrams and on local connections, and the names of local sockets.
+//!
+//! | kind | message | fields |
+//! | --- | --- | --- |
+//! | 50 | ENDED | from u32, short id u32 of a process that has ended, its owner 24 bytes; its handover note may follow as a piece |
+//! | 51 | ENDED_ACK | from u32, short id u32 of that process |
+//!
+//! A node gives its will to a witness on an abstract Unix socket of type `SOCK_SEQPACKET`. The
+//! witness never writes. It closes the connection at a frame that it cannot read, and then executes
+//! nothing.
+//!
+//! The *place* of a process is its kernel's boot id, a space, and the inode number of its network
+//! namespace in decimal. A witness listens on `seafoam-will-` and 32 hexadecimal digits: the first
+//! 16 bytes of the SHA-256 of cluster tag u32, its instance id u64, and its place.
+//!
+//! | first byte | frame |
+//! | --- | --- |
+//! | 1 | Replaces the will. An ENDED packet follows. |
+//! | 2 | Removes the handover note from the will. |
+//! | 3 | Revokes the will. |
+//!
+//! With keys, the whole ENDED packet is the content of a long datagram with a random nonce. Its
+//! `to` is the witness's instance id, and a zero byte and the place follow the cluster name in the
+//! associated data. The first frame can carry the reading end of a pipe (`SCM_RIGHTS`). The witness
+//! then also waits until the pipe has no writer.
 
 use std::fmt::Write;
 

@@ -1,4 +1,18 @@
 //! Encoding and decoding of the messages about claims.
+//!
+//! All of them begin with from u32. A *key* is the first 16 bytes of SHA-256 over the name. A *bid*
+//! is caller u64, a random number below 2^64 - 1, and attempt u32. A *row id* is key and caller;
+//! the caller 2^64 - 1 marks a name that is taken. Spans of time are milliseconds u64. The field
+//! *voters* is the hash of the list of voters as u64, or 0 without one.
+//!
+//! | kind | message | further fields |
+//! | --- | --- | --- |
+//! | 52 | CLAIM_ASK | key, bid, voters, time u64 of the question by the sender's clock, span to remember |
+//! | 53 | CLAIM_VOTE | bid, time u64 of the question, answer u8: 0 granted, 1 held, then the other bid, 2 taken, then the remaining span, 3 table full, 4 still copying, 5 other voters, 6 CLAIM_END received |
+//! | 54 | CLAIM_END | key, bid whose votes are returned, span for which the name is taken or 0, flags u8: bit 0 the sender has won |
+//! | 55 | CLAIM_OFFER | voters, round u32 |
+//! | 56 | CLAIM_PULL | voters, round u32 of the offer or 0, nonce u64, first row id |
+//! | 57 | CLAIM_PAGE | nonce u64, number of rows u8, flags u8 (bit 0 the row id of the next page follows, bit 1 the sender lacks its memory, bit 2 it began to vote in a majority without memory that included the receiver); a piece follows: row id, attempt u32 and remaining span of each row |
 
 use std::time::Duration;
 

@@ -1,4 +1,49 @@
 //! Encoding and decoding of the election messages.
+//!
+//! All election messages begin with the same fields.
+//!
+//! | field | type | meaning |
+//! | --- | --- | --- |
+//! | from | u32 | |
+//! | configuration | u64 | hash of the election settings; messages with another one are ignored, except LIST_NEWS |
+//! | ballot: counter | u32 | in TERM_ASK and LIST_ASK any number, which the answer repeats |
+//! | ballot: owner | 24 bytes | generation u64, instance id u64 and elector hash u64 of the candidate, or of the asking node |
+//!
+//! | kind | message | further fields |
+//! | --- | --- | --- |
+//! | 16 | PREPARE | flags u8: bit 0 pre-vote |
+//! | 17 | PROMISE | place u8, flags u8 (bit 0 pre-vote, bit 1 the highest term was the candidate's), highest term u64, answer |
+//! | 18 | ACCEPT | term u64 |
+//! | 19 | ACCEPTED | place u8, verdict u8: 0 accepted, 2 accepted and on disk, 1 refused, then promised counter u32 and highest term u64 |
+//! | 20 | RELEASE | successor u32: short id, or 0 |
+//! | 21 | RELEASED | place u8 |
+//! | 22 | FREE | |
+//! | 23 | HANDOFF | |
+//! | 24 | TERM_ASK | |
+//! | 25 | TERM_TELL | place u8, flags u8 (bit 0 a term is known, bit 1 its owner follows), highest term u64, owner; version 0.1.0 sends no owner |
+//! | 26 | LIST_ASK | |
+//! | 27 | LIST_TELL | place u8, flags u8 (bit 0 has a disk, bit 1 the list is on it), term u64 in which the list was accepted, or 0; list |
+//! | 28 | LIST_SET | term u64 of the leader that proposes the list; list |
+//! | 29 | LIST_NEWS | version u32 of the list; list |
+//!
+//! `place` is the position of the voter in the list. A list is text in piece records: the entries
+//! in the order of their names, separated by commas.
+//!
+//! A piece of a RELEASE is the handover note: term u64, milliseconds u32 until unknown permits have
+//! expired, milliseconds u32 until all listed ones have, and for each group or job the score u64 of
+//! its name with the empty name, a count u8, and its holders. A holder is a short id u32 (0 =
+//! unknown ones) and the time until its permit has expired, u8 in 255ths of the longest. A piece of
+//! a PROMISE has the milliseconds u32 until the permits of a longer lease have expired, and then
+//! the note, if any.
+//!
+//! | answer u8 | meaning | then |
+//! | --- | --- | --- |
+//! | 0 | free | |
+//! | 1 | free, the live record is the candidate's own | its counter u32 |
+//! | 2 | held by another | owner, remaining milliseconds u32, rounded up |
+//! | 3 | rejected | promised counter u32 |
+//!
+//! Other answers and verdicts are refused, because a guess could make two leaders.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The packet codec. `docs/internals/wire.md` specifies the format.
+//! The packet codec. `docs/internals/wire.md` specifies the format, or names the file that does.
 //!
 //! The codec has no state and does no I/O. Decoding checks each length before it uses it, never
 //! panics, and allocates memory only for bytes that have arrived.

@@ -1,5 +1,37 @@
 //! The payloads of `REPORT_ASK` and `REPORT_TELL`: a question about a member's work, and the facts
 //! with which the member answers.
+//!
+//! | kind | message | fields |
+//! | --- | --- | --- |
+//! | 58 | REPORT_ASK | from u32, to u32; pieces with a question about work follow |
+//! | 59 | REPORT_TELL | from u32; pieces with the answer follow |
+//!
+//! A node that makes a report sends REPORT_ASK to members, in two rounds: for their facts, in which
+//! keys are hashes, and then for the keys that the report lists. A member answers only members, and
+//! only if `to` is its own short id. Version 0.1.0 closes the connection.
+//!
+//! Here a *text* or *bitmap* is a varint length and that many bytes, and *hashes* are a varint
+//! count, at most 100,000, and that many u64. The hash of a key is its score with the empty name.
+//! The digest of a list is the sum of its hashes, modulo 2^64.
+//!
+//! | question | fields |
+//! | --- | --- |
+//! | facts | 0 as u8, name of the only group or job as text (empty: all), text after which the names begin, digests of the lists that the sender has as hashes |
+//! | keys | 1 as u8, name of the group as text, an empty text, hashes of the keys |
+//!
+//! The answer is a sequence of facts, sorted by name. Each has a kind u8, a varint length, the name
+//! of its group or job as text, and the fields below. Receivers skip unknown kinds and further
+//! bytes in a fact. *Held* is a token varint (0: none) and a varint of the milliseconds since the
+//! sender got the work.
+//!
+//! | kind | fact | fields |
+//! | --- | --- | --- |
+//! | 1 | the sender shares keys | flags u8 (1: exclusively), state u8 (0 ready, 1 paused, 2 hung, 3 leaving), digest u64, its list as sorted hashes (none if the question had the digest), varint count of its own keys, each with hash u64 and held |
+//! | 2 | it wants the job | u8 that is 1 if it holds the job, and then held |
+//! | 3 | it leads | none; the name is empty |
+//! | 4, 5 | it assigns the group (4) or the job (5) | varint milliseconds for which it waits for its predecessor's permits, varint count of workers; each has its name as text, varint milliseconds of silence (0: not overdue), varint milliseconds until its permit expires, and bitmaps of the slots that it may hold and that it must stop. A job is slot 0. |
+//! | 6 | a key | the key as text |
+//! | 7 | the answer is full | none; the receiver asks again for the names after this one |
 
 use std::sync::Arc;
 

@@ -1,7 +1,13 @@
 //! Fuzz targets for the decoders and the engine. Each target accepts any bytes and panics if a rule
 //! is violated. See `docs/internals/testing.md`.
 //!
-//! To add a target, write a function here, add it to [`TARGETS`] and add a program in `src/bin`.
+//! A new step of the target `engine` is an arm of `step` in `script.rs`, a new message or record an
+//! arm in `packets.rs`, and a new invariant belongs into `watch.rs`. Add arms at the end, because
+//! the bytes of the corpus select them by number. A new target is a function with a row in
+//! [`TARGETS`], a program in `src/bin`, and at least five inputs in the corpus.
+//!
+//! The fuzzers build with stable Rust. They need no address sanitizer, because the fuzzed code has
+//! no `unsafe`.
 
 // Each check handles only the kinds of output that it knows.
 #![allow(clippy::wildcard_enum_match_arm)]

@@ -164,11 +164,13 @@ def test_the_report_has_a_chart_of_each_figure_and_stands_between_its_marks(tmp_
         assert ElementTree.parse(tmp_path / f"soak-{word}.svg").getroot().tag.endswith("svg")
     page = tmp_path / "soak.md"
     page.write_text(f"before\n{paper.BEGIN}\nold\n{paper.END}\nafter\n", encoding="utf-8")
-    paper.put(page, paper.markdown(record, ["something"]))
+    assert "### Calm phases" in paper.markdown(record, [])
+    paper.put(page, paper.summary(record, ["something"]))
     text = page.read_text(encoding="utf-8")
     assert text.startswith("before\n")
     assert text.endswith("\nafter\n")
     assert "- something" in text
+    assert "Memory grew by at most 0.0%" in text
     assert "old" not in text
 
 

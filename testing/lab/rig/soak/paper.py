@@ -83,11 +83,10 @@ def _calms(record: Record) -> Rows:
     return [(what, str(count)) for what, count in rows]
 
 
-def markdown(record: Record, found: Sequence[str]) -> str:
-    """All of it as it stands in documents."""
+def _head(record: Record, found: Sequence[str]) -> list[str]:
     minutes = (record.end - record.begin) / SECOND / 60
     load = median(it for _, it in record.loads) if record.loads else 0.0
-    lines = [
+    return [
         f"{minutes:.0f} minutes, seed {record.seed}, {record.about.get('nodes', '?')} nodes in "
         f"{record.about.get('languages', '?')}; load of the machine {load:.1f} (median).",
         "",
@@ -96,6 +95,25 @@ def markdown(record: Record, found: Sequence[str]) -> str:
         *(f"- {each}" for each in found[:40]),
         *([""] if found else []),
     ]
+
+
+def summary(record: Record, found: Sequence[str]) -> str:
+    """Return the verdict and the main figures, for the documentation."""
+    memory = [it.last / it.first - 1 for it in growths(record) if it.what.startswith("RSS")]
+    slowest = max((each.seconds for each in record.recoveries), default=0.0)
+    arrived = sum(each.heard + each.got for each in record.calms)
+    sent = sum(each.heard_wanted + each.got_wanted for each in record.calms)
+    figures = (
+        f"Memory grew by at most {max(memory, default=0.0):.1%}. "
+        f"The slowest of {len(record.recoveries)} recoveries took {slowest:.1f} s.\n"
+        f"In calm phases, {arrived:,} of {sent:,} broadcasts and messages arrived."
+    )
+    return "\n".join([*_head(record, found), figures])
+
+
+def markdown(record: Record, found: Sequence[str]) -> str:
+    """Return the whole report."""
+    lines = _head(record, found)
     for title, headings, rows in tables(record):
         lines += [f"### {title}", ""]
         for row in (headings, tuple("---" for _ in headings), *rows):
