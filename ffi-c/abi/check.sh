@@ -1,45 +1,40 @@
 #!/usr/bin/env bash
-# usage: check.sh FOLDER [--bless]
-# Compares the interface of the header with the committed one, seafoam.abi: what changes or takes away what programs
-# were compiled with fails, what adds to it does not. A control goes first: a field that is inserted must be noticed.
+# usage: check.sh FOLDER [COMMIT]
+# Compares the binary interface of the header with that of a release, by default the last one. Additions pass; changes
+# and removals fail. As a control, an inserted field must be reported.
 set -euo pipefail
+out=$(realpath -m "$1")
 cd "$(dirname "$0")"
+commit=${2:-$(cd ../../testing/compat && python3 -c 'from releases import RELEASES; print(RELEASES[-1].commit)')}
 
-out=$1
-mkdir -p "$out"
-
-dump() { # C file, what comes out
-  local from
-  from=$(realpath "$out")
-  "${CC:-cc}" -std=c11 -g -O0 -fPIC -shared -fdebug-prefix-map="$from"=. -I"${3:-../../include}" "$from/$1" \
-    -o "$out/libstubs.so"
-  # Places are of this machine and this compiler.
-  abidw --no-corpus-path --no-comp-dir-path --no-show-locs "$out/libstubs.so" >"$out/$2"
+# Builds a library of empty functions from the header on standard input.
+build() {
+  mkdir -p "$out/$1"
+  cat >"$out/$1/seafoam.h"
+  python3 stubs.py "$out/$1/seafoam.h" >"$out/$1/stubs.c"
+  "${CC:-cc}" -std=c11 -g -O0 -fPIC -shared "$out/$1/stubs.c" -o "$out/$1/libstubs.so"
 }
 
-python3 stubs.py >"$out/stubs.c"
-dump stubs.c seafoam.abi
-if [[ ${2:-} == --bless ]]; then
-  cp "$out/seafoam.abi" seafoam.abi
-  exit 0
-fi
+compare() {
+  abidiff --no-added-syms "$out/released/libstubs.so" "$out/$1/libstubs.so"
+}
 
-passed=0
+released=$(git show "$commit:include/seafoam.h") || {
+  echo "FAILED this clone lacks the release $commit; \`git fetch --unshallow\` brings it"
+  exit 1
+}
+build released <<<"$released"
+build current <../../include/seafoam.h
+sed '0,/  uint32_t nodes;/s//  uint32_t inserted;\n  uint32_t nodes;/' ../../include/seafoam.h | build control
+
 failed=0
-mkdir -p "$out/other"
-sed '0,/  uint32_t nodes;/s//  uint32_t inserted;\n  uint32_t nodes;/' ../../include/seafoam.h >"$out/other/seafoam.h"
-dump stubs.c other.abi "$out/other"
-if abidiff --no-added-syms seafoam.abi "$out/other.abi" >/dev/null; then
+if [[ $(compare control) != *"uint32_t inserted"* ]]; then
   failed=1
-  echo "FAILED a field that was inserted went unseen"
-else
-  passed=1
+  echo "FAILED the inserted field of the control was not reported"
 fi
-if abidiff --no-added-syms seafoam.abi "$out/seafoam.abi"; then
-  passed=$((passed + 1))
-else
+if ! compare current; then
   failed=$((failed + 1))
-  echo "FAILED the interface is another; where that is meant, raise the soname and: make -C ffi-c/tests abi-bless"
+  echo "FAILED programs that were compiled against ${commit:0:7} would break"
 fi
-echo "$passed passed, $failed failed"
+echo "$((2 - failed)) passed, $failed failed"
 [[ $failed -eq 0 ]]

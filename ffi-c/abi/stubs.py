@@ -1,4 +1,6 @@
-"""Write a C file that defines every function of the public header, with empty bodies.
+"""Write a C file that defines every function of a header, with empty bodies.
+
+usage: stubs.py HEADER
 
 Compiled with debug information, it is the header's interface and nothing else: what the abigail
 tools are asked to look at. The library's own debug information has all of Rust in it.
@@ -10,7 +12,6 @@ import re
 import sys
 from pathlib import Path
 
-HEADER = Path(__file__).resolve().parents[2] / "include" / "seafoam.h"
 COMMENT = re.compile(r"/\*.*?\*/", re.DOTALL)
 FUNCTION = re.compile(r"^(?:[\w ]+?[ *]+)(seafoam_\w+)\((?:[^;{}])*\);$", re.MULTILINE)
 
@@ -30,4 +31,4 @@ def stubs(header: str) -> str:
 
 
 if __name__ == "__main__":
-    sys.stdout.write(stubs(HEADER.read_text(encoding="utf-8")))
+    sys.stdout.write(stubs(Path(sys.argv[1]).read_text(encoding="utf-8")))

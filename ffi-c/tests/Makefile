@@ -2,7 +2,7 @@
 #   make check      all of them; the last line is `N passed, N failed`
 #   make valgrind   the same programs under memcheck, but those that wait for many clusters
 #   make sanitize   the same programs with AddressSanitizer and UBSan, but `fork`
-#   make abi        compares the interface of the header with the committed one; abi-bless rewrites that
+#   make abi        compares the interface of the header with that of the last release
 #   make bench      what an event costs on its way into C, one JSON object a line; MEASURES=name chooses
 # PROFILE=debug takes the debug build, LIBRARY_DIR=folder a library that was built elsewhere.
 
@@ -25,7 +25,7 @@ MEMCHECK := valgrind --quiet --fair-sched=try --leak-check=full --show-leak-kind
   --errors-for-leak-kinds=definite,indirect \
   --error-exitcode=99 --child-silent-after-fork=yes
 
-.PHONY: check valgrind sanitize abi abi-bless bench programs library door clean
+.PHONY: check valgrind sanitize abi bench programs library door clean
 
 check: programs
 	@CHECKS=checks.sh ./run.sh $(OUT) $(PROGRAMS)
@@ -43,9 +43,6 @@ sanitize: $(SANITIZED:%=$(OUT)/%)
 
 abi:
 	@../abi/check.sh $(OUT)/abi
-
-abi-bless:
-	@../abi/check.sh $(OUT)/abi --bless
 
 # Its own target folder: another feature makes another library.
 bench:

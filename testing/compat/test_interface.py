@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from manifest import differences
-from releases import BUILD, TREE, Release, UnavailableError
+from releases import TREE, Release, UnavailableError
 
 MANIFEST = Path("include", "seafoam-api.json")
 
@@ -65,12 +65,11 @@ def test_every_function_of_the_header_is_exported(release: Release, current: Pat
 
 
 def test_programs_of_the_release_fit_the_header(release: Release) -> None:
-    # This also checks that abidiff notices an inserted field.
-    out = BUILD / "abi"
-    check = TREE / "ffi-c" / "abi" / "check.sh"
-    done = subprocess.run([check, out], capture_output=True, text=True, check=False)
-    assert "went unseen" not in done.stdout, done.stdout
-    before = release.tree() / "ffi-c" / "abi" / "seafoam.abi"
-    command = ["abidiff", "--no-added-syms", str(before), str(out / "seafoam.abi")]
+    # The script has a control: abidiff must notice an inserted field.
+    command = [
+        str(TREE / "ffi-c" / "abi" / "check.sh"),
+        str(release.folder / "abi"),
+        release.commit,
+    ]
     compared = subprocess.run(command, capture_output=True, text=True, check=False)
     assert compared.returncode == 0, compared.stdout + compared.stderr
