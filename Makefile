@@ -75,7 +75,7 @@ TIME ?= 600
 fuzz: ## Look for inputs that break decoders or engine, for TIME=600 seconds in all (docs/internals/testing.md)
 	@$(PYTHON) tools/fuzz.py --seconds $(TIME) $(ARGS)
 
-model: ## Walk through all states of the election's rules, at length (docs/leadership.md; minutes, up to 12 GiB); choose with ARGS='WORD ...'
+model: ## Walk through all states of the election's rules, at length (docs/internals/election.md; minutes, up to 12 GiB); choose with ARGS='WORD ...'
 	@cargo run --quiet --release --locked -p seafoam-model -- $(ARGS)
 
 demo: $(DEMO_READY) ## Run one cluster whose members are written in different languages; then show one leader in another; VERBOSE=1
@@ -116,7 +116,7 @@ bench-bindings: setup ## Measure how events reach C and Node, and write the tabl
 	@npm --prefix node run --silent build
 	@$(PYTHON) tools/bench_bindings.py
 
-bench-frameworks: setup ## Measure Channels and python-socketio on seafoam beside Redis (docs/frameworks.md; needs redis-server; a minute)
+bench-frameworks: setup ## Measure Channels and python-socketio on seafoam beside Redis (docs/python.md; needs redis-server; a minute)
 	@$(RUN) --only 'builds/python module'
 	@$(VENV)/bin/python py/bench/frameworks.py $(ARGS)
 

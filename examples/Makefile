@@ -1,7 +1,7 @@
 # make mixed              the mixed-language demo, and whatever has to be built for it; VERBOSE=1 shows every event
 # make three_nodes-rust   three nodes in one process; also -c, -cpp, -python, -node, -go, -java
 # make hello              the programs of README.md, all at once
-# make sharing            workers in all languages that share work (docs/sharing-work.md)
+# make sharing            workers in all languages that share work (docs/work.md)
 # What `make build` has built is not built again.
 
 SHELL := /bin/bash

@@ -117,7 +117,7 @@ func pull(raw uintptr, like **Node) (*batch, error) {
 	}
 }
 
-// flat is a batch in the layout that docs/c.md describes.
+// flat is a batch in the layout of seafoam_flat_batch in seafoam.h.
 type flat struct {
 	head *flatBatch
 	all  []byte

@@ -1,4 +1,4 @@
-"""The script of docs/deploy.md keeps the lists of backends current."""
+"""The script of examples/deploy keeps the lists of backends current."""
 
 from __future__ import annotations
 

@@ -648,36 +648,25 @@ fn dashboards_and_alerts_use_existing_metrics() {
     }
 }
 
-/// Compares the table in `docs/admin.md` with the endpoint. `BLESS=1` rewrites it.
+/// Compares the table in `docs/operations.md` with the endpoint. `BLESS=1` rewrites it.
 #[test]
 fn the_documentation_lists_every_request() {
     let cluster = start(with_endpoint(&cluster_name()));
     let document = get(&endpoint(&cluster), "/openapi.json").json();
     crash(cluster);
-    let mut table = "| request | meaning | parameters |\n| --- | --- | --- |\n".to_owned();
+    let mut table = "| request | meaning |\n| --- | --- |\n".to_owned();
     for (path, operations) in document["paths"].as_object().expect("paths") {
         for (method, operation) in operations.as_object().expect("operations") {
             let parameters = operation["parameters"].as_array().expect("a list").iter();
-            let named = parameters.filter(|one| one["in"] == "query").map(|one| {
-                let text = |field: &str| one[field].as_str().unwrap_or_default().to_owned();
-                format!("`{}`: {}", text("name"), text("description"))
-            });
-            let mut about: Vec<_> = named.collect();
-            about.extend(
-                operation["requestBody"]["description"]
-                    .as_str()
-                    .map(|body| format!("body: {body}")),
-            );
+            let in_query = parameters.filter(|one| one["in"] == "query");
+            let names: Vec<_> = in_query.filter_map(|one| one["name"].as_str()).collect();
+            let query = if names.is_empty() { "" } else { "?" }.to_owned() + &names.join("&");
             let summary = operation["summary"].as_str().expect("a summary");
-            let row = format!(
-                "| `{} {path}` | {summary} | {} |\n",
-                method.to_uppercase(),
-                about.join("<br>")
-            );
+            let row = format!("| `{} {path}{query}` | {summary} |\n", method.to_uppercase());
             table.push_str(&row);
         }
     }
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/admin.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/operations.md");
     let page = std::fs::read_to_string(path).expect("the page");
     let (before, rest) = page.split_once("<!-- requests -->\n").expect("a table");
     let (written, after) = rest.split_once("<!-- end of requests -->").expect("its end");

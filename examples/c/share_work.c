@@ -1,4 +1,4 @@
-/* Workers that share feeds: each feed is polled by one of them. docs/sharing-work.md explains it.
+/* Workers that share feeds: each feed is polled by one of them. docs/work.md explains it.
  */
 #include <stdio.h>
 #include <string.h>
@@ -18,7 +18,6 @@ int main(void) {
   }
   seafoam_cluster* cluster = NULL;
   seafoam_node* self = NULL;
-  /* snippet */
   const char *tag = "role", *value = "worker";
   seafoam_config* config = seafoam_config_new(); /* SEAFOAM_... variables count */
   seafoam_config_set(config, SEAFOAM_KEY_TAGS, "role=worker", NULL);
@@ -36,7 +35,6 @@ int main(void) {
     }
     sleep(1);
   }
-  /* end */
   seafoam_node_free(self);
   seafoam_cluster_free(cluster);
   seafoam_config_free(config);

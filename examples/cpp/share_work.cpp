@@ -1,4 +1,4 @@
-// Workers that share feeds: each feed is polled by one of them. docs/sharing-work.md explains it.
+// Workers that share feeds: each feed is polled by one of them. docs/work.md explains it.
 #include <chrono>
 #include <iostream>
 #include <string>
@@ -18,7 +18,6 @@ int main() {
   for (int number = 0; number < 24; number++) {
     feeds.push_back("feed-" + std::to_string(number));
   }
-  // snippet
   const seafoam::Tags tags{{"role", "worker"}};
   seafoam::Cluster cluster(seafoam::Config().tags(tags)); // SEAFOAM_... variables count
   const std::string name(cluster.local_node().name());
@@ -35,5 +34,4 @@ int main() {
     }
     std::this_thread::sleep_for(1s);
   }
-  // end
 }

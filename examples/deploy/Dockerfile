@@ -1,7 +1,6 @@
 # A web service that is a member: examples/python/fastapi_app.py. From the top of the repository:
 #   make wheels && docker build -f examples/deploy/Dockerfile -t shop .
 
-# snippet
 FROM python:3.12-slim
 COPY dist/seafoam-*.whl /tmp/
 RUN pip install --no-cache-dir /tmp/seafoam-*.whl fastapi uvicorn
@@ -9,4 +8,3 @@ WORKDIR /app
 COPY examples/python/fastapi_app.py .
 # An empty host means all addresses, IPv4 and IPv6.
 CMD ["uvicorn", "fastapi_app:app", "--host", "", "--port", "8000"]
-# end

@@ -1,7 +1,9 @@
-# Three members that are lighthouses too, so that they can have a leader. docs/deploy.md says why each
-# line is there.
+# Three members that are also voters, so that they can have a leader. With more replicas, the first
+# three remain the voters. Without a leader, remove SEAFOAM_LIGHTHOUSES, SEAFOAM_STATE_DIR and its
+# volume, and set SEAFOAM_INITIAL_HOSTS to shop-members.
+#   openssl rand -base64 32 > keys && kubectl create secret generic shop-keys --from-file=keys
+#   kubectl apply -f examples/deploy/kubernetes.yaml
 
-# snippet
 apiVersion: v1
 kind: Service
 metadata:
@@ -31,7 +33,7 @@ spec:
       labels:
         app: shop
     spec:
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 30 # leaving takes 5 s at most
       enableServiceLinks: false # no SEAFOAM_... variables for a service that has this name
       containers:
         - name: shop
@@ -41,7 +43,7 @@ spec:
             - { name: members-udp, protocol: UDP, containerPort: 9999 }
             - { name: members-tcp, protocol: TCP, containerPort: 9999 }
           env:
-            - name: SEAFOAM_NAME
+            - name: SEAFOAM_NAME # a pod keeps its name, but not its address
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: SEAFOAM_LISTEN_IP # IPv4 or IPv6, as the cluster has it
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
@@ -54,7 +56,7 @@ spec:
           readinessProbe: # 503 while it is alone
             httpGet: { path: /health, port: http }
             periodSeconds: 2
-          livenessProbe: # answers whatever the others do
+          livenessProbe: # must not depend on others, or a partition restarts all pods
             httpGet: { path: /members, port: http }
           volumeMounts:
             - { name: keys, mountPath: /run/seafoam, readOnly: true }
@@ -63,7 +65,7 @@ spec:
         - name: keys
           secret:
             secretName: shop-keys
-            defaultMode: 0400
+            defaultMode: 0400 # a container that does not run as root also needs an fsGroup
   volumeClaimTemplates:
     - metadata:
         name: state
@@ -72,4 +74,3 @@ spec:
         resources:
           requests:
             storage: 10Mi
-# end

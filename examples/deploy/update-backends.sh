@@ -1,5 +1,9 @@
 #!/bin/sh
 # Writes the healthy members with the tag role=api into the folder $1, for three servers.
+# Keep the lines for those that you use:
+#   nginx       upstream api { include FOLDER/nginx.conf; }
+#   HAProxy     default_backend api in a frontend, and a second -f FOLDER/haproxy.cfg
+#   Prometheus  file_sd_configs: [{files: [FOLDER/prometheus.yaml]}]
 set -eu
 cd "$1"
 exec 9>lock && flock 9 # the agent can run several copies at once

@@ -33,7 +33,6 @@ function show([id, line]) {
   for (const browser of browsers) browser.write(`data: ${JSON.stringify(line)}\n\n`)
 }
 
-// snippet
 const cluster = await Cluster.start() // configured by SEAFOAM_...
 const chat = cluster.group('chat', { sharesState: true })
 const served = chat.serve({
@@ -47,7 +46,6 @@ async function say(line) {
   show(entry)
   await chat.publish(JSON.stringify(entry)) // every other process has received it
 }
-// end
 
 const server = createServer(async (request, response) => {
   if (request.method === 'POST' && request.url === '/say') {

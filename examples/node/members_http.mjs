@@ -20,14 +20,12 @@ const answer = (response, status, body) =>
 /** What somebody who reads the service wants to know of a member. */
 const member = ({ name, address, status, pingMillis, ageMillis }) => ({ name, address, status, pingMillis, ageMillis })
 
-// snippet
 /** The statistics in the text format of Prometheus; `membersAlive` is `members_alive` in every language. */
 function metrics(_, response) {
   const snake = (name) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
   const lines = Object.entries(cluster.stats()).map(([name, value]) => `seafoam_${snake(name)} ${value}\n`)
   response.writeHead(200, { 'content-type': 'text/plain; version=0.0.4' }).end(lines.join(''))
 }
-// end
 
 const routes = {
   'GET /metrics': metrics,

@@ -9,7 +9,6 @@ import { WebSocketServer } from 'ws'
 const cluster = await shared()
 const server = new WebSocketServer({ host: '127.0.0.1', port: Number(process.env.PORT ?? 8080) })
 
-// snippet
 const group = cluster.group('online')
 const own = new Map() // the user of each websocket of this process
 const others = new Map() // the users of each other process
@@ -45,7 +44,6 @@ const handlers = {
   },
 }
 group.serve(handlers, { ref: false })
-// end
 
 server.on('listening', () => console.log(`listens at ws://127.0.0.1:${server.address().port}`))
 process.once('SIGTERM', () => {

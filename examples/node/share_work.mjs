@@ -1,4 +1,4 @@
-// Workers that share feeds: each feed is polled by one of them. docs/sharing-work.md explains it.
+// Workers that share feeds: each feed is polled by one of them. docs/work.md explains it.
 
 import { setTimeout } from 'node:timers/promises'
 
@@ -7,7 +7,6 @@ import { Cluster } from 'seafoam'
 const feeds = Array.from({ length: 24 }, (_, number) => `feed-${number}`)
 const poll = async (feed, name) => console.log(`${name} polls ${feed}`)
 
-// snippet
 const tags = { role: 'worker' }
 const cluster = await Cluster.start({ tags }) // and what SEAFOAM_... variables say
 const { name } = cluster.localNode()
@@ -18,4 +17,3 @@ while (true) {
   }
   await setTimeout(1000)
 }
-// end

@@ -48,12 +48,8 @@ async def health(request: Request, response: Response) -> dict[str, int]:
     return {"healthy": healthy}
 
 
-# snippet
 @app.get("/metrics", response_class=PlainTextResponse)
 async def metrics(request: Request) -> str:
     """Return the statistics in the text format of Prometheus."""
     cluster: seafoam.Cluster = request.app.state.cluster
     return "".join(f"seafoam_{name} {value}\n" for name, value in cluster.stats().items())
-
-
-# end

@@ -1,5 +1,5 @@
 //! Batches of events in a flat layout in the caller's memory, for language bindings in which each
-//! call into C is expensive. `docs/c.md` shows the layout.
+//! call into C is expensive. [`seafoam_flat_batch`] describes the layout.
 
 use std::ffi::c_void;
 use std::mem::MaybeUninit;

@@ -516,8 +516,8 @@ impl ClusterBase {
         self.running.get().is_some_and(Cluster::is_valid)
     }
 
-    /// Return the counters and gauges of this node, as a dict of str to int. docs/operations.md
-    /// describes them.
+    /// Return the counters and gauges of this node, as a dict of str to int. `/metrics` of the
+    /// admin endpoint describes them.
     fn stats<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
         let stats = self.call(py, Cluster::stats)?;
         let all = PyDict::new(py);

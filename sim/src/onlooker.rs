@@ -1,4 +1,4 @@
-//! An independent check of the election rules S3 to S9, S11 and S18 of docs/guarantees.md.
+//! An independent check of the election rules S3 to S9, S11 and S18 of docs/internals/election.md.
 //!
 //! The observer sees every election message and every clock, and shares no checking code with the
 //! engine.

@@ -15,7 +15,7 @@ use crate::world::World;
 /// gets a little less than half.
 const RATE_PPM: i64 = 480;
 /// After healing, a node must lead within the silence, the length of a record and this time (L1 of
-/// docs/guarantees.md).
+/// docs/internals/election.md).
 const SLACK: Duration = Duration::from_secs(5);
 /// Time in which all nodes must receive the current list of lighthouses. A node that missed it when
 /// it joined gets it with a reminder. Each member sends one every 5 s, to one other member.

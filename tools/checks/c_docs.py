@@ -15,7 +15,6 @@ from pathlib import Path
 
 TREE = Path(__file__).resolve().parents[2]
 HEADER = Path("include/seafoam.h")
-PAGE = Path("docs/c.md")
 FUNCTION = re.compile(
     r"(?P<comment>/\*\*(?:(?!\*/).)*\*/)?\s*^(?P<result>[a-z][\w ]*?[ *]+)(?P<name>seafoam_\w+)\("
     r"(?P<arguments>[^;{}]*)\);$",
@@ -95,18 +94,10 @@ def hpp_complaints(path: Path, text: str) -> Iterator[str]:
         last = item["name"]
 
 
-def page_complaints(header: str, page: str) -> Iterator[str]:
-    """Find functions that the page of the language does not name."""
-    for found in FUNCTION.finditer(header.split('extern "C" {')[-1]):
-        if f"{found['name']}(" not in page:
-            yield f"{PAGE}: {found['name']} is not named"
-
-
 def main() -> int:
     """Check all headers and print the counts."""
     header = (TREE / HEADER).read_text(encoding="utf-8")
     wrong = list(c_complaints(header))
-    wrong += page_complaints(header, (TREE / PAGE).read_text(encoding="utf-8"))
     paths = sorted((TREE / "include" / "seafoam").glob("*.hpp"))
     for path in paths:
         wrong += hpp_complaints(path.relative_to(TREE), path.read_text(encoding="utf-8"))

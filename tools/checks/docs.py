@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Compare what the documentation shows with what it shows it of; with --fix, rewrite it.
+"""Check the generated blocks and the links of the documentation; --fix rewrites the blocks.
 
 Tables stand between `<!-- table: NAME -->` and `<!-- end -->` and come from the manifest. Programs
 stand between `<!-- program: FILE -->` and `<!-- end -->`. The page shows the whole file, or its
 part from a comment `snippet` to a comment `end`; a part that is no program says so in its first
-line. `programs.py` runs the others. Links must lead to files that exist.
+line. `programs.py` runs the others. Links, and pages that any file names, must exist, and so must
+their anchors.
 """
 
 from __future__ import annotations
@@ -13,7 +14,8 @@ import json
 import re
 import sys
 import textwrap
-from collections.abc import Callable, Iterator
+from collections import Counter
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -27,8 +29,12 @@ BLOCK = re.compile(
     r"^<!-- (?P<kind>table|program): (?P<name>\S+) -->\n(?P<body>.*?)^<!-- end -->$",
     re.MULTILINE | re.DOTALL,
 )
-LINK = re.compile(r"\[[^\]\n]*\]\((?P<target>[^)\s]+)\)")
-CODE = re.compile(r"^```.*?^```$|`[^`\n]*`", re.MULTILINE | re.DOTALL)
+LINK = re.compile(r"\[[^\]]*\]\((?P<target>[^)\s]+)\)")
+# A page in a comment or an error text, with an optional anchor or heading in quotes.
+MENTION = re.compile(r'(?<![\w/-])(?:\.\./)*(?P<page>docs/[\w/-]+\.md)(?:#([\w-]+)|, "([^"\n]+)")?')
+FENCED = re.compile(r"^```.*?^```$", re.MULTILINE | re.DOTALL)
+CODE = re.compile(rf"{FENCED.pattern}|`[^`\n]*`", FENCED.flags)
+HEADING = re.compile(r"^#+ (.+)$", re.MULTILINE)
 SNIPPET = re.compile(
     r"^[ \t]*(?://|#|/\*) snippet\b[^\n]*\n(?P<code>.*?)^[ \t]*(?://|#|/\*) end\b", re.M | re.S
 )
@@ -47,6 +53,11 @@ IMPORTS = {
     "java": r"^import .*\bseafoam\b",
 }
 EXCERPT = "Excerpt from"
+# The configuration keys that most programs set, in the order of the manual.
+FIRST_KEYS = (
+    *("cluster_name", "name", "listen_ip", "listen_port", "initial_hosts"),
+    *("keys_file", "lighthouses", "state_dir", "tags", "admin_address"),
+)
 
 Row = dict[str, Any]
 Table = Callable[[Row], Iterator[tuple[str, ...]]]
@@ -60,18 +71,19 @@ def _code(text: object) -> str:
     return f"`{text}`" if text not in ("", None) else ""
 
 
-def _config(api: Row) -> Iterator[tuple[str, ...]]:
-    yield "key", "environment", "default", "takes", "changes at run time", "meaning"
-    for key in api["config_keys"]:
-        live = "yes" if key["live"] else ""
-        words = (_code(key["name"]), _code(key["environment"]), _code(key["default"]))
-        yield *words, key["accepts"], live, key["doc"]
+def _keys(keys: Iterable[Row]) -> Iterator[tuple[str, ...]]:
+    yield "key", "default", "meaning"
+    for key in keys:
+        yield _code(key["name"]) + ("†" if key["live"] else ""), _code(key["default"]), key["doc"]
 
 
-def _stats(api: Row) -> Iterator[tuple[str, ...]]:
-    yield "name", "kind", "meaning"
-    for row in api["stats"]:
-        yield _code(row["name"]), row["kind"], row["doc"]
+def _first_keys(api: Row) -> Iterator[tuple[str, ...]]:
+    named = {key["name"]: key for key in api["config_keys"]}
+    return _keys(named[name] for name in FIRST_KEYS)
+
+
+def _other_keys(api: Row) -> Iterator[tuple[str, ...]]:
+    return _keys(key for key in api["config_keys"] if key["name"] not in FIRST_KEYS)
 
 
 def _events(api: Row) -> Iterator[tuple[str, ...]]:
@@ -95,24 +107,6 @@ def _calls(api: Row, key: str = "cluster_calls") -> Iterator[tuple[str, ...]]:
         yield _code(f"{row['name']}({words})"), row["returns"], waits, row["doc"]
 
 
-# A declaration in the header for C, and the first sentence of its comment.
-C_FUNCTION = re.compile(
-    r"/\*\*\n \* (?P<doc>(?:(?!\*/)[^.]|\.(?=\S))+)\.(?:(?!\*/).)*\*/\n"
-    r"(?P<result>[a-z][\w ]*?[ *]+)(?P<name>seafoam_\w+)\((?P<arguments>[^;]*)\);",
-    re.DOTALL,
-)
-
-
-def _c_functions(api: Row) -> Iterator[tuple[str, ...]]:
-    """Every function of the header, which has them all from the tables that `api` has."""
-    yield "function", "what it does"
-    text = (TREE / MANIFEST).with_name("seafoam.h").read_text(encoding="utf-8")
-    for found in C_FUNCTION.finditer(text):
-        declared = f"{found['result']}{found['name']}({found['arguments']})"
-        doc = " ".join(found["doc"].replace("\n *", " ").split()) + "."
-        yield _code(" ".join(declared.split())), doc
-
-
 def _words(key: str) -> Table:
     def table(api: Row) -> Iterator[tuple[str, ...]]:
         yield "word", "number", "meaning"
@@ -123,9 +117,8 @@ def _words(key: str) -> Table:
 
 
 TABLES: dict[str, Table] = {
-    "c-functions": _c_functions,
-    "config": _config,
-    "stats": _stats,
+    "first-keys": _first_keys,
+    "other-keys": _other_keys,
     "events": _events,
     "node": _node,
     "calls": _calls,
@@ -186,11 +179,38 @@ def renewed(text: str, top: Path, api: Row) -> str:
     return BLOCK.sub(block, text)
 
 
-def dead_links(text: str, page: Path, top: Path) -> list[str]:
-    """Links of a page that lead to no file."""
-    targets = (found["target"] for found in LINK.finditer(CODE.sub("", text)))
-    local = (target.partition("#")[0] for target in targets if "://" not in target)
-    return [each for each in local if each and not (top / page.parent / each).exists()]
+def anchor(heading: str) -> str:
+    """Return the anchor that GitHub gives to a heading."""
+    return re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")
+
+
+def exists(path: Path, fragment: str) -> bool:
+    """Return whether a file exists and, if it is a page, has this anchor."""
+    if not (fragment and path.suffix == ".md" and path.is_file()):
+        return path.exists()
+    headings = HEADING.findall(FENCED.sub("", path.read_text(encoding="utf-8")))
+    return any(
+        fragment == (f"{name}-{repeat}" if repeat else name)
+        for name, count in Counter(map(anchor, headings)).items()
+        for repeat in range(count)
+    )
+
+
+def dead_links(text: str, page: Path, top: Path) -> Iterator[str]:
+    """Find the links of a page that lead to no file or no heading."""
+    for found in LINK.finditer(CODE.sub("", text)):
+        name, _, fragment = found["target"].partition("#")
+        if "://" not in name and not exists(top / page.parent / (name or page.name), fragment):
+            yield found["target"]
+
+
+def dead_mentions(tree: Tree) -> Iterator[str]:
+    """Find comments, error texts and programs that name a missing page or heading."""
+    for path in tree.files:
+        for found in MENTION.finditer(tree.text(path) or ""):
+            page, fragment, heading = found.groups("")
+            if not exists(tree.top / page, fragment or anchor(heading)):
+                yield f"{path}: {found[0]} does not exist"
 
 
 def complaints(page: Path, top: Path, api: Row, fix: bool) -> Iterator[str]:
@@ -211,7 +231,8 @@ def complaints(page: Path, top: Path, api: Row, fix: bool) -> Iterator[str]:
 
 def main(argv: list[str]) -> int:
     """Check or fix each page, and print the counts."""
-    pages = [path for path in Tree(TREE).files if path.suffix == ".md"]
+    tree = Tree(TREE)
+    pages = [path for path in tree.files if path.suffix == ".md"]
     api: Row = json.loads((TREE / MANIFEST).read_text(encoding="utf-8"))
     blocks = failed = 0
     for page in pages:
@@ -220,11 +241,13 @@ def main(argv: list[str]) -> int:
             print(f"{page}: {line}")
         failed += bool(wrong)
         blocks += len(BLOCK.findall((TREE / page).read_text(encoding="utf-8")))
+    others = list(dead_mentions(tree))
     if blocks == 0:
-        print("no page has a generated block: nothing was compared")
-        failed += 1
-    print(f"{max(len(pages) - failed, 0)} passed, {failed} failed")
-    return 1 if failed else 0
+        others.append("no page has a generated block: nothing was compared")
+    for line in others:
+        print(line)
+    print(f"{len(pages) - failed} passed, {failed + len(others)} failed")
+    return 1 if failed or others else 0
 
 
 if __name__ == "__main__":

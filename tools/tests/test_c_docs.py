@@ -41,11 +41,6 @@ def test_a_constant_without_a_comment_is_seen() -> None:
     assert len(list(c_docs.c_complaints(text))) == 1
 
 
-def test_a_function_that_the_page_leaves_out_is_seen() -> None:
-    assert len(list(c_docs.page_complaints(header(COMMENT), "`int seafoam_other(void)`"))) == 1
-    assert list(c_docs.page_complaints(header(COMMENT), "`int seafoam_do(void)`")) == []
-
-
 @pytest.mark.parametrize(
     ("code", "complaints"),
     [

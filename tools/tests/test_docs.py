@@ -61,7 +61,9 @@ def test_a_stale_block_is_seen_and_mended(check: Check, kind: str, name: str, ri
     [
         block("table", "nonsense", ""),
         block("program", "absent.rs", ""),
-        block("table", "errors", TABLE) + "[gone](docs/gone.md#there)\n",
+        block("table", "errors", TABLE) + "[gone](gone.md)\n",
+        block("table", "errors", TABLE) + "[on two\nlines](page.md#gone)\n",
+        block("table", "errors", TABLE) + "```sh\n# comment\n```\n[no heading](#comment)\n",
         "# No block at all\n",
     ],
 )
@@ -70,5 +72,27 @@ def test_what_leads_nowhere_is_seen(check: Check, page: str) -> None:
 
 
 def test_links_elsewhere_and_in_code_are_left_alone(check: Check) -> None:
-    links = "[a](https://example.org) [b](page.md#x) [c](#y) `[d](gone.md)`\n"
+    links = "[a](https://example.org) [b](page.md#page) [c](#c-1) `[d](gone.md)`\n## C\n## C++\n"
     assert check(block("table", "errors", TABLE) + links)[1] == 0
+
+
+@pytest.mark.parametrize(
+    ("mention", "status"),
+    [
+        ("here.md", 0),
+        ("here.md#two-words", 0),
+        ('here.md, "Two words"', 0),
+        ("gone.md", 1),
+        ("here.md#gone", 1),
+        ('here.md, "Gone"', 1),
+    ],
+)
+def test_a_page_that_a_source_file_names_must_exist(
+    check: Check, mention: str, status: int
+) -> None:
+    page, _ = check(block("table", "errors", TABLE))
+    folder = page.with_name("docs")
+    folder.mkdir()
+    (folder / "here.md").write_text("# Two `words`\n")
+    page.with_name("error.rs").write_text(f"// See docs/{mention}.\n")
+    assert docs.main([]) == status

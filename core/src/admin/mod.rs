@@ -1,5 +1,5 @@
 //! The admin endpoint: the state of a running node as JSON over HTTP, and actions on it, for people
-//! and for programs in any language. `docs/admin.md` describes it.
+//! and for programs in any language. `docs/operations.md` describes it.
 //!
 //! The endpoint has a thread and a runtime of its own and uses the public API, so that no client can
 //! delay the engine. Without `admin_address`, nothing of it runs.

@@ -84,7 +84,7 @@ impl Cluster {
     ///
     /// Each call reads the clock. The thread can still be paused right after the call. To make sure
     /// that two nodes never act at the same time, send the term of the lease with each write (see
-    /// `docs/guarantees.md`). Returns false after [`close`](Self::close) and in a forked child
+    /// `docs/work.md`). Returns false after [`close`](Self::close) and in a forked child
     /// process.
     #[must_use]
     pub fn is_leader(&self) -> bool {

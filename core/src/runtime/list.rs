@@ -1,5 +1,6 @@
-//! Storage of the list of lighthouses in `state_dir`, if it was changed at run time
-//! (docs/leadership.md).
+//! Storage of the list of lighthouses in `state_dir`, if it was changed at run time.
+//!
+//! The file takes precedence over the configured list. If it is damaged, the node does not start.
 
 use std::io;
 

@@ -1,4 +1,4 @@
-//! Storage of the highest term of a lighthouse in `state_dir` (docs/leadership.md).
+//! Storage of the highest term of a lighthouse in `state_dir` (docs/internals/election.md).
 
 use std::io;
 

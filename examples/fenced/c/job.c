@@ -96,11 +96,9 @@ int main(void) {
     fail("start", seafoam_error_message(error));
   }
   seafoam_config_free(config);
-  /* snippet */
   while (seafoam_cluster_leadership(cluster, term, -1, &term, NULL, NULL, &error) == SEAFOAM_OK) {
     lead(cluster, term, database); /* until seafoam_cluster_leadership_lost(cluster, term, ...) */
     seafoam_cluster_leadership_resign(cluster, term, NULL);
   }
-  /* end */
   fail("leadership", seafoam_error_message(error));
 }

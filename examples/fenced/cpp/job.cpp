@@ -84,11 +84,9 @@ int main() try {
   }
   const seafoam::Cluster cluster{seafoam::Config()};
   auto leadership = cluster.leadership();
-  // snippet
   while (const auto tenure = leadership.next(seafoam::forever)) {
     lead(*tenure, database); // until tenure->wait_lost(...); the end of the turn gives it up
   }
-  // end
 } catch (const std::exception& failure) {
   std::cerr << "job: " << failure.what() << '\n';
   return 1;

@@ -84,7 +84,6 @@ func run(ctx context.Context) error {
 		return err
 	}
 	defer cluster.Close()
-	// snippet
 	for tenure, err := range cluster.Leadership(ctx) {
 		if err != nil {
 			return err
@@ -93,7 +92,6 @@ func run(ctx context.Context) error {
 			return err
 		}
 	}
-	// end
 	return nil
 }
 

@@ -25,7 +25,6 @@ def fetch(feed: str) -> str:
         return str(error)
 
 
-# snippet
 # This writes the token before it reads. From then on, the row refuses earlier processes.
 TAKE = """UPDATE feed SET token = %(token)s WHERE name = %(feed)s AND token <= %(token)s
           RETURNING polls + 1"""
@@ -84,7 +83,6 @@ async def crawl() -> None:
         feeds = await (await database.execute("SELECT name FROM feed")).fetchall()
         group.share_exclusively(name for (name,) in feeds)
         await group.serve(work=Crawler(group, database).work)  # stops the feeds before it ends
-        # end
 
 
 async def main() -> None:

@@ -38,7 +38,6 @@ func (c *cache) get(key string) string {
 	return c.entries[key].Value
 }
 
-// snippet
 func open(cluster *seafoam.Cluster) (*cache, error) {
 	group, err := cluster.Group("cache", seafoam.SharesState())
 	if err != nil {
@@ -87,8 +86,6 @@ func (c *cache) merge(bytes []byte) error {
 	}
 	return nil
 }
-
-// end
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)

@@ -1,4 +1,4 @@
-// Workers that share feeds: each feed is polled by one of them. docs/sharing-work.md explains it.
+// Workers that share feeds: each feed is polled by one of them. docs/work.md explains it.
 package main
 
 import (
@@ -13,7 +13,6 @@ import (
 func poll(feed, name string) { fmt.Println(name, "polls", feed) }
 
 func run(ctx context.Context, feeds []string) error {
-	// snippet
 	tags := map[string]string{"role": "worker"}
 	cluster, err := seafoam.Start(ctx, seafoam.WithTags(tags)) // and what SEAFOAM_... variables say
 	if err != nil {
@@ -39,7 +38,6 @@ func run(ctx context.Context, feeds []string) error {
 		}
 		time.Sleep(time.Second)
 	}
-	// end
 }
 
 func main() {

@@ -26,7 +26,6 @@ def changed() -> None:
         change.set()
 
 
-# snippet
 @asynccontextmanager
 async def lifespan(app: FastAPI) -> AsyncIterator[None]:
     """Keep `elsewhere` current. Each message has all users of its sender."""
@@ -47,7 +46,6 @@ async def lifespan(app: FastAPI) -> AsyncIterator[None]:
         yield
 
 
-# end
 app = FastAPI(lifespan=lifespan)
 
 

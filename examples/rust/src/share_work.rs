@@ -1,4 +1,4 @@
-//! Workers that share feeds: each feed is polled by one of them. `docs/sharing-work.md` explains it.
+//! Workers that share feeds: each feed is polled by one of them. `docs/work.md` explains it.
 #![allow(clippy::print_stdout)] // as its readers would write it
 
 use std::collections::BTreeMap;
@@ -13,7 +13,6 @@ fn poll(feed: &str, name: &str) {
 
 fn main() -> seafoam::Result<()> {
     let feeds: Vec<_> = (0..24).map(|number| format!("feed-{number}")).collect();
-    // snippet
     let tags = BTreeMap::from([("role".to_owned(), "worker".to_owned())]);
     let cluster = Cluster::start(Config::from_env()?.tags(tags.clone())).wait()?;
     let name = cluster.local_node()?.name.clone();
@@ -27,5 +26,4 @@ fn main() -> seafoam::Result<()> {
         }
         sleep(Duration::from_secs(1));
     }
-    // end
 }

@@ -2,7 +2,17 @@
 //!
 //! The leader proposes the next list, and a majority of the present lighthouses accepts it. As in
 //! Paxos, with the term as the number of the proposal, at most one list can follow another. Every
-//! member that learns of the new list changes to it. `docs/leadership.md` describes the protocol.
+//! member that learns of the new list changes to it.
+//!
+//! - Only one voter changes at a time, because majorities of consecutive lists must overlap. In a
+//!   swap, {A, B, C} and {A, B, D} would have the majorities {A, C} and {B, D}.
+//! - A new leader first completes the proposal of an earlier one, so a change is completed or never
+//!   happened. All voters must have adopted a change before the next one.
+//! - Each list has a version, and votes for different versions never count together.
+//! - A node that adopts a list drops its lease, promise and record. A voter writes the list to disk,
+//!   waits for its silence, and asks the others for the highest term before it votes. It answers
+//!   such questions only when its own list is on disk. Otherwise a restart could return it to the
+//!   previous list, and a term could be used twice.
 
 use std::sync::Arc;
 use std::time::Duration;

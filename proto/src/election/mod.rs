@@ -2,7 +2,7 @@
 //!
 //! `Election` runs the pure functions of [`rules`]. It adds what they leave out: timers,
 //! messages, files, and the list of lighthouses, which can change while the cluster runs.
-//! `docs/leadership.md` describes the protocol.
+//! `docs/internals/election.md` describes the protocol.
 
 mod announcement;
 mod campaign;

@@ -10,7 +10,16 @@
 //!
 //! The holder connects to every occupied slot and writes its term there before it uses the term. The
 //! kernel keeps these bytes for a paused node, so each node learns of all holders since it took its
-//! slot. `docs/leadership.md` describes the rules.
+//! slot.
+//!
+//! - A term is at least the wall clock in milliseconds times 16, and at least 2048 above the previous
+//!   one. The holder waits until the clock has reached its term. A holder that does not know the
+//!   previous term therefore waits 128 ms, and takes the clock.
+//! - Each node lists the groups and jobs in which it may hold permits. A new holder waits only for the
+//!   reports of these nodes before it moves keys. If a slot does not answer within a third of a
+//!   lease, the holder waits until all permits have expired.
+//! - A holder that was paused for a lease releases the lock when it resumes.
+//! - When a voter becomes a member, the lock is released and not taken again.
 
 mod holding;
 mod status;

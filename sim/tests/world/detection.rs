@@ -24,7 +24,7 @@ fn split(count: usize, first: usize) -> (Vec<usize>, Vec<usize>) {
     (0..count).partition(|node| *node < first)
 }
 
-/// Prints the median and the maximum, which docs/operations.md states.
+/// Prints the median and the maximum, which docs/internals/measurements.md states.
 #[allow(clippy::print_stdout)] // shown with --nocapture
 fn print(what: &str, mut times: Vec<Duration>) {
     times.sort();

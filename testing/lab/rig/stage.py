@@ -18,7 +18,7 @@ from rig.register import Register
 from rig.show import Show
 
 LEASE_S = 3.0  # the default
-RECORD_S = LEASE_S * 1.001 / 0.999 + 0.02  # how long a lighthouse holds a lease: docs/leadership.md
+RECORD_S = LEASE_S * 1.001 / 0.999 + 0.02  # a voter's record of a lease: docs/internals/election.md
 PATIENCE_S = 40.0
 BREATH_S = 0.05  # between two tenures of one node that goes on in a new term
 # Of the machine: agents look each 5 ms, and may wait for a core.

@@ -6,7 +6,12 @@
 //! renewals, releases, and changes of the list of lighthouses.
 //!
 //! `stateright` explores the states breadth first, so it reports a shortest path to each fault.
-//! Time is discrete: a tick is a step like any other.
+//! Time is discrete: a tick is a step like any other. Each rule is also broken once, and the checker
+//! must find the fault.
+//!
+//! The election has two candidates, up to 4 voters and up to 4 ballots, and the next list is given.
+//! Adding a fourth voter before another one is removed needs more than 20 GB, so only the simulator
+//! covers it. The model of claims restates their rules, without expiry or changes of the list.
 
 mod bounds;
 mod catalogue;

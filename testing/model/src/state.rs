@@ -13,7 +13,7 @@ use crate::small::Few;
 /// States that differ only in their time are therefore the same.
 pub const NOW: Time = Time(1_000_000);
 
-/// A violated rule. The numbers refer to docs/guarantees.md.
+/// A violated rule. The numbers refer to docs/internals/election.md.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Fault {
     /// Two nodes lead at the same time (S1).

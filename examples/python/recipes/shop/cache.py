@@ -7,7 +7,6 @@ from django.core.cache.backends.locmem import LocMemCache
 from seafoam.caches import Invalidator
 
 
-# snippet
 @cache  # Django creates a backend for each thread, but they share their entries
 def invalidator(name: str) -> Invalidator:
     """Return the invalidator of the entries with this LOCATION."""
@@ -29,6 +28,3 @@ class Cache(LocMemCache):  # type: ignore[misc]
         existed: bool = super().delete(key, version)
         self.invalidator.invalidate(self.make_key(key, version))
         return existed
-
-
-# end

@@ -1,6 +1,6 @@
 //! The rules of the leader election: a majority of the lighthouses grants one node a lease.
 //!
-//! The election is PaxosLease with the corrections that `docs/leadership.md` describes. Its
+//! The election is PaxosLease with the corrections that `docs/internals/election.md` describes. Its
 //! messages have the names of Paxos: Prepare, Promise, Accept and Accepted. A [`Candidate`] is the
 //! proposer and an [`Acceptor`] is the state of one lighthouse.
 //!

@@ -31,7 +31,7 @@ before(async () => {
 })
 after(() => browser?.close())
 
-/** The configuration of each proxy, as in docs/admin.md. @type {Record<string, (port: number, node: string, folder: string) => string>} */
+/** The configuration of each proxy. @type {Record<string, (port: number, node: string, folder: string) => string>} */
 const PROXIES = {
   nginx: (port, node, folder) => `
     daemon off; master_process off; pid ${folder}/pid; events {}
