@@ -18,6 +18,8 @@ from pathlib import Path
 
 TREE = Path(__file__).resolve().parents[1]
 HARNESS = TREE / "testing" / "fuzz"
+# Each line has the name of a target and one of its inputs in hexadecimal.
+CORPUS = HARNESS / "corpus.txt"
 WORK = TREE / "build" / "fuzz"
 TARGET_DIR = TREE / "target" / "fuzz"
 
@@ -72,11 +74,30 @@ def build(triple: str) -> Path:
     return TARGET_DIR / triple / "fuzz"
 
 
+def read_corpus() -> dict[str, list[bytes]]:
+    """Return the committed inputs of each target."""
+    inputs: dict[str, list[bytes]] = {target: [] for target in SHARES}
+    for line in CORPUS.read_text(encoding="ascii").splitlines():
+        target, _, digits = line.partition(" ")
+        inputs[target].append(bytes.fromhex(digits))
+    return inputs
+
+
+def write_corpus(inputs: dict[str, list[bytes]]) -> None:
+    """Replace the committed inputs."""
+    lines = (f"{target} {each.hex()}\n" for target in sorted(inputs) for each in inputs[target])
+    CORPUS.write_text("".join(lines), encoding="ascii")
+
+
 def folders(target: str) -> tuple[Path, list[Path]]:
-    """Return where new inputs go, and where inputs come from beside it."""
-    grown = WORK / target
+    """Unpack the corpus. Return the folder for new inputs, and the folders of committed ones."""
+    grown, unpacked = WORK / target, WORK / f"{target}.corpus"
     grown.mkdir(parents=True, exist_ok=True)
-    committed = [HARNESS / "corpus" / target, HARNESS / "regressions" / target]
+    shutil.rmtree(unpacked, ignore_errors=True)
+    unpacked.mkdir()
+    for number, each in enumerate(read_corpus()[target]):
+        (unpacked / str(number)).write_bytes(each)
+    committed = [unpacked, HARNESS / "regressions" / target]
     return grown, [folder for folder in committed if folder.is_dir()]
 
 
@@ -110,31 +131,28 @@ def run(program: Path, target: str, seconds: int) -> bool:
         return True
     print("".join(tail))
     print(f"fuzz: {target} found something; the input is in the file that is named above.")
-    print(f"Copy it to fuzz/regressions/{target}/ and run: make test ARGS='--only fuzz'")
+    print(f"Copy it to testing/fuzz/regressions/{target}/, where `make test` replays it.")
     return False
 
 
 def keep(program: Path, target: str) -> None:
-    """Commit-worthy: the fewest inputs that reach what all of them reach, small ones first."""
+    """Replace the corpus of a target by the fewest inputs that cover the same code."""
     grown, others = folders(target)
     fresh = WORK / f"{target}.merged"
     shutil.rmtree(fresh, ignore_errors=True)
     fresh.mkdir()
     words = [str(program), "-merge=1", f"-max_len={LONGEST}", *map(str, (fresh, grown, *others))]
     subprocess.run(words, check=True, stderr=subprocess.DEVNULL)
-    committed = HARNESS / "corpus" / target
-    shutil.rmtree(committed, ignore_errors=True)
-    committed.mkdir(parents=True)
     room = KEPT_BYTES
     found = sorted(fresh.iterdir(), key=lambda path: (path.stat().st_size, path.name))
-    # Small ones and large ones: a long story reaches what no short one does.
-    chosen = found[:: max(1, -(-len(found) // KEPT_FILES))]
-    for path in chosen:
+    kept = []
+    # Inputs of all sizes, because a long one reaches code that no short one does.
+    for path in found[:: max(1, -(-len(found) // KEPT_FILES))]:
         room -= path.stat().st_size
         if room >= 0:
-            shutil.copyfile(path, committed / path.name[:16])
-    count = len(list(committed.iterdir()))
-    print(f"fuzz: {target}: {count} of {len(found)} inputs kept in {committed.relative_to(TREE)}")
+            kept.append(path.read_bytes())
+    write_corpus(read_corpus() | {target: kept})
+    print(f"fuzz: {target}: {len(kept)} of {len(found)} inputs kept in {CORPUS.relative_to(TREE)}")
 
 
 def main() -> int:

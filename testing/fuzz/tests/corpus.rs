@@ -10,17 +10,27 @@ use std::path::{Path, PathBuf};
 use seafoam_fuzz::mutate::{Numbers, mutate};
 use seafoam_fuzz::{TARGETS, Target};
 
-/// Returns the files of one target, sorted by name.
-fn files(folder: &str, target: &str) -> Vec<(PathBuf, Vec<u8>)> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder).join(target);
+/// Inputs, each with a description of its place.
+type Inputs = Vec<(String, Vec<u8>)>;
+
+/// Returns the corpus of one target. Each line of the file is a target and an input in hexadecimal.
+fn corpus(target: &str) -> Inputs {
+    let input = |(index, line): (usize, &str)| {
+        let (_, hex) = line.split_once(' ').filter(|(name, _)| *name == target)?;
+        let byte = |at| u8::from_str_radix(&hex[at..at + 2], 16).expect("hexadecimal");
+        Some((format!("corpus.txt:{}", index + 1), (0..hex.len()).step_by(2).map(byte).collect()))
+    };
+    include_str!("../corpus.txt").lines().enumerate().filter_map(input).collect()
+}
+
+/// Returns the earlier findings of one target, sorted by name.
+fn regressions(target: &str) -> Inputs {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("regressions").join(target);
     let Ok(entries) = fs::read_dir(&folder) else { return Vec::new() };
     let mut paths: Vec<_> = entries.map(|entry| entry.expect("listed").path()).collect();
     paths.sort();
-    let read = |path: PathBuf| {
-        let bytes = fs::read(&path).expect("readable");
-        (path, bytes)
-    };
-    paths.into_iter().map(read).collect()
+    let read = |path: &PathBuf| (path.display().to_string(), fs::read(path).expect("readable"));
+    paths.iter().map(read).collect()
 }
 
 /// Runs one input. If it fails, writes it to a file and prints the path.
@@ -39,10 +49,10 @@ fn target(name: &str, runs: usize) {
     let (_, play) = TARGETS.iter().find(|(other, _)| *other == name).expect("a target");
     let runs =
         std::env::var("SEAFOAM_FUZZ_RUNS").map_or(runs, |text| text.parse().expect("a number"));
-    let corpus = files("corpus", name);
-    assert!(corpus.len() >= 5, "the corpus of {name} has {} files", corpus.len());
-    for (path, bytes) in corpus.iter().chain(&files("regressions", name)) {
-        run(name, *play, &path.display().to_string(), bytes);
+    let corpus = corpus(name);
+    assert!(corpus.len() >= 5, "the corpus of {name} has {} inputs", corpus.len());
+    for (place, bytes) in corpus.iter().chain(&regressions(name)) {
+        run(name, *play, place, bytes);
     }
     let corpus: Vec<_> = corpus.into_iter().map(|(_, bytes)| bytes).collect();
     let mut numbers = Numbers(1);
