@@ -78,11 +78,8 @@ fuzz: ## Look for inputs that break decoders or engine, for TIME=600 seconds in 
 model: ## Walk through all states of the election's rules, at length (docs/internals/election.md; minutes, up to 12 GiB); choose with ARGS='WORD ...'
 	@cargo run --quiet --release --locked -p seafoam-model -- $(ARGS)
 
-demo: $(DEMO_READY) ## Run one cluster whose members are written in different languages; then show one leader in another; VERBOSE=1
-	@$(MAKE) --no-print-directory -C examples mixed
-	@echo
-	@echo "build: nodes for one leader among many languages"
-	@$(MAKE) --no-print-directory -C testing/lab demo SAID=1
+demo: $(DEMO_READY) ## Run one cluster in all languages: broadcasts, a leader, a leave, a crash and a cut; VERBOSE=1
+	@$(MAKE) --no-print-directory -C testing/lab demo
 
 from-source: ## Install from a git URL with pip, npm and cargo, and run nodes that meet (minutes); ARGS='pip npm' chooses
 	@$(PYTHON) tools/checks/from_source.py $(ARGS)

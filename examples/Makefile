@@ -1,4 +1,3 @@
-# make mixed              the mixed-language demo, and whatever has to be built for it; VERBOSE=1 shows every event
 # make three_nodes-rust   three nodes in one process; also -c, -cpp, -python, -node, -go, -java
 # make hello              the programs of README.md, all at once
 # make sharing            workers in all languages that share work (docs/work.md)
@@ -18,27 +17,24 @@ GO := $(if $(shell go env GOVERSION 2>/dev/null | grep -E '^go1\.(2[3-9]|[3-9][0
 JAVA := $(if $(shell python3 $(TOP)/tools/jdk.py 2>/dev/null),programs-java)
 export CARGO_TARGET_DIR := $(abspath $(or $(CARGO_TARGET_DIR),$(TOP)/target))
 
-# A first build takes minutes, so it names its parts. SAID=1 turns that off.
+# A first build takes minutes, so it names its parts.
 comma := ,
-says = @$(if $(SAID),:,echo "build: $(1)")
+says = @echo "build: $(1)"
 
-.PHONY: help mixed hello sharing members three_nodes-rust three_nodes-c three_nodes-cpp three_nodes-python three_nodes-node
+.PHONY: help hello sharing programs three_nodes-rust three_nodes-c three_nodes-cpp three_nodes-python three_nodes-node
 .PHONY: three_nodes-go programs-rust programs-c module-python addon-node programs-go three_nodes-java programs-java
 
 help:
 	@sed -n 's/^# //p' Makefile
 
-mixed: members
-	@$(PYTHON) mixed/demo.py $(if $(VERBOSE),--verbose) $(ARGS)
-
-hello: members
+hello: programs
 	@$(PYTHON) mixed/hello.py
 
-sharing: members
+sharing: programs
 	@$(MAKE) --no-print-directory -C cpp all
 	@$(PYTHON) mixed/sharing.py
 
-members: programs-rust
+programs: programs-rust
 	@$(MAKE) --no-print-directory -j2 programs-c addon-node module-python $(GO) $(JAVA)
 
 three_nodes-rust: programs-rust

@@ -1,7 +1,7 @@
 # make run        builds and runs three_nodes
 # make valgrind   the same under memcheck: any error or leak fails
 # make loops      builds and runs the examples of event loops: epoll, and libuv where it is installed
-# make all        builds three_nodes, member, hello and share_work into target/examples-c
+# make all        builds three_nodes, hello and share_work into target/examples-c
 # LIBRARY_DIR=folder takes a library that was built elsewhere, PROFILE=debug the debug build.
 
 TOP := ../..
@@ -21,7 +21,7 @@ comma := ,
 
 .PHONY: all run loops valgrind library clean
 
-all: $(OUT)/three_nodes $(OUT)/member $(OUT)/hello $(OUT)/share_work
+all: $(OUT)/three_nodes $(OUT)/hello $(OUT)/share_work
 
 run: $(OUT)/three_nodes
 	@$(OUT)/three_nodes

@@ -1,4 +1,4 @@
-/* Events of seafoam in a loop around epoll. member.c does the same with poll. */
+/* Events of seafoam in a loop around epoll. */
 #include <sys/epoll.h>
 #include <unistd.h>
 

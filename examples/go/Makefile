@@ -1,5 +1,5 @@
 # make run        builds and runs three_nodes
-# make all        builds three_nodes and member into target/examples-go
+# make all        builds the programs into target/examples-go
 # LIBRARY_DIR=folder takes a library that was built elsewhere, PROFILE=debug the debug build.
 
 TOP := ../..

@@ -12,7 +12,6 @@ JAR := $(TARGET)/java/seafoam.jar
 
 all: $(OUT)/classes/Hello.class
 	@$(call launcher,$(OUT)/hello,$(JAR):$(OUT)/classes,Hello)
-	@$(call launcher,$(OUT)/member,$(JAR):$(OUT)/classes,Member)
 	@$(call launcher,$(OUT)/share_work,$(JAR):$(OUT)/classes,ShareWork)
 
 run: all

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Run the programs that README.md shows, one of each language, as one cluster.
+"""Run the first program of each language against a host in this process.
 
-Each must meet the others, say hello, hear a broadcast, and leave in order.
+Each must meet the host, say hello, receive a broadcast, and leave.
 """
 
 from __future__ import annotations
@@ -11,67 +11,64 @@ import os
 import sys
 from asyncio.subprocess import PIPE
 
-from rich.console import Console
+import seafoam
 
-from orchestra import contract
-from orchestra.checker import hears, sees
-from orchestra.fleet import Fleet, MemberError, environment
-from orchestra.languages import Language, languages
-from orchestra.timeline import Timeline
+from languages import Language, environment, languages
 
-DEADLINE_S = 20.0
+DEADLINE_S = 30.0
 HOST = "host"
 WELCOME = "welcome"
 
 
-async def greet(fleet: Fleet, timeline: Timeline, cluster_name: str, guest: Language) -> str:
-    """Run one program; return what is wrong, or nothing.
-
-    The host answers its hello: so it hears one however late it comes.
-    """
-    seed = await fleet.listening(fleet.members[HOST])
+async def greet(host: seafoam.Cluster, cluster_name: str, guest: Language) -> str:
+    """Run one program, and return what went wrong, if anything."""
     variables = environment(cluster_name) | {
         "SEAFOAM_NAME": guest.name,
-        "SEAFOAM_LISTEN_PORT": "0",
-        "SEAFOAM_INITIAL_HOSTS": seed.address,
+        "SEAFOAM_INITIAL_HOSTS": host.local_node().address,
     }
+    events = host.events()
+    steps = []
+
+    async def answer() -> None:
+        """Answer the hello, so that the guest gets a broadcast however late it starts."""
+        async for event in events:
+            match event:
+                case seafoam.BroadcastEvent(origin=node, bytes=b"hello") if node.name == guest.name:
+                    steps.append("hello")
+                    host.broadcast(WELCOME)
+                case seafoam.StatusEvent(node=node, status=seafoam.NodeStatus.LEFT):
+                    if node.name == guest.name:
+                        steps.append("left")
+                        return
+
     process = await asyncio.create_subprocess_exec(*guest.command, stdout=PIPE, env=variables)
     try:
-        came = await timeline.until(guest.name, [hears(HOST, guest.name, "hello")], DEADLINE_S)
-        fleet.members[HOST].tell(contract.broadcast(WELCOME))
-        output, _ = await asyncio.wait_for(process.communicate(), DEADLINE_S)
+        both = asyncio.gather(process.communicate(), answer())
+        (output, _), _ = await asyncio.wait_for(both, DEADLINE_S)
+    except asyncio.TimeoutError:
+        return f"the host saw only {steps} in {DEADLINE_S:.0f} s; exit code {process.returncode}"
     finally:
         if process.returncode is None:
             process.kill()
-    left = await timeline.until(guest.name, [sees(HOST, guest.name, "left")], DEADLINE_S)
-    missing = [*came.missing, *left.missing]
-    if process.returncode != 0:
-        missing.append(f"exit code {process.returncode}")
-    if f"{HOST} says {WELCOME}\n" not in output.decode():
-        missing.append(f"heard no {WELCOME!r} but {output.decode()!r}")
-    return "; ".join(missing)
+    if process.returncode != 0 or steps != ["hello", "left"]:
+        return f"the host saw {steps}; exit code {process.returncode}"
+    text = output.decode()
+    return "" if f"{HOST} says {WELCOME}\n" in text else f"printed no {WELCOME!r}: {text!r}"
 
 
-async def run() -> int:
-    """Run all programs one after the other; return the exit code."""
-    console = Console(highlight=False)
-    cluster_name = f"hello-{os.getpid()}"
-    timeline = Timeline(console, {each.name: each.style for each in languages()})
-    fleet = Fleet(timeline, cluster_name)
-    failed = 0
-    try:
-        await fleet.start(HOST, languages()[0])
+async def main() -> int:
+    """Run the programs one after the other, and return the exit code."""
+    name = f"hello-{os.getpid()}"
+    failed = False
+    async with seafoam.Cluster(
+        name=HOST, cluster_name=name, listen_port=0, multicast_enabled=False
+    ) as host:
         for guest in languages("hello"):
-            wrong = await greet(fleet, timeline, cluster_name, guest)
-            failed += wrong != ""
-            console.print(f"{guest.name}: {wrong or 'ok'}", style="red" if wrong else "green")
-    finally:
-        await fleet.end()
-    return 1 if failed else 0
+            wrong = await greet(host, name, guest)
+            failed |= wrong != ""
+            print(f"{guest.name}: {wrong or 'ok'}")
+    return int(failed)
 
 
 if __name__ == "__main__":
-    try:
-        sys.exit(asyncio.run(run()))
-    except (MemberError, OSError, asyncio.TimeoutError) as error:
-        sys.exit(f"hello: {error!r}")
+    sys.exit(asyncio.run(main()))

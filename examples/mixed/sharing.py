@@ -15,8 +15,7 @@ from queue import Empty, Queue
 
 from seafoam import blocking
 
-from orchestra.fleet import environment
-from orchestra.languages import TREE, Language, languages
+from languages import TREE, Language, environment, languages
 
 DEADLINE_S = 30.0
 FEEDS = [f"feed-{number}" for number in range(24)]
@@ -28,7 +27,7 @@ Polls = set[tuple[str, str]]
 def workers() -> list[Language]:
     """Return the program of each language."""
     target = TREE / os.environ.get("CARGO_TARGET_DIR", "target")
-    cpp = Language("cpp", "blue", (str(target / "examples-cpp" / "share_work"),))
+    cpp = Language("cpp", (str(target / "examples-cpp" / "share_work"),))
     return [*languages("share_work"), cpp]
 
 
@@ -54,7 +53,7 @@ def read(process: subprocess.Popen[str], lines: Queue[str]) -> None:
 
 def main() -> int:
     """Start a member without the tag, then the workers; return the exit code."""
-    variables = environment(f"sharing-{os.getpid()}") | {"SEAFOAM_LISTEN_PORT": "0"}
+    variables = environment(f"sharing-{os.getpid()}")
     group = variables["SEAFOAM_CLUSTER_NAME"]
     lines: Queue[str] = Queue()
     running = []

@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
-import { createInterface } from 'node:readline'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { runInNewContext } from 'node:vm'
@@ -186,28 +185,23 @@ retried('a receipt names those who have a broadcast and those who do not', async
 test('another process that is killed is dead to the others', async (t) => {
   const [one] = await cluster(t)
   const stream = one.events({ kinds: ['status'] })
-  const member = spawn(
-    process.execPath,
-    [
-      fileURLToPath(new URL('../../examples/node/member.mjs', import.meta.url)),
-      ...['--name', 'victim', '--port', '0', '--join', one.localNode().address],
-    ],
-    {
-      stdio: ['pipe', 'pipe', 'inherit'],
-      env: {
-        ...process.env,
-        SEAFOAM_CLUSTER_NAME: one.get('clusterName'),
-        SEAFOAM_MULTICAST_ENABLED: 'false',
-        SEAFOAM_HEARTBEAT_MILLIS: '50',
-        SEAFOAM_MIN_PING_TIME: '50',
-      },
+  // This example waits for a broadcast, which never comes.
+  const program = fileURLToPath(new URL('../../examples/node/hello.mjs', import.meta.url))
+  const member = spawn(process.execPath, [program], {
+    stdio: ['ignore', 'ignore', 'inherit'],
+    env: {
+      ...process.env,
+      SEAFOAM_NAME: 'victim',
+      SEAFOAM_LISTEN_PORT: '0',
+      SEAFOAM_INITIAL_HOSTS: one.localNode().address,
+      SEAFOAM_CLUSTER_NAME: one.get('clusterName'),
+      SEAFOAM_MULTICAST_ENABLED: 'false',
+      SEAFOAM_HEARTBEAT_MILLIS: '50',
+      SEAFOAM_MIN_PING_TIME: '50',
     },
-  )
+  })
   t.after(() => member.kill('SIGKILL'))
-  const lines = createInterface({ input: member.stdout })[Symbol.asyncIterator]()
-  const started = JSON.parse((await within('the first line', lines.next())).value)
-  assert.deepEqual([started.event, started.node], ['started', 'victim'])
-  assert.equal((await becomes(stream, 'victim', 'alive')).node.address, started.address)
+  await becomes(stream, 'victim', 'alive')
   const dying = one.events({ kinds: ['status'] })
   member.kill('SIGKILL')
   assert.equal((await becomes(dying, 'victim', 'dead')).node.name, 'victim')

@@ -1,4 +1,4 @@
-# make demo     leadership on loopback: an election, a crash, a cut, the heal; VERBOSE=1 shows what each node tells
+# make demo     one cluster in all languages on loopback; VERBOSE=1 shows what each node reports
 # make lab      real processes in network namespaces (root); ONLY=words, LONG=1
 # make soak     hours of work and trouble for one cluster (root); MINUTES=10, LONG=1, SEED=
 # make lead     `seafoam lead` on three hosts, whose leader is harmed again and again; MINUTES=10, SEED=, LOAD=, JOB=
@@ -20,15 +20,17 @@ GO_LIB := $(CARGO_TARGET_DIR)/go-lib/release
 # C++ and Go take part where they are installed, and Go is not too old for the package.
 CPP := $(if $(shell command -v c++),cpp-agent)
 GO := $(if $(shell go env GOVERSION 2>/dev/null | grep -E '^go1\.(2[3-9]|[3-9][0-9])'),go-agent)
+# Java takes part in the demo only.
+JAVA := $(if $(shell python3 $(TOP)/tools/jdk.py 2>/dev/null),java-agent)
 STRICT := -std=c11 -D_POSIX_C_SOURCE=200809L -Wall -Wextra -Werror -pedantic -I$(TOP)/include
 STRICT_CPP := -std=c++17 -Wall -Wextra -Werror -pedantic -Wshadow -I$(TOP)/include
 
-.PHONY: help demo lab soak lead exclusive agents c-agent cpp-agent rust-agent go-agent
+.PHONY: help demo lab soak lead exclusive agents c-agent cpp-agent rust-agent go-agent java-agent
 
 help:
 	@sed -n 's/^# //p' Makefile
 
-demo: agents
+demo: agents $(JAVA)
 	@$(PYTHON) demo.py $(if $(VERBOSE),--verbose) $(ARGS)
 
 lab: agents
@@ -66,3 +68,7 @@ go-agent: c-agent
 	@$(MAKE) --no-print-directory -C $(TOP)/go library
 	@cd agents/go && CGO_ENABLED=1 GOTOOLCHAIN=local GOWORK=off \
 	  CGO_LDFLAGS='-L$(GO_LIB) -Wl,-rpath,$(GO_LIB)' go build -o $(OUT)/agent-go .
+
+java-agent: c-agent
+	@echo "build: package for Java"
+	@$(MAKE) --no-print-directory -C agents/java

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Show one leader in a cluster of many languages: elected, killed, cut off, healed.
+"""Show one cluster in many languages: broadcasts, a leader, a leave, a crash and a cut.
 
-Exits with 0 only if every promise was kept. Leases run for one second here (the default is three),
-so that it is over soon.
+Exits with 0 only if every node saw what it should. Leases last one second instead of three, so that
+the demo is short.
 """
 
 from __future__ import annotations
@@ -21,46 +21,50 @@ from rich.console import Console
 
 from rig.checker import problems
 from rig.fleet import AgentError, Cast, Fleet, languages
-from rig.history import SECOND, History, Mark, Tenure
+from rig.history import SECOND, History, Mark, Tenure, now
 from rig.register import Register
 from rig.relay import PORT, Relay
 from rig.show import Show
+from rig.views import Instance, Views
 
 LEASE_MILLIS = 1000
 DEADLINE_S = 90.0
 INTERRUPTED = 130
-ELECT_S = 20.0  # nothing is promised under load from others; what was seen is printed
+ELECT_S = 20.0  # enough for a busy machine; the real times are printed
 HEAL_S = 15.0
-PAUSE_S = 1.5  # for the eye: the timeline shows a tenure as more than a dot
-# Of the machine, not of the engine: agents look each 5 ms, and may wait for a core.
+PAUSE_S = 1.5  # makes each leader visible in the timeline
+# Agents sample every 5 ms, and may have to wait for a core.
 SLACK_S = 0.5
-# 5 s of evidence, and how long a beacon travels on: docs/internals/protocol.md.
+# The time for which a beacon counts (docs/internals/protocol.md, "Quorum").
 EVIDENCE_S, TRAVEL_S = 5.0, 0.25
 
 
 class Demo:
-    """The play: one cluster, and what is done to it."""
+    """One cluster, and the steps of the demo."""
 
     def __init__(
         self, console: Console, folder: Path, spoken: Sequence[str], verbose: bool
     ) -> None:
-        """One candidate of each language, and three lighthouses."""
+        """Prepare one candidate in each language, and three voters."""
         self.history = History()
         self.show = Show(console, self.history, verbose=verbose)
         self._relay = Relay()
         self._register = Register(folder / "register", self.history.writes.append)
         self._folder = folder
         eligible = [Cast(f"{each}-1", each) for each in spoken]
-        houses = [
-            Cast(f"house-{number}", spoken[number % len(spoken)], lighthouse=True, eligible=False)
+        voters = [
+            Cast(f"voter-{number}", spoken[number % len(spoken)], lighthouse=True, eligible=False)
             for number in range(1, 4)
         ]
-        self.cast = [*houses, *eligible]
-        self.fleet = Fleet(self.history, self._settings, tell=self.show.say)
+        self.cast = [*voters, *eligible]
+        self._views = Views()
+        self.fleet = Fleet(
+            self.history, self._settings, tell=self.show.say, worked=self._views.take
+        )
         self.failures: list[str] = []
 
     def _settings(self, cast: Cast) -> Mapping[str, str]:
-        houses = [each.name for each in self.cast if each.lighthouse]
+        voters = [each.name for each in self.cast if each.lighthouse]
         state = self._folder / cast.name
         state.mkdir(exist_ok=True)
         return {
@@ -69,7 +73,7 @@ class Demo:
             "SEAFOAM_LISTEN_PORT": str(PORT),
             "SEAFOAM_ADVERTISE_ADDRESS": f"{self._relay.advertised(cast.name)}:{PORT}",
             "SEAFOAM_LIGHTHOUSES": ",".join(
-                f"{house}={self._relay.advertised(house)}:{PORT}" for house in houses
+                f"{name}={self._relay.advertised(name)}:{PORT}" for name in voters
             ),
             "SEAFOAM_IS_LIGHTHOUSE": str(cast.lighthouse).lower(),
             "SEAFOAM_LEADER_ELIGIBLE": str(cast.eligible).lower(),
@@ -77,54 +81,96 @@ class Demo:
             "SEAFOAM_MULTICAST_ENABLED": "false",
             "SEAFOAM_STATE_DIR": str(state),
             "SEAFOAM_LOG_LEVEL": "error",
+            "LAB_WORK": "1",
             "LAB_REGISTER": str(self._register.path),
         }
 
     async def play(self) -> None:
-        """Go through all acts."""
+        """Run all steps."""
         await self._register.open()
         await self._relay.open(each.name for each in self.cast)
         await self._begin()
-        await self._crash()
+        await self._broadcast()
+        await self._leave()
+        killed = await self._crash()
+        self.failures += self._views.false_deaths(killed)
         await self._cut()
-        self.show.quiet = True  # how they part is not the matter
+        self.show.quiet = True  # leaders change while all nodes quit
         self.failures += await self.fleet.quit()
 
     async def end(self) -> None:
-        """Leave nothing behind."""
+        """End all processes and close all sockets."""
         await self.fleet.end()
         await self._register.close()
         await self._relay.close()
 
     async def _begin(self) -> None:
-        told = ", ".join(each.name for each in self.cast)
-        self.act("start", f"{len(self.cast)} nodes start, three are lighthouses: {told}")
+        names = [each.name for each in self.cast]
+        self.act("start", f"{len(names)} processes start: {' '.join(names)}")
         await self.fleet.start(*self.cast)
-        await self._all_agree("all are VALID and name one leader", ELECT_S)
+        started = now()
+        for name in names:
+            await self._all_see(name, "alive")
+        self._report("joined: each sees all others", started)
+        await self._all_agree("all have a quorum and name one leader", ELECT_S)
         await asyncio.sleep(PAUSE_S)
 
-    async def _crash(self) -> None:
+    async def _broadcast(self) -> None:
+        senders = [each.name for each in self.cast if each.eligible]
+        mark = self.act("broadcast", "one broadcast from each language")
+        receipts, counts = self._views.receipts, self._views.broadcasts
+        for name in senders:
+            self.fleet.agents[name].tell("receipt")
+        await self.fleet.until("all receipts", lambda: len(receipts) == len(senders), ELECT_S)
+        self._report("delivered: all others have confirmed them", mark.at)
+        for name, text in receipts.items():
+            self.expect(text == f"{len(self.cast) - 1} 0", f"{name}: confirmed and missing: {text}")
+        await asyncio.sleep(PAUSE_S)  # gossip goes on, and must deliver nothing twice
+        for agent in self.fleet.agents.values():
+            agent.tell("state")
+        await self.fleet.until("all counts", lambda: len(counts) == len(self.cast), ELECT_S)
+        for name, count in counts.items():
+            wanted = len(senders) - (name in senders)
+            self.expect(count == wanted, f"{name} received {count} broadcasts, not {wanted}")
+
+    async def _leave(self) -> None:
+        leader = self._leading().node
+        name = next(each.name for each in self.cast if each.eligible and each.name != leader)
+        mark = self.act(f"leave {name}", f"{name} leaves")
+        self.fleet.agents[name].tell("quit")
+        await self._all_see(name, "left")
+        self._report(f"left: all others know that {name} has left", mark.at)
+        await self.fleet.ended(name)
+        code = self.fleet.agents[name].process.returncode
+        self.expect(code == 0, f"{name} ended with exit code {code}")
+        await asyncio.sleep(PAUSE_S)
+
+    async def _crash(self) -> Instance:
         before = self._leading()
+        killed = self._views.instance(before.node)
         mark = self.act(f"kill {before.node}", f"kill -9 {before.node}, which leads")
         self.fleet.kill(before.node)
         await self.fleet.ended(before.node)
+        await self._all_see(before.node, "dead")
+        self._report(f"dead: all others know that {before.node} is gone", mark.at)
         await self.fleet.until("a successor", lambda: bool(self._elected(mark.at)), ELECT_S)
         after = self._elected(mark.at)[0]
         self.expect(after.term > before.term, f"the successor's term {after.term} is not higher")
         took = (after.begin - mark.at) / SECOND
-        self.show.act(f"successor after {took:.2f} s: {after.node}, term {after.term}")
+        self.show.result(f"replaced: {after.node} leads, {took:.2f} s after the kill")
         await self._all_agree("all name the successor", ELECT_S)
-        self.act(f"restart {before.node}", f"{before.node} starts again")
+        mark = self.act(f"restart {before.node}", f"{before.node} starts again")
         await self.fleet.restart(before.node)
-        await self._all_agree("it is back", ELECT_S)
+        await self._all_see(before.node, "alive")
+        self._report("back: all others see the new process", mark.at)
+        await self._all_agree("it has a quorum again", ELECT_S)
         await asyncio.sleep(PAUSE_S)
+        return killed
 
     async def _cut(self) -> None:
         before = self._leading()
-        alive = [each for each in self.cast if self.fleet.agents[each.name].running]
-        houses = [each.name for each in alive if each.lighthouse]
-        minority = [before.node, houses[0]]
-        majority = [each.name for each in alive if each.name not in minority]
+        minority = [before.node, self.cast[0].name]
+        majority = [name for name in self._running() if name not in minority]
         text = f"cut: {' '.join(minority)} | {' '.join(majority)}"
         mark = self.act("cut", text)
         self._relay.cut(minority, majority)
@@ -136,20 +182,20 @@ class Demo:
 
         await self.fleet.until("minority INVALID, majority has a leader", decided, ELECT_S)
         after = self._elected(mark.at)[0]
-        lost = before.end  # reports went on into the same object
+        lost = before.end  # later reports have updated it
         self.expect(after.node in majority, f"{after.node} of the minority was elected")
         self.expect(after.term > before.term, f"term {after.term} is not above {before.term}")
         self.expect(
             before.ended and lost < after.begin, f"{before.node} led on beside {after.node}"
         )
         down, up = ((at - mark.at) / SECOND for at in (lost, after.begin))
-        self.show.act(
+        self.show.result(
             f"{before.node} led until {down:.2f} s after the cut, {after.node} from {up:.2f} s on"
         )
         for node in minority:
             last = [it for it in self.history.verdicts if it.node == node][-1]
             took = (last.at - mark.at) / SECOND
-            self.show.act(f"{node} INVALID {took:.2f} s after the cut (promised: {promise:.2f} s)")
+            self.show.result(f"{node} lost its quorum after {took:.2f} s (limit: {promise:.2f} s)")
             self.expect(took <= promise + SLACK_S, f"{node} INVALID only after {took:.2f} s")
         for node in majority:
             invalid = [it for it in self.history.verdicts if it.node == node and it.at > mark.at]
@@ -162,18 +208,32 @@ class Demo:
         await self._all_agree("all are VALID and name one leader", HEAL_S)
         again = [it for it in self.history.verdicts if it.at > mark.at and it.node in minority]
         took = max((it.at - mark.at) / SECOND for it in again)
-        self.show.act(f"all are VALID again after {took:.2f} s, and follow {self._leading().node}")
+        self.show.result(
+            f"healed: all have a quorum after {took:.2f} s; {self._leading().node} leads"
+        )
 
     async def _all_agree(self, what: str, seconds: float) -> None:
         def agree() -> bool:
             leading = self.history.leading()
-            running = [name for name, it in self.fleet.agents.items() if it.running]
             return leading is not None and all(
                 self.history.is_valid(name) and self.history.leader_of(name) == leading.node
-                for name in running
+                for name in self._running()
             )
 
         await self.fleet.until(what, agree, seconds)
+
+    async def _all_see(self, node: str, status: str) -> None:
+        await self.fleet.until(
+            f"all see {node} as {status}",
+            lambda: self._views.all_see(self._running(), node, status),
+            ELECT_S,
+        )
+
+    def _running(self) -> list[str]:
+        return [name for name, agent in self.fleet.agents.items() if agent.running]
+
+    def _report(self, text: str, since: int) -> None:
+        self.show.result(f"{text}, after {(now() - since) / SECOND:.3f} s")
 
     def _leading(self) -> Tenure:
         leading = self.history.leading()
@@ -185,12 +245,12 @@ class Demo:
         return self.history.after(since)
 
     def act(self, what: str, text: str) -> Mark:
-        """Tell people and the history what is done now."""
+        """Print a step, and record it in the history."""
         self.show.act(text)
         return self.history.mark(what, text)
 
     def expect(self, holds: bool, otherwise: str) -> None:
-        """Note a promise that was broken."""
+        """Record a failure unless the condition holds."""
         if not holds:
             self.failures.append(otherwise)
 
@@ -199,16 +259,18 @@ def main(argv: Sequence[str]) -> int:
     """Run the demo, judge what was seen, return the exit code."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--json", type=Path, metavar="FILE", help="keep the history there")
-    parser.add_argument("--languages", default=",".join(languages()), metavar="LIST")
-    parser.add_argument("--verbose", action="store_true", help="show all that each node tells")
+    built = languages("java")
+    parser.add_argument("--languages", default=",".join(built), metavar="LIST")
+    parser.add_argument("--verbose", action="store_true", help="show all that each node reports")
     arguments = parser.parse_args(argv)
     console = Console(highlight=False)
-    spoken = [each for each in languages() if each in arguments.languages.split(",")]
-    if len(spoken) < 2:
-        console.print(
-            "the agents are not there; `make -C testing/lab agents` builds them", style="red"
+    spoken = list(dict.fromkeys(arguments.languages.split(",")))
+    # One candidate leaves, one is cut off, and one takes over.
+    if len(spoken) < 3 or not set(spoken) <= set(built):
+        parser.error(
+            f"--languages {arguments.languages}: choose three or more of those that "
+            f"`make demo` has built: {', '.join(built)}"
         )
-        return 1
     with tempfile.TemporaryDirectory(prefix="seafoam-demo-") as folder:
         demo = Demo(console, Path(folder), spoken, arguments.verbose)
         try:
@@ -244,8 +306,8 @@ def _conclude(console: Console, demo: Demo) -> int:
     history = demo.history
     accepted = sum(each.accepted for each in history.writes)
     console.print(
-        f"{len(history.nodes)} nodes, {len(history.tenures)} tenures, never two leaders at an "
-        f"instant, terms rise; {accepted} of {len(history.writes)} fenced writes accepted"
+        f"{len(history.nodes)} nodes, {len(history.tenures)} leaders with rising terms, never "
+        f"two at once; {accepted} of {len(history.writes)} fenced writes accepted"
         if not wrong
         else f"{len(wrong)} promises broken",
         style="bold red" if wrong else "bold green",

@@ -147,7 +147,6 @@ _LINT = (
 
 _WITHOUT_BUILDS = (
     Step("tools", "unit", "pytest tools/tests", pytest, ("tools/*", "examples/*"), _SETUP),
-    Step("demo", "unit", "pytest examples/mixed", pytest, ("examples/mixed/*",), _SETUP),
     Step("lab", "unit", "pytest testing/lab", pytest, ("testing/lab/*",), _SETUP),
     Step("page", "unit", f"npm --prefix {_PAGE} test", node, _PAGE_FILES, _SETUP),
 )

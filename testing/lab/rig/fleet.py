@@ -1,4 +1,4 @@
-"""The processes: started, told what to do, held up, killed, and never left behind."""
+"""Starts the agents, sends them commands and signals, and reads their reports."""
 
 from __future__ import annotations
 
@@ -18,13 +18,13 @@ from rig.history import Heard, History, Tenure, Verdict, Woke, now
 
 TOP = Path(__file__).resolve().parents[3]
 AGENTS = TOP / "testing" / "lab" / "agents"
-# A fleet starts while other work may keep the machine busy.
+# Long enough for a busy machine.
 START_S = 20.0
 END_S = 6.0
 
 
 class AgentError(Exception):
-    """An agent did not do what its contract says, or what was waited for did not come."""
+    """An agent has violated the protocol, or a wait has timed out."""
 
 
 @dataclass(frozen=True)
@@ -38,12 +38,12 @@ class Cast:
 
 
 def built() -> Path:
-    """Where `make -C testing/lab agents` puts programs."""
+    """Return the folder into which `make agents` builds."""
     return Path(os.environ.get("CARGO_TARGET_DIR", TOP / "target")) / "lab"
 
 
 def command(language: str) -> list[str]:
-    """How the agent in a language is started."""
+    """Return the command that starts the agent of a language."""
     commands: Mapping[str, list[str]] = {
         "python": [sys.executable, str(AGENTS / "agent.py")],
         "node": [shutil.which("node") or "node", "--expose-gc", str(AGENTS / "agent.mjs")],
@@ -51,13 +51,14 @@ def command(language: str) -> list[str]:
         "go": [str(built() / "agent-go")],
         "cpp": [str(built() / "agent-cpp")],
         "rust": [str(built() / "agent-rust")],
+        "java": [str(built() / "agent-java")],
     }
     return commands[language]
 
 
-def languages() -> list[str]:
-    """Those whose agents are there; Go takes part where it is installed."""
-    known = ("c", "go", "python", "node", "cpp", "rust")
+def languages(*further: str) -> list[str]:
+    """Return the languages whose agents are built: those of the lab, and the given ones."""
+    known = ("c", "go", "python", "node", "cpp", "rust", *further)
     return [each for each in known if Path(command(each)[-1]).is_file()]
 
 
@@ -72,7 +73,7 @@ class Agent:
 
     @property
     def running(self) -> bool:
-        """Whether it has not ended."""
+        """Whether the process is running."""
         return self.process.returncode is None
 
     def tell(self, word: str) -> None:
@@ -98,9 +99,9 @@ class Fleet:
         tell: Callable[[str, str], None] = lambda name, text: None,
         worked: Callable[[str, dict[str, object]], bool] = lambda name, row: False,
     ) -> None:
-        """Give each node its settings, and the command that its namespace asks for.
+        """Take the settings of each node, and the command that enters its namespace.
 
-        What agents say of their work goes to `worked`, which tells whether it knows the event.
+        Other events than those of leadership go to `worked`, which returns whether it knows them.
         """
         self.history = history
         self.agents: dict[str, Agent] = {}
@@ -129,7 +130,7 @@ class Fleet:
             stdout=PIPE,
             stderr=PIPE,
             env={**kept, "SEAFOAM_NAME": cast.name, **self._settings(cast)},
-            start_new_session=True,  # Ctrl-C is for the whole, which ends them in order
+            start_new_session=True,  # Ctrl-C reaches only this process, which ends the agents
         )
         agent = Agent(cast, process, process.pid)
         self.agents[cast.name] = agent
@@ -151,12 +152,12 @@ class Fleet:
             await asyncio.wait_for(self.agents[name].process.wait(), END_S)
 
     async def restart(self, *names: str) -> None:
-        """Start nodes again that ended."""
+        """Start ended nodes again."""
         await self.ended(*names)
         await self.start(*(self.agents[name].cast for name in names))
 
     async def until(self, what: str, condition: Callable[[], bool], seconds: float) -> float:
-        """Wait until something holds; return how long it took."""
+        """Wait until a condition holds, and return the seconds that it took."""
         begin = now()
         end = begin + int(seconds * 1e9)
         while not condition():
@@ -175,7 +176,7 @@ class Fleet:
         return (now() - begin) / 1e9
 
     async def quit(self) -> list[str]:
-        """Ask all to end; return who did not, or not cleanly."""
+        """Ask all agents to quit, and describe those that did not end cleanly."""
         running = [each for each in self.agents.values() if each.running]
         for each in running:
             each.tell("quit")
@@ -189,7 +190,7 @@ class Fleet:
         ]
 
     async def end(self) -> None:
-        """Leave no process behind, whatever has happened."""
+        """Kill all processes."""
         for each in self._all:
             each.signal(signal.SIGKILL)
         for each in self._all:
@@ -201,7 +202,7 @@ class Fleet:
         assert agent.process.stdout is not None
         while line := await agent.process.stdout.readline():
             if not line.endswith(b"\n"):
-                break  # it was killed amid a line
+                break  # it was killed in the middle of a line
             try:
                 self._take(agent, json.loads(line))
             except (ValueError, KeyError) as error:
@@ -209,7 +210,7 @@ class Fleet:
             self._changed.set()
         for tenure in self.history.tenures:
             if tenure.run == agent.run:
-                tenure.ended = True  # with its process
+                tenure.ended = True  # the process has ended
         self._changed.set()
 
     async def _read_errors(self, agent: Agent) -> None:

@@ -1,4 +1,4 @@
-"""What people see while it runs, and the timeline at the end."""
+"""Prints the progress of a run, and the timeline at its end."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ STYLES = {
     "go": "blue",
     "cpp": "magenta",
     "rust": "red",
+    "java": "dark_orange",
 }
 LEADS, VALID, INVALID, GONE = "█", "─", "·", " "
 
@@ -25,9 +26,9 @@ class Show:
     """Lines with relative times, coloured by language."""
 
     def __init__(self, console: Console, history: History, *, verbose: bool = True) -> None:
-        """Times count from the history's begin.
+        """Count times from the start of the history.
 
-        Without `verbose` nodes tell only that they lead.
+        Without `verbose`, the only report of nodes that is printed is that they lead.
         """
         self._console = console
         self._history = history
@@ -35,15 +36,19 @@ class Show:
         self.quiet = False
 
     def say(self, name: str, text: str) -> None:
-        """Tell what a node did; drawn red where it is trouble."""
+        """Print the report of a node, in red if it has lost its quorum."""
         if self.quiet or not (self._verbose or "LEADS" in text):
             return
         style = "bold green" if "LEADS" in text else "bold red" if "INVALID" in text else ""
         self._line(name, Text(text, style))
 
     def act(self, text: str) -> None:
-        """Tell what is done to the cluster."""
+        """Print a fault or command."""
         self._line("", Text(text, "bold"))
+
+    def result(self, text: str) -> None:
+        """Print the result of a step."""
+        self._line("", Text(text, "green"))
 
     def _line(self, name: str, text: Text) -> None:
         at = (now() - self._history.begin) / SECOND
@@ -73,9 +78,10 @@ class Show:
                 for at in range(column(verdict.at), column(until) + 1):
                     row[at] = VALID if verdict.valid else INVALID
             for mark in history.marks:
-                if mark.what == f"kill {name}":
-                    back = next((it.at for it in verdicts if it.at > mark.at), end)
-                    for at in range(column(mark.at), column(back)):
+                if mark.what in (f"kill {name}", f"leave {name}"):
+                    starts = (it.at for it in history.marks if it.what == f"restart {name}")
+                    back = next((column(at) for at in starts if at > mark.at), columns)
+                    for at in range(column(mark.at), back):
                         row[at] = GONE
             for tenure in history.tenures:
                 if tenure.node == name:
