@@ -25,7 +25,7 @@ from typing import Any
 from benchpeers import jobs, report, room
 from benchpeers.peers import BY_NAME, USUAL, build
 
-# How long a job takes before one like it has been seen: starting, waiting for a death, settling.
+# Estimated duration of each kind of job, until one has been measured.
 GUESS_S = {"main": 60.0, "rest": 40.0, "silent": 30.0, "harsh": 25.0}
 
 
@@ -64,7 +64,7 @@ def parse() -> argparse.Namespace:
 
 
 def plan(chosen: argparse.Namespace) -> list[jobs.Job]:
-    """All jobs in their order: rounds; in each all sizes and kinds; in each all peers."""
+    """Return all jobs in order: by round, then by size and kind, then by library."""
     peers = build(chosen.peers)
     wanted = chosen.kinds.split(",")
     kinds = [(kind, size) for size in chosen.nodes for kind in ("main", "rest")]
@@ -81,7 +81,7 @@ def plan(chosen: argparse.Namespace) -> list[jobs.Job]:
 
 
 def guess(job: jobs.Job, done: list[dict[str, Any]]) -> float:
-    """How long a job will take: as its like did, else a guess."""
+    """Estimate the duration of a job from the last similar one."""
     like = [
         run["took_s"]
         for run in done
@@ -92,7 +92,7 @@ def guess(job: jobs.Job, done: list[dict[str, Any]]) -> float:
 
 
 def measure(chosen: argparse.Namespace) -> Iterator[dict[str, Any]]:
-    """Do the jobs; show each as it ends and hand it on."""
+    """Run the jobs, and print and yield each result."""
     why_not = room.missing()
     if why_not:
         print(f"SKIP losses, silent hosts and counts of packets: {why_not}", flush=True)
@@ -119,13 +119,13 @@ def measure(chosen: argparse.Namespace) -> Iterator[dict[str, Any]]:
 
 
 def without(runs: list[dict[str, Any]], found: dict[str, Any]) -> list[dict[str, Any]]:
-    """The runs but for those of the same peer, size and kind."""
+    """Return the runs except those of the same library, size and kind."""
     same = ("peer", "nodes", "kind")
     return [run for run in runs if any(run[name] != found[name] for name in same)]
 
 
 def main() -> int:
-    """Measure, and write what came out."""
+    """Measure, and write the reports."""
     chosen = parse()
     kept: dict[str, Any] = {"runs": []}
     if (chosen.add or chosen.renew or chosen.report) and report.DATA.exists():
@@ -141,7 +141,7 @@ def main() -> int:
                 kept["runs"] = without(kept["runs"], found)
             renewed.append(found)
             kept["runs"].append(found)
-            # After each, so that what was measured stays when this is stopped.
+            # Written after each job, so that an interrupted run keeps its results.
             if not chosen.dry:
                 report.DATA.write_text(json.dumps(kept, indent=1) + "\n")
     if chosen.dry:

@@ -32,10 +32,7 @@ pub(crate) struct Subscription {
 
 impl Subscription {
     pub(crate) fn new(events: impl Into<AnyEvents>) -> Self {
-        Self {
-            home: Home::here(),
-            events: events.into(),
-        }
+        Self { home: Home::here(), events: events.into() }
     }
 }
 
@@ -49,9 +46,7 @@ impl Subscription {
         give_back(&self.events);
         let mut events = Vec::with_capacity(most); // not while the queue is locked
         match self.events.drain(&mut events, most, Duration::ZERO) {
-            Ok(_) => {
-                list(py, events).map(Some)
-            }
+            Ok(_) => list(py, events).map(Some),
             Err(_) => Ok(None),
         }
     }

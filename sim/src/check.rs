@@ -16,16 +16,16 @@ impl World {
         host.exchanges.insert(token);
         let run = host.runs;
         let answer = if self.has_sidecars {
-            self.post(self.now, from, Arrival::KnockAccepted { run, token });
+            self.post(self.now, from, Arrival::TcpProbeAccepted { run, token });
             TcpProbeResult::Accepted
         } else {
             TcpProbeResult::NoAnswer
         };
-        self.post(self.now + timeout, from, Arrival::Knocked { run, token, answer });
+        self.post(self.now + timeout, from, Arrival::TcpProbeEnded { run, token, answer });
         let to = self.host_at(to).filter(|to| *to < self.hosts.len());
         let way = to.and_then(|to| Some((to, self.network.handshake(self.now, from, to)?)));
         if let Some((to, delay)) = way {
-            self.post(self.now + delay, to, Arrival::Knock { from, run, token });
+            self.post(self.now + delay, to, Arrival::TcpProbe { from, run, token });
         }
     }
 
@@ -39,7 +39,7 @@ impl World {
         };
         if self.network.reaches(node, from) {
             let delay = self.network.way(self.now, node, from);
-            self.post(self.now + delay, from, Arrival::Knocked { run, token, answer });
+            self.post(self.now + delay, from, Arrival::TcpProbeEnded { run, token, answer });
         }
     }
 }

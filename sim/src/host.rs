@@ -40,17 +40,17 @@ pub(crate) enum Arrival {
     /// time to read it.
     Unreachable,
     /// A TCP probe, which only checks whether the kernel accepts a connection.
-    Knock {
+    TcpProbe {
         from: usize,
         run: u64,
         token: u64,
     },
     /// The proxy on the probing host has accepted the connection of a TCP probe.
-    KnockAccepted {
+    TcpProbeAccepted {
         run: u64,
         token: u64,
     },
-    Knocked {
+    TcpProbeEnded {
         run: u64,
         token: u64,
         answer: TcpProbeResult,
@@ -296,7 +296,7 @@ impl Host {
     }
 
     /// Returns the end of the time in which the process reads nothing.
-    pub(crate) fn deaf_until(&self) -> Option<Time> {
+    pub(crate) fn unresponsive_until(&self) -> Option<Time> {
         self.paused_until.max(self.blocked_until)
     }
 

@@ -122,7 +122,7 @@ impl World {
         let Some(host) = self.hosts.get_mut(node) else { return };
         let over = |until: &mut Option<Time>| until.take_if(|until| *until <= now).is_some();
         let (resumed, unblocked) = (over(&mut host.paused_until), over(&mut host.blocked_until));
-        if !(resumed || unblocked) || host.deaf_until().is_some() {
+        if !(resumed || unblocked) || host.unresponsive_until().is_some() {
             return;
         }
         let held = std::mem::take(&mut host.held);
@@ -139,7 +139,7 @@ impl World {
     fn arrive(&mut self, node: usize, read: bool, arrival: Arrival) {
         let now = self.now;
         let Some(host) = self.hosts.get_mut(node) else { return };
-        if let Arrival::Knock { from, run, token } = arrival {
+        if let Arrival::TcpProbe { from, run, token } = arrival {
             self.answer_check(node, from, run, token); // by the kernel, even during a pause
             return;
         }
@@ -149,7 +149,7 @@ impl World {
         if let Arrival::ListPersisted { file, .. } = &arrival {
             host.disk.list = Some(file.clone());
         }
-        if host.deaf_until().is_some() {
+        if host.unresponsive_until().is_some() {
             if !host.keep(arrival) {
                 self.network.lost += 1;
             }
@@ -195,12 +195,12 @@ impl World {
                     engine.handle_stream(now, token, answer);
                 }
             }
-            Arrival::Knocked { run, token, answer } => {
+            Arrival::TcpProbeEnded { run, token, answer } => {
                 if run == runs && host.exchanges.remove(&token) {
                     engine.handle_tcp_probe(now, token, answer);
                 }
             }
-            Arrival::KnockAccepted { run, token } => {
+            Arrival::TcpProbeAccepted { run, token } => {
                 if run == runs && host.exchanges.contains(&token) {
                     engine.tcp_probe_accepted(now, token);
                 }
@@ -220,7 +220,7 @@ impl World {
                 engine.handle_claims_written(now, true);
             }
             Arrival::ClaimsWritten { .. } => {}
-            Arrival::Knock { .. } | Arrival::Unreachable => {} // handled by the kernel
+            Arrival::TcpProbe { .. } | Arrival::Unreachable => {} // handled by the kernel
             Arrival::Moved { run } => {
                 if run == runs {
                     engine.move_to(now, address);
@@ -252,9 +252,9 @@ impl World {
             | Arrival::Connection { .. }
             | Arrival::Local { .. }
             | Arrival::Answer { .. }
-            | Arrival::Knock { .. }
-            | Arrival::KnockAccepted { .. }
-            | Arrival::Knocked { .. }
+            | Arrival::TcpProbe { .. }
+            | Arrival::TcpProbeAccepted { .. }
+            | Arrival::TcpProbeEnded { .. }
             | Arrival::Unreachable
             | Arrival::Persisted { .. }
             | Arrival::ListPersisted { .. }

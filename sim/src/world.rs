@@ -356,7 +356,7 @@ impl World {
     /// Returns true if the process of a node is paused or its sockets are blocked.
     #[must_use]
     pub fn is_held(&self, node: usize) -> bool {
-        self.hosts.get(node).is_some_and(|host| host.deaf_until().is_some())
+        self.hosts.get(node).is_some_and(|host| host.unresponsive_until().is_some())
     }
 
     /// Sets the time that a node needs to process one packet.

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Real processes in network namespaces under real cuts, stops, crashes and losses.
+"""Run real processes in network namespaces under cuts, stops, crashes and packet loss.
 
-Needs root; without it, it says so and ends with 0. The history of everything that every node said
-is kept as JSON, checked as a whole, and drawn.
+Without root it prints the reason and exits with 0. The reports of all nodes are stored as JSON,
+checked as a whole, and drawn.
 """
 
 from __future__ import annotations
@@ -71,7 +71,7 @@ def main(argv: Sequence[str]) -> int:
 
 
 def install(console: Console) -> None:
-    """Install what is missing, where that is possible, and say so."""
+    """Install missing packages if that is possible."""
     absent = [
         package
         for tool, package in (("ip", "iproute2"), ("nft", "nftables"))
@@ -86,7 +86,7 @@ def install(console: Console) -> None:
 
 
 def _cast(spoken: Sequence[str]) -> list[Cast]:
-    """Five lighthouses and three others, in turns in all languages; each may lead."""
+    """Return five voters and three other nodes, in all languages. Each may lead."""
     houses = [
         Cast(f"house-{number}", spoken[number % len(spoken)], lighthouse=True)
         for number in range(1, HOUSES + 1)
@@ -112,7 +112,7 @@ async def _run(stage: Stage, chosen: Sequence[Scene], long: bool, figures: list[
             figures.append(stage.figures)
             limit = LONG_SCENE_S if long else SCENE_S
             await asyncio.wait_for(scene.play(stage, long), limit)
-        stage.show.quiet = True  # how they part is not the matter
+        stage.show.quiet = True  # leaders change while all nodes quit
         stage.figures.failures += await stage.fleet.quit()
     except asyncio.TimeoutError:
         stage.figures.failures.append("not finished in time")

@@ -58,7 +58,7 @@ def cut_off(site: Site, name: str, chance: random.Random) -> None:
 
 def one_way(site: Site, name: str, chance: random.Random) -> None:
     """The host receives nothing, or nothing that it sends arrives."""
-    chance.choice([site.network.deafen, site.network.mute])(name)
+    chance.choice([site.network.drop_inbound, site.network.drop_outbound])(name)
     time.sleep(chance.uniform(1, 6) * site.lease_s)
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""One cluster in several languages under work and trouble, for minutes or hours: it must stay flat.
+"""Run one cluster in several languages under load and faults, and check that nothing leaks.
 
-Needs root for the network namespaces; without it, it says so and ends with 0.
+Without root for the network namespaces, it prints the reason and exits with 0.
 """
 
 from __future__ import annotations
@@ -25,20 +25,20 @@ from rig.checker import problems as problems_of_leading
 from rig.fleet import TOP, AgentError, Cast, languages
 from rig.history import SECOND, History, now
 from rig.show import Show
-from rig.soak import judge, paper
+from rig.soak import judge, report
+from rig.soak.cluster import SoakCluster
 from rig.soak.phases import CALM, TROUBLE, play
 from rig.soak.record import Record, read
-from rig.soak.ship import Ship
 
 SHORT_MIN, LONG_MIN = 10.0, 120.0
 HOUSES, MOVERS = 3, 6
 PROGRESS_S = 15.0
-KEPT_S = 300.0  # what was seen is written so often: a machine that stops takes minutes, not hours
-END_S = 180.0  # a phase that has begun may take so long beyond the end
+KEPT_S = 300.0  # interval between two writes of the record, in case the machine stops
+END_S = 180.0  # time that the last phase may take beyond the end
 
 
 def main(argv: Sequence[str]) -> int:
-    """Soak for as long as was asked for; return the exit code."""
+    """Run the soak test, and return the exit code."""
     arguments = _arguments(argv)
     console = Console(highlight=False)
     if arguments.report is not None:
@@ -61,9 +61,9 @@ def main(argv: Sequence[str]) -> int:
         record = Record(arguments.seed, arguments.minutes, history.begin)
         cast = _cast(spoken)
         record.steady = [each.name for each in cast if each.name.startswith("steady")]
-        ship = Ship(cast, Path(folder), history, Show(console, history), record)
+        cluster = SoakCluster(cast, Path(folder), history, Show(console, history), record)
         try:
-            asyncio.run(_run(ship, arguments))
+            asyncio.run(_run(cluster, arguments))
         except (KeyboardInterrupt, asyncio.CancelledError):
             record.write(arguments.out / "record.json")
             text = "interrupted; processes and namespaces are gone, --report judges what was seen"
@@ -81,7 +81,7 @@ def main(argv: Sequence[str]) -> int:
 
 
 def _cast(spoken: Sequence[str]) -> list[Cast]:
-    """Lighthouses, one node of each language that lives throughout, and those that come and go."""
+    """Return the voters, a long-lived node of each language, and nodes that come and go."""
     houses = [
         Cast(f"house-{number}", spoken[number % len(spoken)], lighthouse=True)
         for number in range(1, HOUSES + 1)
@@ -91,102 +91,102 @@ def _cast(spoken: Sequence[str]) -> list[Cast]:
     return [*houses, *steady, *movers]
 
 
-async def _run(ship: Ship, arguments: argparse.Namespace) -> None:
+async def _run(cluster: SoakCluster, arguments: argparse.Namespace) -> None:
     task = asyncio.current_task()
     if task is not None:
         for ending in (signal.SIGTERM, signal.SIGHUP):
             asyncio.get_running_loop().add_signal_handler(ending, task.cancel)
     chance = random.Random(arguments.seed)
     beside: list[asyncio.Task[None]] = []
-    ship.show.quiet = True  # agents: what they do is told in figures
+    cluster.show.quiet = True  # the agents' reports appear only as figures
     try:
-        await ship.open()
-        ship.record.begin = now()
-        end = ship.record.begin + int(arguments.minutes * 60 * SECOND)
+        await cluster.open()
+        cluster.record.begin = now()
+        end = cluster.record.begin + int(arguments.minutes * 60 * SECOND)
         beside = [
             asyncio.create_task(run)
             for run in (
-                ship.watch(),
-                ship.work(random.Random(chance.random())),
-                _tell(ship, end),
-                _keep(ship, arguments.out),
+                cluster.watch(),
+                cluster.work(random.Random(chance.random())),
+                _tell(cluster, end),
+                _keep(cluster, arguments.out),
             )
         ]
-        ship.works = True
-        await asyncio.wait_for(_rounds(ship, chance, end), arguments.minutes * 60 + END_S)
-        ship.record.failures += await ship.fleet.quit()
+        cluster.works = True
+        await asyncio.wait_for(_rounds(cluster, chance, end), arguments.minutes * 60 + END_S)
+        cluster.record.failures += await cluster.fleet.quit()
     except asyncio.TimeoutError:
-        ship.fail(f"not finished in time: {ship.word}")
+        cluster.fail(f"not finished in time: {cluster.word}")
     except (AgentError, netns.NetworkError) as error:
-        ship.fail(str(error))
+        cluster.fail(str(error))
     finally:
-        ship.record.end = now()
+        cluster.record.end = now()
         for each in beside:
             each.cancel()
-        ship.thaw_all()
-        await ship.close()
-        _logged(ship)
+        cluster.thaw_all()
+        await cluster.close()
+        _logged(cluster)
 
 
-async def _rounds(ship: Ship, chance: random.Random, end: int) -> None:
-    await play(ship, CALM, chance)
+async def _rounds(cluster: SoakCluster, chance: random.Random, end: int) -> None:
+    await play(cluster, CALM, chance)
     while now() < end:
-        ship.record.count("rounds")
+        cluster.record.count("rounds")
         order = chance.sample(TROUBLE, len(TROUBLE))
         for number, phase in enumerate(order):
             if now() < end:
-                await play(ship, phase, chance)
+                await play(cluster, phase, chance)
             if number == len(order) // 2 and now() < end:
-                await play(ship, CALM, chance)
-        await play(ship, CALM, chance)
-    last = {name: ship.hands[name].state for name in ship.running()}
+                await play(cluster, CALM, chance)
+        await play(cluster, CALM, chance)
+    last = {name: cluster.tallies[name].state for name in cluster.running()}
     for counter in judge.NEVER:
         for name, state in last.items():
             if state and state[counter]:
-                ship.fail(f"{name}: {counter} is {state[counter]} at the end")
+                cluster.fail(f"{name}: {counter} is {state[counter]} at the end")
 
 
-def _logged(ship: Ship) -> None:
-    """What an agent wrote to its standard error; resignations may come too late."""
-    for name, text in ship.fleet.errors:
+def _logged(cluster: SoakCluster) -> None:
+    """Check the standard error of an agent. A resignation may come too late."""
+    for name, text in cluster.fleet.errors:
         if not text.startswith(("resign:", "transfer")):
-            ship.record.failures.append(f"{name} wrote: {text}")
+            cluster.record.failures.append(f"{name} wrote: {text}")
 
 
-async def _tell(ship: Ship, end: int) -> None:
+async def _tell(cluster: SoakCluster, end: int) -> None:
     while True:
         await asyncio.sleep(PROGRESS_S)
         left = max(end - now(), 0) / SECOND / 60
-        totals = ship.record.totals
-        newest = {name: ship.record.of(name)[-1] for name in ship.record.steady}
+        totals = cluster.record.totals
+        newest = {name: cluster.record.of(name)[-1] for name in cluster.record.steady}
         sizes = " ".join(
             f"{name.partition('-')[2]} {it.rss / 1024:.1f} MiB {it.fds} fds {it.threads} threads"
             for name, it in newest.items()
         )
-        ship.show.act(
-            f"{ship.word}: {left:.1f} min left; {totals.get('broadcasts', 0)} broadcasts, "
+        cluster.show.act(
+            f"{cluster.word}: {left:.1f} min left; {totals.get('broadcasts', 0)} broadcasts, "
             f"{totals.get('send done', 0)} messages, {totals.get('kill -9', 0)} kills, "
             f"{totals.get('rotations of the key', 0)} rotations, "
-            f"{len(ship.record.failures)} broken; {sizes}"
+            f"{len(cluster.record.failures)} broken; {sizes}"
         )
 
 
-async def _keep(ship: Ship, out: Path) -> None:
+async def _keep(cluster: SoakCluster, out: Path) -> None:
     while True:
         await asyncio.sleep(KEPT_S)
-        # A copy, written by a thread: hours of samples take a second, and the rig must not wait.
-        await asyncio.to_thread(ship.record.so_far(now()).write, out / "record.json")
+        # A thread writes a copy, because hours of samples take a second.
+        await asyncio.to_thread(cluster.record.so_far(now()).write, out / "record.json")
 
 
 def _conclude(console: Console, record: Record, out: Path, docs: bool) -> int:
     found = judge.problems(record)
     record.write(out / "record.json")
-    paper.draw(record, out, "soak")
-    (out / "report.md").write_text(paper.markdown(record, found), encoding="utf-8")
+    report.draw(record, out, "soak")
+    (out / "report.md").write_text(report.markdown(record, found), encoding="utf-8")
     if docs:
-        paper.draw(record, TOP / "docs" / "charts", "soak")
-        paper.put(TOP / "docs" / "internals" / "measurements.md", paper.summary(record, found))
-    for title, headings, rows in paper.tables(record):
+        report.draw(record, TOP / "docs" / "charts", "soak")
+        report.put(TOP / "docs" / "internals" / "measurements.md", report.summary(record, found))
+    for title, headings, rows in report.tables(record):
         table = Table(title=title, title_justify="left")
         for heading in headings:
             table.add_column(heading)
@@ -196,7 +196,7 @@ def _conclude(console: Console, record: Record, out: Path, docs: bool) -> int:
     for each in found:
         console.print(f"broken: {each}", style="bold red", soft_wrap=True)
     console.print(f"seed {record.seed}; record.json, history.json, report.md, charts: {out}")
-    console.print(paper.verdict(found), style="bold red" if found else "bold green")
+    console.print(report.verdict(found), style="bold red" if found else "bold green")
     return 1 if found else 0
 
 

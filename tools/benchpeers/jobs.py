@@ -18,13 +18,13 @@ from typing import Any
 from benchpeers.peers import Peer
 from benchpeers.room import Room, cpu_seconds, rss_kib
 
-# How long any answer may take: a start waits a minute for all to see all, as does a death.
+# Timeout of any answer. A start or a death can take a minute.
 PATIENCE = 200.0
 DEATH = 60
 SETTLE = 4.0
 # A cluster is at rest half a minute after its last change: some libraries send less from then on.
 CALM = 30.0
-# Nodes of a fleet do not beat in one moment: the longest heartbeat of the peers, in milliseconds.
+# Real nodes do not probe in the same moment. This is the longest probe interval, in ms.
 SPREAD = 1000
 
 
@@ -43,7 +43,7 @@ class Runner:
     """The process of a peer, which answers commands."""
 
     def __init__(self, room: Room, command: tuple[str, ...]) -> None:
-        """Start it in the room, as a session of its own."""
+        """Start the process in the namespace, in a session of its own."""
         self.process = subprocess.Popen(
             room.command(*command),
             stdin=subprocess.PIPE,
@@ -55,7 +55,7 @@ class Runner:
         self.text = b""
 
     def ask(self, command: str, patience: float = PATIENCE) -> dict[str, Any]:
-        """Give a command and return the answer; RuntimeError says what went wrong."""
+        """Send a command and return the answer. Raises RuntimeError if it fails."""
         if self.process.stdin is None or self.process.stdout is None:
             raise RuntimeError("no pipes")
         self.process.stdin.write(f"{command}\n".encode())
@@ -77,7 +77,7 @@ class Runner:
         return answer
 
     def end(self) -> None:
-        """End it and what it started."""
+        """Kill the process and its children."""
         with suppress(ProcessLookupError):
             os.killpg(self.session, signal.SIGKILL)
         self.process.wait()
@@ -97,7 +97,7 @@ def busy() -> Iterator[None]:
 
 
 def run(job: Job, own: bool) -> dict[str, Any]:
-    """Run one job; what it found, or `failed` with the reason."""
+    """Run one job, and return its figures, or `failed` with the reason."""
     began = time.monotonic()
     found: dict[str, Any] = {"peer": job.peer.name, "nodes": job.nodes, "kind": job.kind}
     with Room(own) as room:

@@ -1,4 +1,4 @@
-"""Who takes part, and how each is built."""
+"""The compared libraries, and how each one is built."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ SMUDGE_COMMIT = "936065ee451b9a935a5f0fbcb1c289e312468cbc"
 
 @dataclass(frozen=True)
 class Peer:
-    """One of those who are compared."""
+    """One compared library with its settings."""
 
     name: str
-    # What makes it, and the command of its runner.
+    # The builder, and the command of the runner.
     kind: str
     command: tuple[str, ...]
     settings: str
-    # More nodes than this are not tried: they take longer than anybody waits, or all memory.
+    # Larger clusters would take too long, or all memory.
     most: int = 300
 
 
@@ -58,7 +58,7 @@ PEERS = (
     Peer("chitchat-fast", "rust", _rust("chitchat", "fast"), "gossip every 200 ms"),
 )
 BY_NAME = {peer.name: peer for peer in PEERS}
-# Those of one's own, and those tuned, come last.
+# The variants with other settings come last.
 USUAL = tuple(peer.name for peer in PEERS[:8])
 
 
@@ -107,7 +107,7 @@ _BUILDERS: dict[str, Callable[[], None]] = {
 
 
 def build(names: list[str]) -> list[Peer]:
-    """Build what these need; return those that could be built, and say why the others not."""
+    """Build the runners, and return those that succeeded. Prints why the others failed."""
     BUILT.mkdir(parents=True, exist_ok=True)
     failed: set[str] = set()
     for kind in dict.fromkeys(BY_NAME[name].kind for name in names):

@@ -41,7 +41,7 @@ class Measure:
 
     key: str
     text: str
-    # Whether a number of zero is as good as it can be, so that no ratio is told.
+    # Whether it counts faults, for which a ratio means nothing.
     count: bool = False
     chart: str | None = None
 
@@ -80,13 +80,13 @@ class Cell:
 
     @property
     def middle(self) -> float | None:
-        """The median, where it happened in most runs."""
+        """The median, if the event happened in most runs."""
         if not self.values or self.never > len(self.values):
             return None
         return statistics.median(self.values)
 
     def text(self) -> str:
-        """As it stands in the table."""
+        """Return the text for the table."""
         if self.middle is None:
             return "never" if self.never else ""
         low, high = short(min(self.values)), short(max(self.values))
@@ -118,7 +118,7 @@ def cells(runs: Iterable[dict[str, Any]]) -> dict[tuple[int, str, str], Cell]:
 
 
 def verdict(row: dict[str, Cell], measure: Measure) -> str:
-    """Who is best, and what seafoam takes of that."""
+    """Name the best library, and its ratio to seafoam."""
     middles = {name: cell.middle for name, cell in row.items() if name in BY_NAME}
     others = {
         name: value
@@ -246,7 +246,7 @@ def write(kept: dict[str, Any]) -> None:
 
 
 def put(page: Path, name: str, lines: list[str]) -> None:
-    """Replace what stands between the markers of this name."""
+    """Replace the text between the markers of this name."""
     text = "\n".join(lines)
     place = re.compile(BLOCK.format(name), re.DOTALL)
     page.write_text(place.sub(lambda found: f"{found[1]}{text}\n{found[2]}", page.read_text()))

@@ -12,7 +12,7 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any
 
-# Counts what is sent, before anything is lost; losses are at the receiver.
+# Counts packets when they are sent. Losses happen at the receiver.
 TABLE = """
 table inet peers {
   counter sent_udp { }
@@ -28,7 +28,7 @@ table inet peers {
 
 
 def missing() -> str | None:
-    """Say why there can be no namespaces here; installs nft where it may."""
+    """Return why namespaces cannot be used, or None. Installs nft if it is missing."""
     if os.geteuid() != 0:
         return "not root"
     if shutil.which("ip") is None:
@@ -41,10 +41,10 @@ def missing() -> str | None:
 
 
 class Room:
-    """A namespace that ends with the block; without rights, the machine's own loopback."""
+    """A namespace that ends with the block, or without root the machine's own loopback."""
 
     def __init__(self, own: bool) -> None:
-        """Prepare a namespace if it may be an `own` one."""
+        """Prepare a namespace if `own` is true."""
         self.name = f"sfpeers-{os.getpid()}" if own else None
 
     def __enter__(self) -> Room:
@@ -67,7 +67,7 @@ class Room:
             subprocess.run(("ip", "netns", "del", self.name), capture_output=True)
 
     def command(self, *words: str) -> tuple[str, ...]:
-        """What runs `words` in here."""
+        """Return the command that runs `words` in the namespace."""
         return ("ip", "netns", "exec", self.name, *words) if self.name else words
 
     def nft(self, rules: str) -> None:
@@ -75,7 +75,7 @@ class Room:
         subprocess.run(self.command("nft", "-f", "-"), input=rules, text=True, check=True)
 
     def lose(self, percent: int) -> None:
-        """Lose so much of all that arrives from now on; 0 heals."""
+        """Drop this percentage of all packets from now on."""
         rules = "flush chain inet peers got\n"
         if percent:
             dropped = f"numgen random mod 100 < {percent} drop"
@@ -83,7 +83,7 @@ class Room:
         self.nft(rules)
 
     def silence(self, port: int) -> None:
-        """Lose all from and to a port: its host neither answers nor refuses."""
+        """Drop all packets from and to a port, as if its host were down."""
         words = (f"{protocol} {end}port" for protocol in ("udp", "tcp") for end in "sd")
         self.nft("".join(f"add rule inet peers got {word} {port} drop\n" for word in words))
 

@@ -1,4 +1,4 @@
-//! Many nodes in one process on loopback: how soon all see all, hear a broadcast, and miss a node.
+//! Many nodes in one process on loopback: the time to join, to broadcast, and to detect a death.
 
 use std::cell::Cell;
 use std::collections::HashSet;
@@ -11,25 +11,25 @@ use seafoam::{
 /// Time after which a cluster without news is at rest. Its nodes then send fewer probes.
 const SETTLING: Duration = Duration::from_secs(35);
 
-/// How long any one thing may take before the measurement gives up.
+/// Timeout of each step of the measurement.
 const PATIENCE: Duration = Duration::from_secs(120);
-/// Events that may wait for the reader here, which reads once for all nodes.
+/// Capacity of each subscription. One reader serves all nodes.
 const CAPACITY: usize = 65_536;
 
-/// What is measured.
+/// Options of a measurement.
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
     /// Nodes in this process.
     pub nodes: usize,
     /// Bytes of the broadcast.
     pub payload_bytes: usize,
-    /// How long the cluster rests under watch for false deaths.
+    /// Time at rest, during which false deaths are counted.
     pub rest: Duration,
-    /// Whether traffic is sealed with a key made for the measurement.
+    /// Whether traffic is encrypted with a new key.
     pub sealed: bool,
 }
 
-/// What came out.
+/// Results of a measurement.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Figures {
     /// Seconds to start all nodes one after another.
@@ -42,7 +42,7 @@ pub struct Figures {
     pub broadcast_missed: usize,
     /// DEAD events about living nodes, from the first start to the end of the rest.
     pub false_deaths: usize,
-    /// Times that an engine was held up by more than 100 ms in that time.
+    /// Number of times that an engine was delayed by more than 100 ms in that time.
     pub stalls: u64,
     /// Datagrams per node and second during the rest.
     pub datagrams_per_second: f64,
@@ -50,9 +50,9 @@ pub struct Figures {
     pub bytes_per_second: f64,
     /// Seconds of processor time per node and minute during the rest.
     pub cpu_seconds_per_minute: f64,
-    /// Seconds from the end of one node without leave until the first other reports it DEAD,
+    /// Seconds from the crash of one node until the first other one reports it as DEAD.
     pub dead_first_seconds: f64,
-    /// and until all others do.
+    /// The same until all others do.
     pub dead_all_seconds: f64,
     /// Seconds to close one cluster, the slowest of all.
     pub close_seconds: f64,
@@ -70,7 +70,7 @@ impl Cluster {
     /// Starts the nodes on loopback addresses and takes every measurement.
     ///
     /// # Errors
-    /// Whatever a call of the library fails with; `timeout` where something did not happen in two
+    /// The error of a failed call of the library, or `timeout` if a step takes more than two
     /// minutes.
     pub fn measure(options: Options) -> Result<Figures, Error> {
         let mut figures = Figures::default();
@@ -113,7 +113,7 @@ impl Cluster {
         Ok(Self { nodes, deaths: Cell::new(0) })
     }
 
-    /// Polls every node until `done` holds for each; the seconds it took.
+    /// Polls every node until `done` holds for each, and returns the seconds that it took.
     fn wait_for_all(&self) -> Result<f64, Error> {
         let began = Instant::now();
         for (node, _) in &self.nodes {
@@ -139,7 +139,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Takes the waiting events of the nodes in `missing`, and those out that saw what is `wanted`.
+    /// Reads the events of the nodes in `missing`, and removes those that saw a `wanted` one.
     fn look(
         &self,
         missing: &mut HashSet<usize>,
@@ -210,7 +210,7 @@ impl Cluster {
         self.nodes.iter().map(|(node, _)| Ok(of(&node.stats()?))).sum()
     }
 
-    /// Closes the last node without leave: to the others it crashed.
+    /// Closes the last node without a leave, so the others see a crash.
     fn kill(&mut self, figures: &mut Figures) -> Result<(), Error> {
         self.forget_events()?;
         let Some((victim, events)) = self.nodes.pop() else {

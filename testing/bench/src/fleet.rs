@@ -1,5 +1,5 @@
-//! Engines in virtual time, driven as the runtime drives them: what their own calls cost can be counted
-//! without a network, a clock or a scheduler in it.
+//! Engines in virtual time, driven as the runtime drives them. Their calls can be measured without
+//! network, clock and scheduler.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -8,17 +8,17 @@ use std::time::Duration;
 use seafoam::{Config, Error, Stats};
 use seafoam_proto::{Engine, LocalNode, StreamFailure, TcpProbeResult, Time, Transmit};
 
-/// Each datagram is under way for so long, and a little more for some pairs: answers do not all come
-/// in one moment.
+/// Delay of a datagram. Some pairs have a little more, so that answers do not all arrive in one
+/// moment.
 const DELAY: Duration = Duration::from_micros(300);
-/// All pairs have met and nothing is passed on any more once so much time went by.
+/// Time until all nodes have met and gossip has ended.
 const SETTLES: Duration = Duration::from_secs(400);
 /// The wall clock at the beginning, milliseconds since the epoch.
 const WALL_MILLIS: u64 = 1_700_000_000_000;
-/// Of no network: always the same, so that each run is.
+/// A fixed key, so that runs are repeatable.
 const KEY: &str = "c2VhZm9hbSBzZWFmb2FtIHNlYWZvYW0gc2VhZm9hbSE=";
 
-/// Runs each call of an engine, and counts what is to be counted of it.
+/// Runs and measures each call of an engine.
 pub trait Meter {
     /// Runs it.
     fn run<T>(&mut self, call: impl FnOnce() -> T) -> T;
@@ -34,38 +34,38 @@ impl Meter for Unmetered {
     }
 }
 
-/// What reaches an engine.
+/// An input of an engine.
 enum Arrival {
     Datagram { from: usize, bytes: Vec<u8> },
     Timeout,
     Stream { token: u64, answer: Result<Vec<u8>, StreamFailure> },
-    Knock { token: u64 },
+    TcpProbe { token: u64 },
 }
 
 /// Engines of one cluster, numbered from 0, on a network that loses nothing.
 pub struct Fleet {
     engines: Vec<Engine>,
-    /// What arrives when, in order; the number tells equal moments apart.
+    /// Arrivals in the order of their times. The number orders those of the same time.
     queue: BTreeMap<(Time, u64), (usize, Arrival)>,
     /// The moment for which each engine is in the queue.
     entered: Vec<(Time, u64)>,
     serial: u64,
     now: Time,
-    /// Used again for each turn, as the runtime does it.
+    /// Reused for each turn, as in the runtime.
     out: Vec<Transmit>,
     /// Memory of each engine's datagrams that were sent.
     spent: Vec<Vec<Vec<u8>>>,
     /// Datagrams sent so far.
     pub datagrams: u64,
-    /// How often a deadline of an engine came so far.
+    /// Number of timeouts that the engines have handled.
     pub deadlines: u64,
 }
 
 impl Fleet {
-    /// So many nodes that know each other and have nothing new to say, sealed or plain.
+    /// Returns a cluster at rest with this number of nodes, optionally encrypted.
     ///
     /// # Errors
-    /// What the configuration is refused for.
+    /// The error of an invalid configuration.
     pub fn at_rest(nodes: usize, sealed: bool) -> Result<Self, Error> {
         let key = if sealed { KEY } else { "" };
         let config = Config::new().without_env().multicast_enabled(false).keys(key);
@@ -99,7 +99,7 @@ impl Fleet {
         Ok(fleet)
     }
 
-    /// Lets so much time pass.
+    /// Advances the time.
     pub fn run(&mut self, span: Duration, meter: &mut impl Meter) {
         let end = self.now + span;
         while let Some(entry) = self.queue.first_entry() {
@@ -140,14 +140,14 @@ impl Fleet {
             Arrival::Stream { token, answer } => {
                 self.turn(node, meter, |engine, now| engine.handle_stream(now, token, answer));
             }
-            Arrival::Knock { token } => {
+            Arrival::TcpProbe { token } => {
                 let answer = TcpProbeResult::Accepted;
                 self.turn(node, meter, |engine, now| engine.handle_tcp_probe(now, token, answer));
             }
         }
     }
 
-    /// One input of one engine, and all that it has to say of it.
+    /// Passes one input to an engine, and sends its outputs.
     fn turn(&mut self, node: usize, meter: &mut impl Meter, input: impl FnOnce(&mut Engine, Time)) {
         let Self { engines, out, spent, now, .. } = self;
         let (Some(engine), Some(spent)) = (engines.get_mut(node), spent.get_mut(node)) else {
@@ -189,12 +189,12 @@ impl Fleet {
                 let answer = answer.ok_or(StreamFailure::Broken);
                 (to, Arrival::Stream { token, answer })
             }
-            Transmit::TcpProbe { to, token, .. } => (to, Arrival::Knock { token }),
+            Transmit::TcpProbe { to, token, .. } => (to, Arrival::TcpProbe { token }),
             Transmit::Persist { .. } | Transmit::PersistList { .. } | Transmit::Announce { .. } => {
                 return;
             }
         };
-        // What the peer learnt it says at once.
+        // The peer sends what it has learned at once.
         self.post(Duration::ZERO, number(to), Arrival::Timeout);
         self.post(DELAY * 3, node, arrival);
     }
@@ -204,7 +204,7 @@ impl Fleet {
         self.queue.insert((self.now + after, self.serial), (node, arrival));
     }
 
-    /// Enters when an engine wants to be called next.
+    /// Schedules the next deadline of an engine.
     fn enter(&mut self, node: usize, next: Time) {
         let Some(entered) = self.entered.get_mut(node) else { return };
         if entered.0 == next && self.queue.contains_key(entered) {

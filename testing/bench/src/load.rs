@@ -1,4 +1,4 @@
-//! A machine that has better things to do.
+//! Load for the processor.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,7 +12,7 @@ pub struct Load {
 }
 
 impl Load {
-    /// Keeps so many cores busy.
+    /// Starts this number of busy threads.
     #[must_use]
     pub fn on(cores: usize) -> Self {
         let stop = Arc::new(AtomicBool::new(false));

@@ -1,5 +1,5 @@
-//! Running clusters at rest take no memory from the allocator either, but for a look at their seeds:
-//! sockets, timers, tables for readers and all that lies between, on every thread of the process.
+//! Running clusters at rest allocate no memory either, except to look up their seeds. This covers
+//! sockets, timers and the tables for readers, on every thread of the process.
 
 #![allow(clippy::expect_used)]
 
@@ -11,13 +11,13 @@ use seafoam::{Cluster, Config};
 static ALLOCATOR: dhat::Alloc = dhat::Alloc;
 
 const NODES: usize = 8;
-/// Long enough for each to have met each, and for what is passed on to end.
+/// Time until all nodes have met and gossip has ended.
 const SETTLE: Duration = Duration::from_secs(5);
-/// Seconds in a row that are looked at together,
+/// Number of consecutive seconds that are checked together.
 const SPAN: usize = 10;
-/// of so many.
+/// Number of seconds that are observed.
 const MOST_SECONDS: usize = 90;
-/// Each node looks up its seed once in that time, which takes four allocations. A tree takes a leaf now and then.
+/// Each node looks up its seed once in that time, with four allocations. A tree allocates a leaf now and then.
 const MOST: u64 = 4 * NODES as u64 + 1;
 
 fn start(seed: Option<&str>) -> Cluster {
@@ -43,9 +43,9 @@ fn a_cluster_at_rest_allocates_nothing_for_its_heartbeats() {
     let answers =
         || -> u64 { nodes.iter().map(|node| node.stats().expect("it runs").acks_received).sum() };
     let mut seconds: Vec<(u64, u64)> = Vec::new();
-    // Where the machine held the process up a probe came late, and more was done about it: that span is none.
+    // A pause of the process delays a probe and causes further work, so such a span does not count.
     let clean = (0..MOST_SECONDS).any(|_| {
-        let before = answers(); // which takes memory itself
+        let before = answers(); // this allocates too
         let blocks = dhat::HeapStats::get().total_blocks;
         std::thread::sleep(Duration::from_secs(1));
         let blocks = dhat::HeapStats::get().total_blocks - blocks;

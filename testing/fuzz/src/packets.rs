@@ -92,7 +92,7 @@ fn any_identity(source: &mut Source<'_>, known: &Overheard) -> Identity {
     }
 }
 
-fn handle(source: &mut Source<'_>, known: &Overheard) -> u32 {
+fn short_id(source: &mut Source<'_>, known: &Overheard) -> u32 {
     match source.below(8) {
         0..5 => speaker(source.below(SPEAKERS.len())).short_id(),
         5 => known.me.short_id(),
@@ -111,7 +111,7 @@ fn sequence(source: &mut Source<'_>, known: &Overheard) -> u32 {
 
 /// Creates a message for a datagram, or for a stream if `streams` is set.
 pub fn message(source: &mut Source<'_>, known: &Overheard, streams: bool) -> Message {
-    let from = handle(source, known);
+    let from = short_id(source, known);
     let to = source.pick(&[0, known.me.short_id(), 77]);
     let number = sequence(source, known);
     if streams {
@@ -219,10 +219,10 @@ fn member(source: &mut Source<'_>, known: &Overheard) -> MemberRecord {
     record.incarnation = source.pick(INCARNATIONS);
     record.tags = tags(source);
     if source.once_in(2) {
-        record.source = handle(source, known);
+        record.source = short_id(source, known);
         let evidence = [Evidence::Silent, Evidence::Gone, Evidence::Hung];
         for _ in 0..source.below(WitnessSet::CAPACITY + 1) {
-            record.witnesses.insert(handle(source, known), source.pick(&evidence));
+            record.witnesses.insert(short_id(source, known), source.pick(&evidence));
         }
     }
     if source.once_in(8) {
@@ -235,7 +235,7 @@ fn member(source: &mut Source<'_>, known: &Overheard) -> MemberRecord {
 
 pub fn record(source: &mut Source<'_>, known: &Overheard) -> Record {
     let indexes = |source: &mut Source<'_>| IndexSet {
-        origin: handle(source, known),
+        origin: short_id(source, known),
         highest: u32::from(source.any::<u8>()),
         below: source.any(),
     };
@@ -256,7 +256,7 @@ pub fn record(source: &mut Source<'_>, known: &Overheard) -> Record {
             scope: source.pick(&[255, 0, 1]),
             term: source.any(),
             sequence: u32::from(source.any::<u8>()),
-            leader: handle(source, known),
+            leader: short_id(source, known),
         }),
         _ => Record::Beacon { lighthouse: source.any(), sequence: source.any(), age: source.any() },
     }

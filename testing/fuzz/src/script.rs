@@ -93,14 +93,14 @@ fn step(source: &mut Source<'_>, world: &mut World) {
         }
         12 => stream_ended(source, world),
         13 => {
-            let token = picked(source, &world.knocks);
+            let token = picked(source, &world.tcp_probes);
             let answers = [
                 TcpProbeResult::Refused,
                 TcpProbeResult::Accepted,
                 TcpProbeResult::Closed,
                 TcpProbeResult::NoAnswer,
             ];
-            world.knocked(token, source.pick(&answers));
+            world.finish_tcp_probe(token, source.pick(&answers));
             world.written(source.any());
         }
         14 => {
@@ -140,7 +140,7 @@ fn answer(source: &mut Source<'_>, world: &mut World) {
     let place = source.below(world.pings.len().max(1));
     let Some(ping) = world.pings.remove(place) else { return };
     let speaker = packets::speaker(source.below(SPEAKERS.len())).short_id();
-    let from = if ping.handle == 0 || source.once_in(4) { speaker } else { ping.handle };
+    let from = if ping.short_id == 0 || source.once_in(4) { speaker } else { ping.short_id };
     world.answer(ping, from, source.pick(&[0, 1, 2, u32::MAX]));
 }
 

@@ -38,7 +38,7 @@ fn resolved(config: &Config) -> Settings {
 pub struct Ping {
     pub to: SocketAddr,
     pub sequence: u32,
-    pub handle: u32,
+    pub short_id: u32,
 }
 
 pub struct World {
@@ -51,7 +51,7 @@ pub struct World {
     pub packets: VecDeque<Vec<u8>>,
     pub pings: VecDeque<Ping>,
     pub streams: Vec<u64>,
-    pub knocks: Vec<u64>,
+    pub tcp_probes: Vec<u64>,
     /// Terms that the engine wants to store on disk.
     pub writes: Vec<TermFile>,
     /// Lists of lighthouses that the engine wants to store on disk.
@@ -91,7 +91,7 @@ impl World {
             packets: VecDeque::new(),
             pings: VecDeque::new(),
             streams: Vec::new(),
-            knocks: Vec::new(),
+            tcp_probes: Vec::new(),
             writes: Vec::new(),
             lists: Vec::new(),
             numbers: VecDeque::new(),
@@ -174,8 +174,8 @@ impl World {
         }
     }
 
-    pub fn knocked(&mut self, token: u64, answer: TcpProbeResult) {
-        self.knocks.retain(|other| *other != token);
+    pub fn finish_tcp_probe(&mut self, token: u64, answer: TcpProbeResult) {
+        self.tcp_probes.retain(|other| *other != token);
         self.engine.handle_tcp_probe(self.now, token, answer);
         self.settle(&Input::command());
     }
@@ -236,9 +236,9 @@ impl World {
             let Some(number) = speaker.filter(|number| answering & 1 << number != 0) else {
                 continue;
             };
-            let from = match ping.handle {
+            let from = match ping.short_id {
                 0 => packets::speaker(number).short_id(),
-                handle => handle,
+                short_id => short_id,
             };
             self.answer(ping, from, 0);
         }
@@ -309,7 +309,7 @@ impl World {
             }
             Transmit::TcpProbe { to, token, timeout } => {
                 (to, token, timeout).hash(&mut self.trace);
-                self.knocks.push(*token);
+                self.tcp_probes.push(*token);
             }
             Transmit::Persist { file } => {
                 file.render().hash(&mut self.trace);
@@ -326,8 +326,8 @@ impl World {
     fn overhear(&mut self, to: SocketAddr, bytes: &[u8]) {
         let Ok(packet) = Packet::decode(bytes, tag(), Carrier::Datagram) else { return };
         let number = match packet.message {
-            Message::Ping { sequence, to: handle, .. } => {
-                self.pings.push_back(Ping { to, sequence, handle });
+            Message::Ping { sequence, to: short_id, .. } => {
+                self.pings.push_back(Ping { to, sequence, short_id });
                 if self.pings.len() > UNANSWERED {
                     self.pings.pop_front();
                 }

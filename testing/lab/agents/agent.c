@@ -1,4 +1,4 @@
-/* A node that says when it leads; ../README.md has the contract of all agents. */
+/* A node that reports when it leads; ../README.md has the protocol of agents. */
 #include <inttypes.h>
 #include <poll.h>
 #include <pthread.h>
@@ -17,18 +17,18 @@
 #include "work.h"
 
 enum { SAMPLE_MILLIS = 5, LEAVE_MILLIS = 3000, NAME_BYTES = 65, LINE_BYTES = 256 };
-static const uint64_t gap_nanos = 1000000000; /* a sample later than this: it was held up */
+static const uint64_t gap_nanos = 1000000000; /* a longer gap between samples is a pause */
 static const uint64_t report_nanos = 20000000;
 
 struct watch {
   seafoam_cluster* cluster;
   char name[NAME_BYTES];
   int store;         /* the register, -1: none */
-  uint64_t term;     /* of the interval that is open, 0: none */
-  uint64_t from, to; /* what is known of it */
+  uint64_t term;     /* 0 while this node does not lead */
+  uint64_t from, to; /* the sampled period of that term */
   uint64_t told, looked, last;
-  int valid;               /* -1: nothing told yet */
-  char leader[NAME_BYTES]; /* "?": nothing told yet; "": none */
+  int valid;               /* -1: not reported yet */
+  char leader[NAME_BYTES]; /* "?": not reported yet; "": none */
 };
 
 struct asked {
@@ -115,16 +115,16 @@ static void look(struct watch* watch, uint64_t at) {
   seafoam_node_free(node);
 }
 
-/* Looks once. A tenure begins after the first call that said yes, and ends before the last. */
+/* Takes a sample. A tenure begins after the first true result, and ends before the last. */
 static void sample(struct watch* watch) {
   struct asked asked = ask(watch);
   if (asked.after - watch->last > gap_nanos) {
     if (asked.after - asked.before > gap_nanos) {
-      asked = ask(watch); /* stopped between two of the calls */
+      asked = ask(watch); /* paused between two calls */
     }
     printf("{\"event\":\"woke\",\"at\":%" PRIu64 ",\"gap\":%" PRIu64 ",\"leads\":%s}\n",
            asked.after, asked.after - watch->last, asked.term != 0 ? "true" : "false");
-    if (watch->term != 0) { /* what a thread does that was held up between question and effect */
+    if (watch->term != 0) { /* like a thread paused between check and write */
       write_fenced(watch, "late", watch->term);
     }
   }
@@ -149,7 +149,7 @@ static void sample(struct watch* watch) {
   fflush(stdout);
 }
 
-/* Obeys one line; false where it asks to end. */
+/* Runs one command. Returns false at `quit`. */
 static bool obey(struct work* work) {
   char line[LINE_BYTES];
   if (fgets(line, sizeof line, stdin) == NULL || strcmp(line, "quit\n") == 0) {
@@ -179,7 +179,7 @@ static bool obey(struct work* work) {
 
 static atomic_bool ended;
 
-/* A thread of its own: what waits for the others must not hold the looks at is_leader() up. */
+/* Commands have a thread of their own, so that they do not delay the samples. */
 static void* obey_all(void* work) {
   while (obey(work)) {
   }

@@ -1,4 +1,4 @@
-// A node that says when it leads; ../README.md has the contract of all agents.
+// A node that reports when it leads; ../README.md has the protocol of agents.
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
@@ -20,7 +20,7 @@ using seafoam::EventKind;
 namespace {
 
 constexpr auto sample_every = 5ms;
-constexpr std::int64_t gap_nanos = 1'000'000'000; // a sample later than this: it was held up
+constexpr std::int64_t gap_nanos = 1'000'000'000; // a longer gap between samples is a pause
 constexpr std::int64_t report_nanos = 20'000'000;
 constexpr std::int64_t slow_nanos = 200'000'000;
 constexpr std::uint32_t slow_capacity = 64;
@@ -32,10 +32,10 @@ std::int64_t now() {
   return std::chrono::nanoseconds(std::chrono::steady_clock::now().time_since_epoch()).count();
 }
 
-/// One for all lines: a static one in the template would be one for each shape of a line.
+/// Guards all lines. A static one in the template would exist once for each instantiation.
 std::mutex output;
 
-/// Prints one line, in one piece whichever thread it comes from.
+/// Prints one line, without mixing it with those of other threads.
 template <class... Parts> void say(const Parts&... parts) {
   const std::lock_guard lock(output);
   (std::cout << ... << parts) << std::endl;
@@ -54,7 +54,7 @@ const char* word(bool value) {
   return value ? "true" : "false";
 }
 
-/// The store that takes writes with a term; nothing happens where there is none.
+/// The store that accepts writes with a term. Without a path, writes are dropped.
 class Register {
 public:
   explicit Register(const char* path) {
@@ -88,22 +88,22 @@ private:
   int store_ = -1;
 };
 
-/// What is_leader() and its like said, sample after sample.
+/// Samples is_leader(), is_valid() and leader().
 class Watch {
 public:
   Watch(const seafoam::Cluster& cluster, const Register& store)
       : cluster_(cluster), store_(store), name_(cluster.local_node().name()) {}
 
-  /// Looks once. A tenure begins after the first call that said yes, and ends before the last.
+  /// Takes a sample. A tenure begins after the first true result, and ends before the last.
   void sample() {
     Asked asked = ask();
     if (asked.after - last_ > gap_nanos) {
       if (asked.after - asked.before > gap_nanos) {
-        asked = ask(); // stopped between two of the calls
+        asked = ask(); // paused between two calls
       }
       say(R"({"event":"woke","at":)", asked.after, R"(,"gap":)", asked.after - last_,
           R"(,"leads":)", word(asked.term != 0), '}');
-      if (term_ != 0) { // what a thread does that was held up between question and effect
+      if (term_ != 0) { // like a thread paused between check and write
         store_.write("late", name_, term_);
       }
     }
@@ -169,13 +169,13 @@ private:
   const seafoam::Cluster& cluster_;
   const Register& store_;
   std::string name_;
-  std::uint64_t term_ = 0; // of the interval that is open, 0: none
+  std::uint64_t term_ = 0; // 0 while this node does not lead
   std::int64_t from_ = 0, to_ = 0, told_ = 0, looked_ = 0, last_ = now();
-  int valid_ = -1; // nothing told yet
+  int valid_ = -1; // not reported yet
   std::string leader_;
 };
 
-/// A cluster of its own beside the one that lives on: started, read, closed.
+/// Starts a second cluster, reads one event, and closes it.
 void cycle() {
   seafoam::Config config;
   config.cluster_name("cycle").listen_ip("127.0.0.1").listen_port(0).name("").is_lighthouse(false);
@@ -197,7 +197,7 @@ public:
     }
   }
 
-  /// Takes what there is: all for the fast reader, one event each 200 ms for the slow one.
+  /// Reads all events of the fast subscription, and one every 200 ms of the slow one.
   void look(std::int64_t at) {
     if (!fast_) {
       return;
@@ -214,7 +214,7 @@ public:
     }
   }
 
-  /// Carries one command out, waits for it and answers; false where it is none of these.
+  /// Runs a command and prints its answer. Returns false for an unknown command.
   bool obey(const std::string& command, const std::string& argument) {
     std::string text;
     bool ok = true;
@@ -235,7 +235,7 @@ private:
   void read(const seafoam::Event& event) {
     switch (event.kind()) {
     case EventKind::status:
-    case EventKind::node: { // a new run, or other tags
+    case EventKind::node: { // a new instance, or other tags
       const seafoam::Node node = *event.node();
       say(R"({"event":"status","at":)", now(), R"(,"node":)", quoted(node.name()),
           R"(,"generation":)", node.generation(), R"(,"status":")", node.status(), R"("})");
@@ -304,7 +304,7 @@ private:
   std::atomic<std::uint64_t> heard_{0}, got_{0}, lagged_{0}, taken_{0}, missed_{0};
 };
 
-/// Carries commands out until `quit` or the end of the input.
+/// Runs commands until `quit` or the end of the input.
 void obey(const seafoam::Cluster& cluster, Work& work, std::atomic<bool>& ended) {
   for (std::string line; std::getline(std::cin, line) && line != "quit";) {
     const auto space = std::min(line.find(' '), line.size());

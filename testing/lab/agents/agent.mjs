@@ -1,4 +1,4 @@
-// A node that says when it leads; ../README.md has the contract of all agents.
+// A node that reports when it leads; ../README.md has the protocol of agents.
 
 import { createConnection } from 'node:net'
 import { createInterface } from 'node:readline'
@@ -7,7 +7,7 @@ import { Cluster } from '../../../node/index.mjs'
 import { work } from './work.mjs'
 
 const SAMPLE_MILLIS = 5
-const GAP_NANOS = 1_000_000_000n // a sample later than this: the process was held up
+const GAP_NANOS = 1_000_000_000n // a longer gap between samples is a pause
 const REPORT_NANOS = 20_000_000n
 
 const now = () => process.hrtime.bigint() // CLOCK_MONOTONIC
@@ -36,13 +36,13 @@ function ask() {
   return { before, term, after: now() }
 }
 
-// A tenure begins after the first call that said yes, and ends before the last.
+// A tenure begins after the first true result, and ends before the last.
 function sample() {
   let asked = ask()
   if (asked.after - last > GAP_NANOS) {
-    if (asked.after - asked.before > GAP_NANOS) asked = ask() // stopped between two of the calls
+    if (asked.after - asked.before > GAP_NANOS) asked = ask() // paused between two calls
     say('woke', { at: asked.after, gap: asked.after - last, leads: asked.term !== 0 })
-    if (open) write('late', open.term) // what a thread does that was held up between question and effect
+    if (open) write('late', open.term) // like a thread paused between check and write
   }
   const { before, term, after } = asked
   last = after

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A node that says when it leads; ../README.md has the contract of all agents."""
+"""A node that reports when it leads; ../README.md has the protocol of agents."""
 
 from __future__ import annotations
 
@@ -15,50 +15,50 @@ from seafoam import blocking
 from work import Work, say
 
 SAMPLE_S = 0.005
-GAP_NS = 1_000_000_000  # a sample later than this: the process was held up
+GAP_NS = 1_000_000_000  # a longer gap between samples is a pause
 REPORT_NS = 20_000_000
 LOOK_NS = 20_000_000
 
 
 class Register:
-    """The store that takes writes with a term; nothing happens where there is none."""
+    """The store that accepts writes with a term. Without a path, writes are dropped."""
 
     def __init__(self, path: str | None) -> None:
-        """Connect, for good: the path is no network."""
+        """Connect to the Unix socket."""
         self._socket = None
         if path:
             self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
             self._socket.connect(path)
 
     def write(self, how: str, name: str, term: int) -> None:
-        """Send a write, without waiting for its fate: the register keeps the log."""
+        """Send a write. The register records the result."""
         if self._socket is not None:
             self._socket.sendall(f"{how} {name} {term}\n".encode())
 
 
 class Watch:
-    """What is_leader() and its like said, sample after sample."""
+    """Samples is_leader(), is_valid() and leader()."""
 
     def __init__(self, cluster: blocking.Cluster, register: Register) -> None:
         """Begin without having seen anything."""
         self._cluster = cluster
         self._register = register
         self._name = cluster.local_node().name
-        self._term = 0  # of the interval that is open, 0: none
+        self._term = 0  # 0 while this node does not lead
         self._from = self._to = self._told = self._looked = 0
         self._valid: bool | None = None
         self._leader: str | None = ""
         self._last = time.monotonic_ns()
 
     def sample(self) -> None:
-        """Look once. A tenure begins after the first yes, and ends before the last one."""
+        """Take a sample. A tenure begins after the first true result and ends before the last."""
         before, term, after = self._ask()
         if after - self._last > GAP_NS:
             held = self._term
-            if after - before > GAP_NS:  # stopped between two of the calls: ask afresh
+            if after - before > GAP_NS:  # paused between two calls, so ask again
                 before, term, after = self._ask()
             say("woke", at=after, gap=after - self._last, leads=bool(term))
-            if held:  # what a thread does that was held up between question and effect
+            if held:  # like a thread paused between check and write
                 self._register.write("late", self._name, held)
         self._last = after
         if self._term and term != self._term:
@@ -99,7 +99,7 @@ class Watch:
 
 
 def obey(cluster: blocking.Cluster, work: Work, ended: threading.Event) -> None:
-    """Carry commands out until `quit` or the end of the input."""
+    """Run commands until `quit` or the end of the input."""
     for line in sys.stdin:
         command, _, name = line.strip().partition(" ")
         if command == "quit":
@@ -119,7 +119,7 @@ def obey(cluster: blocking.Cluster, work: Work, ended: threading.Event) -> None:
 
 
 def main() -> None:
-    """Live as one node, configured by SEAFOAM_... of the environment."""
+    """Run one node, configured by the SEAFOAM_* variables."""
     with blocking.Cluster() as cluster:
         local = cluster.local_node()
         say("started", at=time.monotonic_ns(), node=local.name, generation=local.generation)

@@ -35,7 +35,7 @@ void work_look(struct work* work, uint64_t at) {
   while (work->fast != NULL && seafoam_events_next(work->fast, 0, &event, NULL) == SEAFOAM_OK) {
     switch (seafoam_event_kind(event)) {
     case SEAFOAM_EVENT_STATUS:
-    case SEAFOAM_EVENT_NODE: /* a new run, or other tags */
+    case SEAFOAM_EVENT_NODE: /* a new instance, or other tags */
       tell_status(event);
       break;
     case SEAFOAM_EVENT_BROADCAST:
@@ -80,7 +80,7 @@ static seafoam_code receipt(struct work* work, char* text, size_t size, seafoam_
   return code;
 }
 
-/* A cluster of its own beside the one that lives on: started, read, closed. */
+/* Starts a second cluster, reads one event, and closes it. */
 static seafoam_code cycle(seafoam_error** error) {
   static const char* const settings[][2] = {
       {"cluster_name", "cycle"}, {"listen_ip", "127.0.0.1"}, {"listen_port", "0"}, {"name", ""},

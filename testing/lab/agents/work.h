@@ -1,4 +1,4 @@
-/* What a soak asks of an agent beside leading; ../README.md has the contract. */
+/* The load of an agent in a soak test; ../README.md has the protocol. */
 #ifndef LAB_WORK_H
 #define LAB_WORK_H
 
@@ -8,10 +8,10 @@
 
 #include <seafoam.h>
 
-/* Two readers of one cluster. One thread looks, another may tell the counts at any time. */
+/* Two readers of one cluster. One thread reads, and another may print the counts. */
 struct work {
   seafoam_cluster* cluster;
-  seafoam_events *fast, *slow; /* NULL: nobody asked for work */
+  seafoam_events *fast, *slow; /* NULL without LAB_WORK */
   uint64_t slow_at;            /* when the slow reader took its last event */
   atomic_ulong heard, got, lagged, taken, missed;
 };
@@ -19,13 +19,13 @@ struct work {
 /* CLOCK_MONOTONIC in nanoseconds. */
 uint64_t now(void);
 
-/* Opens the readers where LAB_WORK is set; ends the process where that fails. */
+/* Opens the readers if LAB_WORK is set. Exits if that fails. */
 void work_open(struct work* work, seafoam_cluster* cluster);
 
-/* Takes what there is: all for the fast reader, one event each 200 ms for the slow one. */
+/* Reads all events of the fast subscription, and one every 200 ms of the slow one. */
 void work_look(struct work* work, uint64_t at);
 
-/* Carries one command out, waits for it and answers; false where it is none of these. */
+/* Runs a command and prints its answer. Returns false for an unknown command. */
 bool work_obey(struct work* work, const char* command, const char* argument);
 
 void work_close(struct work* work);

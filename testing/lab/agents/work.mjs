@@ -1,4 +1,4 @@
-// The work of an agent in a soak; ../README.md has the contract.
+// The work of an agent in a soak; ../README.md has the protocol.
 
 import { setTimeout as sleep } from 'node:timers/promises'
 
@@ -19,7 +19,7 @@ const ALONE = {
   stateDir: '',
 }
 
-// A cluster of its own beside the one that lives on: started, read, closed.
+// Starts a second cluster, reads one event, and closes it.
 async function cycle() {
   const alone = await Cluster.start(ALONE)
   const events = alone.events({ initial: true })
@@ -28,7 +28,7 @@ async function cycle() {
   await alone.close()
 }
 
-/** Opens a fast reader and a slow one where they are wanted; returns what carries commands out. */
+/** Opens both readers if LAB_WORK is set, and returns the function that runs commands. */
 export function work(cluster, say, now) {
   const counts = { heard: 0, got: 0, lagged: 0, taken: 0, missed: 0 }
 
@@ -44,7 +44,7 @@ export function work(cluster, say, now) {
     }
   }
 
-  async function dawdle(events) {
+  async function readSlowly(events) {
     for await (const event of events) {
       counts.taken += 1
       if (event.type === 'lagged') counts.missed += event.missed
@@ -73,14 +73,14 @@ export function work(cluster, say, now) {
       for (let number = 0; number < Number(count); number++) await cycle()
     },
     state: () => {
-      globalThis.gc?.() // what is left is what is held
+      globalThis.gc?.() // so that samples show only live memory
       say('state', { at: now(), ...counts, stats: cluster.stats() })
     },
   }
 
   if (process.env.LAB_WORK) {
     read(cluster.events({ initial: true }))
-    dawdle(cluster.events({ capacity: SLOW_CAPACITY }))
+    readSlowly(cluster.events({ capacity: SLOW_CAPACITY }))
   }
   return async (command, argument) => {
     if (!Object.hasOwn(commands, command)) return false

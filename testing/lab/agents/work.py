@@ -1,4 +1,4 @@
-"""The work of an agent in a soak; ../README.md has the contract."""
+"""The work of an agent in a soak; ../README.md has the protocol."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ ROTATE_S = 20.0
 
 
 def say(event: str, **fields: object) -> None:
-    """Print one line, in one piece whichever thread it comes from."""
+    """Print one line, without mixing it with those of other threads."""
     sys.stdout.write(json.dumps({"event": event, **fields}) + "\n")
     sys.stdout.flush()
 
@@ -28,13 +28,13 @@ class Work:
     """A fast reader and a slow one, and what commands ask for."""
 
     def __init__(self, cluster: blocking.Cluster, reads: bool) -> None:
-        """Open the readers where they are wanted."""
+        """Open the subscriptions if `reads` is true."""
         self._cluster = cluster
         self._heard = self._got = self._lagged = self._taken = self._missed = 0
         if reads:
             fast = cluster.events(initial=True)
             slow = cluster.events(capacity=SLOW_CAPACITY)
-            for run, events in ((self._read, fast), (self._dawdle, slow)):
+            for run, events in ((self._read, fast), (self._read_slowly, slow)):
                 threading.Thread(target=run, args=(events,), daemon=True).start()
 
     def _read(self, events: blocking.Events) -> None:
@@ -50,7 +50,7 @@ class Work:
                 fields = {"node": node.name, "generation": node.generation, "status": status}
                 say("status", at=time.monotonic_ns(), **fields)
 
-    def _dawdle(self, events: blocking.Events) -> None:
+    def _read_slowly(self, events: blocking.Events) -> None:
         for event in events:
             self._taken += 1
             if isinstance(event, seafoam.LaggedEvent):
@@ -58,7 +58,7 @@ class Work:
             time.sleep(SLOW_S)
 
     def obey(self, command: str, argument: str) -> bool:
-        """Carry a command out, wait for it and answer; false where it is none of these."""
+        """Run a command and print its answer. Return False for an unknown command."""
         call = getattr(self, f"_do_{command}", None)
         if call is None:
             return False
@@ -113,7 +113,7 @@ class Work:
             cluster.close()
 
     def _do_state(self, _: str) -> None:
-        gc.collect()  # what is left is what is held
+        gc.collect()  # so that samples show only live memory
         say(
             "state",
             at=time.monotonic_ns(),

@@ -1,1 +1,1 @@
-"""What demo and lab share: agents, their history, its checker, its picture."""
+"""The code that demo, lab and soak test share."""

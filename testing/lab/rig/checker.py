@@ -1,4 +1,4 @@
-"""What must be true of every history; pure functions that return what is wrong."""
+"""Checks of a history. Each function returns the violations that it finds."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from rig.history import SECOND, History, Tenure, slept
 
 
 def problems(history: History) -> list[str]:
-    """Everything that breaks a promise which holds at all times."""
+    """Return the violations of all rules that must hold at any time."""
     found = two_leaders(history) + terms(history.tenures) + register(history) + wakings(history)
     if slept() - history.suspended > SECOND // 1000:
         found.append("this machine was suspended meanwhile: the clock of the agents did not count")
@@ -19,10 +19,10 @@ def problems(history: History) -> list[str]:
 
 
 def two_leaders(history: History) -> list[str]:
-    """Two nodes of which each saw is_leader() true at one and the same instant."""
+    """Find two nodes for which is_leader() was true at the same instant."""
     ordered = sorted(history.tenures, key=lambda each: (each.begin, each.end))
     found = []
-    longest: Tenure | None = None  # that reaches furthest of those that began earlier
+    longest: Tenure | None = None  # the earlier tenure that ends last
     for each in ordered:
         if longest is not None and each.begin <= longest.end:
             both = (min(each.end, longest.end) - each.begin) / 1e6
@@ -36,7 +36,7 @@ def two_leaders(history: History) -> list[str]:
 
 
 def terms(tenures: Sequence[Tenure]) -> list[str]:
-    """A term that is not above that of the tenure before it."""
+    """Find terms that are not higher than that of the previous leader."""
     ordered = sorted(tenures, key=lambda each: each.begin)
     return [
         f"the term does not rise: {_who(earlier)}, then {_who(later)}"
@@ -46,7 +46,7 @@ def terms(tenures: Sequence[Tenure]) -> list[str]:
 
 
 def register(history: History) -> list[str]:
-    """Two owners of one token, a token that falls, or a good write that was refused."""
+    """Find tokens with two owners, tokens that fall, and valid writes that were refused."""
     found = []
     owners: dict[int, str] = {}
     highest = 0
@@ -64,10 +64,9 @@ def register(history: History) -> list[str]:
 
 
 def wakings(history: History) -> list[str]:
-    """A process that led when it was held up for longer than its lease, and leads when it wakes.
+    """Find processes that still lead after a pause that was longer than their lease.
 
-    A history with shorter stops only has none: whether the lease outlasted the stop is a matter of
-    the tenure, which goes on then.
+    After a shorter pause, the tenure goes on.
     """
     found = []
     for woke in history.woke:

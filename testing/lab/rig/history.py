@@ -1,4 +1,4 @@
-"""What the agents reported, and how it is kept: times are nanoseconds of CLOCK_MONOTONIC."""
+"""The reports of the agents. Times are nanoseconds of CLOCK_MONOTONIC."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ def now() -> int:
 
 
 def slept() -> int:
-    """How long this machine was suspended since its start, in nanoseconds."""
+    """Return the nanoseconds for which this machine has been suspended since its start."""
     return time.clock_gettime_ns(time.CLOCK_BOOTTIME) - time.monotonic_ns()
 
 
@@ -34,7 +34,7 @@ class Tenure:
 
 @dataclass(frozen=True)
 class Write:
-    """The register answered a write: `late` ones were held up on their way."""
+    """A write and the register's answer. A `late` one was delayed by a pause."""
 
     at: int
     node: str
@@ -63,7 +63,7 @@ class Heard:
 
 @dataclass(frozen=True)
 class Woke:
-    """A process that was held up for `gap` asked is_leader() for the first time again."""
+    """The first result of is_leader() after a process was paused for `gap`."""
 
     at: int
     node: str
@@ -73,7 +73,7 @@ class Woke:
 
 @dataclass(frozen=True)
 class Mark:
-    """What was done to the cluster: a word for programs, a text for people."""
+    """A fault or command: `what` is for programs, and `text` for people."""
 
     at: int
     what: str
@@ -96,13 +96,13 @@ class History:
     marks: list[Mark] = field(default_factory=list)
 
     def mark(self, what: str, text: str) -> Mark:
-        """Record that something was done, now."""
+        """Record a fault or command at the current time."""
         mark = Mark(now(), what, text)
         self.marks.append(mark)
         return mark
 
     def lead(self, told: Tenure) -> bool:
-        """Take a report; true where it is the first one of a tenure."""
+        """Add a report, and return whether it is the first one of its tenure."""
         for known in reversed(self.tenures):
             if (known.node, known.run, known.term, known.begin) == (
                 told.node,
@@ -116,24 +116,24 @@ class History:
         return True
 
     def is_valid(self, node: str) -> bool:
-        """What a node said last."""
+        """Return whether a node last reported a quorum."""
         return next((it.valid for it in reversed(self.verdicts) if it.node == node), False)
 
     def leader_of(self, node: str) -> str | None:
-        """Whom a node named last."""
+        """Return the leader that a node last reported."""
         return next((it.leader for it in reversed(self.heard) if it.node == node), None)
 
     def leading(self) -> Tenure | None:
-        """The tenure of the highest term, where it goes on."""
+        """Return the tenure with the highest term, unless it has ended."""
         last = max(self.tenures, key=lambda each: each.term, default=None)
         return None if last is None or last.ended else last
 
     def after(self, at: int) -> list[Tenure]:
-        """Tenures that began later than this, the first one first."""
+        """Return the tenures that began after this time, in order."""
         return sorted((it for it in self.tenures if it.begin > at), key=lambda it: it.begin)
 
     def write(self, path: Path) -> None:
-        """Keep it as JSON."""
+        """Write the history as JSON."""
         path.parent.mkdir(parents=True, exist_ok=True)
         document = {**asdict(self), "suspended_after": slept()}
         path.write_text(json.dumps(document, indent=1) + "\n", encoding="utf-8")

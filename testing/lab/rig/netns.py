@@ -1,8 +1,8 @@
-"""A network of namespaces on one bridge, whose links can be cut one way or both, and lose packets.
+"""Network namespaces on one bridge, whose links can be cut or lose packets.
 
-Each node has a namespace with one end of a veth pair; the other end is a port of a bridge in a
-namespace of its own. All rules are in the bridge's forward hook, so the nodes notice nothing but
-what a cable does. Namespaces have names with the process id of the lab, and go with it.
+Each node has a namespace with one end of a veth pair. The other end is a port of a bridge in a
+further namespace. All rules are in the bridge's forward hook, so a node sees only what it would see
+of a broken cable. The names of the namespaces contain the process id of the lab.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ class NetworkError(Exception):
 
 
 def missing() -> str | None:
-    """What this machine lacks for such a network; None where nothing is missing."""
+    """Return what this machine lacks for such a network, or None."""
     if os.geteuid() != 0:
         return "network namespaces need root"
     absent = [tool for tool in ("ip", "nft") if shutil.which(tool) is None]
@@ -45,7 +45,7 @@ def missing() -> str | None:
 
 
 def sweep() -> None:
-    """Remove what an earlier lab left that was ended by force."""
+    """Remove the namespaces of an earlier lab that was killed."""
     listed = _run("ip", "netns", "list")
     for name, pid in re.findall(rf"^({PREFIX}-(\d+)-\S+)", listed, re.MULTILINE):
         if not Path(f"/proc/{pid}").exists():
@@ -64,7 +64,7 @@ class Network:
         self._loss = 0
 
     def up(self, names: Iterable[str]) -> None:
-        """Lay a link for each of these nodes."""
+        """Create a namespace and a link for each of these nodes."""
         sweep()
         _run("ip", "netns", "add", self._bridge)
         _run("ip", "-n", self._bridge, "link", "add", "br0", "type", "bridge")
@@ -82,22 +82,22 @@ class Network:
         self._apply()
 
     def down(self) -> None:
-        """Remove all namespaces, as far as they are there."""
+        """Remove all namespaces that exist."""
         for space in [*(self._space(name) for name in self._numbers), self._bridge]:
             subprocess.run(["ip", "netns", "del", space], check=False, capture_output=True)
 
     def ip(self, name: str) -> str:
-        """The address of a node."""
+        """Return the address of a node."""
         return f"10.77.{self._moves.get(name, 0)}.{self._numbers[name]}"
 
     def move(self, name: str) -> None:
-        """Give a node's host another address; nobody is at the old one any more."""
+        """Give a node's host another address, and remove the old one."""
         self._address(name, "del")
         self._moves[name] = self._moves.get(name, 0) + 1
         self._address(name, "add")
 
     def inside(self, name: str) -> list[str]:
-        """The words before a command that shall run in a node's namespace; the pid stays."""
+        """Return the prefix that runs a command in a node's namespace, with the same pid."""
         return ["ip", "netns", "exec", self._space(name)]
 
     def split(self, *sides: Collection[str]) -> None:
@@ -111,13 +111,13 @@ class Network:
         self._dropped = {pair for pair in self._pairs() if pair not in both}
         self._apply()
 
-    def deafen(self, name: str) -> None:
-        """Let nothing reach a node; what it sends arrives."""
+    def drop_inbound(self, name: str) -> None:
+        """Drop all packets to a node."""
         self._dropped = {pair for pair in self._pairs() if pair[1] == name}
         self._apply()
 
-    def mute(self, name: str) -> None:
-        """Let nothing of a node arrive; it hears the others."""
+    def drop_outbound(self, name: str) -> None:
+        """Drop all packets from a node."""
         self._dropped = {pair for pair in self._pairs() if pair[0] == name}
         self._apply()
 
@@ -136,7 +136,7 @@ class Network:
         return ((a, b) for a in self._numbers for b in self._numbers if a != b)
 
     def _apply(self) -> None:
-        # Who has an address is no secret of a cut: without it one way would soon become both.
+        # ARP always passes. Otherwise a cut in one direction would soon affect both.
         rules = ["ether type arp accept"]
         if self._dropped:
             pairs = ", ".join(

@@ -1,4 +1,4 @@
-"""The timeline of a history as a chart: who led when, who was not VALID, what was done."""
+"""Draws a history: the leaders, the nodes without a quorum, and the faults."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def draw(history: History, path: Path) -> None:
         legend_at_bottom=True,
         allow_interruptions=True,
         css=["file://style.css", "file://graph.css", WIDTHS],
-        js=[],  # one file that needs nothing from elsewhere
+        js=[],  # the file loads no scripts
     )
     chart.y_labels = [{"label": name, "value": row} for name, row in rows.items()]
     invalid = [

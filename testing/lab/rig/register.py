@@ -1,4 +1,4 @@
-"""The store that a leader writes to: it refuses terms below the highest that it saw."""
+"""The store to which leaders write. It refuses terms below the highest one so far."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ from rig.history import Write, now
 
 
 class Register:
-    """A Unix socket, which no cut of a network touches; one line is one write."""
+    """Listens on a Unix socket, which network cuts do not affect. Each line is one write."""
 
     def __init__(self, path: Path, heard: Callable[[Write], None]) -> None:
-        """Each write and its fate go to `heard`."""
+        """Pass each write and its result to `heard`."""
         self.path = path
         self.highest = 0
         self._heard = heard
@@ -21,11 +21,11 @@ class Register:
         self._open: set[asyncio.StreamWriter] = set()
 
     async def open(self) -> None:
-        """Take writes from now on."""
+        """Begin to accept writes."""
         self._server = await asyncio.start_unix_server(self._serve, self.path)
 
     async def close(self) -> None:
-        """Take none any more."""
+        """Stop accepting writes."""
         if self._server is not None:
             self._server.close()
         for writer in self._open:

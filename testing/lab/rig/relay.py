@@ -1,8 +1,8 @@
-"""The network of the demo: every datagram and stream between nodes goes through it, and can be cut.
+"""The network of the demo: a relay for all datagrams and streams, which can cut links.
 
-A node listens on 127.A.B.n and advertises 127.A.C.n, where the relay listens for it. What node a
-sends to b's advertised address leaves the relay from a's advertised address: both see the addresses
-that they know, and the relay knows both ends of everything. No root, no hook in the engine.
+A node listens on 127.A.B.n and advertises 127.A.C.n, where the relay listens for it. The relay
+forwards each packet from the advertised address of its sender, so nodes see only the addresses that
+they know. This needs neither root nor a hook in the engine.
 """
 
 from __future__ import annotations
@@ -26,18 +26,18 @@ class Relay:
         self._room = 2 + os.getpid() % 250
         self._part = 2 * ((os.getpid() // 250) % 120)
         self._numbers: dict[str, int] = {}
-        self._doors: dict[int, asyncio.DatagramTransport] = {}
+        self._endpoints: dict[int, asyncio.DatagramTransport] = {}
         self._servers: list[asyncio.AbstractServer] = []
         self._streams: set[asyncio.Task[None]] = set()
         self._passes: Callable[[str, str], bool] = lambda sender, receiver: True
         self.dropped = 0
 
     def listen_ip(self, name: str) -> str:
-        """Where the node itself listens."""
+        """Return the address on which the node listens."""
         return f"127.{self._room}.{self._part}.{self._numbers[name]}"
 
     def advertised(self, name: str) -> str:
-        """Where the others reach it."""
+        """Return the address at which other nodes reach it."""
         return f"127.{self._room}.{self._part + 1}.{self._numbers[name]}"
 
     async def open(self, names: Iterable[str]) -> None:
@@ -45,10 +45,10 @@ class Relay:
         loop = asyncio.get_running_loop()
         for number, name in enumerate(names, 1):
             self._numbers[name] = number
-            door, _ = await loop.create_datagram_endpoint(
-                partial(_Door, self, name), (self.advertised(name), PORT)
+            endpoint, _ = await loop.create_datagram_endpoint(
+                partial(_Endpoint, self, name), (self.advertised(name), PORT)
             )
-            self._doors[number] = door
+            self._endpoints[number] = endpoint
 
             def accept(
                 reader: asyncio.StreamReader, writer: asyncio.StreamWriter, to: str = name
@@ -63,8 +63,8 @@ class Relay:
         """Release all sockets."""
         for server in self._servers:
             server.close()
-        for door in self._doors.values():
-            door.close()
+        for endpoint in self._endpoints.values():
+            endpoint.close()
         for task in self._streams:
             task.cancel()
         await asyncio.gather(*self._streams, return_exceptions=True)
@@ -85,7 +85,7 @@ class Relay:
         if sender is None or not self._passes(sender, to):
             self.dropped += 1
             return
-        self._doors[self._numbers[sender]].sendto(data, (self.listen_ip(to), PORT))
+        self._endpoints[self._numbers[sender]].sendto(data, (self.listen_ip(to), PORT))
 
     def _name(self, ip: str) -> str | None:
         return next((name for name in self._numbers if self.listen_ip(name) == ip), None)
@@ -122,12 +122,12 @@ class Relay:
 
 
 def _refuse(writer: asyncio.StreamWriter) -> None:
-    """End a connection as the kernel of a process that is gone does: by a reset."""
+    """Reset a connection, as the kernel does if the process has ended."""
     raw = writer.get_extra_info("socket")
     raw.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, b"\x01\0\0\0\0\0\0\0")
 
 
-class _Door(asyncio.DatagramProtocol):
+class _Endpoint(asyncio.DatagramProtocol):
     def __init__(self, relay: Relay, to: str) -> None:
         self._relay = relay
         self._to = to

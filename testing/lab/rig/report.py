@@ -1,4 +1,4 @@
-"""What a run of the lab found, as a table for people."""
+"""The results of a run of the lab, as a table."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ from rig.stage import Figures
 
 
 def quantile(values: Sequence[float], share: float) -> float:
-    """The smallest value that so large a share of all does not exceed."""
+    """Return the smallest value that this share of all values does not exceed."""
     ordered = sorted(values)
     return ordered[max(math.ceil(share * len(ordered)) - 1, 0)]
 
 
 def rows(figures: Sequence[Figures]) -> list[tuple[str, str, str, str, str, str]]:
-    """Scene, what, count, median, worst or p99, goal."""
+    """Return rows of scene, figure, count, median, worst or p99, and goal."""
     found = []
     for each in figures:
         for name, values in each.values.items():
@@ -41,6 +41,6 @@ HEADINGS = ("scene", "what", "times", "median, s", "worst, s", "goal, s")
 
 
 def markdown(figures: Sequence[Figures]) -> str:
-    """The table as it stands in documents."""
+    """Return the table as Markdown."""
     lines = [HEADINGS, tuple("---" for _ in HEADINGS), *rows(figures)]
     return "".join("| " + " | ".join(line) + " |\n" for line in lines)

@@ -1,4 +1,4 @@
-"""The scenes of the lab. Each finds a cluster that is whole, and leaves it whole."""
+"""The scenes of the lab. Each begins and ends with a healthy cluster."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ Play = Callable[[Stage, bool], Awaitable[None]]
 
 @dataclass(frozen=True)
 class Scene:
-    """One fault, by name; `long_only` ones are left out of the short form."""
+    """One fault. Short runs omit those that are `long_only`."""
 
     name: str
     says: str
@@ -24,7 +24,7 @@ class Scene:
 
 
 async def cut(stage: Stage, long: bool) -> None:
-    """The leader and a minority of lighthouses on one side."""
+    """The leader is cut off with a minority of the voters."""
     for _ in range(5 if long else 1):
         await _cut(stage)
 
@@ -59,14 +59,14 @@ async def _cut(stage: Stage) -> None:
     await stage.heal()
 
 
-async def deaf(stage: Stage, long: bool) -> None:
-    """Nothing reaches the leader; what it says arrives."""
-    await _one_way(stage, "deaf", stage.network.deafen)
+async def no_inbound(stage: Stage, long: bool) -> None:
+    """The leader receives nothing, but its own packets arrive."""
+    await _one_way(stage, "no_inbound", stage.network.drop_inbound)
 
 
-async def mute(stage: Stage, long: bool) -> None:
-    """Nothing of the leader arrives; it hears the others."""
-    await _one_way(stage, "mute", stage.network.mute)
+async def no_outbound(stage: Stage, long: bool) -> None:
+    """The leader's packets are lost, but it receives those of the others."""
+    await _one_way(stage, "no_outbound", stage.network.drop_outbound)
 
 
 async def _one_way(stage: Stage, how: str, apply: Callable[[str], None]) -> None:
@@ -100,7 +100,7 @@ def _bridged(stage: Stage, leader: str) -> set[tuple[str, str]]:
 
 
 async def ring(stage: Stage, long: bool) -> None:
-    """Each lighthouse reaches its two neighbours only; every node sees another majority."""
+    """Each voter reaches only its two neighbours, so each sees another majority."""
     count = len(stage.houses)
     joined = {(stage.houses[at], stage.houses[(at + 1) % count]) for at in range(count)}
     for number, name in enumerate(stage.plain):
@@ -126,7 +126,7 @@ async def howard(stage: Stage, long: bool) -> None:
 
 
 async def pause(stage: Stage, long: bool) -> None:
-    """The leader stands still for longer than its lease, and goes on."""
+    """The leader is stopped for longer than its lease."""
     for _ in range(10 if long else 2):
         await _pause(stage)
     text = "first is_leader() after waking false, late write refused, each time"
@@ -158,20 +158,18 @@ async def _pause(stage: Stage) -> None:
 
 
 async def after_bridge(stage: Stage, long: bool) -> None:
-    """The leader, a lighthouse, stands still in the very moment in which a bridge heals."""
+    """The leader, which is a voter, is stopped at the moment when a bridge heals."""
     for _ in range(12):
         leading = await stage.lead_from(stage.houses)
         stage.network.links(_bridged(stage, leading.node))
-        await asyncio.sleep(
-            2 * LEASE_S
-        )  # until those who do not see the leader ask again and again
+        await asyncio.sleep(2 * LEASE_S)  # until the nodes without a leader campaign repeatedly
         stage.act("heal", "heal")
         stage.network.heal()
         await _pause(stage)
 
 
 async def blink(stage: Stage, long: bool) -> None:
-    """The leader stands still for a second, less than its lease: it leads on."""
+    """The leader is stopped for less than its lease, and keeps the lead."""
     before = stage.leading()
     mark = stage.stop(before.node)
     await asyncio.sleep(1.0)
@@ -183,7 +181,7 @@ async def blink(stage: Stage, long: bool) -> None:
 
 
 async def crash(stage: Stage, long: bool) -> None:
-    """A lighthouse ends, then as many as a majority can spare; the leader leads on."""
+    """One voter is killed, then the largest minority. The leader stays."""
     leading = stage.leading()
     spare = [it for it in stage.houses if it != leading.node]
     for count in (1, (len(stage.houses) - 1) // 2):
@@ -196,7 +194,7 @@ async def crash(stage: Stage, long: bool) -> None:
 
 
 async def restart(stage: Stage, long: bool) -> None:
-    """All lighthouses end and start again: nobody leads until their silence is over."""
+    """All voters restart. Nobody leads until they may vote again."""
     term = stage.leading().term
     mark = stage.kill(*stage.houses)
     await stage.restart(*stage.houses)
@@ -210,12 +208,12 @@ async def restart(stage: Stage, long: bool) -> None:
 
 
 async def move(stage: Stage, long: bool) -> None:
-    """The host of the leader gets another address: its process goes on, and can lead again."""
+    """The leader's host gets another address. The process goes on, and can lead again."""
     for _ in range(5 if long else 1):
         leading = await stage.lead_from(stage.plain)
         mark = stage.act("move", f"the host of {leading.node}, which leads, gets another address")
         stage.network.move(leading.node)
-        # By then it has lost its lease, or others have heard of it where it is now.
+        # By then it has lost its lease, or the others know its new address.
         await asyncio.sleep(LEASE_S + RECORD_S)
         await stage.settle()
         stage.measure("all VALID, with one leader", (now() - mark.at) / SECOND)
@@ -223,7 +221,7 @@ async def move(stage: Stage, long: bool) -> None:
 
 
 async def loss(stage: Stage, long: bool) -> None:
-    """A fifth of all packets is lost: validity holds, and what holds always holds."""
+    """A fifth of all packets is lost. All nodes keep their quorum."""
     seconds = 60.0 if long else 20.0
     mark = stage.act("loss", "20 % of all packets are lost")
     stage.network.lose(20)
@@ -254,10 +252,10 @@ async def resign(stage: Stage, long: bool) -> None:
 
 
 async def failover(stage: Stage, long: bool) -> None:
-    """The leader ends with -9, again and again."""
+    """The leader is killed repeatedly."""
     chance = random.Random(7)
     for _ in range(20 if long else 8):
-        # A leader renews each third of a lease: how much of it is left is a matter of chance.
+        # A leader renews three times in a lease, so the remaining time varies.
         await asyncio.sleep(LEASE_S / 3 * (1 + chance.random()))
         before = stage.leading()
         mark = stage.kill(before.node)
@@ -266,13 +264,15 @@ async def failover(stage: Stage, long: bool) -> None:
         stage.expect(after.term > before.term, f"term {after.term} is not above {before.term}")
         await stage.restart(before.node)
         await stage.settle()
-    stage.figures.goals["successor after kill -9"] = 3.5  # 99 of 100; half of them in 2.8 s
+    stage.figures.goals["successor after kill -9"] = (
+        3.5  # the p99; the goal for the median is 2.8 s
+    )
 
 
 SCENES = [
     Scene("cut", "clean cut, the leader in the minority", cut),
-    Scene("deaf", "nothing reaches the leader", deaf),
-    Scene("mute", "nothing of the leader arrives", mute),
+    Scene("no_inbound", "nothing reaches the leader", no_inbound),
+    Scene("no_outbound", "nothing of the leader arrives", no_outbound),
     Scene("bridge", "two halves and a bridge node", bridge),
     Scene("ring", "majorities ring", ring),
     Scene("howard", "Howard and Abraham's 4-2, 5-3", howard),

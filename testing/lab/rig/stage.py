@@ -1,4 +1,4 @@
-"""One cluster in namespaces, and what scenes do with it and say of it."""
+"""One cluster in namespaces, and the faults and checks that scenes use."""
 
 from __future__ import annotations
 
@@ -21,15 +21,15 @@ LEASE_S = 3.0  # the default
 RECORD_S = LEASE_S * 1.001 / 0.999 + 0.02  # a voter's record of a lease: docs/internals/election.md
 PATIENCE_S = 40.0
 BREATH_S = 0.05  # between two tenures of one node that goes on in a new term
-# Of the machine: agents look each 5 ms, and may wait for a core.
+# Agents sample every 5 ms, and may have to wait for a core.
 SLACK_S = 0.5
-# 5 s of evidence, and how long a beacon travels on: docs/internals/protocol.md.
+# The time for which a beacon counts (docs/internals/protocol.md, "Quorum").
 EVIDENCE_S, TRAVEL_S = 5.0, 0.25
 
 
 @dataclass
 class Figures:
-    """What one scene measured, and what of it was promised or wanted."""
+    """The measurements of one scene, with their bounds and goals."""
 
     scene: str
     values: dict[str, list[float]] = field(default_factory=dict)
@@ -39,15 +39,15 @@ class Figures:
 
 
 def fresh_key() -> str:
-    """A new key as configurations have it."""
+    """Return a new key in base64."""
     return base64.b64encode(os.urandom(32)).decode()
 
 
 class Stage:
-    """The cluster of all scenes: lighthouses that may lead, and plain nodes that may too."""
+    """The cluster of all scenes. All of its nodes may lead."""
 
     def __init__(self, cast: Sequence[Cast], folder: Path, history: History, show: Show) -> None:
-        """Nothing is started yet."""
+        """Begin without processes."""
         self.cast = list(cast)
         self.houses = [each.name for each in cast if each.lighthouse]
         self.plain = [each.name for each in cast if not each.lighthouse]
@@ -58,7 +58,7 @@ class Stage:
         self.figures = Figures("start")
         self._folder = folder
         self._register = Register(folder / "register", self.written)
-        self.keys = [fresh_key()]  # the first one seals
+        self.keys = [fresh_key()]  # the first one encrypts
         self.fleet = Fleet(history, self.settings, self.network.inside, show.say, self.worked)
         self.validity_s = EVIDENCE_S + TRAVEL_S * math.ceil(math.log2(len(self.cast)))
 
@@ -67,16 +67,16 @@ class Stage:
         self.history.writes.append(write)
 
     def worked(self, name: str, row: dict[str, object]) -> bool:
-        """Take what an agent says of its work; in the lab they have none."""
+        """Record a report of an agent about its load. The lab has none."""
         return False
 
     def settings(self, cast: Cast) -> Mapping[str, str]:
-        """The environment of a node."""
+        """Return the environment of a node."""
         state = self._folder / cast.name
         state.mkdir(exist_ok=True)
         return {
             "SEAFOAM_CLUSTER_NAME": self._folder.name,
-            # The hosts of some get other addresses.
+            # Some hosts get other addresses.
             "SEAFOAM_LISTEN_IP": self.network.ip(cast.name) if cast.lighthouse else "0.0.0.0",
             "SEAFOAM_LISTEN_PORT": str(PORT),
             "SEAFOAM_KEYS": ",".join(self.keys),
@@ -96,48 +96,48 @@ class Stage:
         self.network.up(self.names)
         self.act("start", f"{len(self.cast)} nodes, lighthouses {' '.join(self.houses)}")
         await self.fleet.start(*self.cast)
-        # At its very first start a lighthouse has to hear of the others before it votes.
+        # At its first start, a voter must hear from the others before it votes.
         files = [self._folder / each / "term" for each in self.houses]
         await self.until("lighthouses have files", lambda: all(it.is_file() for it in files))
         await self.settle()
 
     async def close(self) -> None:
-        """Leave neither processes nor namespaces behind."""
+        """Remove all processes and namespaces."""
         self.network.down()
         await self.fleet.end()
         await self._register.close()
 
     def act(self, what: str, text: str) -> Mark:
-        """Tell people and the history what is done now."""
+        """Print a fault or command, and record it in the history."""
         self.show.act(text)
         return self.history.mark(what, text)
 
     def expect(self, holds: bool, otherwise: str) -> None:
-        """Note a promise that was broken."""
+        """Record a failure unless the condition holds."""
         if not holds:
             self.figures.failures.append(otherwise)
             self.show.act(f"BROKEN: {otherwise}")
 
     def measure(self, name: str, seconds: float, goal: float | None = None) -> None:
-        """Note a figure; a goal is wanted, not promised."""
+        """Record a figure. A missed goal is no failure."""
         self.figures.values.setdefault(name, []).append(seconds)
         if goal is not None:
             self.figures.goals[name] = goal
         self.show.act(f"{name}: {seconds:.2f} s")
 
     def leading(self) -> Tenure:
-        """The tenure that goes on."""
+        """Return the current tenure."""
         leading = self.history.leading()
         if leading is None:
             raise AgentError("nobody leads any more")
         return leading
 
     def others(self, *names: str) -> list[str]:
-        """All nodes but these."""
+        """Return all nodes except these."""
         return [each for each in self.names if each not in names]
 
     def rotated(self, first: str) -> list[str]:
-        """The lighthouses in their order, from this one on."""
+        """Return the voters in their order, beginning with this one."""
         at = self.houses.index(first)
         return self.houses[at:] + self.houses[:at]
 
@@ -149,11 +149,11 @@ class Stage:
     async def until(
         self, what: str, condition: Callable[[], bool], seconds: float = PATIENCE_S
     ) -> float:
-        """Wait until something holds."""
+        """Wait until a condition holds."""
         return await self.fleet.until(what, condition, seconds)
 
     async def settle(self, but: Sequence[str] = ()) -> float:
-        """Wait until all (but these) are VALID and name the one who leads."""
+        """Wait until all nodes except these have a quorum and name the leader."""
         names = self.others(*but)
 
         def settled() -> bool:
@@ -166,7 +166,7 @@ class Stage:
         return await self.until("all are VALID and name one leader", settled)
 
     async def heal(self) -> None:
-        """Let everything pass, and see the cluster whole again."""
+        """Restore all links, and wait until the cluster has recovered."""
         mark = self.act("heal", "heal")
         self.network.heal()
         await self.settle()
@@ -177,7 +177,7 @@ class Stage:
             self.expect(took <= 4.0 + SLACK_S, f"VALID only {took:.2f} s after the heal")
 
     async def lead_from(self, names: Sequence[str]) -> Tenure:
-        """See to it that one of these leads."""
+        """Make one of these nodes the leader."""
         leading = self.leading()
         if leading.node in names:
             return leading
@@ -196,7 +196,7 @@ class Stage:
         return before, await self.successor(mark), mark
 
     async def steady(self, what: str, seconds: float) -> None:
-        """Watch for some time: nobody else may come to lead."""
+        """Check for some time that the leader does not change."""
         before = self.leading()
         begin = now()
         while (left := seconds - (now() - begin) / SECOND) > 0:
@@ -211,7 +211,7 @@ class Stage:
             led = each
         text = f"{changes} changes of the leader in {seconds:.0f} s"
         if len(fresh) > changes:
-            # It met a lighthouse that lost its term, as all have at their very first start.
+            # It met a voter without a stored term, as at the first start.
             text += f", which went on in a new term {len(fresh) - changes} times"
         self.figures.notes.append(text)
         self.show.act(f"{what}: {text}")
@@ -219,13 +219,13 @@ class Stage:
         self.expect(not changes and not led.ended, f"{what}: the lead changed: {names}")
 
     def stop(self, name: str) -> Mark:
-        """Hold a process up."""
+        """Stop a process."""
         mark = self.act(f"stop {name}", f"SIGSTOP {name}")
         self.fleet.agents[name].signal(signal.SIGSTOP)
         return mark
 
     def cont(self, name: str) -> Mark:
-        """Let it go on."""
+        """Continue a stopped process."""
         mark = self.act(f"cont {name}", f"SIGCONT {name}")
         self.fleet.agents[name].signal(signal.SIGCONT)
         return mark

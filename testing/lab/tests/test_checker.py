@@ -1,4 +1,4 @@
-"""The checker of histories: each broken promise is found, and a good history is passed."""
+"""The checker finds each violation in a history, and accepts a correct one."""
 
 from __future__ import annotations
 
@@ -74,13 +74,13 @@ def test_a_good_write_that_was_refused_is_found() -> None:
     assert any("token 17 of b was refused" in each for each in problems(history))
 
 
-def test_a_leader_that_leads_on_when_it_wakes_is_found() -> None:
+def test_a_node_that_still_leads_after_a_long_pause_is_found() -> None:
     history = good()
     history.woke[0] = replace(history.woke[0], at=at(5), gap=at(5) - at(2), leads=True)
     assert any("a led when it woke" in each for each in problems(history))
 
 
-def test_a_history_in_which_nobody_led_proves_nothing() -> None:
+def test_a_history_without_a_leader_fails() -> None:
     assert problems(History(begin=START))
 
 

@@ -1,4 +1,4 @@
-"""The register: it takes a term for as long as no higher one was seen."""
+"""The register accepts a term until it has seen a higher one."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The relay of the demo: who sent what is kept, and a cut lets nothing pass between its sides."""
+"""The relay preserves the sender of each packet, and drops packets during a cut."""
 
 from __future__ import annotations
 
@@ -21,26 +21,26 @@ async def relay() -> AsyncIterator[Relay]:
     await made.close()
 
 
-def door(relay: Relay, name: str) -> socket.socket:
+def endpoint(relay: Relay, name: str) -> socket.socket:
     made = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     made.settimeout(DEADLINE_S)
     made.bind((relay.listen_ip(name), PORT))
     return made
 
 
-async def receive(door: socket.socket) -> tuple[bytes, tuple[str, int]]:
-    data, (ip, port) = await asyncio.to_thread(door.recvfrom, 100)
+async def receive(endpoint: socket.socket) -> tuple[bytes, tuple[str, int]]:
+    data, (ip, port) = await asyncio.to_thread(endpoint.recvfrom, 100)
     return data, (ip, port)
 
 
 async def test_a_datagram_comes_from_the_advertised_address(relay: Relay) -> None:
-    with door(relay, "a") as a, door(relay, "b") as b:
+    with endpoint(relay, "a") as a, endpoint(relay, "b") as b:
         a.sendto(b"hello", (relay.advertised("b"), PORT))
         assert await receive(b) == (b"hello", (relay.advertised("a"), PORT))
 
 
 async def test_a_cut_drops_and_a_heal_passes(relay: Relay) -> None:
-    with door(relay, "a") as a, door(relay, "b") as b:
+    with endpoint(relay, "a") as a, endpoint(relay, "b") as b:
         relay.cut(["a"], ["b"])
         a.sendto(b"lost", (relay.advertised("b"), PORT))
         for _ in range(1000):

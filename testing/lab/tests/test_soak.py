@@ -1,4 +1,4 @@
-"""The judge of a soak: whatever it demands is missed when it is broken, and a good run passes."""
+"""The checks of a soak test find each violation, and accept a correct run."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from xml.etree import ElementTree
 import pytest
 
 from rig.history import SECOND
-from rig.soak import paper, proc
+from rig.soak import proc, report
 from rig.soak.judge import NEVER, RECOVERY_S, growths, problems
 from rig.soak.record import Calm, Death, Record, Recovery, Sample, Span, read
 
@@ -24,7 +24,7 @@ def at(minute: float) -> int:
 
 
 def good() -> Record:
-    """Calm and trouble in turns, memory that a garbage collector lets swing, and steady counts."""
+    """Return a run with calm and faulty phases, oscillating memory, and steady counts."""
     record = Record(7, MINUTES, START, at(MINUTES), steady=["a", "b"])
     for number in range(MINUTES):
         what = "calm" if number % 2 == 0 else "cut"
@@ -50,7 +50,7 @@ def test_a_good_run_has_no_problems() -> None:
     assert problems(good()) == []
 
 
-def test_memory_that_creeps_is_found_under_the_swing() -> None:
+def test_slow_growth_is_found_despite_garbage_collection() -> None:
     record = good()
     record.samples = [
         replace(it, rss=it.rss + round((it.at - START) / SECOND * 6)) if it.name == "b" else it
@@ -92,7 +92,7 @@ def test_the_runtime_of_go_may_add_two_threads_and_no_more() -> None:
         assert len(problems(record)) == wrong
 
 
-def test_more_descriptors_amid_trouble_are_none_of_it() -> None:
+def test_descriptors_during_faults_do_not_count() -> None:
     record = good()
     record.samples = [
         replace(it, fds=it.fds + 30) if int((it.at - START) / SECOND / 60) % 2 else it
@@ -101,20 +101,20 @@ def test_more_descriptors_amid_trouble_are_none_of_it() -> None:
     assert problems(record) == []
 
 
-def test_a_cluster_that_is_whole_too_late_is_found() -> None:
+def test_a_late_recovery_is_found() -> None:
     record = good()
     record.recoveries.append(Recovery("SIGSTOP", RECOVERY_S + 1, "a sees b as dead"))
     assert "after SIGSTOP: not whole" in only(record)
     assert "a sees b as dead" in only(record)
 
 
-def test_a_living_node_that_two_call_dead_in_calm_is_found() -> None:
+def test_a_false_death_in_a_calm_phase_is_found() -> None:
     record = good()
     record.deaths = [Death(at(2.1), "a", "c"), Death(at(2.2), "b", "c")]
     assert "c lived and was called DEAD by a, b in calm at minute 2.0" in only(record)
 
 
-def test_one_accuser_or_trouble_makes_no_false_death() -> None:
+def test_a_single_report_or_one_during_faults_is_no_false_death() -> None:
     record = good()
     record.deaths = [
         Death(at(2.1), "a", "c"),
@@ -125,7 +125,7 @@ def test_one_accuser_or_trouble_makes_no_false_death() -> None:
     assert problems(record) == []
 
 
-def test_what_is_not_delivered_in_calm_is_found() -> None:
+def test_a_lost_delivery_in_a_calm_phase_is_found() -> None:
     record = good()
     record.calms[0] = replace(record.calms[0], heard=89)
     assert only(record) == "a in calm 1: 89 broadcasts of 90 were delivered"
@@ -140,13 +140,13 @@ def test_a_counter_that_rises_in_calm_is_found(counter: str) -> None:
     assert only(record) == f"a in calm 1: {counter} rose by 3"
 
 
-def test_what_the_run_itself_noted_is_told() -> None:
+def test_failures_that_the_run_recorded_are_reported() -> None:
     record = good()
     record.failures.append("minute 3.0: house-1 wrote: seafoam ERROR")
     assert only(record) == "minute 3.0: house-1 wrote: seafoam ERROR"
 
 
-def test_a_run_in_which_nothing_was_tried_proves_nothing() -> None:
+def test_an_empty_run_fails() -> None:
     assert len(problems(Record(7, MINUTES, START, at(MINUTES)))) == 2
 
 
@@ -159,13 +159,13 @@ def test_a_record_reads_as_it_was_written(tmp_path: Path) -> None:
 
 def test_the_report_has_a_chart_of_each_figure_and_stands_between_its_marks(tmp_path: Path) -> None:
     record = good()
-    paper.draw(record, tmp_path, "soak")
+    report.draw(record, tmp_path, "soak")
     for word in ("rss", "fds", "threads", "cpu"):
         assert ElementTree.parse(tmp_path / f"soak-{word}.svg").getroot().tag.endswith("svg")
     page = tmp_path / "soak.md"
-    page.write_text(f"before\n{paper.BEGIN}\nold\n{paper.END}\nafter\n", encoding="utf-8")
-    assert "### Calm phases" in paper.markdown(record, [])
-    paper.put(page, paper.summary(record, ["something"]))
+    page.write_text(f"before\n{report.BEGIN}\nold\n{report.END}\nafter\n", encoding="utf-8")
+    assert "### Calm phases" in report.markdown(record, [])
+    report.put(page, report.summary(record, ["something"]))
     text = page.read_text(encoding="utf-8")
     assert text.startswith("before\n")
     assert text.endswith("\nafter\n")
@@ -184,7 +184,7 @@ def test_a_process_is_sampled_with_what_the_kernel_counts() -> None:
     assert during.cpu > 0
 
 
-def test_what_was_seen_so_far_is_kept_while_the_soak_goes_on(tmp_path: Path) -> None:
+def test_a_copy_of_the_record_ignores_later_changes(tmp_path: Path) -> None:
     record = good()
     record.end = 0
     kept = record.so_far(at(MINUTES))

@@ -1,6 +1,6 @@
-"""Run kinship with `Config.lan()`, sealed with one key as its authors recommend, on one loop.
+"""Run kinship with `Config.lan()` and one key, as its authors recommend, on one loop.
 
-The protocol with the program that measures is in testing/bench/peers/README.md.
+testing/bench/peers/README.md describes the commands.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ class Swarm:
         self.deaths = 0
 
     async def read(self, number: int, node: kinship.Cluster) -> None:
-        """Note what one node reports."""
+        """Record the events of one node."""
         own = f"n{number}"
         async for event in node.events():
             if isinstance(event, kinship.UserMessage):
@@ -55,7 +55,7 @@ class Swarm:
                     self.deaths += 1
 
     async def start(self, nodes: int, spread: float) -> dict[str, Any]:
-        """Start all, evenly over `spread` seconds; the seconds until all see all."""
+        """Start all nodes over `spread` seconds, and wait until all see each other."""
         began = time.monotonic()
         self.others = [0] * nodes
         seeds: list[str] = []
@@ -66,7 +66,7 @@ class Swarm:
                 name=f"n{number}", bind="127.0.0.1:0", seeds=seeds, cluster="peers", **self.security
             )
             node = kinship.Cluster(config)
-            # Subscribed after the start: who is known by then is counted from the list.
+            # The subscription begins after the start, so earlier members come from the list.
             await node.start()
             self.readers.append(asyncio.ensure_future(self.read(number, node)))
             self.others[number] += len(node.members()) - 1
@@ -96,7 +96,7 @@ class Swarm:
         return {"all_s": took, "missed": others - len(self.heard - {0})}
 
     async def kill(self, seconds: float) -> dict[str, Any]:
-        """End the last node without leave."""
+        """End the last node without a leave."""
         victim = self.nodes.pop()
         others = len(self.nodes)
         self.victim = others
@@ -112,7 +112,7 @@ class Swarm:
 async def wait(
     began: float, most: float, done: Callable[[], bool], every: float = 0.001
 ) -> float | None:
-    """Wait until `done`, or until the time is over; the seconds it took."""
+    """Wait until `done` or the timeout, and return the seconds that it took."""
     while not done():
         if time.monotonic() - began > most:
             return None

@@ -1,8 +1,8 @@
-//! One piece of work, done over and over between two marks: `gate NAME` for tools/gate.py, which has
-//! the instructions between the marks counted, and prints how often the work was done.
+//! `gate NAME` repeats one piece of work between two marks, and prints the number of repetitions.
+//! tools/gate.py counts the instructions between the marks.
 
 #![allow(clippy::print_stdout)] // a command
-#![allow(clippy::expect_used)] // of what is made right here
+#![allow(clippy::expect_used)] // all inputs are made here
 
 use std::hint::black_box;
 use std::process::ExitCode;
@@ -19,15 +19,15 @@ use seafoam_proto::{Engine, LocalNode, Time};
 
 const NODES: usize = 100;
 const CLUSTER: &str = "seafoam";
-/// Members of whom one datagram tells.
+/// Number of member records in one datagram.
 const RECORDS: usize = 10;
-/// As long as what a sealed PING has to say.
+/// Size of the content of an encrypted PING.
 const BODY_BYTES: usize = 32;
 const ROUNDS: u64 = 1000;
-/// How long the cluster is looked at, a multiple of what separates two digests.
+/// Duration of the measurement, a multiple of the interval between two digests.
 const SPAN: Duration = Duration::from_secs(20);
 
-/// Instructions count between entering and leaving this.
+/// Instructions are counted inside of this function.
 #[inline(never)]
 fn between_marks(work: &mut dyn FnMut()) {
     work();
@@ -44,7 +44,7 @@ impl Meter for Marks {
     }
 }
 
-/// What this does in its rounds, and how many those are.
+/// Runs the named work, and returns the number of repetitions.
 type Work = fn() -> Result<u64, Error>;
 
 const WORKS: [(&str, Work); 7] = [
@@ -92,7 +92,7 @@ fn records() -> Vec<MemberRecord> {
     (1..=RECORDS).map(record).collect()
 }
 
-/// A GOSSIP with a digest and what is said of some members.
+/// Returns a GOSSIP with a digest and some member records.
 fn write(records: &[MemberRecord], out: &mut Vec<u8>) {
     let message = Message::Gossip { from: record(1).identity.short_id() };
     let mut packet = PacketWriter::new(out, hash::cluster_tag(CLUSTER), &message, 1200);
@@ -126,7 +126,7 @@ fn decode() -> Result<u64, Error> {
     }))
 }
 
-/// What a node knows already: most of what it hears.
+/// Receives gossip that the node already has, as most gossip is.
 fn apply() -> Result<u64, Error> {
     let settings = Config::new().without_env().multicast_enabled(false).resolve()?;
     let own = record(0);

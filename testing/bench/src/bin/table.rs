@@ -1,9 +1,9 @@
-//! One node that lists many members: `table [--members 1000000] [--beats 40] [--near]`. What an engine
-//! holds and does each heartbeat, and what reading the table costs a program. The others are of another
-//! datacenter, or with `--near` of the node's own, where it probes them in turn and along the ring.
+//! `table [--members 1000000] [--beats 40] [--near]` measures one engine with many members: its memory,
+//! its work in each probe interval, and the cost of reading the table. The members are in another
+//! datacenter, or with `--near` in the node's own, where it probes them.
 
 #![allow(clippy::print_stdout)] // a command
-#![allow(clippy::cast_precision_loss)] // figures for people
+#![allow(clippy::cast_precision_loss)] // only for printed figures
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -15,7 +15,7 @@ use seafoam::{Config, Error};
 use seafoam_proto::wire::{Carrier, Identity, MemberRecord, Message, Packet, PacketWriter, Status};
 use seafoam_proto::{Engine, LocalNode, Time, Transmit, hash};
 
-/// Bytes of the datagrams that answer.
+/// Maximum size of an answering datagram, in bytes.
 const ANSWER_BYTES: usize = 508;
 /// How often each call is timed.
 const READS: usize = 5;
@@ -52,7 +52,7 @@ fn parse() -> Result<(u32, usize, bool), lexopt::Error> {
     Ok((members, beats, near))
 }
 
-/// A member that was never there, called by its address as most are.
+/// Returns an invented member that is named by its address.
 fn member(number: u32) -> MemberRecord {
     let [a, b, c, d] = (0x0a00_0000 + 1 + number).to_be_bytes();
     let address = SocketAddr::from(([a, b, c, d], 7000));
@@ -117,18 +117,18 @@ fn engine(members: u32, beats: usize, near: bool) -> Result<(), Error> {
     Ok(())
 }
 
-/// The ACK of whoever a ping is for; none where it is no ping.
+/// Returns the target's ACK, or `None` if the packet is no PING.
 fn answer(transmit: &Transmit, tag: u32) -> Option<(SocketAddr, Vec<u8>)> {
     let Transmit::Datagram { to, bytes } = transmit else { return None };
     let packet = Packet::decode(bytes, tag, Carrier::Datagram).ok()?;
-    let Message::Ping { sequence, to: handle, .. } = packet.message else { return None };
-    let message = Message::Ack { sequence, from: handle, incarnation: 0 };
+    let Message::Ping { sequence, to: short_id, .. } = packet.message else { return None };
+    let message = Message::Ack { sequence, from: short_id, incarnation: 0 };
     let mut bytes = Vec::new();
     let _ = PacketWriter::new(&mut bytes, tag, &message, ANSWER_BYTES);
     Some((*to, bytes))
 }
 
-/// What a program's calls cost.
+/// Measures the calls of a program.
 fn reads(members: u32, near: bool) -> Result<(), Error> {
     seafoam::set_log_level(seafoam::LogLevel::Off);
     let cluster = seafoam::Cluster::start(config(near)).wait()?;
@@ -159,7 +159,7 @@ fn row(name: &str, value: f64) {
     println!("| {name} | {value:.3} |");
 }
 
-/// Bytes of this process in memory; 0 where the machine does not say.
+/// Returns the resident memory of this process in bytes, or 0 if it is unknown.
 fn resident() -> f64 {
     let text = std::fs::read_to_string("/proc/self/statm").unwrap_or_default();
     let pages = text.split_whitespace().nth(1).and_then(|word| word.parse::<f64>().ok());

@@ -1,4 +1,4 @@
-// A node that says when it leads; ../../README.md has the contract of all agents.
+// A node that reports when it leads; ../../README.md has the protocol of agents.
 package main
 
 import (
@@ -18,12 +18,12 @@ import (
 
 const (
 	sampleEvery    = 5 * time.Millisecond
-	gapNanos       = int64(time.Second) // a sample later than this: the process was held up
+	gapNanos       = int64(time.Second) // a longer gap between samples is a pause
 	reportNanos    = int64(20 * time.Millisecond)
 	clockMonotonic = 1
 )
 
-// now reads the clock that the agents of all languages read; package time does not tell its reading.
+// now reads the clock that the agents of all languages read; package time does not expose its value.
 func now() int64 {
 	var at syscall.Timespec
 	// SAFETY: the kernel writes one timespec to an address that lives until the call returns.
@@ -46,8 +46,8 @@ type watch struct {
 	cluster       *seafoam.Cluster
 	name          string
 	register      net.Conn // nil: none
-	term          uint64   // of the interval that is open, 0: none
-	from, to      int64    // what is known of it
+	term          uint64   // 0 while this node does not lead
+	from, to      int64    // the sampled period of that term
 	told, looked  int64
 	last          int64
 	valid, judged bool
@@ -83,15 +83,15 @@ func (w *watch) tell(ended bool) {
 	say(`{"event":"lead","term":%d,"from":%d,"to":%d,"ended":%t}`, w.term, w.from, w.to, ended)
 }
 
-// sample looks once. An interval begins after the first call that said yes, and ends before the last.
+// sample takes a sample. A tenure begins after the first true result, and ends before the last.
 func (w *watch) sample() {
 	found := w.ask()
 	if found.after-w.last > gapNanos {
 		if found.after-found.before > gapNanos {
-			found = w.ask() // stopped between two of the calls
+			found = w.ask() // paused between two calls
 		}
 		say(`{"event":"woke","at":%d,"gap":%d,"leads":%t}`, found.after, found.after-w.last, found.term != 0)
-		if w.term != 0 { // what a thread does that was held up between question and effect
+		if w.term != 0 { // like a thread paused between check and write
 			w.write("late", w.term)
 		}
 	}
@@ -133,7 +133,7 @@ func (w *watch) look(at int64) {
 	}
 }
 
-// obey carries commands out until quit or the end of the input.
+// obey runs commands until quit or the end of the input.
 func obey(ctx context.Context, work *work, end context.CancelFunc) {
 	defer end()
 	lines := bufio.NewScanner(os.Stdin)

@@ -27,7 +27,7 @@ type work struct {
 	heard, got, lagged, taken, missed atomic.Uint64
 }
 
-// open begins to read where LAB_WORK is set.
+// open begins to read if LAB_WORK is set.
 func (w *work) open(ctx context.Context) error {
 	if os.Getenv("LAB_WORK") == "" {
 		return nil
@@ -41,7 +41,7 @@ func (w *work) open(ctx context.Context) error {
 		return err
 	}
 	go w.read(ctx, fast)
-	go w.dawdle(ctx, slow)
+	go w.readSlowly(ctx, slow)
 	return nil
 }
 
@@ -57,7 +57,7 @@ func (w *work) read(ctx context.Context, events *seafoam.Subscription) {
 			w.lagged.Add(event.Missed)
 		case *seafoam.StatusEvent:
 			tell(event.Node)
-		case *seafoam.NodeEvent: // a new run, or other tags
+		case *seafoam.NodeEvent: // a new instance, or other tags
 			tell(event.Node)
 		}
 	}
@@ -68,7 +68,7 @@ func tell(node *seafoam.Node) {
 		now(), node.Name, node.Generation, node.Status.String())
 }
 
-func (w *work) dawdle(ctx context.Context, events *seafoam.Subscription) {
+func (w *work) readSlowly(ctx context.Context, events *seafoam.Subscription) {
 	defer events.Close()
 	for event := range events.All(ctx) {
 		w.taken.Add(1)
@@ -79,7 +79,7 @@ func (w *work) dawdle(ctx context.Context, events *seafoam.Subscription) {
 	}
 }
 
-// obey carries a command out, waits for it and answers; false where it is none of these.
+// obey runs a command and prints its answer. It returns false for an unknown command.
 func (w *work) obey(ctx context.Context, command, argument string) bool {
 	text, err := "", error(nil)
 	switch command {
@@ -130,7 +130,7 @@ func repeat(count string, act func() error) error {
 	return err
 }
 
-// cycle starts a cluster of its own beside the one that lives on, reads from it, and closes it.
+// cycle starts a second cluster, reads one event, and closes it.
 func cycle(ctx context.Context) error {
 	within, stop := context.WithTimeout(ctx, readyWithin)
 	defer stop()
@@ -156,7 +156,7 @@ func cycle(ctx context.Context) error {
 }
 
 func (w *work) state() error {
-	debug.FreeOSMemory() // what is left is what is held
+	debug.FreeOSMemory() // so that samples show only live memory
 	stats, err := w.cluster.Stats()
 	if err != nil {
 		return err

@@ -1,1 +1,1 @@
-"""Hours of work and trouble for one cluster, and what must be true afterwards."""
+"""The soak test: hours of load and faults for one cluster."""

@@ -1,4 +1,4 @@
-"""What must be true of a soak; pure functions that say what is wrong."""
+"""Checks of a soak test. Each function returns the violations that it finds."""
 
 from __future__ import annotations
 
@@ -9,16 +9,16 @@ from statistics import linear_regression, median
 from rig.history import SECOND
 from rig.soak.record import Record, Sample, within
 
-WARM_UP = 0.2  # of the run
+WARM_UP = 0.2  # share of the run
 WINDOW_S = 120.0
-# A garbage collector lets memory rise and fall: the least of each window is what is held. Agents
-# collect in each calm phase, of which a window has one.
+# Garbage collectors let memory rise and fall, so the minimum of each window counts. Agents
+# collect in each calm phase, and each window has one.
 RSS_SHARE, RSS_KIB = 0.05, 1024
-# The runtime of Go adds a thread when more calls than before wait in C at once, and keeps it.
+# The runtime of Go adds and keeps a thread when more calls than before wait in C.
 GO, GO_THREADS = "-go", 2
 RECOVERY_S = 30.0
 ACCUSERS = 2
-# Packets that no node of the cluster sends to another one at any time.
+# Counters that must never rise.
 NEVER = (
     "dropped_malformed",
     "dropped_version",
@@ -29,7 +29,7 @@ NEVER = (
     "dropped_oversized",
     "dropped_sessions_full",
 )
-# And those that trouble brings: a restart, a key that is not here yet, an answer that came late.
+# Counters that may rise during faults: after a restart, without a new key, or at a late answer.
 NOT_IN_CALM = (
     *NEVER,
     "dropped_sealed",
@@ -51,17 +51,17 @@ class Growth:
     what: str
     first: float
     last: float
-    slope: float  # an hour
+    slope: float  # per hour
     allowed: float
 
     @property
     def flat(self) -> bool:
-        """Whether the last third stays below what is allowed."""
+        """Whether the last third stays within the limit."""
         return self.last <= self.allowed
 
 
 def problems(record: Record) -> list[str]:
-    """Everything that a soak demands and that was not so."""
+    """Return all violations."""
     return [
         *record.failures,
         *grown(record),
@@ -72,7 +72,7 @@ def problems(record: Record) -> list[str]:
 
 
 def grown(record: Record) -> list[str]:
-    """A process that holds more at the end than in the beginning."""
+    """Find processes that hold more at the end than at the beginning."""
     found = []
     for each in growths(record):
         if not each.flat:
@@ -86,7 +86,7 @@ def grown(record: Record) -> list[str]:
 
 
 def growths(record: Record) -> list[Growth]:
-    """All figures of all processes that lived for the whole run."""
+    """Return the figures of all processes that lived for the whole run."""
     found = []
     for name in record.steady:
         samples = warm(record, record.of(name))
@@ -114,19 +114,19 @@ def _threads(sample: Sample) -> float:
 
 
 def warm(record: Record, samples: Sequence[Sample]) -> list[Sample]:
-    """Those after the warm-up."""
+    """Return the samples after the warm-up."""
     begin = record.begin + WARM_UP * (record.end - record.begin)
     return [each for each in samples if each.at >= begin]
 
 
 def at_rest(record: Record, at: int) -> bool:
-    """Whether the cluster was whole then, and did its usual work."""
+    """Return whether the cluster was healthy and under its usual load at that time."""
     span = within(record.spans, at)
     return span is not None and span.what == "calm"
 
 
 def lows(samples: Sequence[Sample], value: Callable[[Sample], float]) -> list[tuple[int, float]]:
-    """The least value of each window."""
+    """Return the minimum of each window."""
     windows: dict[int, list[Sample]] = {}
     for each in samples:
         windows.setdefault(int((each.at - samples[0].at) / SECOND / WINDOW_S), []).append(each)
@@ -152,7 +152,7 @@ def _growth(
 
 
 def slow_recoveries(record: Record) -> list[str]:
-    """A disturbance after which the cluster was not whole in time."""
+    """Find faults from which the cluster did not recover in time."""
     return [
         f"after {each.what}: not whole within {RECOVERY_S:.0f} s but after {each.seconds:.1f} s; "
         f"lacking was: {each.lacking}"
@@ -162,7 +162,7 @@ def slow_recoveries(record: Record) -> list[str]:
 
 
 def false_deaths(record: Record) -> list[str]:
-    """A living process that two others called DEAD while nothing was done to anybody."""
+    """Find running processes that two others reported as DEAD in a calm phase."""
     found = []
     for span in record.spans:
         if not span.calm:
@@ -181,7 +181,7 @@ def false_deaths(record: Record) -> list[str]:
 
 
 def calms(record: Record) -> list[str]:
-    """Something that did not arrive in a calm phase, or a counter that has to stand still there."""
+    """Find lost deliveries and rising error counters in calm phases."""
     found = []
     for each in record.calms:
         where = f"{each.name} in calm {each.number}"

@@ -1,4 +1,4 @@
-"""What the kernel says of a process."""
+"""Reads the figures of a process from /proc."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ PAGE_KIB = os.sysconf("SC_PAGE_SIZE") // 1024
 
 
 def load() -> float:
-    """Processes that want to run, on average over a minute."""
+    """Return the load average of the last minute."""
     return float(Path("/proc/loadavg").read_text().split()[0])
 
 
 def look(name: str, pid: int) -> Sample:
-    """One sample; OSError where the process is gone."""
+    """Return one sample. Raises OSError if the process has ended."""
     folder = Path("/proc") / str(pid)
-    # The name of the program stands in parentheses and may have anything in it.
+    # The name of the program is in parentheses, and may contain any character.
     fields = (folder / "stat").read_text().rpartition(")")[2].split()
     user, system, threads = int(fields[11]), int(fields[12]), int(fields[17])
     resident = int((folder / "statm").read_text().split()[1])

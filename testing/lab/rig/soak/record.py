@@ -1,4 +1,4 @@
-"""What a soak saw, as it is kept, judged and drawn: times are nanoseconds of CLOCK_MONOTONIC."""
+"""The observations of a soak test. Times are nanoseconds of CLOCK_MONOTONIC."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from rig.history import SECOND
 
 @dataclass(frozen=True)
 class Sample:
-    """One look at a process: KiB, counts, and the processor time that it had so far."""
+    """Memory in KiB, descriptors, threads and processor time of a process at one moment."""
 
     at: int
     name: str
@@ -25,7 +25,7 @@ class Sample:
 
 @dataclass
 class Span:
-    """A time in which one thing was done. In a calm one nobody has a reason to be called DEAD."""
+    """The time of one phase. In a calm one, no node may be reported as DEAD."""
 
     what: str
     calm: bool
@@ -35,7 +35,7 @@ class Span:
 
 @dataclass(frozen=True)
 class Death:
-    """A node was called DEAD by another while its process ran."""
+    """A node was reported as DEAD while its process ran."""
 
     at: int
     by: str
@@ -44,7 +44,7 @@ class Death:
 
 @dataclass(frozen=True)
 class Recovery:
-    """How long after a disturbance all saw all, were VALID and named one leader."""
+    """Time after a fault until all nodes saw each other, a quorum and one leader."""
 
     what: str
     seconds: float
@@ -53,7 +53,7 @@ class Recovery:
 
 @dataclass(frozen=True)
 class Calm:
-    """One node in a calm phase: what it should have got, what it got, what its counters say."""
+    """Expected and actual deliveries, and the counters, of one node in a calm phase."""
 
     number: int
     name: str
@@ -66,7 +66,7 @@ class Calm:
 
 @dataclass
 class Record:
-    """Everything that is judged, beside the history of leadership."""
+    """Everything that is checked, apart from the history of leadership."""
 
     seed: int
     minutes: float
@@ -88,20 +88,20 @@ class Record:
         self.totals[what] = self.totals.get(what, 0) + more
 
     def of(self, name: str) -> list[Sample]:
-        """The samples of one process."""
+        """Return the samples of one process."""
         return [each for each in self.samples if each.name == name]
 
     def minute(self, at: int) -> float:
-        """Minutes since the begin."""
+        """Return the minutes since the start."""
         return (at - self.begin) / SECOND / 60
 
     def so_far(self, end: int) -> Record:
-        """A copy that does not grow while the soak goes on."""
+        """Return a copy that later observations do not change."""
         copies = {it.name: copy(getattr(self, it.name)) for it in fields(self)}
         return Record(**{**copies, "end": end})
 
     def write(self, path: Path) -> None:
-        """Keep it as JSON."""
+        """Write the record as JSON."""
         path.parent.mkdir(parents=True, exist_ok=True)
         beside = path.with_suffix(".new")
         beside.write_text(json.dumps(asdict(self)) + "\n", encoding="utf-8")
@@ -109,7 +109,7 @@ class Record:
 
 
 def read(path: Path) -> Record:
-    """What was kept."""
+    """Read a record from JSON."""
     document = json.loads(path.read_text(encoding="utf-8"))
     record = Record(**document)
     record.samples = [Sample(**each) for each in document["samples"]]
@@ -122,5 +122,5 @@ def read(path: Path) -> Record:
 
 
 def within(spans: Iterable[Span], at: int) -> Span | None:
-    """The span that this moment belongs to."""
+    """Return the span that contains this moment."""
     return next((each for each in spans if each.begin <= at < each.end), None)

@@ -1,5 +1,5 @@
-// Package board is what the runners of peers in Go share: where nodes note what they see, and the protocol with the program
-// that measures (testing/bench/peers/README.md).
+// Package board has what the runners in Go share: the record of what nodes have seen, and the commands that
+// testing/bench/peers/README.md describes.
 package board
 
 import (
@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// How long all may take to see all.
+// Timeout until all nodes see each other.
 const patience = 60 * time.Second
 
 type seen struct {
@@ -33,14 +33,14 @@ type Swarm interface {
 	Start(node, nodes int, board *Board) (int, error)
 	// Broadcast sends from node 0 to all others.
 	Broadcast(payload []byte) error
-	// Kill ends the last node without leave; its sockets close.
+	// Kill ends the last node without a leave; its sockets close.
 	Kill() error
 }
 
-// Up notes that node sees one more member beside itself.
+// Up records that a node sees one more member.
 func (b *Board) Up(node int) { b.seen[node].others.Add(1) }
 
-// Down notes that node says that who is dead.
+// Down records that a node reports another one as dead.
 func (b *Board) Down(node, who int) {
 	b.seen[node].others.Add(-1)
 	switch victim := int(b.victim.Load()); {
@@ -100,7 +100,7 @@ func Serve(swarm Swarm) {
 	os.Exit(0)
 }
 
-// wait waits until done, or until the time is over: then nil, else the seconds it took.
+// wait returns the seconds until done is true, or nil after the timeout.
 func wait(began time.Time, most time.Duration, done func() bool) any {
 	for !done() {
 		if time.Since(began) > most {

@@ -1,4 +1,4 @@
-// Command memberlist runs hashicorp/memberlist with DefaultLANConfig; each node hands a broadcast on once, through the
+// Command memberlist runs hashicorp/memberlist with DefaultLANConfig; each node forwards a broadcast once, through the
 // library's queue.
 package main
 
@@ -26,8 +26,8 @@ func (m message) Message() []byte                       { return m.payload }
 func (m message) Finished()                             {}
 func (m message) UniqueBroadcast()                      {}
 
-// ears is the delegate of one node.
-type ears struct {
+// listener is the delegate of one node.
+type listener struct {
 	node  int
 	board *board.Board
 	queue memberlist.TransmitLimitedQueue
@@ -36,9 +36,9 @@ type ears struct {
 	known map[byte]bool
 }
 
-func (e *ears) NodeMeta(int) []byte { return nil }
+func (e *listener) NodeMeta(int) []byte { return nil }
 
-func (e *ears) NotifyMsg(payload []byte) {
+func (e *listener) NotifyMsg(payload []byte) {
 	e.lock.Lock()
 	old := e.known[payload[0]]
 	e.known[payload[0]] = true
@@ -49,38 +49,38 @@ func (e *ears) NotifyMsg(payload []byte) {
 	}
 }
 
-func (e *ears) GetBroadcasts(overhead, limit int) [][]byte {
+func (e *listener) GetBroadcasts(overhead, limit int) [][]byte {
 	return e.queue.GetBroadcasts(overhead, limit)
 }
-func (e *ears) LocalState(bool) []byte        { return nil }
-func (e *ears) MergeRemoteState([]byte, bool) {}
-func (e *ears) NotifyUpdate(*memberlist.Node) {}
-func (e *ears) NotifyJoin(node *memberlist.Node) {
+func (e *listener) LocalState(bool) []byte        { return nil }
+func (e *listener) MergeRemoteState([]byte, bool) {}
+func (e *listener) NotifyUpdate(*memberlist.Node) {}
+func (e *listener) NotifyJoin(node *memberlist.Node) {
 	e.size.Add(1)
 	if number(node) != e.node {
 		e.board.Up(e.node)
 	}
 }
 
-func (e *ears) NotifyLeave(node *memberlist.Node) {
+func (e *listener) NotifyLeave(node *memberlist.Node) {
 	e.size.Add(-1)
 	e.board.Down(e.node, number(node))
 }
 
 func number(node *memberlist.Node) int {
-	value, _ := strconv.Atoi(strings.TrimPrefix(node.Name, "n")) // names are of this program's making
+	value, _ := strconv.Atoi(strings.TrimPrefix(node.Name, "n")) // this program has made all names
 	return value
 }
 
 type swarm struct {
-	fast  bool
-	lists []*memberlist.Memberlist
-	ears  []*ears
-	sent  byte
+	fast      bool
+	lists     []*memberlist.Memberlist
+	listeners []*listener
+	sent      byte
 }
 
 func (s *swarm) Start(node, nodes int, seen *board.Board) (int, error) {
-	own := &ears{node: node, board: seen, known: map[byte]bool{}}
+	own := &listener{node: node, board: seen, known: map[byte]bool{}}
 	own.queue.RetransmitMult = 4
 	own.queue.NumNodes = func() int { return int(own.size.Load()) }
 	config := memberlist.DefaultLANConfig()
@@ -102,14 +102,14 @@ func (s *swarm) Start(node, nodes int, seen *board.Board) (int, error) {
 			return 0, err
 		}
 	}
-	s.lists, s.ears = append(s.lists, list), append(s.ears, own)
+	s.lists, s.listeners = append(s.lists, list), append(s.listeners, own)
 	return config.BindPort, nil
 }
 
 func (s *swarm) Broadcast(payload []byte) error {
 	s.sent++
 	payload[0] = s.sent
-	own := s.ears[0]
+	own := s.listeners[0]
 	own.lock.Lock()
 	own.known[s.sent] = true
 	own.lock.Unlock()
@@ -120,8 +120,8 @@ func (s *swarm) Broadcast(payload []byte) error {
 func (s *swarm) Kill() error {
 	last := len(s.lists) - 1
 	victim := s.lists[last]
-	s.lists, s.ears = s.lists[:last], s.ears[:last]
-	go func() { _ = victim.Shutdown() }() // it waits for its tasks; the others count from the call
+	s.lists, s.listeners = s.lists[:last], s.listeners[:last]
+	go func() { _ = victim.Shutdown() }() // it waits for its tasks, which must not delay the measurement
 	return nil
 }
 

@@ -27,7 +27,7 @@ func report(node int, events <-chan serf.Event, seen *board.Board) {
 			}
 		case serf.MemberEvent:
 			for _, member := range event.Members {
-				other, _ := strconv.Atoi(strings.TrimPrefix(member.Name, "n")) // names are of this program's making
+				other, _ := strconv.Atoi(strings.TrimPrefix(member.Name, "n")) // this program has made all names
 				switch {
 				case other == node:
 				case event.Type == serf.EventMemberJoin:
@@ -74,7 +74,7 @@ func (s *swarm) Kill() error {
 	last := len(s.agents) - 1
 	victim := s.agents[last]
 	s.agents = s.agents[:last]
-	go func() { _ = victim.Shutdown() }() // it waits for its tasks; the others count from the call
+	go func() { _ = victim.Shutdown() }() // it waits for its tasks, which must not delay the measurement
 	return nil
 }
 

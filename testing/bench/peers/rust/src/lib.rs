@@ -1,5 +1,5 @@
-//! What the runners of all peers in Rust share: the board on which nodes note what they see, and the protocol with the
-//! program that measures (testing/bench/peers/README.md).
+//! What the runners in Rust share: the record of what nodes have seen, and the commands that
+//! testing/bench/peers/README.md describes.
 
 use std::future::Future;
 use std::io::BufRead;
@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 pub type Failure = Box<dyn std::error::Error + Send + Sync>;
 
-/// How long all may take to see all.
+/// Timeout until all nodes see each other.
 const PATIENCE: Duration = Duration::from_secs(60);
 const NOBODY: usize = usize::MAX;
 
@@ -40,7 +40,7 @@ impl Board {
         self.seen[node].others.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// `node` says that `who` is dead.
+    /// Records that `node` reports `who` as dead.
     pub fn down(&self, node: usize, who: usize) {
         self.seen[node].others.fetch_sub(1, Ordering::Relaxed);
         let victim = self.victim.load(Ordering::Relaxed);
@@ -77,7 +77,7 @@ pub trait Swarm: Send {
     ) -> impl Future<Output = Result<u16, Failure>> + Send;
     /// Node 0 sends this to all others.
     fn broadcast(&mut self, bytes: Vec<u8>) -> impl Future<Output = Result<(), Failure>> + Send;
-    /// The last node ends without leave; its sockets close.
+    /// The last node ends without a leave; its sockets close.
     fn kill(&mut self) -> impl Future<Output = Result<(), Failure>> + Send;
 }
 
@@ -121,7 +121,7 @@ async fn obey(mut swarm: impl Swarm) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Waits until `done`, or until the time is over; the seconds it took.
+/// Returns the seconds until `done` is true, or `None` after the timeout.
 async fn wait(began: Instant, most: Duration, done: impl Fn() -> bool) -> Option<f64> {
     while !done() {
         if began.elapsed() > most {

@@ -1,4 +1,4 @@
-//! A node that says when it leads; ../../README.md has the contract of all agents.
+//! A node that reports when it leads; ../../README.md has the protocol of agents.
 #![allow(clippy::print_stdout, clippy::print_stderr)] // what the lab reads
 
 mod work;
@@ -16,17 +16,17 @@ use seafoam::{Cluster, Config};
 use crate::work::Work;
 
 const SAMPLE: Duration = Duration::from_millis(5);
-const GAP_NANOS: i64 = 1_000_000_000; // a sample later than this: the process was held up
+const GAP_NANOS: i64 = 1_000_000_000; // a longer gap between samples is a pause
 const REPORT_NANOS: i64 = 20_000_000;
 const LEAVE: Duration = Duration::from_secs(3);
 
-/// The clock that the agents of all languages read; `Instant` does not tell its reading.
+/// The clock that the agents of all languages read; `Instant` does not expose its value.
 fn now() -> i64 {
     let at = clock_gettime(ClockId::Monotonic);
     at.tv_sec * 1_000_000_000 + at.tv_nsec
 }
 
-/// A text as JSON has it.
+/// Returns a text as a JSON string.
 fn quoted(text: &str) -> String {
     let mut quoted = String::from("\"");
     for letter in text.chars() {
@@ -49,7 +49,7 @@ struct Watch<'a> {
     cluster: &'a Cluster,
     name: String,
     register: Option<UnixStream>,
-    term: u64, // of the interval that is open, 0: none
+    term: u64, // 0 while this node does not lead
     from: i64,
     to: i64,
     told: i64,
@@ -79,17 +79,17 @@ impl Watch<'_> {
         println!(r#"{{"event":"lead","term":{term},"from":{from},"to":{to},"ended":{ended}}}"#);
     }
 
-    /// Looks once. A tenure begins after the first call that said yes, and ends before the last.
+    /// Takes a sample. A tenure begins after the first true result, and ends before the last.
     fn sample(&mut self) {
         let mut asked = self.ask();
         if asked.after - self.last > GAP_NANOS {
             if asked.after - asked.before > GAP_NANOS {
-                asked = self.ask(); // stopped between two of the calls
+                asked = self.ask(); // paused between two calls
             }
             let (at, gap, leads) = (asked.after, asked.after - self.last, asked.term != 0);
             println!(r#"{{"event":"woke","at":{at},"gap":{gap},"leads":{leads}}}"#);
             if self.term != 0 {
-                // What a thread does that was held up between question and effect.
+                // Like a thread that was paused between check and write.
                 self.write("late", self.term);
             }
         }
@@ -132,7 +132,7 @@ impl Watch<'_> {
     }
 }
 
-/// Carries commands out until `quit` or the end of the input.
+/// Runs commands until `quit` or the end of the input.
 fn obey(cluster: &Cluster, work: &Work) {
     for line in std::io::stdin().lock().lines().map_while(Result::ok) {
         if line == "quit" {

@@ -15,7 +15,7 @@ const READY: Duration = Duration::from_secs(5);
 const RECEIPT: Duration = Duration::from_secs(3);
 const ROTATE: Duration = Duration::from_secs(20);
 
-/// A fast reader and a slow one; none where nobody asked for work.
+/// A fast reader and a slow one; `None` without `LAB_WORK`.
 pub(crate) struct Work {
     readers: Option<(Events, Events)>,
     slow_at: AtomicI64,
@@ -50,7 +50,7 @@ impl Work {
         })
     }
 
-    /// Takes what there is: all for the fast reader, one event each 200 ms for the slow one.
+    /// Reads all events of the fast subscription, and one every 200 ms of the slow one.
     pub(crate) fn look(&self, at: i64) {
         let Some((fast, slow)) = &self.readers else { return };
         while let Ok(Some(event)) = fast.try_next() {
@@ -74,7 +74,7 @@ impl Work {
         }
     }
 
-    /// Carries one command out, waits for it and answers; false where it is none of these.
+    /// Runs a command and prints its answer. Returns false for an unknown command.
     pub(crate) fn obey(&self, cluster: &Cluster, command: &str, argument: &str) -> bool {
         let keyring = cluster.keyring();
         let nothing = |()| String::new();
@@ -140,7 +140,7 @@ fn repeat(count: &str, mut act: impl FnMut() -> Result<()>) -> Result<String> {
     Ok(String::new())
 }
 
-/// A cluster of its own beside the one that lives on: started, read, closed.
+/// Starts a second cluster, reads one event, and closes it.
 fn cycle() -> Result<()> {
     let config = Config::from_env()?
         .cluster_name("cycle")

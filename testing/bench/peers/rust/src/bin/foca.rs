@@ -50,7 +50,7 @@ impl Invalidates for Key {
     }
 }
 
-/// Hands each broadcast on once: its first byte numbers it.
+/// Forwards each broadcast once. Its first byte is its number.
 struct Hear {
     node: usize,
     board: Arc<Board>,

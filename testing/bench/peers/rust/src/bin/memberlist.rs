@@ -1,4 +1,4 @@
-//! memberlist in Rust with `Options::lan()`; broadcasts go through its queue and each node hands them on once.
+//! memberlist in Rust with `Options::lan()`; broadcasts go through its queue and each node forwards them once.
 
 use std::borrow::Cow;
 use std::collections::HashSet;
@@ -118,10 +118,10 @@ impl Swarm for Nodes {
         net.add_bind_address(format!("127.0.0.1:{port}").parse()?);
         let size = Arc::new(AtomicUsize::new(0));
         let queue = TransmitLimitedQueue::new(4, Arc::clone(&size));
-        let ears = Delegate(Arc::new(Ears { node, board, known: Mutex::default(), queue, size }));
+        let listener = Delegate(Arc::new(Ears { node, board, known: Mutex::default(), queue, size }));
         let delegate = CompositeDelegate::<SmolStr, SocketAddr>::new()
-            .with_event_delegate(ears.clone())
-            .with_node_delegate(ears.clone());
+            .with_event_delegate(listener.clone())
+            .with_node_delegate(listener.clone());
         let mut options = Options::lan();
         if self.fast {
             options = options
@@ -134,18 +134,18 @@ impl Swarm for Nodes {
             let first = MaybeResolvedAddress::resolved(format!("127.0.0.1:{FIRST_PORT}").parse()?);
             list.join(first).await.map_err(|error| error.to_string())?;
         }
-        self.nodes.push((list, ears));
+        self.nodes.push((list, listener));
         Ok(port as u16)
     }
 
     async fn broadcast(&mut self, mut bytes: Vec<u8>) -> Result<(), Failure> {
         self.sent += 1;
         bytes[0] = self.sent;
-        let ears = &self.nodes[0].1.0;
-        if let Ok(mut known) = ears.known.lock() {
+        let listener = &self.nodes[0].1.0;
+        if let Ok(mut known) = listener.known.lock() {
             known.insert(self.sent);
         }
-        ears.queue.queue_broadcast(Message(bytes.into())).await;
+        listener.queue.queue_broadcast(Message(bytes.into())).await;
         Ok(())
     }
 

@@ -1,5 +1,5 @@
-//! seafoam with its defaults, unsealed as the others are by theirs; `sealed` as argument gives it a key,
-//! `slow` the others' heartbeat of a second.
+//! seafoam with its defaults and, like most others, without encryption. The argument `sealed` adds a key,
+//! and `slow` probes once a second.
 
 use std::collections::HashSet;
 use std::sync::Arc;

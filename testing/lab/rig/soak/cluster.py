@@ -1,4 +1,4 @@
-"""The cluster of a soak: what its nodes see of one another, and the work that they are given."""
+"""The cluster of a soak test: the load on its nodes, and what they report."""
 
 from __future__ import annotations
 
@@ -21,15 +21,15 @@ from rig.stage import Stage
 
 SAMPLE_S = 3.0
 TICK_S = 1.0
-BROADCASTS = 3  # a second and node
+BROADCASTS = 3  # per second and node
 SEND_TICKS, RECEIPT_TICKS, TAG_TICKS = 3, 10, 15
-BACKLOG = 2  # commands that an agent has not answered: it gets no more of them
-LOST_S = 150.0  # a cluster that is not whole after this is given up
+BACKLOG = 2  # an agent with this many unanswered commands gets no more
+LOST_S = 150.0  # the run ends if the cluster has not recovered by then
 
 
 @dataclass
-class Hand:
-    """What is known of one agent beside its lead."""
+class Tally:
+    """The reports of one agent, apart from leadership."""
 
     generation: int = 0
     view: dict[str, tuple[int, str]] = field(default_factory=dict)
@@ -37,19 +37,19 @@ class Hand:
     done: list[tuple[str, bool, str]] = field(default_factory=list)
     state: dict[str, int] | None = None
     sent: int = 0  # messages to it that were acknowledged
-    failed: int = 0  # commands of the usual work
+    failed: int = 0  # commands of the usual load
     unconfirmed: int = 0
 
 
-class Ship(Stage):
-    """A stage whose agents work, and are watched."""
+class SoakCluster(Stage):
+    """A stage whose agents get load and are sampled."""
 
     def __init__(
         self, cast: Sequence[Cast], folder: Path, history: History, show: Show, record: Record
     ) -> None:
-        """Nothing is started yet."""
+        """Begin without processes."""
         self.record = record
-        self.hands = {each.name: Hand() for each in cast}
+        self.tallies = {each.name: Tally() for each in cast}
         self.stopped: set[str] = set()
         self.works = False
         self.word = "start"
@@ -57,11 +57,11 @@ class Ship(Stage):
         super().__init__(cast, folder, history, show)
 
     def settings(self, cast: Cast) -> Mapping[str, str]:
-        """The environment of a node that works."""
+        """Return the environment of a node."""
         return {**super().settings(cast), "LAB_WORK": "1"}
 
     def written(self, write: Write) -> None:
-        """Keep the first one of writes that are alike: a run of hours has hundreds of thousands."""
+        """Keep only the first of equal writes, because a long run has hundreds of thousands."""
         self.record.count("fenced writes")
         last = self.history.writes[-1] if self.history.writes else None
         if last is None or (last.node, last.term, last.accepted, last.late) != (
@@ -73,11 +73,11 @@ class Ship(Stage):
             self.history.writes.append(write)
 
     def worked(self, name: str, row: dict[str, object]) -> bool:
-        """Take what an agent says of its work."""
-        hand = self.hands[name]
+        """Record a report of an agent about its load."""
+        tally = self.tallies[name]
         match row:
             case {"event": "started", "generation": int(generation)}:
-                self.hands[name] = Hand(generation)
+                self.tallies[name] = Tally(generation)
             case {
                 "event": "status",
                 "at": int(at),
@@ -85,15 +85,15 @@ class Ship(Stage):
                 "generation": int(generation),
                 "status": str(status),
             }:
-                before = hand.view.get(node, (0, ""))
-                hand.view[node] = (generation, status)
+                before = tally.view.get(node, (0, ""))
+                tally.view[node] = (generation, status)
                 if status == "dead" and before[1] != "dead":
                     self._dead(at, name, node, generation)
             case {"event": "did", "what": str(what), "ok": bool(ok), "text": str(text)}:
-                self._did(hand, what, ok, text)
+                self._did(tally, what, ok, text)
             case {"event": "state", "stats": dict(stats)}:
                 counts = {key: row[key] for key in ("heard", "got", "lagged", "taken", "missed")}
-                hand.state = {_snake(key): int(it) for key, it in {**counts, **stats}.items()}
+                tally.state = {_snake(key): int(it) for key, it in {**counts, **stats}.items()}
             case _:
                 return False
         return True
@@ -101,30 +101,30 @@ class Ship(Stage):
     def _dead(self, at: int, by: str, node: str, generation: int) -> None:
         agent = self.fleet.agents.get(node)
         lives = agent is not None and agent.running and node not in self.stopped
-        if lives and self.hands[node].generation == generation:
+        if lives and self.tallies[node].generation == generation:
             self.record.deaths.append(Death(at, by, node))
 
-    def _did(self, hand: Hand, what: str, ok: bool, text: str) -> None:
-        expected, argument = hand.waiting.pop(0)
+    def _did(self, tally: Tally, what: str, ok: bool, text: str) -> None:
+        expected, argument = tally.waiting.pop(0)
         if expected != what:
             self.fleet.complaints.append(f"{what} was answered instead of {expected}")
-        hand.done.append((what, ok, text))
+        tally.done.append((what, ok, text))
         if what not in ("broadcast", "send", "receipt", "tags"):
             return
-        hand.done.pop()
+        tally.done.pop()
         self.record.count(f"{what} done" if ok else f"{what} failed")
-        hand.failed += not ok
+        tally.failed += not ok
         if ok and what == "broadcast":
             self.record.count("broadcasts", BROADCASTS)
         if ok and what == "send":
-            self.hands[argument].sent += 1
+            self.tallies[argument].sent += 1
         if ok and what == "receipt":
             missing = int(text.split()[1])
-            hand.unconfirmed += missing
+            tally.unconfirmed += missing
             self.record.count("receipts with somebody missing", missing > 0)
 
     def running(self) -> list[str]:
-        """Those whose process runs and is not held up."""
+        """Return the nodes whose processes are neither ended nor stopped."""
         return [
             name
             for name, agent in self.fleet.agents.items()
@@ -132,53 +132,53 @@ class Ship(Stage):
         ]
 
     def order(self, name: str, what: str, argument: str = "") -> None:
-        """Tell an agent what to do; it answers in the order in which it was told."""
-        self.hands[name].waiting.append((what, argument))
+        """Send a command to an agent, which answers its commands in order."""
+        self.tallies[name].waiting.append((what, argument))
         self.fleet.agents[name].tell(f"{what} {argument}".strip())
 
     async def ask(
         self, names: Sequence[str], what: str, argument: str = "", seconds: float = 30.0
     ) -> list[str]:
-        """Tell agents to do something, and wait until they did; return their answers."""
+        """Send a command to agents, and return their answers."""
         for name in names:
-            self.hands[name].done.clear()
+            self.tallies[name].done.clear()
             self.order(name, what, argument)
 
         def answered() -> bool:
-            return all(any(it[0] == what for it in self.hands[name].done) for name in names)
+            return all(any(it[0] == what for it in self.tallies[name].done) for name in names)
 
         await self.until(f"{what} is answered", answered, seconds)
         texts = []
         for name in names:
-            _, ok, text = next(it for it in self.hands[name].done if it[0] == what)
+            _, ok, text = next(it for it in self.tallies[name].done if it[0] == what)
             if not ok:
                 self.fail(f"{name}: {what} failed: {text}")
             texts.append(text)
         return texts
 
     async def drained(self) -> None:
-        """Wait until everybody has answered everything."""
+        """Wait until all commands are answered."""
         names = self.running()
         await self.until(
-            "all commands are answered", lambda: not any(self.hands[it].waiting for it in names)
+            "all commands are answered", lambda: not any(self.tallies[it].waiting for it in names)
         )
 
     def fail(self, text: str) -> None:
-        """Note what must not be, with its minute."""
+        """Record a violation with its minute."""
         text = f"minute {self.record.minute(now()):.1f}: {text}"
         self.record.failures.append(text)
         self.show.act(f"BROKEN: {text}")
 
     def lacking(self) -> list[str]:
-        """What is missing until all see all, are VALID and name one leader."""
+        """Return what is missing until all nodes see each other, a quorum and one leader."""
         names = self.running()
         found = []
         for name in names:
-            view = self.hands[name].view
+            view = self.tallies[name].view
             for other in names:
                 generation, status = view.get(other, (0, "nothing"))
-                if status != "alive" or generation != self.hands[other].generation:
-                    run = "" if generation == self.hands[other].generation else " of another run"
+                if status != "alive" or generation != self.tallies[other].generation:
+                    run = "" if generation == self.tallies[other].generation else " of another run"
                     found.append(f"{name} sees {other} as {status}{run}")
             if not self.history.is_valid(name):
                 found.append(f"{name} is not VALID")
@@ -193,7 +193,7 @@ class Ship(Stage):
         return found
 
     async def whole(self, what: str, since: Mark) -> None:
-        """Wait until the cluster is whole again after something that ended at this mark."""
+        """Wait until the cluster has recovered from a fault that ended at this mark."""
         late = ""
         with contextlib.suppress(AgentError):
             await self.until("whole", lambda: not self.lacking(), RECOVERY_S)
@@ -207,7 +207,7 @@ class Ship(Stage):
 
     @contextlib.contextmanager
     def span(self, what: str, calm: bool) -> Iterator[Span]:
-        """Note what is done from now until the end of the block."""
+        """Record the block as one phase."""
         self.word = what
         span = Span(what, calm, now())
         self.record.spans.append(span)
@@ -217,18 +217,18 @@ class Ship(Stage):
             span.end = now()
 
     def freeze(self, name: str) -> None:
-        """Hold a process up; nobody may say then that it lives."""
+        """Stop a process. It may then be reported as DEAD."""
         self.stopped.add(name)
         self.stop(name)
 
     def thaw(self, name: str) -> Mark:
-        """Let it go on."""
+        """Continue a stopped process."""
         mark = self.cont(name)
         self.stopped.discard(name)
         return mark
 
     async def work(self, chance: random.Random) -> None:
-        """Give everybody something to do, each second, for as long as there is work."""
+        """Send commands to all agents each second, while the load is on."""
         while True:
             await asyncio.sleep(TICK_S)
             self._ticks += 1
@@ -236,7 +236,7 @@ class Ship(Stage):
                 continue
             names = self.running()
             for number, name in enumerate(names):
-                if len(self.hands[name].waiting) > BACKLOG:
+                if len(self.tallies[name].waiting) > BACKLOG:
                     self.record.count("ticks that an agent was too busy for")
                     continue
                 turn = self._ticks + number
@@ -264,7 +264,7 @@ class Ship(Stage):
             await asyncio.sleep(SAMPLE_S)
 
     def thaw_all(self) -> None:
-        """Let nobody wait for a signal that never comes."""
+        """Continue all stopped processes."""
         for name in [*self.stopped]:
             self.fleet.agents[name].signal(signal.SIGCONT)
             self.stopped.discard(name)

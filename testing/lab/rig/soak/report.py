@@ -16,13 +16,13 @@ from rig.soak.record import Record, Sample
 
 BEGIN, END = "<!-- soak: begin -->", "<!-- soak: end -->"
 COLOURS = ("#1f77b4", "#d62728", "#2ca02c", "#9467bd", "#ff7f0e", "#8c564b", "#888888")
-POINTS = 240  # of a line; more than that no eye tells apart
+POINTS = 240  # per line of a chart
 CPU_S = 60.0
 Rows = list[tuple[str, ...]]
 
 
 def tables(record: Record) -> list[tuple[str, tuple[str, ...], Rows]]:
-    """Title, headings and rows of all that was measured."""
+    """Return title, headings and rows of each table."""
     return [
         (
             "Processes that lived for the whole run",
@@ -123,7 +123,7 @@ def markdown(record: Record, found: Sequence[str]) -> str:
 
 
 def verdict(found: Sequence[str]) -> str:
-    """How it ended, in a few words."""
+    """Return the result in a few words."""
     if not found:
         return "Every demand was met"
     return "One demand was not met" if len(found) == 1 else f"{len(found)} demands were not met"
@@ -158,7 +158,7 @@ def draw(record: Record, folder: Path, prefix: str) -> None:
 
 
 def _shares(record: Record, samples: Sequence[Sample]) -> list[tuple[float, float]]:
-    """The processor time of each minute."""
+    """Return the processor time of each minute."""
     marks: list[Sample] = []
     for each in samples:
         if not marks or (each.at - marks[-1].at) / SECOND >= CPU_S:
@@ -184,5 +184,5 @@ def _chart(title: str) -> pygal.XY:
         style=Style(colors=COLOURS, background="white", plot_background="white"),
         show_dots=False,
         legend_at_bottom=True,
-        js=[],  # one file that needs nothing from elsewhere
+        js=[],  # the file loads no scripts
     )
