@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Callable
 from pathlib import Path
 
@@ -96,3 +97,13 @@ def test_a_page_that_a_source_file_names_must_exist(
     (folder / "here.md").write_text("# Two `words`\n")
     page.with_name("error.rs").write_text(f"// See docs/{mention}.\n")
     assert docs.main([]) == status
+
+
+def test_the_architecture_names_tests_that_exist() -> None:
+    tree = Path(__file__).resolve().parents[2]
+    rows = (tree / "docs/internals/architecture.md").read_text().splitlines()
+    named = re.findall(r"`((engine|world)/\w+)`", "\n".join(r for r in rows if r.startswith("|")))
+    crates = {"engine": "proto", "world": "sim"}
+    assert named
+    for name, kind in named:
+        assert (tree / crates[kind] / "tests" / f"{name}.rs").is_file(), name
