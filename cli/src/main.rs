@@ -92,7 +92,7 @@ enum Action {
     Groups(query::Groups),
 
     /// Show who works on which keys and jobs, and why some have no worker
-    #[command(display_order = 10)]
+    #[command(after_help = manual::WORK, display_order = 10)]
     Work(query::Work),
 
     /// Send a payload to the other members of a group

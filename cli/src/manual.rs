@@ -25,7 +25,15 @@ pub const AGENT: &str = "\
 --help lists an option for each configuration key. An option takes precedence over the environment,
 the environment over the file, and the file over the default.
 
-Signals: SIGTERM and SIGINT leave the cluster. SIGHUP reads the file and the keys again.";
+Signals: SIGTERM and SIGINT leave the cluster. SIGHUP reads the file and the keys again.
+
+A program of --on also gets SEAFOAM_EVENT (the kind or status) and SEAFOAM_NODE. Four programs run at
+a time, so they can overtake each other. Beyond 65,536 waiting runs, the agent keeps the last status
+of each member and logs the loss. After --on-timeout, or 3 s after the agent's end, the process group
+gets SIGTERM, and SIGKILL 2 s later.
+
+If another node has SEAFOAM_ADMIN_ADDRESS, the agent uses the admin_address of its file, or logs the
+free port that it takes.";
 
 /// Shown below the help of `lead`.
 #[cfg(unix)]
@@ -38,12 +46,41 @@ No program can keep this promise while its whole machine is paused, as by a snap
 gets the term of its leadership as SEAFOAM_TERM: a number that is higher than that of every earlier
 leader. Send it with each write, and let the store refuse a lower one than it has seen.
 
+Without --job, all commands and programs compete for the one lead of the cluster. Each member on a
+host needs its own name and port, including the command if it is a member itself.
+
+SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2 are passed on, and the lease is renewed until the
+command has ended. Under systemd, set KillMode=mixed, or the command gets SIGTERM twice. A lead that
+ends early, by `seafoam resign` or a lost quorum, leaves no time for SIGTERM.
+
+A guard process ends the command if the member is killed or stopped. It cannot kill processes of other
+users, so do not change the user inside the command. Except on Linux, it does not find processes that
+have left the command's process group.
+
 Exit codes: that of the command, 128 and the number of the signal that ended it, or
   2    wrong usage or configuration
   124  this host does not lead in time (--timeout), or no longer (--once)
   125  the member failed
   126  the command cannot be run
   127  the command was not found";
+
+/// Shown below the help of `work`.
+pub const WORK: &str = "\
+Members answer at slightly different times, so a key that moves can appear with two workers or with
+none. Repeat the command before you act on it.
+
+Reasons in JSON why there is no worker:
+  no_leader   the cluster has no leader
+  new_leader  the leader waits for the permits of its predecessor to expire
+  stopping    the last worker has not confirmed that it has stopped
+  silent      the worker no longer renews its permit, which has not expired yet
+  unable      every process that lists the key hangs, pauses after a failure, or leaves
+  mixed       some members call share, and others share_exclusively
+  lists       the lists of keys have just changed, or differ too much
+  moving      the key should have a worker within a second or two
+  unknown     the leader or a possible worker did not answer
+
+The exit code is 1 if a key or job has no known worker, or if there is no work.";
 
 /// Shown below the help of `status`.
 pub const STATUS: &str = "\

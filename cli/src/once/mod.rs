@@ -32,6 +32,12 @@ it. Put the date into the name, as in nightly-$(date +%F).
 The node at --admin claims the name, or else a node of the same cluster at the default address. If
 there is none, this command starts a member; --help lists an option for each configuration key.
 
+That member stores claims in state_dir, by default ~/.local/state/seafoam. Give each host one folder
+for all users and its agent, or a voter forgets votes. Without any configuration, the command runs
+once for this user on this machine. Across hosts, voters or another member must keep running. If the
+hosts themselves are the voters, a majority of them must run this command within --timeout. Further
+calls on a host join on free ports, which a firewall must allow.
+
 Exit codes: that of the command, 128 and the number of the signal that ended it, or
   0    another caller has claimed the name
   2    wrong usage or configuration
