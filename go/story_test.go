@@ -45,8 +45,8 @@ type step struct {
 	Initial                                                                  bool
 	SharesState                                                              bool `json:"shares_state"`
 	Text, Hex, Error                                                         *string
-	Job, Above                                                               string
-	Held                                                                     bool
+	Job, Above, Reason                                                       string
+	Held, Valid, Disk                                                        bool
 	Winners                                                                  int
 	RememberMillis                                                           int64 `json:"remember_millis"`
 }
@@ -118,6 +118,10 @@ func lineOf(event seafoam.Event) string {
 			word = "lost"
 		}
 		return fmt.Sprintf("datacenter %d %s", event.Number, word)
+	case *seafoam.ValidityEvent:
+		return validityLine(event)
+	case *seafoam.LeaderEvent:
+		return "leader " + nameOf(event.Leader)
 	case *seafoam.LaggedEvent:
 		return fmt.Sprint("lagged ", event.Missed)
 	case *seafoam.ClosedEvent:
@@ -173,10 +177,13 @@ func subjectOf(line string) string {
 	return words[1]
 }
 
-// normalised leaves suspicions out, and puts the lines of one subject together.
+// normalised removes the lines that depend on timing, and groups the others by subject.
 func normalised(lines []string) []string {
 	held, kept := map[string]string{}, []string{}
 	for _, line := range lines {
+		if strings.HasPrefix(line, "validity ") || strings.HasPrefix(line, "leader ") {
+			continue
+		}
 		change, isStatus := strings.CutPrefix(line, "status ")
 		if !isStatus {
 			kept = append(kept, line)
@@ -269,6 +276,7 @@ type play struct {
 	requests  map[string]chan answer
 	tenures   map[string]*seafoam.Tenure
 	numbers   map[string]uint64
+	tempDir   func() string
 }
 
 var plays atomic.Int64
@@ -276,11 +284,11 @@ var plays atomic.Int64
 // errVain is what fails because it waited in vain, which no control may.
 var errVain = errors.New("did not come")
 
-func (s story) play(deadline time.Duration) (err error) {
+func (s story) play(t *testing.T, deadline time.Duration) (err error) {
 	p := &play{
 		s, fmt.Sprint(s.Name, "-", os.Getpid(), "-", plays.Add(1)), deadline,
 		map[string]*seafoam.Cluster{}, map[string]string{}, map[string]*stream{}, map[string]chan answer{},
-		map[string]*seafoam.Tenure{}, map[string]uint64{},
+		map[string]*seafoam.Tenure{}, map[string]uint64{}, t.TempDir,
 	}
 	defer func() {
 		for _, cluster := range p.clusters {
@@ -364,13 +372,10 @@ func (p *play) make(step step) (wrong, err error) {
 	case "await":
 		return p.await(step), nil
 	case "ready":
-		return nil, step.ready(ctx, cluster)
-	case "healthy":
-		nodes, err := cluster.HealthyNodes()
-		if names := namesOf(nodes); err == nil && !slices.Equal(names, step.Names) {
-			return fmt.Errorf("healthy are %v, not %v", names, step.Names), nil
+		if step.Valid {
+			return nil, cluster.ReadyValid(ctx, *step.Members)
 		}
-		return nil, err
+		return nil, step.ready(ctx, cluster)
 	case "broadcast":
 		_, err = cluster.Broadcast(step.payload())
 	case "send":
@@ -414,7 +419,7 @@ func (p *play) make(step step) (wrong, err error) {
 	case "call":
 		return p.call(ctx, cluster, step.Call)
 	default:
-		return p.makeOnce(ctx, step)
+		return p.makeAboutMembers(ctx, cluster, step)
 	}
 	return wrong, err
 }
@@ -530,6 +535,9 @@ func (p *play) start(ctx context.Context, step step) error {
 		"name": step.Node, "cluster_name": p.group, "listen_port": "0", "multicast_enabled": "false",
 		"initial_hosts": strings.Join(seeds, ","),
 	}
+	if step.Disk {
+		config["state_dir"] = p.tempDir()
+	}
 	for _, more := range []map[string]string{p.Config, p.Nodes[step.Node], step.Config} {
 		maps.Copy(config, more)
 	}
@@ -596,19 +604,20 @@ func (p *play) await(step step) error {
 }
 
 func TestScenarios(t *testing.T) {
+	t.Parallel()
 	list := stories(t)
 	deadline := time.Duration(list.DeadlineMillis) * time.Millisecond
 	t.Run("all", func(t *testing.T) {
 		for _, each := range list.Scenarios {
 			t.Run(each.Name, func(t *testing.T) {
 				t.Parallel() // most of it is waiting
-				must(t, each.play(deadline))
+				must(t, each.play(t, deadline))
 			})
 		}
 		for _, each := range list.Controls {
 			t.Run("control "+each.Name, func(t *testing.T) {
 				t.Parallel()
-				if err := each.play(deadline); err == nil || errors.Is(err, errVain) {
+				if err := each.play(t, deadline); err == nil || errors.Is(err, errVain) {
 					t.Errorf("it must fail, and not by waiting: %v", err)
 				}
 			})

@@ -1,7 +1,8 @@
-// Plays the list of scenarios (testing/scenarios/README.md): every stream must have exactly the lines that
-// are written there. All of them run side by side.
+// Plays the list of scenarios (testing/scenarios/README.md): every stream must have exactly the
+// lines that are written there. Several run side by side.
 #include <algorithm>
 #include <deque>
+#include <filesystem>
 #include <future>
 #include <iomanip>
 #include <map>
@@ -29,17 +30,17 @@ template <class... Parts> std::string text_of(const Parts&... parts) {
   return text.str();
 }
 
-std::string joined(const Lines& lines) {
+std::string joined(const Lines& lines, const char* separator = ", ") {
   std::string all;
   for (const std::string& line : lines) {
-    all += (all.empty() ? "" : ", ") + line;
+    all += (all.empty() ? "" : separator) + line;
   }
   return all;
 }
 
 Lines lines_of(const char* const* texts) {
   Lines lines;
-  for (; *texts != nullptr; texts++) {
+  for (; texts != nullptr && *texts != nullptr; texts++) {
     lines.emplace_back(*texts);
   }
   return lines;
@@ -91,6 +92,14 @@ std::optional<std::string> line_of(const Event& event) {
   case EventKind::datacenter:
     return text_of("datacenter ", static_cast<int>(*event.number()),
                    *event.lost() ? " lost" : " back");
+  case EventKind::validity: {
+    const seafoam::Validity now = *event.validity();
+    const std::string lists = " " + joined(now.seen, ",") + " " + joined(now.missing, ",");
+    return text_of("validity ", now.basis, ' ', now.state, ' ', now.needed,
+                   now.state == seafoam::ValidityState::invalid ? lists : "");
+  }
+  case EventKind::leader:
+    return text_of("leader ", event.leader() ? event.leader()->name() : "-");
   case EventKind::lagged:
     return text_of("lagged ", *event.missed());
   case EventKind::closed:
@@ -108,7 +117,7 @@ std::string subject_of(const std::string& line) {
   return kind == "lagged" ? "!" : kind == "closed" ? "~" : subject;
 }
 
-/// Leaves `suspected` out, and puts the lines of one subject together.
+/// Removes the lines that depend on timing, and groups the others by subject.
 Lines normalised(const Lines& lines) {
   std::map<std::string, std::string> held;
   Lines kept;
@@ -116,6 +125,9 @@ Lines normalised(const Lines& lines) {
     std::istringstream words(line);
     std::string kind, name, previous, now;
     words >> kind >> name;
+    if (kind == "validity" || kind == "leader") {
+      continue;
+    }
     if (kind != "status") {
       kept.push_back(line);
       continue;
@@ -227,18 +239,12 @@ private:
 /// One scenario, from its first step to the comparison.
 class Run {
 public:
-  explicit Run(const scenario& written) : written_(written), thread_([this] { play(); }) {}
+  explicit Run(const scenario& written) : written_(written) {}
 
   const char* name() const { return written_.name; }
   /// What went wrong, or none.
-  const std::optional<Wrong>& wrong() {
-    if (thread_.joinable()) {
-      thread_.join();
-    }
-    return wrong_;
-  }
+  const std::optional<Wrong>& wrong() const { return wrong_; }
 
-private:
   void play() {
     try {
       for (std::size_t i = 0; i < written_.step_count; i++) {
@@ -255,8 +261,12 @@ private:
       wrong_ = Wrong{text_of("threw ", thrown.what())};
     }
     close_all();
+    for (const std::string& folder : disks_) {
+      std::filesystem::remove_all(folder);
+    }
   }
 
+private:
   void close_all() {
     for (auto& [label, cluster] : clusters_) {
       cluster.close();
@@ -314,6 +324,8 @@ private:
       return tenures_.at(step.stream).resign();
     case DO_CLAIM:
       return claim(step);
+    case DO_SET_LIGHTHOUSES:
+      return set_lighthouses(step);
     default:
       return step.node == nullptr ? make(step, streams_.at(step.stream))
                                   : make(step, clusters_.at(step.node));
@@ -336,7 +348,7 @@ private:
       return step.number < 0 ? group.ready(limit_of(step))
                              : group.ready(static_cast<std::uint32_t>(step.number), limit_of(step));
     case DO_PUBLISH:
-      return check_names(step, publish(step, group).missing);
+      return check_names(step.missing, publish(step, group).missing);
     case DO_POST:
       return step.to == nullptr ? group.post(payload_of(step))
                                 : group.post_to(lines_of(step.to), payload_of(step));
@@ -372,11 +384,27 @@ private:
   void make(const step& step, const Cluster& cluster) {
     switch (step.action) {
     case DO_READY:
-      return step.number < 0
-                 ? cluster.ready(limit_of(step))
-                 : cluster.ready(static_cast<std::uint32_t>(step.number), limit_of(step));
+      return step.number < 0 ? cluster.ready(limit_of(step))
+                             : cluster.ready(static_cast<std::uint32_t>(step.number),
+                                             step.flag == 1, limit_of(step));
     case DO_HEALTHY:
-      return check_names(step, cluster.healthy_nodes());
+      return check_names(step.names, cluster.healthy_nodes());
+    case DO_RECEIPT:
+      return receipt(step, cluster);
+    case DO_JOIN:
+      return join(step, cluster);
+    case DO_OWNERS:
+      return owners(step, cluster);
+    case DO_SET_META:
+      return cluster.set_meta(payload_of(step));
+    case DO_META:
+      return expect(cluster.node(step.text).value().meta() == payload_of(step), "other metadata");
+    case DO_IS_VALID:
+      return is_valid(step, cluster);
+    case DO_LEADER:
+      return leader(step, cluster);
+    case DO_TRANSFER:
+      return cluster.transfer_leadership(step.text);
     case DO_BROADCAST:
       return static_cast<void>(cluster.broadcast(step.payload, step.payload_length));
     case DO_SEND:
@@ -424,9 +452,95 @@ private:
     for (const setting* each = step.settings; each->key != nullptr; each++) {
       config.set(each->key, each->value);
     }
+    if (step.disk) {
+      std::string folder = std::filesystem::temp_directory_path() / "seafoam-story-XXXXXX";
+      expect(mkdtemp(folder.data()) != nullptr, "no temporary folder");
+      config.state_dir(disks_.emplace_back(folder));
+    }
     const Cluster& cluster = clusters_.insert_or_assign(step.node, Cluster(config)).first->second;
     addresses_[step.node] = cluster.local_node().address();
     streams_.insert_or_assign(step.node, Stream(everything(cluster)));
+  }
+
+  static void expect(bool holds, const char* otherwise) {
+    if (!holds) {
+      throw Wrong{otherwise};
+    }
+  }
+
+  void receipt(const step& step, const Cluster& cluster) {
+    const auto got = cluster.broadcast_with_receipt(payload_of(step), limit_of(step));
+    check_names(step.names, got.confirmed);
+    check_names(step.missing, got.missing);
+    expect(got.is_complete() == got.missing.empty(), "is_complete disagrees");
+    expect(got.label.find(addresses_.at(step.node)) == 0, "another label");
+  }
+
+  void join(const step& step, const Cluster& cluster) {
+    Lines addresses, failures;
+    for (const std::string& label : lines_of(step.texts)) {
+      addresses.push_back(addresses_.at(label));
+    }
+    if (step.text != nullptr) {
+      addresses.emplace_back(step.text);
+    }
+    const seafoam::Joined got = cluster.join(addresses, limit_of(step));
+    check_names(step.names, got.members);
+    for (const auto& failure : got.failures) {
+      expect(!failure.message.empty(), "a failure without a message");
+      failures.push_back(text_of(failure.address, ' ', failure.reason));
+    }
+    expect(joined(failures) == (step.value == nullptr ? "" : text_of(step.text, ' ', step.value)),
+           "other failures");
+  }
+
+  static void owners(const step& step, const Cluster& cluster) {
+    const auto count = static_cast<std::uint32_t>(step.number);
+    const auto all = cluster.owners(payload_of(step), count, tags_of(step));
+    check_names(step.names, all);
+    const auto first = cluster.owner(payload_of(step), tags_of(step));
+    expect(all.empty() ? !first : first && first->name() == all[0].name(), "another owner");
+  }
+
+  static void is_valid(const step& step, const Cluster& cluster) {
+    const bool valid = cluster.is_valid();
+    expect(valid == (step.flag == 1), "is_valid differs");
+    expect(valid == (cluster.validity().state == seafoam::ValidityState::valid),
+           "validity disagrees");
+  }
+
+  void leader(const step& step, const Cluster& cluster) {
+    const auto node = cluster.leader();
+    expect(node && node->name() == step.text, "another leader");
+    const auto lease = cluster.lease();
+    const bool is_leader = std::string_view(step.node) == step.text;
+    expect(cluster.is_leader() == is_leader && lease.has_value() == is_leader,
+           "is_leader or lease disagrees");
+    if (lease) {
+      check_number(step, step.stream, lease->term);
+    }
+  }
+
+  void set_lighthouses(const step& step) {
+    for (const auto end = Clock::now() + limit_of(step); Clock::now() < end;) {
+      bool done = true;
+      for (const std::string& name : lines_of(step.names)) {
+        try {
+          clusters_.at(name).set_lighthouses(step.value);
+        } catch (const seafoam::Error& error) {
+          if (error.code() != seafoam::ErrorCode::not_leader &&
+              error.code() != seafoam::ErrorCode::busy) {
+            throw;
+          }
+        }
+        done = done && clusters_.at(name).get("lighthouses") == step.value;
+      }
+      if (done) {
+        return;
+      }
+      std::this_thread::sleep_for(Millis(10));
+    }
+    throw Wrong{"the list did not come", true};
   }
 
   static seafoam::Receipt publish(const step& step, const seafoam::Group& group) {
@@ -498,7 +612,7 @@ private:
     const auto remember =
         step.remember_millis < 0 ? std::nullopt : std::optional(Millis(step.remember_millis));
     std::vector<std::future<bool>> claims;
-    for (const std::string& name : lines_of(step.texts)) {
+    for (const std::string& name : lines_of(step.names)) {
       claims.push_back(std::async(std::launch::async, [&, cluster = &clusters_.at(name)] {
         return cluster->claim(step.text, remember, Millis(DEADLINE_MILLIS));
       }));
@@ -537,12 +651,12 @@ private:
     return tags;
   }
 
-  static void check_names(const step& step, const std::vector<seafoam::Node>& nodes) {
+  static void check_names(const char* const* expected, const std::vector<seafoam::Node>& nodes) {
     Lines names;
     for (const seafoam::Node& node : nodes) {
       names.emplace_back(node.name());
     }
-    if (names != (step.texts == nullptr ? Lines() : lines_of(step.texts))) {
+    if (names != lines_of(expected)) {
       throw Wrong{text_of("the nodes are ", joined(names))};
     }
   }
@@ -568,9 +682,24 @@ private:
   std::map<std::string, std::future<std::string>> requests_; // they use the groups
   std::map<std::string, seafoam::Tenure> tenures_;           // they use the clusters
   std::map<std::string, std::uint64_t> numbers_;
+  Lines disks_;
   std::optional<Wrong> wrong_;
-  std::thread thread_; // the last member: it uses the others
 };
+
+void play_all(std::deque<Run>& runs) {
+  std::atomic<std::size_t> next{0};
+  std::thread threads[AT_ONCE];
+  for (std::thread& thread : threads) {
+    thread = std::thread([&] {
+      for (std::size_t i; (i = next++) < runs.size();) {
+        runs[i].play();
+      }
+    });
+  }
+  for (std::thread& thread : threads) {
+    thread.join();
+  }
+}
 
 void normalisation_is_as_written() {
   for (const normalisation& each : cases) {
@@ -585,23 +714,20 @@ void normalisation_is_as_written() {
 int main() {
   std::fill(std::begin(filled), std::end(filled), 'x');
   RUN(normalisation_is_as_written);
-  std::deque<Run> runs, misleading;
-  for (const scenario& each : scenarios) {
+  std::deque<Run> runs(std::begin(scenarios), std::end(scenarios));
+  for (const scenario& each : controls) {
     runs.emplace_back(each);
   }
-  for (const scenario& each : controls) {
-    misleading.emplace_back(each);
-  }
-  for (Run& run : runs) {
-    check::run(run.name(), [&] {
-      if (run.wrong()) {
-        check::fail(__FILE__, __LINE__, run.wrong()->what);
+  play_all(runs);
+  for (std::size_t i = 0; i < runs.size(); i++) {
+    const auto& wrong = runs[i].wrong();
+    // A control must fail, and not because a line did not come.
+    const bool is_right = i < std::size(scenarios) ? !wrong : wrong && !wrong->line_missing;
+    check::run(runs[i].name(), [&] {
+      if (!is_right) {
+        check::fail(__FILE__, __LINE__, wrong ? wrong->what : "the control passed");
       }
     });
-  }
-  // One that passes, or that waited in vain, shows that nobody looks.
-  for (Run& run : misleading) {
-    check::run(run.name(), [&] { CHECK(run.wrong() && !run.wrong()->line_missing); });
   }
   return check::report();
 }

@@ -71,6 +71,25 @@ static inline void tags_line(char* line, size_t size, const seafoam_node* node) 
   }
 }
 
+static inline void validity_line(char* line, size_t size, const seafoam_validity* validity) {
+  seafoam_state state = seafoam_validity_state(validity);
+  size_t used = (size_t)snprintf(line, size, "validity %s %s %u",
+                                 seafoam_validity_basis_name(seafoam_validity_basis(validity)),
+                                 seafoam_validity_state_name(state),
+                                 (unsigned)seafoam_validity_needed(validity));
+  if (state != SEAFOAM_VALIDITY_INVALID) {
+    return;
+  }
+  for (size_t i = 0; i < seafoam_validity_seen_length(validity) && used < size; i++) {
+    used += (size_t)snprintf(line + used, size - used, "%s%s", i == 0 ? " " : ",",
+                             seafoam_validity_seen(validity, i));
+  }
+  for (size_t i = 0; i < seafoam_validity_missing_length(validity) && used < size; i++) {
+    used += (size_t)snprintf(line + used, size - used, "%s%s", i == 0 ? " " : ",",
+                             seafoam_validity_missing(validity, i));
+  }
+}
+
 /* The event as a line on the heap; NULL for kinds that scenarios leave out. */
 static inline char* line_of(const seafoam_event* event) {
   char line[1024];
@@ -110,6 +129,13 @@ static inline char* line_of(const seafoam_event* event) {
   case SEAFOAM_EVENT_DATACENTER:
     snprintf(line, sizeof line, "datacenter %d %s", seafoam_event_number(event),
              seafoam_event_lost(event) ? "lost" : "back");
+    break;
+  case SEAFOAM_EVENT_VALIDITY:
+    validity_line(line, sizeof line, seafoam_event_validity(event));
+    break;
+  case SEAFOAM_EVENT_LEADER:
+    node = seafoam_event_leader(event);
+    snprintf(line, sizeof line, "leader %s", node == NULL ? "-" : seafoam_node_name(node));
     break;
   case SEAFOAM_EVENT_LAGGED:
     snprintf(line, sizeof line, "lagged %llu", (unsigned long long)seafoam_event_missed(event));
@@ -194,6 +220,9 @@ static inline struct lines normalised(const struct lines* lines) {
   for (size_t i = 0; i < lines->count; i++) {
     struct change change;
     char line[160];
+    if (begins_with(lines->all[i], "validity ") || begins_with(lines->all[i], "leader ")) {
+      continue;
+    }
     if (!parse_status(lines->all[i], &change)) {
       add_line(&kept, strdup(lines->all[i]));
       continue;

@@ -1,5 +1,6 @@
-/* The list of scenarios (testing/scenarios/README.md) as C and C++ see it: scenarios.py makes tables of
- * this form out of it. Lists of texts end with NULL; what a step does not have is NULL or -1. */
+/* The list of scenarios (testing/scenarios/README.md) as C and C++ see it: scenarios.py makes
+ * tables of this form out of it. Lists of texts end with NULL; what a step does not have is NULL or
+ * -1. */
 #ifndef SEAFOAM_SCENARIO_H
 #define SEAFOAM_SCENARIO_H
 
@@ -8,6 +9,10 @@
 
 #include "seafoam.h"
 
+/* All nodes of a process share one engine thread. More stories at once delay it beyond their
+ * leases. */
+enum { AT_ONCE = 16 };
+
 enum action {
   DO_START,
   DO_SUBSCRIBE,
@@ -15,6 +20,15 @@ enum action {
   DO_READY,
   DO_HEALTHY,
   DO_BROADCAST,
+  DO_RECEIPT,
+  DO_JOIN,
+  DO_OWNERS,
+  DO_SET_META,
+  DO_META,
+  DO_IS_VALID,
+  DO_LEADER,
+  DO_TRANSFER,
+  DO_SET_LIGHTHOUSES,
   DO_SEND,
   DO_JOIN_GROUP,
   DO_PUBLISH,
@@ -52,20 +66,23 @@ struct setting {
 
 struct step {
   enum action action;
-  const char* node;         /* the label of the node that makes the call */
-  const char* stream;       /* `on` or `as` */
-  const char* text;         /* `line`, `target`, `address`, `call`, `key`, `group` or `job` */
-  const char* value;        /* `value`, `target` of add_node and owner, `as` beside `on` */
-  const char* const* texts; /* `join`, `names`, `missing` or `keys` */
+  const char* node;   /* the label of the node that makes the call */
+  const char* stream; /* `on` or `as` */
+  const char* text;   /* `line`, `target`, `address`, `call`, `key`, `group` or `job` */
+  const char* value;  /* `value`, `reason`, `target` of add_node and owner, `as` beside `on` */
+  const char* const* texts; /* `join` or `keys` */
+  const char* const* names;
+  const char* const* missing;
   const char* const* to;
   const struct setting* settings; /* all that a start sets, in order, or tags; ends with NULL */
   const char* payload; /* `filled` if the step says how long it is; ends with a zero otherwise */
   size_t payload_length;
   uint32_t kinds;
   int status;
-  int flag;        /* `initial`, `shares_state` or `held` */
+  int flag;        /* `initial`, `shares_state`, `held` or `valid` */
   bool only_sends; /* `reads` is false */
-  int64_t number;  /* `members`, `capacity` or `winners` */
+  bool disk;
+  int64_t number; /* `members`, `capacity` or `winners` */
   int64_t within_millis;
   int64_t remember_millis;
   const char* above;

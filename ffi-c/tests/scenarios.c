@@ -1,6 +1,8 @@
-/* Plays the list of scenarios (testing/scenarios/README.md): every stream must have exactly the lines that
- * are written there. All of them run side by side. */
+/* Plays the list of scenarios (testing/scenarios/README.md): every stream must have exactly the
+ * lines that are written there. Several run side by side. */
+#include <ftw.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <pthread.h>
 #include <unistd.h>
 
@@ -27,6 +29,7 @@ struct stream {
 struct node {
   const char* label;
   char address[80];
+  char disk[32]; /* its state_dir, or empty */
   seafoam_cluster* cluster;
 };
 
@@ -65,7 +68,6 @@ struct run {
   struct number numbers[MOST];
   char report[REPORT_BYTES]; /* what went wrong; empty where nothing did */
   bool line_missing;
-  pthread_t thread;
 };
 
 #define FAIL(run, ...) snprintf((run)->report, sizeof(run)->report, __VA_ARGS__)
@@ -174,6 +176,12 @@ static seafoam_code start(struct run* run, const struct step* step, seafoam_erro
   seafoam_config* config = seafoam_config_new();
   seafoam_node* local = NULL;
   seafoam_code code = set_all(config, run, step, error);
+  if (code == SEAFOAM_OK && step->disk) {
+    if (mkdtemp(strcpy(node->disk, "/tmp/seafoam-story-XXXXXX")) == NULL) {
+      abort();
+    }
+    code = seafoam_config_set(config, SEAFOAM_KEY_STATE_DIR, node->disk, error);
+  }
   if (code == SEAFOAM_OK) {
     code = seafoam_cluster_start(config, &node->cluster, error);
   }
@@ -189,11 +197,42 @@ static seafoam_code start(struct run* run, const struct step* step, seafoam_erro
   return code;
 }
 
-static void check_name(struct run* run, const struct step* step, size_t at,
+static size_t length_of(const char* const* texts) {
+  size_t count = 0;
+  while (texts != NULL && texts[count] != NULL) {
+    count++;
+  }
+  return count;
+}
+
+/* Compares a node of a list with `names`. One place behind the last name, there must be no node. */
+static void check_name(struct run* run, const char* const* names, size_t at,
                        const seafoam_node* node) {
-  const char* name = seafoam_node_name(node);
-  if (name == NULL || strcmp(name, step->texts[at]) != 0) {
-    FAIL(run, "node %zu is %s instead of %s", at, name == NULL ? "none" : name, step->texts[at]);
+  const char* name = node == NULL ? "none" : seafoam_node_name(node);
+  const char* expected = at < length_of(names) ? names[at] : "none";
+  if (strcmp(name, expected) != 0) {
+    FAIL(run, "node %zu is %s instead of %s", at, name, expected);
+  }
+}
+
+static void check_nodes(struct run* run, const char* const* names, const seafoam_nodes* nodes) {
+  for (size_t i = 0; i <= length_of(names); i++) {
+    check_name(run, names, i, seafoam_nodes_get(nodes, i));
+  }
+  if (seafoam_nodes_length(nodes) != length_of(names)) {
+    FAIL(run, "there are %zu nodes", seafoam_nodes_length(nodes));
+  }
+}
+
+static void check_missing(struct run* run, const struct step* step,
+                          const seafoam_receipt* receipt) {
+  size_t count = length_of(step->missing);
+  for (size_t i = 0; i <= count; i++) {
+    check_name(run, step->missing, i, seafoam_receipt_missing(receipt, i));
+  }
+  if (seafoam_receipt_missing_length(receipt) != count ||
+      seafoam_receipt_is_complete(receipt) != (count == 0)) {
+    FAIL(run, "%zu members are missing", seafoam_receipt_missing_length(receipt));
   }
 }
 
@@ -201,12 +240,8 @@ static seafoam_code healthy(struct run* run, const struct step* step, seafoam_cl
                             seafoam_error** error) {
   seafoam_nodes* nodes = NULL;
   seafoam_code code = seafoam_cluster_healthy_nodes(cluster, &nodes, error);
-  size_t count = 0;
-  for (; code == SEAFOAM_OK && step->texts[count] != NULL; count++) {
-    check_name(run, step, count, seafoam_nodes_get(nodes, count));
-  }
-  if (code == SEAFOAM_OK && seafoam_nodes_length(nodes) != count) {
-    FAIL(run, "%zu nodes are healthy", seafoam_nodes_length(nodes));
+  if (code == SEAFOAM_OK) {
+    check_nodes(run, step->names, nodes);
   }
   seafoam_nodes_free(nodes);
   return code;
@@ -245,15 +280,24 @@ static seafoam_code call(const char* name, seafoam_cluster* cluster, seafoam_err
   return code;
 }
 
+struct tags {
+  const char *names[MOST_TAGS], *values[MOST_TAGS];
+  size_t count;
+};
+
+static struct tags tags_of(const struct step* step) {
+  struct tags tags = {.count = 0};
+  for (; tags.count < MOST_TAGS && step->settings[tags.count].key != NULL; tags.count++) {
+    tags.names[tags.count] = step->settings[tags.count].key;
+    tags.values[tags.count] = step->settings[tags.count].value;
+  }
+  return tags;
+}
+
 static seafoam_code set_tags(const struct step* step, const seafoam_cluster* cluster,
                              seafoam_error** error) {
-  const char *names[MOST_TAGS], *values[MOST_TAGS];
-  size_t count = 0;
-  for (; count < MOST_TAGS && step->settings[count].key != NULL; count++) {
-    names[count] = step->settings[count].key;
-    values[count] = step->settings[count].value;
-  }
-  return seafoam_cluster_set_tags(cluster, names, values, count, error);
+  struct tags tags = tags_of(step);
+  return seafoam_cluster_set_tags(cluster, tags.names, tags.values, tags.count, error);
 }
 
 static seafoam_code join_group(struct run* run, const struct step* step, seafoam_cluster* cluster,
@@ -270,14 +314,6 @@ static seafoam_code join_group(struct run* run, const struct step* step, seafoam
     stream->events = events;
   }
   return code;
-}
-
-static size_t length_of(const char* const* texts) {
-  size_t count = 0;
-  while (texts != NULL && texts[count] != NULL) {
-    count++;
-  }
-  return count;
 }
 
 /* Calls the form of `publish` that has the arguments of the step. */
@@ -312,12 +348,8 @@ static seafoam_code publish(struct run* run, const struct step* step, const seaf
                             seafoam_error** error) {
   seafoam_receipt* receipt = NULL;
   seafoam_code code = call_publish(step, group, &receipt, error);
-  size_t count = 0;
-  for (; code == SEAFOAM_OK && step->texts != NULL && step->texts[count] != NULL; count++) {
-    check_name(run, step, count, seafoam_receipt_missing(receipt, count));
-  }
-  if (code == SEAFOAM_OK && seafoam_receipt_missing_length(receipt) != count) {
-    FAIL(run, "%zu members are missing", seafoam_receipt_missing_length(receipt));
+  if (code == SEAFOAM_OK) {
+    check_missing(run, step, receipt);
   }
   seafoam_receipt_free(receipt);
   return code;
@@ -452,8 +484,8 @@ static seafoam_code claim_at_once(struct run* run, const struct step* step, seaf
   size_t count = 0;
   int64_t winners = 0;
   seafoam_code code = SEAFOAM_OK;
-  for (; step->texts[count] != NULL; count++) {
-    const seafoam_cluster* cluster = find_node(run, step->texts[count])->cluster;
+  for (; step->names[count] != NULL; count++) {
+    const seafoam_cluster* cluster = find_node(run, step->names[count])->cluster;
     claims[count] = (struct claim){.step = step, .cluster = cluster};
     if (pthread_create(&claims[count].thread, NULL, wait_for_claim, &claims[count]) != 0) {
       abort();
@@ -472,6 +504,180 @@ static seafoam_code claim_at_once(struct run* run, const struct step* step, seaf
     FAIL(run, "%" PRId64 " claims of %s have won", winners, step->text);
   }
   return code;
+}
+
+static seafoam_code receipt(struct run* run, const struct step* step, const struct node* node,
+                            seafoam_error** error) {
+  seafoam_receipt* got = NULL;
+  seafoam_code code = seafoam_cluster_broadcast_with_receipt(
+      node->cluster, step->payload, step->payload_length, limit_of(step), &got, error);
+  if (code != SEAFOAM_OK) {
+    return code;
+  }
+  size_t count = length_of(step->names);
+  for (size_t i = 0; i <= count; i++) {
+    check_name(run, step->names, i, seafoam_receipt_confirmed(got, i));
+  }
+  check_missing(run, step, got);
+  if (seafoam_receipt_confirmed_length(got) != count ||
+      !begins_with(seafoam_receipt_label(got), node->address)) {
+    FAIL(run, "%zu members confirmed %s", seafoam_receipt_confirmed_length(got),
+         seafoam_receipt_label(got));
+  }
+  seafoam_receipt_free(got);
+  return code;
+}
+
+static seafoam_code join(struct run* run, const struct step* step, const seafoam_cluster* cluster,
+                         seafoam_error** error) {
+  const char* addresses[MOST];
+  size_t count = 0;
+  for (; count < length_of(step->texts); count++) {
+    addresses[count] = find_node(run, step->texts[count])->address;
+  }
+  if (step->text != NULL) {
+    addresses[count++] = step->text;
+  }
+  seafoam_joined* joined = NULL;
+  seafoam_code code =
+      seafoam_cluster_join(cluster, addresses, count, DEADLINE_MILLIS, &joined, error);
+  if (code != SEAFOAM_OK) {
+    return code;
+  }
+  for (size_t i = 0; i <= length_of(step->names); i++) {
+    check_name(run, step->names, i, seafoam_joined_members(joined, i));
+  }
+  size_t members = seafoam_joined_members_length(joined),
+         failures = seafoam_joined_failures_length(joined);
+  if (members != length_of(step->names) || failures != (step->value != NULL)) {
+    FAIL(run, "there are %zu members and %zu failures", members, failures);
+  } else if (failures == 1 &&
+             (strcmp(seafoam_joined_failure_address(joined, 0), step->text) != 0 ||
+              strcmp(seafoam_join_reason_name(seafoam_joined_failure_reason(joined, 0)),
+                     step->value) != 0)) {
+    FAIL(run, "the failure is \"%s\"", seafoam_joined_failure_message(joined, 0));
+  }
+  seafoam_joined_free(joined);
+  return code;
+}
+
+static seafoam_code owners(struct run* run, const struct step* step, const seafoam_cluster* cluster,
+                           seafoam_error** error) {
+  struct tags tags = tags_of(step);
+  seafoam_nodes* nodes = NULL;
+  seafoam_node* first = NULL;
+  seafoam_code code =
+      seafoam_cluster_owners(cluster, step->payload, step->payload_length, (size_t)step->number,
+                             tags.names, tags.values, tags.count, &nodes, error);
+  if (code == SEAFOAM_OK) {
+    check_nodes(run, step->names, nodes);
+    code = seafoam_cluster_owner(cluster, step->payload, step->payload_length, tags.names,
+                                 tags.values, tags.count, &first, error);
+    check_name(run, step->names, 0, first);
+  }
+  seafoam_node_free(first);
+  seafoam_nodes_free(nodes);
+  return code;
+}
+
+static seafoam_code meta(struct run* run, const struct step* step, const seafoam_cluster* cluster,
+                         seafoam_error** error) {
+  seafoam_node* node = NULL;
+  seafoam_code code = seafoam_cluster_node(cluster, step->text, &node, error);
+  size_t length = 0;
+  const uint8_t* bytes = seafoam_node_meta(node, &length);
+  if (node == NULL || length != step->payload_length ||
+      (length > 0 && memcmp(bytes, step->payload, length) != 0)) {
+    FAIL(run, "%s has %zu other bytes of metadata", step->text, length);
+  }
+  seafoam_node_free(node);
+  return code;
+}
+
+static seafoam_code is_valid(struct run* run, const struct step* step,
+                             const seafoam_cluster* cluster, seafoam_error** error) {
+  seafoam_validity* validity = NULL;
+  seafoam_code code = seafoam_cluster_validity(cluster, &validity, error);
+  bool valid = seafoam_cluster_is_valid(cluster);
+  seafoam_state state = seafoam_validity_state(validity);
+  if (valid != (step->flag == 1) || valid != (state == SEAFOAM_VALIDITY_VALID)) {
+    FAIL(run, "is_valid is %d, and the state is %d", valid, state);
+  }
+  seafoam_validity_free(validity);
+  return code;
+}
+
+static seafoam_code leader(struct run* run, const struct step* step, const seafoam_cluster* cluster,
+                           seafoam_error** error) {
+  seafoam_node* node = NULL;
+  uint64_t term = 0;
+  bool held = false, is_leader = seafoam_cluster_is_leader(cluster);
+  seafoam_code code = seafoam_cluster_leader(cluster, &node, error);
+  if (code == SEAFOAM_OK) {
+    check_name(run, (const char* const[]){step->text, NULL}, 0, node);
+    code = seafoam_cluster_lease(cluster, &held, &term, NULL, NULL, error);
+  }
+  if (is_leader != (strcmp(step->node, step->text) == 0) || held != is_leader) {
+    FAIL(run, "is_leader is %d, and held is %d", is_leader, held);
+  } else if (held) {
+    check_number(run, step, step->stream, term);
+  }
+  seafoam_node_free(node);
+  return code;
+}
+
+static seafoam_code set_lighthouses(struct run* run, const struct step* step,
+                                    seafoam_error** error) {
+  for (uint64_t end = seafoam_now_millis() + DEADLINE_MILLIS; seafoam_now_millis() < end;
+       poll(NULL, 0, 10)) {
+    bool done = true;
+    for (const char* const* label = step->names; *label != NULL; label++) {
+      const seafoam_cluster* cluster = find_node(run, *label)->cluster;
+      seafoam_code code = seafoam_cluster_set_lighthouses(cluster, step->value, error);
+      if (code != SEAFOAM_OK && code != SEAFOAM_NOT_LEADER && code != SEAFOAM_BUSY) {
+        return code;
+      }
+      seafoam_error_free(*error);
+      *error = NULL;
+      char* list = NULL;
+      code = seafoam_cluster_get(cluster, SEAFOAM_KEY_LIGHTHOUSES, &list, NULL);
+      done = done && code == SEAFOAM_OK && strcmp(list, step->value) == 0;
+      seafoam_string_free(list);
+    }
+    if (done) {
+      return SEAFOAM_OK;
+    }
+  }
+  run->line_missing = true;
+  return SEAFOAM_TIMEOUT;
+}
+
+/* Makes a step about members, the quorum or the leader. */
+static seafoam_code make_about_members(struct run* run, const struct step* step,
+                                       const struct node* node, seafoam_error** error) {
+  seafoam_cluster* cluster = node->cluster;
+  switch (step->action) {
+  case DO_HEALTHY:
+    return healthy(run, step, cluster, error);
+  case DO_RECEIPT:
+    return receipt(run, step, node, error);
+  case DO_JOIN:
+    return join(run, step, cluster, error);
+  case DO_OWNERS:
+    return owners(run, step, cluster, error);
+  case DO_SET_META:
+    return seafoam_cluster_set_meta(cluster, step->payload, step->payload_length, error);
+  case DO_META:
+    return meta(run, step, cluster, error);
+  case DO_IS_VALID:
+    return is_valid(run, step, cluster, error);
+  case DO_LEADER:
+    return leader(run, step, cluster, error);
+  case DO_TRANSFER:
+    return seafoam_cluster_transfer_leadership(cluster, step->text, error);
+  default:
+    return SEAFOAM_INTERNAL;
+  }
 }
 
 static seafoam_code make_in_group(struct run* run, const struct step* step, seafoam_error** error) {
@@ -522,7 +728,8 @@ static seafoam_code make(struct run* run, const struct step* step, seafoam_error
   seafoam_cluster* cluster = node == NULL ? NULL : node->cluster;
   const char* address;
   if (step->node == NULL && step->action != DO_AWAIT && step->action != DO_ANSWER &&
-      step->action != DO_STEP_DOWN && step->action != DO_CLAIM) {
+      step->action != DO_STEP_DOWN && step->action != DO_CLAIM &&
+      step->action != DO_SET_LIGHTHOUSES) {
     return make_in_group(run, step, error);
   }
   switch (step->action) {
@@ -534,11 +741,11 @@ static seafoam_code make(struct run* run, const struct step* step, seafoam_error
     await_line(run, find_stream(run, step->stream), step->text);
     return SEAFOAM_OK;
   case DO_READY:
-    return step->number < 0
-               ? seafoam_cluster_settled(cluster, limit_of(step), error)
-               : seafoam_cluster_ready(cluster, (size_t)step->number, false, limit_of(step), error);
-  case DO_HEALTHY:
-    return healthy(run, step, cluster, error);
+    return step->number < 0 ? seafoam_cluster_settled(cluster, limit_of(step), error)
+                            : seafoam_cluster_ready(cluster, (size_t)step->number, step->flag == 1,
+                                                    limit_of(step), error);
+  case DO_SET_LIGHTHOUSES:
+    return set_lighthouses(run, step, error);
   case DO_BROADCAST:
     return seafoam_cluster_broadcast(cluster, step->payload, step->payload_length, NULL, error);
   case DO_SEND:
@@ -577,7 +784,7 @@ static seafoam_code make(struct run* run, const struct step* step, seafoam_error
   case DO_CALL:
     return call(step->text, cluster, error);
   default:
-    return SEAFOAM_INTERNAL;
+    return make_about_members(run, step, node, error);
   }
 }
 
@@ -648,8 +855,12 @@ static void check_same(struct run* run, const char* const* group) {
   }
 }
 
-static void* play(void* argument) {
-  struct run* run = argument;
+static int remove_entry(const char* path, const struct stat* status, int kind, struct FTW* walk) {
+  (void)status, (void)kind, (void)walk;
+  return remove(path);
+}
+
+static void play(struct run* run) {
   const struct scenario* scenario = run->scenario;
   for (size_t i = 0; *run->report == '\0' && i < scenario->step_count; i++) {
     make_step(run, i);
@@ -678,8 +889,10 @@ static void* play(void* argument) {
     seafoam_events_free(run->streams[i].events);
     seafoam_group_free(run->streams[i].group);
     seafoam_cluster_free(run->nodes[i].cluster);
+    if (*run->nodes[i].disk != '\0') {
+      nftw(run->nodes[i].disk, remove_entry, 4, FTW_DEPTH | FTW_PHYS);
+    }
   }
-  return NULL;
 }
 
 enum { SCENARIOS = sizeof scenarios / sizeof *scenarios };
@@ -687,13 +900,22 @@ enum { CONTROLS = sizeof controls / sizeof *controls };
 
 static struct run runs[SCENARIOS + CONTROLS];
 
-static void play_all(void) {
-  for (int i = 0; i < SCENARIOS + CONTROLS; i++) {
+static void* play_next(void* next) {
+  for (int i; (i = atomic_fetch_add((atomic_int*)next, 1)) < SCENARIOS + CONTROLS;) {
     runs[i].scenario = i < SCENARIOS ? &scenarios[i] : &controls[i - SCENARIOS];
-    REQUIRE(pthread_create(&runs[i].thread, NULL, play, &runs[i]) == 0);
+    play(&runs[i]);
   }
-  for (int i = 0; i < SCENARIOS + CONTROLS; i++) {
-    pthread_join(runs[i].thread, NULL);
+  return NULL;
+}
+
+static void play_all(void) {
+  static atomic_int next;
+  pthread_t threads[AT_ONCE];
+  for (int i = 0; i < AT_ONCE; i++) {
+    REQUIRE(pthread_create(&threads[i], NULL, play_next, &next) == 0);
+  }
+  for (int i = 0; i < AT_ONCE; i++) {
+    pthread_join(threads[i], NULL);
   }
 }
 

@@ -13,8 +13,8 @@ from typing import Any
 FORMAT = 2
 # What a step says in words of its own, and where it goes.
 TEXTS = ("line", "address", "call", "key", "target", "group", "job")
-LISTS = ("join", "names", "missing", "keys")
-FLAGS = ("initial", "shares_state", "held")
+LISTS = ("join", "keys")
+FLAGS = ("initial", "shares_state", "held", "valid")
 NUMBERS = ("members", "capacity", "winners")
 PRINTABLE = range(0x20, 0x7F)
 
@@ -70,15 +70,15 @@ class Tables:
         adds_known = step["do"] == "add_node" and "target" in step
         text = next((step[key] for key in TEXTS if key in step and not adds_known), None)
         kinds = [f"SEAFOAM_EVENT_BIT({word('EVENT_', kind)})" for kind in step.get("kinds", [])]
-        value = step.get("as") if "on" in step else step.get("value")
+        value = step.get("as") if "on" in step else step.get("value", step.get("reason"))
         if adds_known or step["do"] == "owner":
             value = step.get("target")
         data = payload(step)
         settings = "NULL"
         if step["do"] == "start":
             settings = self.settings(scenario, step)
-        elif step["do"] == "set_tags":
-            settings = self.pairs(list(step["tags"].items()))
+        elif step["do"] in {"set_tags", "owners"}:
+            settings = self.pairs(list(step.get("tags", {}).items()))
         fields = (
             f"DO_{step['do'].upper()}",
             quoted(step.get("node")),
@@ -86,6 +86,8 @@ class Tables:
             quoted(text),
             quoted(value),
             self.texts(next((step[key] for key in LISTS if key in step), None)),
+            self.texts(step.get("names")),
+            self.texts(step.get("missing")),
             self.texts(step.get("to")),
             settings,
             "filled" if "fill" in step else quoted(data),
@@ -94,6 +96,7 @@ class Tables:
             word("STATUS_", step["status"]) if "status" in step else "-1",
             str(next((int(step[key]) for key in FLAGS if key in step), -1)),
             "false" if step.get("reads", True) else "true",
+            "true" if step.get("disk") else "false",
             str(next((step[key] for key in NUMBERS if key in step), -1)),
             str(step.get("within_millis", -1)),
             str(step.get("remember_millis", -1)),

@@ -2,13 +2,17 @@
 
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
-import { readFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join as joinPath } from 'node:path'
 
 import { Cluster, SeafoamError } from 'seafoam'
 
-import { camel, manifest, turns } from './helpers.mjs'
+import { camel, manifest, turns, until } from './helpers.mjs'
 
-export const list = JSON.parse(readFileSync(new URL('../../testing/scenarios/scenarios.json', import.meta.url)))
+export const list = JSON.parse(
+  readFileSync(new URL('../../testing/scenarios/scenarios.json', import.meta.url)),
+)
 const deadlineMillis = list.deadline_millis
 const keys = new Set(manifest.config_keys.map(({ name }) => name))
 
@@ -18,6 +22,7 @@ const LONGEST = 1024 // bytes of a payload that are written in full
 const digits = (bytes) => (bytes.length > LONGEST ? `${bytes.length} bytes` : bytes.toString('hex') || '-')
 
 const codeOf = (error) => error.split(':')[0]
+const namesOf = (nodes) => nodes.map(({ name }) => name)
 
 /** An event as the list writes it, or null for kinds that it leaves out. Work has a line for each key. */
 function lineOf(event) {
@@ -48,6 +53,12 @@ function lineOf(event) {
       return `conflict ${event.node.name}`
     case 'datacenter':
       return `datacenter ${event.number} ${event.lost ? 'lost' : 'back'}`
+    case 'validity': {
+      const lists = event.state === 'invalid' ? ` ${event.seen} ${event.missing}` : ''
+      return `validity ${event.basis} ${event.state} ${event.needed}${lists}`
+    }
+    case 'leader':
+      return `leader ${event.leader?.name ?? '-'}`
     case 'lagged':
       return `lagged ${event.missed}`
     case 'closed':
@@ -63,12 +74,13 @@ function subjectOf(line) {
   return { lagged: '', closed: '~' }[kind] ?? subject
 }
 
-/** Leaves SUSPECTED out, and puts the lines of one subject together, in the order of subjects. */
+/** Removes the lines that depend on timing, and groups the others by subject. */
 export function normalised(lines) {
   const held = new Map()
   const kept = []
   for (const line of lines) {
     const [kind, subject, change] = line.split(' ')
+    if (kind === 'validity' || kind === 'leader') continue
     if (kind !== 'status') {
       kept.push(line)
       continue
@@ -170,6 +182,7 @@ export class Run {
   #requests = new Map()
   #tenures = new Map()
   #numbers = new Map()
+  #disks = []
 
   constructor(scenario) {
     this.scenario = scenario
@@ -182,6 +195,7 @@ export class Run {
       for (const [name, lines] of Object.entries(this.scenario.expect)) await this.#compare(name, lines)
     } finally {
       for (const cluster of this.#clusters.values()) await cluster.close()
+      for (const folder of this.#disks) rmSync(folder, { recursive: true })
     }
     for (const [name, stream] of this.#streams) {
       await stream.until(() => false)
@@ -230,11 +244,8 @@ export class Run {
     const steps = {
       subscribe: () => this.#open(step.node, step.as, step),
       await: () => this.#streams.get(step.on).find(step.line),
-      ready: () => (group ?? node).ready(step.members, limit),
-      healthy: () => {
-        const names = node.healthyNodes().map(({ name }) => name)
-        assert.deepEqual(names, step.names)
-      },
+      ready: () => (group ?? node).ready(step.members, step.valid ? { ...limit, valid: true } : limit),
+      healthy: () => assert.deepEqual(namesOf(node.healthyNodes()), step.names),
       broadcast: () => node.broadcast(payload(step)),
       send: () => (group ?? node).send(step.target, payload(step)),
       join_group: () => {
@@ -245,8 +256,7 @@ export class Run {
       publish: async () => {
         const options = { to: step.to, timeoutMillis: step.within_millis }
         const { missing } = await group.publish(payload(step), (step.to ?? step.within_millis) && options)
-        const names = missing.map(({ name }) => name)
-        assert.deepEqual(names, step.missing ?? [])
+        assert.deepEqual(namesOf(missing), step.missing ?? [])
       },
       post: () => group.post(payload(step), { to: step.to }),
       owner: () => assert.equal(group.owner(step.key)?.name, step.target),
@@ -282,9 +292,60 @@ export class Run {
       ping_node: async () => assert.ok((await node.pingNode(step.target)) >= 0),
       update_node_status: () => node.updateNodeStatus(step.target, step.status),
       call: () => node[camel(step.call)](),
+      ...this.#memberSteps(node, step, limit),
+      ...this.#quorumSteps(node, step),
     }
     assert.ok(step.do in steps, `there is no step ${step.do}`)
     return steps[step.do]()
+  }
+
+  #memberSteps(node, step, limit) {
+    return {
+      receipt: async () => {
+        const { label, confirmed, missing } = await node.broadcastWithReceipt(payload(step), limit)
+        assert.deepEqual([namesOf(confirmed), namesOf(missing)], [step.names, step.missing ?? []])
+        assert.ok(label.startsWith(`${this.#addresses.get(step.node)}:`), label)
+      },
+      join: async () => {
+        const addresses = (step.join ?? []).map((label) => this.#addresses.get(label))
+        const { members, failures } = await node.join(addresses.concat(step.address ?? []), limit)
+        assert.deepEqual(namesOf(members), step.names)
+        const found = failures.map(({ address, reason, message }) => [address, reason, message.length > 0])
+        assert.deepEqual(found, step.reason ? [[step.address, step.reason, true]] : [])
+      },
+      owners: () => {
+        assert.deepEqual(namesOf(node.owners(payload(step), step.members, step.tags)), step.names)
+        const owner = node.owner(payload(step), step.tags)
+        assert.deepEqual(owner === null ? [] : [owner.name], step.names.slice(0, 1))
+      },
+      set_meta: () => node.setMeta(payload(step)),
+      meta: () => assert.deepEqual(node.node(step.target).meta, Buffer.from(payload(step))),
+    }
+  }
+
+  #quorumSteps(node, step) {
+    const hasList = (name) => {
+      const cluster = this.#clusters.get(name)
+      try {
+        cluster.setLighthouses(step.value.split(','))
+      } catch (error) {
+        if (error.code !== 'not_leader' && error.code !== 'busy') throw error
+      }
+      return cluster.get('lighthouses').join() === step.value
+    }
+    return {
+      is_valid: () => {
+        assert.deepEqual([node.isValid(), node.validity().state === 'valid'], [step.valid, step.valid])
+      },
+      leader: () => {
+        assert.equal(node.leader()?.name, step.target)
+        const [lease, leads] = [node.lease(), step.node === step.target]
+        assert.deepEqual([node.isLeader(), lease !== null], [leads, leads])
+        if (leads) this.#checkNumber(step, lease.term)
+      },
+      transfer: () => node.transferLeadership(step.target),
+      set_lighthouses: () => until('the list', () => step.names.map(hasList).every(Boolean)),
+    }
   }
 
   #token(group, step) {
@@ -323,13 +384,16 @@ export class Run {
     this.#numbers.set(step.as, number)
   }
 
-  async #start({ node, join = [], config }) {
+  async #start({ node, join = [], config, disk }) {
+    const stateDir = disk ? mkdtempSync(joinPath(tmpdir(), 'seafoam-story-')) : undefined
+    if (disk) this.#disks.push(stateDir)
     const cluster = await Cluster.start({
       name: node,
       clusterName: this.#group,
       listenPort: '0',
       multicastEnabled: 'false',
       initialHosts: join.map((seed) => this.#addresses.get(seed)).join(','),
+      stateDir,
       ...camelKeys(this.scenario.config),
       ...camelKeys(this.scenario.nodes[node]),
       ...camelKeys(config),

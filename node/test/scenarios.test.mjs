@@ -16,14 +16,11 @@ test('the list has the format that this reader knows', () => {
   assert.equal(new Set(names).size, names.length)
 })
 
-// Most of a scenario is waiting, so they are played side by side.
-describe('scenarios', { concurrency: 16 }, () => {
+// Most of a story is waiting, so they run side by side.
+describe('stories', { concurrency: 16 }, () => {
   for (const scenario of list.scenarios) it(scenario.name, () => new Run(scenario).all())
-})
-
-describe('stories that must fail, each at once', { concurrency: 16 }, () => {
   for (const scenario of list.controls) {
-    it(scenario.name, async () => {
+    it(`the control ${scenario.name} fails at once`, async () => {
       await assert.rejects(new Run(scenario).all(), (error) => {
         assert.equal(error.name, 'AssertionError')
         assert.doesNotMatch(error.message, /did not come/)

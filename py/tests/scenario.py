@@ -12,14 +12,16 @@ import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import ExitStack
 from functools import cache
 from inspect import isasyncgen, isgenerator
+from tempfile import TemporaryDirectory
 from typing import Any
 from uuid import uuid4
 
 import seafoam
 from seafoam import blocking
-from support import TREE
+from support import TREE, until
 
 FORMAT = 2
 LIST: dict[str, Any] = json.loads(
@@ -41,6 +43,10 @@ def digits(payload: bytes) -> str:
 
 def code_of(error: str) -> str:
     return error.partition(":")[0]
+
+
+def names_of(nodes: Iterable[seafoam.Node]) -> list[str]:
+    return [node.name for node in nodes]
 
 
 def line_of(event: seafoam.Event) -> str | None:
@@ -73,6 +79,11 @@ def line_of(event: seafoam.Event) -> str | None:
             return f"conflict {node.name}"
         case seafoam.DatacenterEvent(number=number, lost=lost):
             return f"datacenter {number} {'lost' if lost else 'back'}"
+        case seafoam.ValidityEvent(state=state, seen=seen, missing=missing):
+            lists = f" {','.join(seen)} {','.join(missing)}" if str(state) == "invalid" else ""
+            return f"validity {event.basis} {state} {event.needed}{lists}"
+        case seafoam.LeaderEvent(leader=leader):
+            return f"leader {leader.name if leader else '-'}"
         case seafoam.LaggedEvent(missed=missed):
             return f"lagged {missed}"
         case seafoam.ClosedEvent(error=None):
@@ -90,10 +101,12 @@ def subject_of(line: str) -> str:
 
 
 def normalised(lines: Iterable[str]) -> list[str]:
-    """Leave SUSPECTED out, and put the lines of one subject together, in the order of subjects."""
+    """Remove the lines that depend on timing, and group the others by subject."""
     held: dict[str, str] = {}
     kept: list[str] = []
     for line in lines:
+        if line.startswith(("validity ", "leader ")):
+            continue
         if not line.startswith("status "):
             kept.append(line)
             continue
@@ -304,6 +317,7 @@ class Run:
         self.requests: dict[str, Future[bytes]] = {}
         self.tenures: dict[str, Any] = {}
         self.numbers: dict[str, int] = {}
+        self.disks = ExitStack()
 
     def all(self) -> None:
         """Make every step, then compare."""
@@ -318,6 +332,7 @@ class Run:
         finally:
             for cluster in self.clusters.values():
                 self.driver.call(cluster.close)
+            self.disks.close()
         for name, stream in self.streams.items():
             while stream.read(DEADLINE):
                 pass
@@ -361,6 +376,8 @@ class Run:
             **self.scenario["nodes"][node],
             **step.get("config", {}),
         }
+        if step.get("disk"):
+            config["state_dir"] = self.disks.enter_context(TemporaryDirectory())
         cluster = self.driver.start(config)
         self.clusters[node] = cluster
         self.addresses[node] = cluster.local_node().address
@@ -378,14 +395,71 @@ class Run:
         self.streams[step["on"]].find(step["line"])
 
     def do_ready(self, step: Step) -> None:
-        self.made(step, "ready", step.get("members"), timeout=seconds_of(step))
+        quorum = {"valid": step["valid"]} if "valid" in step else {}
+        self.made(step, "ready", step.get("members"), timeout=seconds_of(step), **quorum)
 
     def do_healthy(self, step: Step) -> None:
-        names = [node.name for node in self.made(step, "healthy_nodes")]
-        assert names == step["names"]
+        assert names_of(self.made(step, "healthy_nodes")) == step["names"]
 
     def do_broadcast(self, step: Step) -> None:
         self.made(step, "broadcast", payload_of(step))
+
+    def do_receipt(self, step: Step) -> None:
+        receipt = self.made(step, "broadcast_with_receipt", payload_of(step), seconds_of(step))
+        assert names_of(receipt.confirmed) == step["names"]
+        assert names_of(receipt.missing) == step.get("missing", [])
+        assert receipt.is_complete == (not receipt.missing)
+        assert receipt.label.startswith(f"{self.addresses[step['node']]}:")
+
+    def do_join(self, step: Step) -> None:
+        addresses = [self.addresses[label] for label in step.get("join", [])]
+        addresses += [step["address"]] if "address" in step else []
+        joined = self.made(step, "join", addresses, timeout=DEADLINE)
+        assert names_of(joined.members) == step["names"]
+        failures = [(it.address, str(it.reason), bool(it.message)) for it in joined.failures]
+        assert failures == ([(step["address"], step["reason"], True)] if "reason" in step else [])
+
+    def do_owners(self, step: Step) -> None:
+        key, tags = payload_of(step), step.get("tags")
+        owners = self.made(step, "owners", key, step["members"], tags=tags)
+        assert names_of(owners) == step["names"]
+        owner = self.made(step, "owner", key, tags=tags)
+        assert ([owner.name] if owner else []) == step["names"][:1]
+
+    def do_set_meta(self, step: Step) -> None:
+        self.made(step, "set_meta", payload_of(step))
+
+    def do_meta(self, step: Step) -> None:
+        payload = payload_of(step)
+        expected = payload.encode() if isinstance(payload, str) else payload
+        assert self.made(step, "node", step["target"]).meta == expected
+
+    def do_is_valid(self, step: Step) -> None:
+        assert self.made(step, "is_valid") == step["valid"]
+        assert (str(self.made(step, "validity").state) == "valid") == step["valid"]
+
+    def do_leader(self, step: Step) -> None:
+        leader, lease = self.made(step, "leader"), self.made(step, "lease")
+        assert (leader and leader.name) == step["target"]
+        leads = step["node"] == step["target"]
+        assert (self.made(step, "is_leader"), lease is not None) == (leads, leads)
+        if lease is not None:
+            self.check_number(step, lease.term)
+
+    def do_transfer(self, step: Step) -> None:
+        self.made(step, "transfer_leadership", step["target"])
+
+    def do_set_lighthouses(self, step: Step) -> None:
+        def has_list(cluster: Any) -> bool:
+            try:
+                cluster.set_lighthouses(step["value"].split(","))
+            except seafoam.SeafoamError as error:
+                if str(error.code) not in {"not_leader", "busy"}:
+                    raise
+            return bool(cluster.get("lighthouses") == step["value"])
+
+        clusters = [self.clusters[name] for name in step["names"]]
+        assert until(lambda: sum(map(has_list, clusters)) == len(clusters)), "the list did not come"
 
     def do_send(self, step: Step) -> None:
         self.made(step, "send", step["target"], payload_of(step))
@@ -399,7 +473,7 @@ class Run:
     def do_publish(self, step: Step) -> None:
         limit = {"timeout": seconds_of(step)} if "within_millis" in step else {}
         receipt = self.made(step, "publish", payload_of(step), to=step.get("to"), **limit)
-        assert [node.name for node in receipt.missing] == step.get("missing", [])
+        assert names_of(receipt.missing) == step.get("missing", [])
 
     def do_post(self, step: Step) -> None:
         self.made(step, "post", payload_of(step), to=step.get("to"))

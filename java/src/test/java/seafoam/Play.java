@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -25,6 +26,7 @@ import seafoam.Story.Step;
 final class Play {
   private final Story story;
   private final Duration deadline;
+  private final Path disks;
   private final String clusterName = UUID.randomUUID().toString();
   private final Map<String, Cluster> clusters = new HashMap<>();
   private final Map<String, String> addresses = new HashMap<>();
@@ -34,9 +36,10 @@ final class Play {
   private final Map<String, Tenure> tenures = new HashMap<>();
   private final Map<String, Long> numbers = new HashMap<>();
 
-  Play(Story story, Duration deadline) {
+  Play(Story story, Duration deadline, Path disks) {
     this.story = story;
     this.deadline = deadline;
+    this.disks = disks;
   }
 
   void run() throws Exception {
@@ -89,6 +92,13 @@ final class Play {
       case "answer" -> assertArrayEquals(requests.get(step.on()).join(), step.payload());
       case "step_down" -> tenures.get(step.on()).close();
       case "claim" -> claim(step);
+      case "set_lighthouses" ->
+          Support.eventually(
+              () ->
+                  step.names().stream()
+                      .filter(it -> !hasList(clusters.get(it), step.value()))
+                      .toList()
+                      .isEmpty());
       default -> {
         if (step.on() != null) {
           makeInGroup(groups.get(step.on()), step, timeout);
@@ -103,7 +113,9 @@ final class Play {
     switch (step.action()) {
       case "subscribe" -> open(step.as(), cluster.events(options(step)));
       case "ready" -> {
-        if (step.members() == null) {
+        if (step.valid()) {
+          cluster.readyValid(step.members(), timeout);
+        } else if (step.members() == null) {
           cluster.ready(timeout);
         } else {
           cluster.ready(step.members(), timeout);
@@ -111,6 +123,18 @@ final class Play {
       }
       case "healthy" -> assertEquals(step.names(), Support.names(cluster.healthyNodes()));
       case "broadcast" -> cluster.broadcast(step.payload());
+      case "receipt" -> receipt(cluster, step, timeout);
+      case "join" -> join(cluster, step);
+      case "owners" -> owners(cluster, step);
+      case "set_meta" -> cluster.setMeta(step.payload());
+      case "meta" ->
+          assertArrayEquals(step.payload(), cluster.node(step.target()).orElseThrow().meta());
+      case "is_valid" -> {
+        assertEquals(step.valid(), cluster.isValid());
+        assertEquals(step.valid(), cluster.validity().state() == ValidityState.VALID);
+      }
+      case "leader" -> leader(cluster, step);
+      case "transfer" -> cluster.transferLeadership(step.target());
       case "send" -> cluster.send(step.target(), step.payload());
       case "join_group" -> joinGroup(cluster, step);
       case "lead" -> {
@@ -183,6 +207,52 @@ final class Play {
     }
   }
 
+  private void receipt(Cluster cluster, Step step, Duration timeout) throws InterruptedException {
+    var receipt = cluster.broadcastWithReceipt(step.payload(), timeout);
+    assertEquals(step.names(), Support.names(receipt.confirmed()));
+    assertEquals(listed(step.missing()), Support.names(receipt.missing()));
+    assertEquals(receipt.missing().isEmpty(), receipt.isComplete());
+    assertTrue(receipt.label().startsWith(addresses.get(step.node()) + ":"), receipt.label());
+  }
+
+  private void join(Cluster cluster, Step step) throws InterruptedException {
+    var known = listed(step.join()).stream().map(addresses::get);
+    var joined =
+        cluster.join(Stream.concat(known, Stream.ofNullable(step.address())).toList(), deadline);
+    assertEquals(step.names(), Support.names(joined.members()));
+    assertEquals(
+        Stream.ofNullable(step.reason()).map(reason -> step.address() + " " + reason).toList(),
+        joined.failures().stream().map(it -> it.address() + " " + it.reason()).toList());
+    assertTrue(joined.failures().stream().noneMatch(it -> it.message().isEmpty()));
+  }
+
+  private static void owners(Cluster cluster, Step step) {
+    var tags = requireNonNullElse(step.tags(), Map.<String, String>of());
+    assertEquals(step.names(), Support.names(cluster.owners(step.payload(), step.members(), tags)));
+    assertEquals(
+        step.names().stream().findFirst(), cluster.owner(step.payload(), tags).map(Node::name));
+  }
+
+  private void leader(Cluster cluster, Step step) {
+    assertEquals(Optional.of(step.target()), cluster.leader().map(Node::name));
+    var leads = step.node().equals(step.target());
+    var lease = cluster.lease();
+    assertEquals(List.of(leads, leads), List.of(cluster.isLeader(), lease.isPresent()));
+    lease.ifPresent(it -> checkNumber(step, it.term()));
+  }
+
+  /** Proposes a list of lighthouses, and returns whether the node has it. */
+  private static boolean hasList(Cluster cluster, String list) {
+    try {
+      cluster.setLighthouses(list.split(","));
+    } catch (SeafoamException refusal) {
+      if (refusal.code() != ErrorCode.NOT_LEADER && refusal.code() != ErrorCode.BUSY) {
+        throw refusal;
+      }
+    }
+    return cluster.get("lighthouses").equals(list);
+  }
+
   private static Receipt publish(Group group, Step step) throws InterruptedException {
     var bytes = step.payload();
     if (step.withinMillis() == null) {
@@ -220,6 +290,9 @@ final class Play {
     Stream.of(story.config(), story.nodes().get(step.node()), step.config())
         .flatMap(Stream::ofNullable)
         .forEach(values -> values.forEach(config::set));
+    if (step.disk()) {
+      config.stateDir(disks.resolve(step.node()));
+    }
     var cluster = Seafoam.start(config);
     clusters.put(step.node(), cluster);
     addresses.put(step.node(), cluster.localNode().address());

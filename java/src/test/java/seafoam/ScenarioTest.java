@@ -6,15 +6,19 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.DynamicTest.dynamicTest;
 
 import java.io.IOException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.function.Function;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
 import org.junit.jupiter.api.TestFactory;
+import org.junit.jupiter.api.io.TempDir;
 
 /** The stories that every language plays: testing/scenarios/README.md. */
 class ScenarioTest extends Support {
+  @TempDir static Path disks;
+
   private final Story.Book book;
 
   ScenarioTest() throws IOException {
@@ -49,6 +53,6 @@ class ScenarioTest extends Support {
   }
 
   private void play(Story story) throws Exception {
-    new Play(story, Duration.ofMillis(book.deadlineMillis())).run();
+    new Play(story, Duration.ofMillis(book.deadlineMillis()), disks.resolve(story.name())).run();
   }
 }

@@ -9,7 +9,9 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 
-/** A scenario of testing/scenarios/scenarios.json. Fields that the file leaves out are null or zero. */
+/**
+ * A scenario of testing/scenarios/scenarios.json. Fields that the file leaves out are null or zero.
+ */
 record Story(
     String name,
     Map<String, String> config,
@@ -45,6 +47,7 @@ record Story(
       String text,
       String hex,
       String error,
+      String reason,
       List<String> join,
       List<String> kinds,
       List<String> names,
@@ -63,6 +66,8 @@ record Story(
       int winners,
       boolean initial,
       boolean sharesState,
+      boolean valid,
+      boolean disk,
       boolean held) {
 
     byte[] payload() {

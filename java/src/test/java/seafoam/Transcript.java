@@ -93,10 +93,18 @@ final class Transcript {
       case NodeEvent(var node) -> node.name() + " " + tags(node);
       case ConflictEvent it -> it.node().name();
       case DatacenterEvent(var number, var lost) -> number + (lost ? " lost" : " back");
+      case ValidityEvent it -> validity(it);
+      case LeaderEvent it -> it.leader().map(Node::name).orElse("-");
       case LaggedEvent(var missed) -> Long.toString(missed);
       case ClosedEvent(var error) -> error.map(Transcript::code).orElse("");
       default -> null;
     };
+  }
+
+  private static String validity(ValidityEvent event) {
+    var words = event.basis() + " " + event.state() + " " + event.needed();
+    var lists = " " + String.join(",", event.seen()) + " " + String.join(",", event.missing());
+    return event.state() == ValidityState.INVALID ? words + lists : words;
   }
 
   private static String code(SeafoamException error) {
@@ -128,6 +136,9 @@ final class Transcript {
     var beforeSuspicion = new HashMap<String, String>();
     var kept = new ArrayList<String>();
     for (var line : lines) {
+      if (line.startsWith("validity ") || line.startsWith("leader ")) {
+        continue;
+      }
       if (!line.startsWith("status ")) {
         kept.add(line);
         continue;
