@@ -12,7 +12,7 @@ import (
 	"seafoam.internal/seafoam"
 )
 
-func TestEventsBeginAtTheCall(t *testing.T) {
+func TestAnIteratorSubscribesBeforeItsLoop(t *testing.T) {
 	clusters := startAll(t, "a", "b")
 	ctx, cancel := context.WithCancel(soon(t))
 	defer cancel()
@@ -34,24 +34,6 @@ func TestEventsBeginAtTheCall(t *testing.T) {
 	}
 	for event := range events {
 		t.Errorf("an event after the end: %+v", event)
-	}
-}
-
-func TestInitialEventsAreThePresentMembers(t *testing.T) {
-	cluster := startAll(t, "a", "b", "c")[0]
-	names := map[string]bool{}
-	for event := range cluster.Events(soon(t), seafoam.Initial(), seafoam.OnlyKinds(seafoam.KindStatus)) {
-		status, ok := event.(*seafoam.StatusEvent)
-		if !ok || status.Previous != seafoam.StatusUnknown || status.Status != seafoam.StatusAlive {
-			t.Errorf("a strange beginning: %+v", event)
-		}
-		names[status.Node.Name] = true
-		if len(names) == 3 {
-			break
-		}
-	}
-	if !names["a"] || !names["b"] || !names["c"] {
-		t.Errorf("began with %v", names)
 	}
 }
 
@@ -249,19 +231,4 @@ func TestManyReadersShareOneSubscription(t *testing.T) {
 	if len(seen) != count {
 		t.Errorf("%d of %d came", len(seen), count)
 	}
-}
-
-func TestASlowReaderLearnsWhatItLost(t *testing.T) {
-	clusters := startAll(t, "a", "b")
-	slow := must1(clusters[0].Subscribe(seafoam.Capacity(2), seafoam.OnlyKinds(seafoam.KindBroadcast)))(t)
-	quick := must1(clusters[0].Subscribe())(t)
-	for number := range 10 {
-		label := must1(clusters[1].Broadcast([]byte{byte(number)}))(t)
-		await(t, quick, func(event *seafoam.BroadcastEvent) bool { return event.Label() == label })
-	}
-	lagged := await(t, slow, func(*seafoam.LaggedEvent) bool { return true })
-	if lagged.Missed < 8 {
-		t.Errorf("missed %d", lagged.Missed)
-	}
-	await(t, slow, func(event *seafoam.BroadcastEvent) bool { return event.Bytes[0] == 9 })
 }

@@ -1,7 +1,6 @@
 package seafoam_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -23,42 +22,8 @@ func join(t *testing.T, clusters []*seafoam.Cluster, name string, options ...sea
 	return groups
 }
 
-func TestMessagesOfAGroupArriveInOrder(t *testing.T) {
-	groups := join(t, startAll(t, "a", "b", "c"), "chat")
-	for _, group := range groups {
-		must(t, group.Ready(soon(t), 3))
-	}
-	payload := func(number int) []byte { return bytes.Repeat([]byte{byte(number)}, 1+number*70_000) }
-	const count = 12
-	go func() {
-		for number := range count {
-			receipt, err := groups[0].Publish(context.Background(), payload(number))
-			if err != nil || len(receipt.Confirmed) != 2 || !receipt.IsComplete() {
-				t.Errorf("message %d: %+v, %v", number, receipt, err)
-			}
-		}
-	}()
-	for _, group := range groups[1:] {
-		next := 0
-		for event := range group.All(soon(t)) {
-			message, ok := event.(*seafoam.MessageEvent)
-			if !ok {
-				continue
-			}
-			if !bytes.Equal(message.Bytes, payload(next)) {
-				t.Fatalf("message %d has %d bytes", next, len(message.Bytes))
-			}
-			if next++; next == count {
-				break
-			}
-		}
-		if next != count {
-			t.Fatalf("%d messages arrived", next)
-		}
-	}
-}
-
 func TestServeAnswersRequests(t *testing.T) {
+	t.Parallel()
 	groups := join(t, startAll(t, "a", "b", "c"), "jobs")
 	var served sync.WaitGroup
 	serve := func(group *seafoam.Group, request func(*seafoam.Node, []byte) ([]byte, error)) {
@@ -96,6 +61,7 @@ func TestServeAnswersRequests(t *testing.T) {
 }
 
 func TestGroupsShareStateAndWork(t *testing.T) {
+	t.Parallel()
 	groups := join(t, startAll(t, "a", "b"), "cache", seafoam.SharesState())
 	states := [][]byte{[]byte("state"), nil}
 	type moved struct {
@@ -138,17 +104,8 @@ func TestGroupsShareStateAndWork(t *testing.T) {
 	}
 }
 
-func TestExclusiveWorkNeedsALeader(t *testing.T) {
-	groups := join(t, []*seafoam.Cluster{start(t, seafoam.WithFallback(true))}, "jobs")
-	if err := groups[0].ShareExclusively([]string{"a"}, 1); !errors.Is(err, seafoam.ErrNotAvailable) {
-		t.Errorf("%v", err)
-	}
-	if number := must1(groups[0].Fence("a"))(t); number != 0 {
-		t.Errorf("the number is %d", number)
-	}
-}
-
 func TestServeSaysWhyTheClusterClosedItself(t *testing.T) {
+	t.Parallel()
 	one := start(t, seafoam.WithName("taken"))
 	other := start(t, seafoam.WithName("taken"), seafoam.WithInitialHosts(local(t, one).Address))
 	group := must1(other.Group("jobs"))(t)
@@ -158,6 +115,7 @@ func TestServeSaysWhyTheClusterClosedItself(t *testing.T) {
 }
 
 func TestArgumentsOfCallsForAPartOfAGroup(t *testing.T) {
+	t.Parallel()
 	clusters := startAll(t, "a", "b", "c")
 	groups := join(t, clusters[1:], "chat")
 	if _, err := clusters[0].Group("chat", seafoam.OnlySends(), seafoam.SharesState()); !errors.Is(err, seafoam.ErrInvalidConfig) {

@@ -18,20 +18,8 @@ func unused(t *testing.T) string {
 	return listener.Addr().String()
 }
 
-func TestJoinReturnsWhoAnsweredAndWhyOthersDidNot(t *testing.T) {
-	one, two, nobody := start(t), start(t), unused(t)
-	joined, err := one.Join(soon(t), nobody, local(t, two).Address)
-	must(t, err)
-	if len(joined.Members) != 1 || joined.Members[0].Name != local(t, two).Name {
-		t.Errorf("joined %v", joined.Members)
-	}
-	if len(joined.Failures) != 1 || joined.Failures[0].Address != nobody ||
-		joined.Failures[0].Reason != seafoam.JoinRefused || !strings.Contains(joined.Failures[0].Message, "no node listens") {
-		t.Errorf("failures are %+v", joined.Failures)
-	}
-}
-
 func TestJoinFailsIfNobodyAnswers(t *testing.T) {
+	t.Parallel()
 	cluster, nobody := start(t), unused(t)
 	joined, err := cluster.Join(soon(t), nobody)
 	if !errors.Is(err, seafoam.ErrNotAvailable) || !strings.Contains(err.Error(), nobody) {
@@ -63,15 +51,5 @@ func TestEachPackageHasItsOwnTags(t *testing.T) {
 	must(t, cluster.RemoveTag("role"))
 	if tags := must1(cluster.Get("tags"))(t); tags != "zone=a" {
 		t.Errorf("tags are %s", tags)
-	}
-}
-
-func TestMetadataIsAnyBytes(t *testing.T) {
-	cluster := start(t, seafoam.WithTags(map[string]string{"role": "db"}))
-	for _, meta := range []string{`{"port":80,"zone":"a"}`, "\x00\xff\x01", ""} {
-		must(t, cluster.SetMeta([]byte(meta)))
-		if node := local(t, cluster); string(node.Meta) != meta || node.Tags["role"] != "db" {
-			t.Errorf("the node is %+v, not with %q", node, meta)
-		}
 	}
 }

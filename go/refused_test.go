@@ -206,7 +206,7 @@ func onClosed(cluster *seafoam.Cluster) map[string]error {
 	return failures
 }
 
-func TestAfterCloseEveryCallSaysSo(t *testing.T) {
+func TestClosedAndZeroClustersReturnErrClosed(t *testing.T) {
 	cluster := start(t)
 	must(t, cluster.Close())
 	must(t, cluster.Close())

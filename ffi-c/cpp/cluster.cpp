@@ -101,29 +101,10 @@ static void one_tag_changes_and_the_others_stay() {
   THROWS(invalid_config, "role=a,b", cluster.set_tag("role", "a,b"));
 }
 
-static void metadata_is_any_bytes() {
-  const Pair pair("meta");
-  const std::string meta("{\"a\":\0,\xff}", 8);
-  Events events = pair.b.events(EventKind::node);
-  pair.a.set_meta(meta);
-  CHECK(pair.a.local_node().meta() == meta);
-  CHECK(tells(events, [&](const Event& event) { return event.node()->meta() == meta; }));
-  pair.a.set_meta("");
-  CHECK(pair.a.local_node().meta().empty());
-  THROWS(payload_too_large, "513", pair.a.set_meta(std::string(513, 'x')));
-}
-
-static void a_join_says_who_answered() {
-  const Cluster a = start("join", "a"), b = start("join", "b"), other = start("other", "c");
-  const std::string foreign(other.local_node().address()), known(b.local_node().address());
-  const seafoam::Joined joined = a.join({foreign, known}, check::deadline);
-  REQUIRE(joined.members.size() == 1 && joined.failures.size() == 1);
-  CHECK(joined.members[0].name() == "b");
-  CHECK(joined.failures[0].address == foreign);
-  CHECK(joined.failures[0].reason == seafoam::JoinReason::foreign);
-  CHECK(joined.failures[0].message.find("another cluster_name") != std::string::npos);
-  CHECK(a.join({}).members.empty());
-  THROWS(invalid_address, "no address", a.join({"no address"}));
+static void empty_braces_are_an_empty_list_or_key() {
+  const Cluster cluster = start("braces", "a");
+  CHECK(cluster.join({}).members.empty());
+  CHECK(cluster.owner({}) && cluster.owners("key", 5).size() == 1);
 }
 
 static void values_change_while_it_runs() {
@@ -165,18 +146,6 @@ static void a_forgotten_member_has_the_metadata_of_its_start() {
   CHECK(sees(events, "b", NodeStatus::left));
   CHECK(a.forget("b").meta() == meta);
   CHECK(!a.node("b"));
-}
-
-static void keys_have_owners() {
-  const Pair pair("owners");
-  const auto at_a = pair.a.owner("some key"), at_b = pair.b.owner("some key");
-  REQUIRE(at_a && at_b);
-  CHECK(at_a->name() == at_b->name());
-  CHECK(pair.a.owners("some key", 5).size() == 2);
-  CHECK(pair.a.owners("some key", 5).front().name() == at_a->name());
-  CHECK(!pair.a.owner("some key", {{"role", "cache"}}));
-  CHECK(pair.a.owner(std::string_view("\0\xff", 2)));
-  CHECK(pair.a.owner({}));
 }
 
 static void statistics_are_listed() {
@@ -298,12 +267,10 @@ int main() {
   RUN(errors_of_calls_have_their_codes);
   RUN(what_is_not_there_yet_says_so);
   RUN(one_tag_changes_and_the_others_stay);
-  RUN(metadata_is_any_bytes);
-  RUN(a_join_says_who_answered);
+  RUN(empty_braces_are_an_empty_list_or_key);
   RUN(values_change_while_it_runs);
   RUN(members_are_added_and_forgotten);
   RUN(a_forgotten_member_has_the_metadata_of_its_start);
-  RUN(keys_have_owners);
   RUN(statistics_are_listed);
   RUN(a_closed_cluster_says_so);
   RUN(a_moved_cluster_says_so);

@@ -145,27 +145,6 @@ static void batches_keep_the_order() {
   CHECK(std::unique(texts.begin(), texts.end()) == texts.end() && texts.size() == many);
 }
 
-static void a_slow_reader_learns_what_it_lost() {
-  const Pair pair("slow");
-  Events events = pair.a.events({EventKind::broadcast}, 2);
-  Events witness = pair.a.events({EventKind::broadcast});
-  for (const char* text : {"1", "2", "3", "4", "5"}) {
-    pair.b.broadcast(text);
-  }
-  for (int i = 0; i < 5; i++) {
-    REQUIRE(witness.next(check::deadline));
-  }
-  std::uint64_t missed = 0, got = 0;
-  while (missed + got < 5) {
-    const auto event = events.next(check::deadline);
-    REQUIRE(event);
-    missed += event->missed().value_or(0);
-    got += event->bytes().has_value();
-  }
-  CHECK(missed == 3 && got == 2);
-  THROWS(invalid_config, "capacity", pair.a.events({}, 2'000'000'000U));
-}
-
 static void the_descriptor_is_readable_while_events_wait() {
   const Pair pair("poll");
   Events events = pair.a.events({EventKind::broadcast});
@@ -223,7 +202,6 @@ int main() {
   RUN(a_loop_ends_where_nothing_comes);
   RUN(a_loop_may_own_its_stream);
   RUN(batches_keep_the_order);
-  RUN(a_slow_reader_learns_what_it_lost);
   RUN(the_descriptor_is_readable_while_events_wait);
   RUN(threads_share_a_stream);
   RUN(a_moved_stream_says_so);

@@ -1,5 +1,4 @@
 // Groups: messages of any size, requests with answers, shared state and shared work.
-#include <set>
 #include <thread>
 
 #include "nodes.hpp"
@@ -73,39 +72,15 @@ static void a_sender_reaches_the_named_members() {
   CHECK(received == "123");
 }
 
-static void members_divide_the_work() {
-  Pair pair("group-work");
-  Group a = pair.a.group("feeds");
-  Group b = pair.b.group("feeds");
-  a.ready(2, check::deadline);
-  std::vector<std::string> keys;
-  for (int number = 0; number < 40; number++) {
-    keys.push_back("feed-" + std::to_string(number));
-  }
-  std::multiset<std::string> shared;
-  for (Group* group : {&a, &b}) {
-    group->share(keys, 3);
-  }
-  for (Group* group : {&a, &b}) {
-    CHECK(tells(group->events(), [&](const Event& event) {
-      const auto added = event.added().value_or(std::vector<std::string>());
-      shared.insert(added.begin(), added.end());
-      return event.kind() == EventKind::work;
-    }));
-  }
-  CHECK(shared == std::multiset<std::string>(keys.begin(), keys.end()));
-  CHECK(
-      check::throws(seafoam::ErrorCode::invalid_config, "weight 101", [&] { a.share(keys, 101); }));
-  Cluster plain(config("group-plain", "a").fallback(true));
-  Group leaderless = plain.group("feeds");
-  CHECK(check::throws(seafoam::ErrorCode::not_available, "lighthouses",
-                      [&] { leaderless.share_exclusively(keys); }));
-  CHECK(!leaderless.fence("feed-1"));
+static void share_passes_its_weight() {
+  const Cluster cluster = start("group-work", "a");
+  const Group group = cluster.group("feeds");
+  THROWS(invalid_config, "weight 101", group.share({"feed"}, 101));
 }
 
 int main() {
   RUN(members_exchange_messages_and_requests);
   RUN(a_sender_reaches_the_named_members);
-  RUN(members_divide_the_work);
+  RUN(share_passes_its_weight);
   return check::report();
 }

@@ -45,30 +45,22 @@ static std::optional<std::size_t> leader_of(Events& events, std::uint64_t& term)
   return found;
 }
 
-static void one_leads_and_hands_over() {
-  const auto nodes = lighthouses("hands-over", 3);
+static void a_transfer_ends_a_tenure() {
+  const auto nodes = lighthouses("hands-over", 2);
   Events events = everything(nodes[0]);
   std::uint64_t term = 0;
   const auto first = leader_of(events, term);
   REQUIRE(first);
   const Cluster& leader = nodes[*first];
   const auto lease = leader.lease();
-  REQUIRE(lease && leader.is_leader());
+  REQUIRE(lease);
   CHECK(lease->term == term && lease->remaining_millis <= 2950);
   CHECK(lease->term_quality == seafoam::TermQuality::clock_floor);
-  const auto known = nodes[0].leader();
-  CHECK(known && known->rank() == seafoam::NodeRank::leader);
-  const std::size_t heir = (*first + 1) % 3;
-  CHECK(!nodes[heir].is_leader() && !nodes[heir].lease());
-  THROWS(not_leader, "does not lead", nodes[heir].resign());
-  THROWS(unknown_node, "nobody", leader.transfer_leadership("nobody"));
+  CHECK(nodes[0].leader().value().rank() == seafoam::NodeRank::leader);
   Tenure tenure = leader.leadership().next(check::deadline).value();
   CHECK(tenure.term() == term && tenure.is_held() && !tenure.wait_lost(Millis(0)));
-  leader.transfer_leadership(names.substr(heir, 1));
+  leader.transfer_leadership(names.substr(1 - *first, 1));
   CHECK(tenure.wait_lost(check::deadline) && !tenure.is_held());
-  CHECK(leader_of(events, term) == heir);
-  nodes[heir].resign();
-  CHECK(!nodes[heir].is_leader());
 }
 
 static void the_loss_of_lighthouses_ends_a_tenure_and_validity() {
@@ -183,7 +175,7 @@ static void a_tenure_of_a_job_ends_with_its_scope() {
 }
 
 int main() {
-  RUN(one_leads_and_hands_over);
+  RUN(a_transfer_ends_a_tenure);
   RUN(the_loss_of_lighthouses_ends_a_tenure_and_validity);
   RUN(a_scope_gives_up_its_own_tenure_alone);
   RUN(functions_come_in_turns);

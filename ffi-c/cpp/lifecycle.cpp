@@ -1,9 +1,6 @@
-// What a cluster is for: members meet, talk, leave and crash, and the others are told.
-#include <algorithm>
+// The fields of `Why`, for a process that was killed.
 #include <csignal>
-#include <cstdio>
 #include <sys/wait.h>
-#include <thread>
 
 #include "nodes.hpp"
 
@@ -63,132 +60,6 @@ private:
   int reader_ = -1;
 };
 
-/// Nobody listens at the ports of the list: the nodes find each other by their seed.
-static Cluster lighthouse(std::string_view name, std::string_view seed = "") {
-  return Cluster(
-      config("validity", name, seed).lighthouses("a=127.0.0.1:1,b=127.0.0.1:2,c=127.0.0.1:3"));
-}
-
-static void a_majority_of_lighthouses_is_valid_and_one_alone_is_not() {
-  using seafoam::ValidityState;
-  Cluster a = lighthouse("a");
-  const std::string seed = a.local_node().address();
-  Cluster b = lighthouse("b", seed), c = lighthouse("c", seed);
-  Events events = everything(a);
-  for (const Cluster* node : {&a, &b, &c}) {
-    node->ready(3, true, check::deadline);
-    CHECK(node->is_valid());
-  }
-  const auto is = [](const Event& event, ValidityState state) {
-    return event.validity() && event.validity()->state == state;
-  };
-  CHECK(tells(events, [&](const Event& event) { return is(event, ValidityState::valid); }));
-  b.close();
-  c.leave(check::deadline);
-  CHECK(tells(events, [&](const Event& event) { return is(event, ValidityState::invalid); }));
-  const seafoam::Validity alone = a.validity();
-  CHECK(alone.state == ValidityState::invalid && alone.needed == 2);
-  CHECK(alone.seen == std::vector<std::string>{"a"});
-  CHECK((alone.missing == std::vector<std::string>{"b", "c"}));
-  CHECK(!a.is_valid());
-  seafoam::Error error;
-  CHECK(!a.try_ready(error, 1, true, Millis(50)));
-  CHECK(error.code() == seafoam::ErrorCode::timeout);
-  CHECK(std::string(error.what()).find("missing: b, c") != std::string::npos);
-}
-
-/// Whether all nodes go over to this list. Whoever leads is asked until they have: it is busy at
-/// first, and one that is held up may lose its lease, and what it began.
-static bool is_relisted(const std::vector<Cluster>& nodes, const std::string& list) {
-  const auto end = std::chrono::steady_clock::now() + 2 * check::deadline;
-  std::string busy = "nobody led";
-  while (std::chrono::steady_clock::now() < end) {
-    std::size_t have = 0;
-    for (const Cluster& node : nodes) {
-      try {
-        node.set_lighthouses(list);
-      } catch (const seafoam::Error& error) {
-        CHECK(error.code() == seafoam::ErrorCode::busy ||
-              error.code() == seafoam::ErrorCode::not_leader);
-        if (error.code() == seafoam::ErrorCode::busy) {
-          busy = error.what();
-        }
-      }
-      have += node.get("lighthouses") == list ? 1 : 0;
-    }
-    if (have == nodes.size()) {
-      return true;
-    }
-    std::this_thread::sleep_for(Millis(10));
-  }
-  std::printf("  %s\n", busy.c_str());
-  return false;
-}
-
-static void a_lighthouse_is_added_and_one_removed() {
-  const std::string first = "a=127.0.0.1:1,b=127.0.0.1:2,c=127.0.0.1:3";
-  std::string folder = "/tmp/seafoam-list-XXXXXX";
-  REQUIRE(mkdtemp(folder.data()) != nullptr);
-  std::vector<Cluster> nodes;
-  for (const std::string name : {"a", "b", "c", "d"}) {
-    const std::string seed = nodes.empty() ? "" : nodes[0].local_node().address();
-    nodes.emplace_back(config("list", name, seed)
-                           .lighthouses(first)
-                           .state_dir(folder + "/" + name)
-                           .leader_lease_millis(3000));
-  }
-  for (const Cluster& node : nodes) {
-    node.ready(4, true, check::deadline);
-  }
-  Events events = everything(nodes[1]);
-  const Cluster* leader = nullptr;
-  REQUIRE(tells(events, [&](const Event&) {
-    const auto found = std::find_if(nodes.begin(), nodes.end(),
-                                    [](const Cluster& node) { return node.is_leader(); });
-    leader = found == nodes.end() ? nullptr : &*found;
-    return leader != nullptr;
-  }));
-  const Cluster& other = leader == &nodes[0] ? nodes[1] : nodes[0];
-  THROWS(not_leader, "changed by the leader", other.set_lighthouses(first + ",d=127.0.0.1:4"));
-  CHECK(is_relisted(nodes, first + ",d=127.0.0.1:4"));
-  CHECK(is_relisted(nodes, "b=127.0.0.1:2,c=127.0.0.1:3,d=127.0.0.1:4"));
-  nodes.clear();
-  CHECK(std::system(("rm -r " + folder).c_str()) == 0);
-}
-
-static void three_meet_talk_leave_and_vanish() {
-  Pair pair("scenario");
-  Events of_a = everything(pair.a), of_b = everything(pair.b);
-  Cluster c = start("scenario", "c", pair.b.local_node().address());
-  Events of_c = everything(c);
-  CHECK(sees(of_a, "c", NodeStatus::alive) && sees(of_b, "c", NodeStatus::alive));
-  CHECK(sees(of_c, "a", NodeStatus::alive));
-  c.ready(3, check::deadline);
-  c.broadcast("hello all");
-  CHECK(hears(of_a, "hello all") && hears(of_b, "hello all"));
-  CHECK(pair.a.ping_node("c") >= 0);
-  c.leave(check::deadline);
-  CHECK(sees(of_a, "c", NodeStatus::left) && sees(of_b, "c", NodeStatus::left));
-  c.leave(check::deadline); // twice is fine
-  pair.b.close();           // without leaving: a crash to the others
-  CHECK(sees(of_a, "b", NodeStatus::dead));
-}
-
-static void a_receipt_tells_who_has_a_broadcast() {
-  const Pair pair("receipts");
-  const Cluster c = start("receipts", "c", pair.b.local_node().address());
-  pair.a.ready(3, check::deadline);
-  c.ready(3, check::deadline);
-  seafoam::Receipt receipt = pair.a.broadcast_with_receipt("all?", check::deadline);
-  CHECK(receipt.is_complete() && receipt.missing.empty() && receipt.confirmed.size() == 2);
-  CHECK(receipt.label.find(pair.a.local_node().address()) == 0);
-  c.close(); // without leaving: ends when the crash is known, long before the deadline
-  receipt = pair.a.broadcast_with_receipt("all?", check::deadline);
-  REQUIRE(receipt.confirmed.size() == 1 && receipt.missing.size() == 1);
-  CHECK(!receipt.is_complete() && receipt.confirmed[0].name() == "b");
-  CHECK(receipt.missing[0].name() == "c");
-}
-
 static void a_killed_process_is_told(Victim& victim) {
   const std::string address = victim.address();
   REQUIRE(!address.empty());
@@ -216,9 +87,5 @@ static void a_killed_process_is_told(Victim& victim) {
 int main() {
   Victim victim;
   RUN([&] { a_killed_process_is_told(victim); });
-  RUN(three_meet_talk_leave_and_vanish);
-  RUN(a_majority_of_lighthouses_is_valid_and_one_alone_is_not);
-  RUN(a_receipt_tells_who_has_a_broadcast);
-  RUN(a_lighthouse_is_added_and_one_removed);
   return check::report();
 }

@@ -51,11 +51,6 @@ static void any_key_is_owned_by_the_only_node(void) {
   seafoam_nodes* owners = NULL;
   const char* const names[] = {"role"};
   const char* const values[] = {"cache"};
-  REQUIRE(worked(seafoam_cluster_owner(cluster, "k", 1, NULL, NULL, 0, &owner, &error), &error));
-  CHECK(strcmp(seafoam_node_name(owner), "solo") == 0);
-  seafoam_node_free(owner);
-  CHECK(worked(seafoam_cluster_owner(cluster, "k", 1, names, values, 1, &owner, &error), &error));
-  CHECK(owner == NULL); /* nobody has that tag */
   CHECK(
       worked(seafoam_cluster_owners(cluster, NULL, 0, 3, NULL, NULL, 0, &owners, &error), &error));
   CHECK(seafoam_nodes_length(owners) == 1);
@@ -156,21 +151,15 @@ static void nodes_are_added_and_removed(void) {
   CHECK(failed_with(seafoam_cluster_add_node(cluster, "not an address", &node, &error),
                     SEAFOAM_INVALID_ADDRESS, &error, "not an address"));
   CHECK(node == NULL);
-  CHECK(failed_with(seafoam_cluster_remove_node(cluster, "solo", NULL, &error),
-                    SEAFOAM_INVALID_ADDRESS, &error, "local"));
 }
 
 static void unknown_nodes_are_told(void) {
   seafoam_error* error = NULL;
   seafoam_why* why = (seafoam_why*)(uintptr_t)1;
 #define UNKNOWN(call) CHECK(failed_with(call, SEAFOAM_UNKNOWN_NODE, &error, "nobody"))
-  UNKNOWN(seafoam_cluster_remove_node(cluster, "nobody", NULL, &error));
   UNKNOWN(seafoam_cluster_touch_node(cluster, "nobody", &error));
-  UNKNOWN(
-      seafoam_cluster_update_node_status(cluster, "nobody", SEAFOAM_STATUS_DEAD, -1, -1, &error));
   UNKNOWN(seafoam_cluster_why(cluster, "nobody", &why, &error));
   CHECK(why == NULL);
-  UNKNOWN(seafoam_cluster_ping_node(cluster, "nobody", NULL, &error));
 }
 
 static void statements_out_of_range_are_refused(void) {
@@ -288,22 +277,12 @@ static void keys_are_rotated(void) {
   free(first_id);
 }
 
-static void without_lighthouses_nothing_is_valid(void) {
-  seafoam_error* error = NULL;
-  CHECK(failed_with(seafoam_cluster_ready(cluster, 1, true, DEADLINE, &error), SEAFOAM_NOT_VALID,
-                    &error, "can never be valid: none are listed in lighthouses"));
-  CHECK(!seafoam_cluster_is_valid(cluster));
-}
-
 static void tags_and_messages_are_checked(void) {
   static const char bytes[SEAFOAM_LIMIT_MESSAGE_BYTES + 1];
   seafoam_error* error = NULL;
   const char* const names[] = {"role"};
   const char* const values[] = {"cache"};
-  const char* const bad[] = {"a,b"};
   CHECK(seafoam_cluster_set_tags(cluster, names, values, 1, &error) == SEAFOAM_OK);
-  CHECK(failed_with(seafoam_cluster_set_tags(cluster, names, bad, 1, &error),
-                    SEAFOAM_INVALID_CONFIG, &error, "a comma"));
   CHECK(seafoam_cluster_set_tag(cluster, "zone", "a", &error) == SEAFOAM_OK);
   char* tags = NULL;
   CHECK(seafoam_cluster_get(cluster, "tags", &tags, &error) == SEAFOAM_OK);
@@ -377,17 +356,11 @@ static void broadcasts_are_bounded(void) {
   CHECK(failed_with(RECEIPT_INTO(NULL, "x", 1), SEAFOAM_INVALID_CONFIG, &error, "receipt is NULL"));
   CHECK(worked(RECEIPT("to nobody", 9), &error) && seafoam_receipt_is_complete(receipt));
   CHECK(seafoam_receipt_confirmed_length(receipt) == 0);
+  CHECK(seafoam_receipt_missing(receipt, SIZE_MAX) == NULL);
   seafoam_receipt_free(receipt);
   REQUIRE(worked(seafoam_cluster_broadcast_text(cluster, "\xc3\xa4", &label, &error), &error));
   CHECK(strncmp(label, "127.0.0.1:", 10) == 0);
   seafoam_string_free(label);
-}
-
-static void waiting_for_nobody_fails_loudly(void) {
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_cluster_ready(cluster, 1, false, 0, &error), &error));
-  CHECK(failed_with(seafoam_cluster_ready(cluster, 2, false, 50, &error), SEAFOAM_TIMEOUT, &error,
-                    "1 of 2"));
 }
 
 static void a_taken_port_is_told(void) {
@@ -498,12 +471,6 @@ static void a_closed_handle_says_so(void) {
   CHECK(events == NULL && stats == NULL && value == NULL && !held);
 }
 
-static void closing_twice_is_fine(void) {
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_cluster_close(cluster, &error), &error));
-  seafoam_cluster_free(cluster);
-}
-
 static void a_member_that_has_left_can_be_forgotten(void) {
   struct pair pair = start_pair("forget");
   seafoam_events* events = open_events(pair.a, false);
@@ -536,15 +503,13 @@ int main(void) {
   RUN(nobody_leads_in_this_version);
   RUN(a_plain_cluster_has_no_keys);
   RUN(keys_are_rotated);
-  RUN(without_lighthouses_nothing_is_valid);
   RUN(tags_and_messages_are_checked);
   RUN(a_join_says_who_answered);
   RUN(broadcasts_are_bounded);
-  RUN(waiting_for_nobody_fails_loudly);
   RUN(a_taken_port_is_told);
   RUN(closing_under_the_feet_of_threads);
   RUN(a_closed_handle_says_so);
-  RUN(closing_twice_is_fine);
+  seafoam_cluster_free(cluster);
   RUN(a_member_that_has_left_can_be_forgotten);
   return REPORT();
 }

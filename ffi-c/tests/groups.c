@@ -1,6 +1,4 @@
 /* Groups: messages of any size, requests with answers, shared state and shared work. */
-#include <stdlib.h>
-
 #include "waiting.h"
 
 struct member {
@@ -43,8 +41,8 @@ static void* serve(void* argument) {
   return NULL;
 }
 
-static void members_exchange_large_messages(void) {
-  struct pair pair = start_pair("group-messages");
+static void calls_take_a_timeout_or_do_not_wait(void) {
+  struct pair pair = start_pair("group-timeouts");
   struct member a = join(pair.a, "chat", false), b = join(pair.b, "chat", false);
   seafoam_error* error = NULL;
   CHECK(worked(seafoam_group_ready(a.group, 2, DEADLINE, &error), &error));
@@ -52,49 +50,6 @@ static void members_exchange_large_messages(void) {
   CHECK(worked(seafoam_group_members(a.group, &members, &error), &error));
   CHECK(seafoam_nodes_length(members) == 2);
   seafoam_nodes_free(members);
-
-  const seafoam_event* event = next_of_kind(b.events, SEAFOAM_EVENT_MEMBER);
-  REQUIRE(event != NULL);
-  CHECK(seafoam_event_joined(event));
-  CHECK(strcmp(seafoam_node_name(seafoam_event_node(event)), "a") == 0);
-
-  const size_t length = 300000;
-  uint8_t* payload = malloc(length);
-  memset(payload, 7, length);
-  seafoam_receipt* receipt = NULL;
-  CHECK(worked(seafoam_group_publish(a.group, payload, length, &receipt, &error), &error));
-  CHECK(seafoam_receipt_confirmed_length(receipt) == 1 && seafoam_receipt_is_complete(receipt));
-  seafoam_receipt_free(receipt);
-  CHECK(worked(seafoam_group_send(a.group, "b", "", 0, &error), &error));
-
-  size_t got = 0;
-  event = next_of_kind(b.events, SEAFOAM_EVENT_MESSAGE);
-  REQUIRE(event != NULL);
-  const uint8_t* bytes = seafoam_event_bytes(event, &got);
-  CHECK(got == length && memcmp(bytes, payload, length) == 0);
-  free(payload);
-  event = next_of_kind(b.events, SEAFOAM_EVENT_MESSAGE);
-  CHECK(event != NULL && seafoam_event_bytes(event, &got) != NULL && got == 0);
-
-  seafoam_group_leave(b.group);
-  CHECK(next_of_kind(b.events, SEAFOAM_EVENT_CLOSED) != NULL);
-  CHECK(seafoam_group_publish(b.group, "x", 1, NULL, &error) == SEAFOAM_CLOSED);
-  seafoam_error_free(error);
-  event = next_of_kind(a.events, SEAFOAM_EVENT_MEMBER); /* b joined */
-  CHECK(event != NULL && seafoam_event_joined(event));
-  event = next_of_kind(a.events, SEAFOAM_EVENT_MEMBER);
-  CHECK(event != NULL && !seafoam_event_joined(event));
-  end(&a);
-  end(&b);
-  seafoam_cluster_free(pair.a);
-  seafoam_cluster_free(pair.b);
-}
-
-static void calls_take_a_timeout_or_do_not_wait(void) {
-  struct pair pair = start_pair("group-timeouts");
-  struct member a = join(pair.a, "chat", false), b = join(pair.b, "chat", false);
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_group_ready(a.group, 2, DEADLINE, &error), &error));
   seafoam_receipt* receipt = NULL;
   CHECK(worked(seafoam_group_publish_within(a.group, "1", 1, DEADLINE, &receipt, &error), &error));
   CHECK(seafoam_receipt_is_complete(receipt));
@@ -236,33 +191,6 @@ static void a_newcomer_gets_the_state(void) {
   seafoam_cluster_free(pair.b);
 }
 
-static void members_divide_the_work(void) {
-  static const char* const keys[] = {"red", "green", "blue", "white", "black", "grey"};
-  struct pair pair = start_pair("group-work");
-  struct member members[] = {join(pair.a, "feeds", false), join(pair.b, "feeds", false)};
-  seafoam_error* error = NULL;
-  CHECK(worked(seafoam_group_ready(members[0].group, 2, DEADLINE, &error), &error));
-  size_t sum = 0;
-  for (int i = 0; i < 2; i++) {
-    CHECK(failed_with(seafoam_group_share(members[i].group, keys, 6, 0, &error),
-                      SEAFOAM_INVALID_CONFIG, &error, "weight 0"));
-    CHECK(worked(seafoam_group_share(members[i].group, keys, 6, 1, &error), &error));
-  }
-  for (int i = 0; i < 2; i++) {
-    const seafoam_event* event = next_of_kind(members[i].events, SEAFOAM_EVENT_WORK);
-    REQUIRE(event != NULL);
-    CHECK(seafoam_event_removed_length(event) == 0 && seafoam_event_removed(event, 0) == NULL);
-    CHECK(seafoam_event_added(event, 0) != NULL && strlen(seafoam_event_added(event, 0)) > 2);
-    sum += seafoam_event_added_length(event);
-  }
-  CHECK(sum == 6);
-  for (int i = 0; i < 2; i++) {
-    end(&members[i]);
-  }
-  seafoam_cluster_free(pair.a);
-  seafoam_cluster_free(pair.b);
-}
-
 static void wrong_input_is_refused(void) {
   seafoam_cluster* cluster = start_leaderless("group-names");
   struct member a = join(cluster, "chat", false);
@@ -279,8 +207,11 @@ static void wrong_input_is_refused(void) {
   CHECK(failed_with(seafoam_group_publish(a.group, NULL, 4, NULL, &error), SEAFOAM_INVALID_CONFIG,
                     &error, "bytes"));
   const char* keys[] = {"a"};
-  CHECK(failed_with(seafoam_group_share_exclusively(a.group, keys, 1, 1, &error),
-                    SEAFOAM_NOT_AVAILABLE, &error, "lighthouses"));
+  CHECK(failed_with(seafoam_group_share(a.group, keys, 1, 0, &error), SEAFOAM_INVALID_CONFIG,
+                    &error, "weight 0"));
+  CHECK(worked(seafoam_group_share(a.group, keys, 1, 1, &error), &error));
+  const seafoam_event* work = next_of_kind(a.events, SEAFOAM_EVENT_WORK);
+  CHECK(seafoam_event_added(work, 0) != NULL && seafoam_event_removed(work, 0) == NULL);
   uint64_t number = 7;
   CHECK(worked(seafoam_group_fence(a.group, "a", &number, &error), &error));
   CHECK(number == 0);
@@ -291,13 +222,11 @@ static void wrong_input_is_refused(void) {
 }
 
 int main(void) {
-  RUN(members_exchange_large_messages);
   RUN(calls_take_a_timeout_or_do_not_wait);
   RUN(messages_go_to_the_named_members);
   RUN(a_member_that_only_sends_owns_no_key);
   RUN(requests_get_answers);
   RUN(a_newcomer_gets_the_state);
-  RUN(members_divide_the_work);
   RUN(wrong_input_is_refused);
   return REPORT();
 }

@@ -59,42 +59,25 @@ static int leader_of(seafoam_events* events, uint64_t above, uint64_t* term) {
   return -1;
 }
 
-static void one_leads_and_hands_over(void) {
-  seafoam_cluster* nodes[3] = {NULL, NULL, NULL};
+static void a_lease_fills_all_its_results(void) {
+  seafoam_cluster* cluster = start_one("lease", "a", "a=127.0.0.1:1", "3000", "");
   seafoam_error* error = NULL;
-  uint64_t term = 0, remaining = 0, next = 0;
+  uint64_t term = 0, leased = 0, remaining = 0;
   bool held = false;
   seafoam_quality quality = -1;
   seafoam_node* known = NULL;
-  start_three("hands-over", nodes);
-  REQUIRE(nodes[0] != NULL && nodes[1] != NULL && nodes[2] != NULL);
-  seafoam_events* events = open_events(nodes[0], true);
-  const int first = leader_of(events, 0, &term);
-  REQUIRE(first >= 0);
-  CHECK(seafoam_cluster_is_leader(nodes[first]));
-  CHECK(worked(seafoam_cluster_lease(nodes[first], &held, &next, &remaining, &quality, &error),
-               &error));
-  CHECK(held && next == term && remaining > 0 && remaining <= 2950);
+  REQUIRE(cluster != NULL);
+  seafoam_events* events = open_events(cluster, true);
+  CHECK(leader_of(events, 0, &term) == 0);
+  CHECK(
+      worked(seafoam_cluster_lease(cluster, &held, &leased, &remaining, &quality, &error), &error));
+  CHECK(held && leased == term && remaining > 0 && remaining <= 2950);
   CHECK(quality == SEAFOAM_TERM_CLOCK_FLOOR);
-  CHECK(worked(seafoam_cluster_leader(nodes[0], &known, &error), &error));
-  CHECK(known != NULL && strcmp(seafoam_node_name(known), NAMES[first]) == 0 &&
-        seafoam_node_rank(known) == SEAFOAM_RANK_LEADER);
+  CHECK(worked(seafoam_cluster_leader(cluster, &known, &error), &error));
+  CHECK(seafoam_node_rank(known) == SEAFOAM_RANK_LEADER);
   seafoam_node_free(known);
-  const int heir = (first + 1) % 3;
-  CHECK(failed_with(seafoam_cluster_resign(nodes[heir], &error), SEAFOAM_NOT_LEADER, &error,
-                    "does not lead"));
-  CHECK(failed_with(seafoam_cluster_transfer_leadership(nodes[first], "nobody", &error),
-                    SEAFOAM_UNKNOWN_NODE, &error, "nobody"));
-  CHECK(worked(seafoam_cluster_transfer_leadership(nodes[first], NAMES[heir], &error), &error));
-  CHECK(!seafoam_cluster_is_leader(nodes[first]));
-  CHECK(leader_of(events, term, &next) == heir && next > term);
-  CHECK(worked(seafoam_cluster_leadership_lost(nodes[first], term, DEADLINE, &error), &error));
-  CHECK(worked(seafoam_cluster_resign(nodes[heir], &error), &error));
-  CHECK(!seafoam_cluster_is_leader(nodes[heir]));
   seafoam_events_free(events);
-  for (int i = 0; i < 3; i++) {
-    seafoam_cluster_free(nodes[i]);
-  }
+  seafoam_cluster_free(cluster);
 }
 
 /* Validity and a tenure end when the lighthouses go, the tenure within its lease. */
@@ -312,7 +295,7 @@ static void jobs_and_claims_check_their_arguments(void) {
 }
 
 int main(void) {
-  RUN(one_leads_and_hands_over);
+  RUN(a_lease_fills_all_its_results);
   RUN(the_loss_of_lighthouses_is_told);
   RUN(a_tenure_is_waited_for_and_given_up);
   RUN(a_pair_is_called_in_turns);

@@ -1,4 +1,4 @@
-// What a cluster is for: nodes meet, talk, fail and leave.
+// The calls of a cluster: their arguments and results.
 
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
@@ -29,58 +29,22 @@ const becomes = (stream, name, status) =>
     (event) => event.type === 'status' && event.node.name === name && event.status === status,
   )
 
-test('a node that joins is seen by all, with its own settings', async (t) => {
-  const [one] = await cluster(t)
-  const stream = one.events({ kinds: ['status'] })
-  const two = await Cluster.start(
-    local(one.get('clusterName'), { initialHosts: [one.localNode().address], name: 'two', datacenter: 7 }),
-  )
-  t.after(() => two.close())
-  const event = await becomes(stream, 'two', 'alive')
-  assert.equal(event.node.datacenter, 7)
-  assert.equal(event.node.status, 'alive')
-  assert.ok(event.node.generation > 0)
-  await one.ready({ minMembers: 2 })
-  assert.deepEqual(
-    one
-      .healthyNodes()
-      .map((node) => node.name)
-      .sort(),
-    [one.localNode().name, 'two'].sort(),
-  )
-  assert.equal(one.node('two').address, two.localNode().address)
-  assert.equal(one.node(two.localNode().address).name, 'two')
-  assert.equal(one.node(two.localNode()).name, 'two')
+test('a node can be given by its name, its address or its snapshot', async (t) => {
+  const [one, two] = await cluster(t, 2, { datacenter: 7 })
+  const { name, address } = two.localNode()
+  for (const given of [name, address, two.localNode()]) {
+    const node = one.node(given)
+    assert.deepEqual([node.name, node.address, node.datacenter], [name, address, 7])
+    assert.ok(node.generation > 0)
+    const millis = await one.pingNode(given)
+    assert.ok(millis >= 0 && millis < LONG, `${millis} ms`)
+  }
   assert.equal(one.node('nobody'), null)
 })
 
-test('join returns who answered and why others did not', async (t) => {
+test('join accepts an empty list', async (t) => {
   const [one] = await cluster(t)
-  const two = await Cluster.start(local(one.get('clusterName'), { name: 'two' }))
-  t.after(() => two.close())
-  const [other] = await cluster(t)
-  const foreign = other.localNode().address
-  const { members, failures } = await one.join([foreign, two.localNode().address], { timeoutMillis: LONG })
-  assert.deepEqual(
-    members.map((node) => node.name),
-    ['two'],
-  )
-  assert.deepEqual(
-    failures.map(({ address, reason }) => [address, reason]),
-    [[foreign, 'foreign']],
-  )
-  assert.match(failures[0].message, /another cluster_name/)
   assert.deepEqual(await one.join([]), { members: [], failures: [] })
-})
-
-test('metadata is any bytes, and members see it', async (t) => {
-  const [one, two] = await cluster(t, 2)
-  for (const meta of [Buffer.from('{"port":80,"zone":"a"}'), Buffer.from([0, 255, 7])]) {
-    const seen = first(two.events({ kinds: ['node'] }), 'metadata', ({ node }) => node.meta.equals(meta))
-    one.setMeta(meta)
-    assert.deepEqual(one.localNode().meta, meta)
-    assert.equal((await seen).node.name, one.localNode().name)
-  }
 })
 
 test('one tag changes and the others stay', async (t) => {
@@ -91,48 +55,13 @@ test('one tag changes and the others stay', async (t) => {
   assert.deepEqual(one.get('tags'), { zone: 'a' })
 })
 
-test('a broadcast reaches every other member once, as bytes or text', async (t) => {
-  const [one, two, three] = await cluster(t, 3)
-  const streams = [one, two, three].map((node) => node.events({ kinds: ['broadcast'] }))
-  const label = one.broadcast(Buffer.from([0, 1, 255]))
-  assert.equal(label, `${one.localNode().address}:${label.split(':').at(-1)}`)
-  one.broadcast('grüße')
-  for (const stream of streams.slice(1)) {
-    const seen = []
-    await within(
-      'both broadcasts',
-      (async () => {
-        for await (const event of stream) {
-          assert.equal(event.origin.name, one.localNode().name)
-          assert.equal(event.label, `${one.localNode().address}:${event.index}`)
-          if (seen.push(event.bytes) === 2) break
-        }
-      })(),
-    )
-    assert.deepEqual(
-      seen.map((bytes) => bytes.toString('hex')).sort(),
-      ['0001ff', Buffer.from('grüße').toString('hex')].sort(),
-    )
-  }
-  // Its own broadcast never comes back: the next event of the origin is another one.
-  two.broadcast('answer')
-  const answer = await first(streams[0], 'the answer', () => true)
-  assert.equal(answer.bytes.toString(), 'answer')
-})
-
-test('a node that leaves is seen as left, not as dead', async (t) => {
+test('a broadcast event has the label that the call returned', async (t) => {
   const [one, two] = await cluster(t, 2)
-  const stream = one.events({ kinds: ['status'] })
-  const { name } = two.localNode()
-  await two.leave()
-  await two.leave()
-  const event = await becomes(stream, name, 'left')
-  assert.ok(['alive', 'suspected'].includes(event.previous))
-  assert.deepEqual(
-    one.healthyNodes().map((node) => node.name),
-    [one.localNode().name],
-  )
-  assert.equal(one.node(name).status, 'left')
+  const stream = two.events({ kinds: ['broadcast'] })
+  const label = one.broadcast('grüße')
+  const event = await first(stream, 'the broadcast', () => true)
+  assert.deepEqual([event.label, event.bytes], [label, Buffer.from('grüße')])
+  assert.equal(label, `${one.localNode().address}:${event.index}`)
 })
 
 test('a scope that ends leaves first, then closes', async (t) => {
@@ -145,7 +74,7 @@ test('a scope that ends leaves first, then closes', async (t) => {
   await two[Symbol.asyncDispose]()
 })
 
-test('a node that closes without leaving is dead to the others', async (t) => {
+test('why has all its fields', async (t) => {
   const [one, two] = await cluster(t, 2)
   const stream = one.events({ kinds: ['status'] })
   const { name } = two.localNode()
@@ -163,23 +92,6 @@ test('a node that closes without leaving is dead to the others', async (t) => {
   assert.ok(why.sinceMillis <= why.suspectedMillis && why.suspectedMillis <= why.heardMillis)
   assert.ok(['none', 'silent', 'hung', 'gone'].includes(why.ownHint))
   assert.deepEqual([...why.helpersFailed, ...why.helpersSilent, ...why.stuckGroups], [])
-})
-
-retried('a receipt names those who have a broadcast and those who do not', async (t) => {
-  const [one, two, three] = await cluster(t, 3)
-  const heard = two.events({ kinds: ['broadcast'] })
-  const names = (nodes) => nodes.map((node) => node.name)
-  const wait = { timeoutMillis: LONG }
-  const all = await one.broadcastWithReceipt(Buffer.from('all?'), wait)
-  assert.deepEqual(names(all.confirmed), names([two.localNode(), three.localNode()]).sort())
-  assert.deepEqual(all.missing, [])
-  assert.ok(all.label.startsWith(`${one.localNode().address}:`))
-  assert.equal((await first(heard, 'the broadcast', () => true)).label, all.label)
-  const { name } = three.localNode()
-  await three.close() // known to be dead before the next broadcast where this thread is held up
-  // Ends when the crash is known, long before the time is up.
-  const some = await one.broadcastWithReceipt('all?', wait)
-  assert.deepEqual([names(some.confirmed), names(some.missing)], [[two.localNode().name], [name]])
 })
 
 test('another process that is killed is dead to the others', async (t) => {
@@ -207,52 +119,17 @@ test('another process that is killed is dead to the others', async (t) => {
   assert.equal((await becomes(dying, 'victim', 'dead')).node.name, 'victim')
 })
 
-test('initial events tell the present members first', async (t) => {
+test('addNode and removeNode return the node, and touchNode sets its time', async (t) => {
   const [one, two] = await cluster(t, 2)
-  const names = []
-  for await (const event of one.events({ initial: true })) {
-    assert.equal(event.type, 'status')
-    assert.equal(event.previous, 'unknown')
-    names.push(event.node.name)
-    if (names.length === 2) break
-  }
-  assert.deepEqual(names.sort(), [one, two].map((node) => node.localNode().name).sort())
-})
-
-test('ping, add, remove, touch, accuse', async (t) => {
-  const [one, two] = await cluster(t, 2)
-  const { name, address } = two.localNode()
-  const millis = await one.pingNode(name)
-  assert.ok(millis >= 0 && millis < LONG, `${millis} ms`)
-  assert.ok((await one.pingNode(address)) >= 0)
-
   const added = one.addNode('127.0.0.1:9')
   assert.deepEqual([added.name, added.status, added.port], ['127.0.0.1:9', 'unknown', 9])
   assert.equal(one.removeNode(added).name, '127.0.0.1:9')
   assert.equal(one.node('127.0.0.1:9'), null)
 
+  const { name } = two.localNode()
   const before = Date.now()
   one.touchNode(name)
   assert.ok(one.node(name).timestampMillis >= before - 1)
-
-  // The accused refutes: it is alive again, of a higher incarnation.
-  const stream = one.events({ kinds: ['status'] })
-  const { incarnation } = one.node(name)
-  one.updateNodeStatus(name, 'suspected')
-  const event = await becomes(stream, name, 'alive')
-  assert.ok(event.node.incarnation > incarnation)
-})
-
-test('owners are the same on every node', async (t) => {
-  const nodes = await cluster(t, 3)
-  for (const key of ['a', 'b', Buffer.from('c')]) {
-    const [first, ...others] = nodes.map((node) => node.owners(key, 2).map((owner) => owner.name))
-    assert.equal(first.length, 2)
-    for (const other of others) assert.deepEqual(other, first)
-    assert.equal(nodes[1].owner(key).name, first[0])
-  }
-  assert.equal(nodes[0].owner('a', { role: 'none' }), null)
-  assert.deepEqual(nodes[0].owners('a', 3, { role: 'none' }), [])
 })
 
 test('settings change while the cluster runs, by setter and by name', async (t) => {

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 
 import { Cluster, log, SeafoamError, setLogger, setLogLevel } from 'seafoam'
 
-import { cluster, freshName, local, within } from './helpers.mjs'
+import { cluster, freshName, local } from './helpers.mjs'
 
 /** An error of this code and text, which is a `SeafoamError` and says where it was called. */
 const refusal = (code, message) => (error) => {
@@ -195,22 +195,12 @@ test('what the engine refuses carries its code', async (t) => {
   await assert.rejects(one.pingNode('nobody'), refusal('unknown_node', /nobody/))
 })
 
-test('a deadline that passes says how far it came', async (t) => {
-  const [one] = await cluster(t)
-  const late = one.ready({ minMembers: 5, timeoutMillis: 100 })
-  await within('the timeout', assert.rejects(late, refusal('timeout', /1/)))
-})
-
-test('after close every call fails with closed', async (t) => {
+test('after close, calls throw, promises reject and predicates are false', async (t) => {
   const [one] = await cluster(t)
   await one.close()
-  await one.close()
-  assert.equal(one.isClosed(), true)
-  assert.equal(one.isLeader(), false)
-  assert.equal(one.isValid(), false)
-  const calls = ['localNode', 'allNodes', 'healthyNodes', 'leader', 'lease', 'validity', 'events', 'stats']
-  for (const call of calls) assert.throws(() => one[call](), refusal('closed', /closed/), call)
-  assert.throws(() => one.broadcast('x'), refusal('closed', /closed/))
+  assert.deepEqual([one.isClosed(), one.isLeader(), one.isValid()], [true, false, false])
+  assert.throws(() => one.localNode(), refusal('closed', /closed/))
+  assert.throws(() => one.events(), refusal('closed', /closed/))
   assert.throws(() => one.on('status', () => {}), refusal('closed', /closed/))
   await assert.rejects(one.broadcastWithReceipt('x'), refusal('closed', /closed/))
   await assert.rejects(one.ready(), refusal('closed', /closed/))

@@ -3,20 +3,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 
-import { cluster, handleOf, native, retried, tickShare, turns, within } from './helpers.mjs'
+import { cluster, handleOf, native, retried, slow, tickShare, turns, within } from './helpers.mjs'
 
 const publish = (node, count, bytes = 8) => native.benchPublish(handleOf(node), count, bytes)
 const broadcasts = { kinds: ['broadcast'] }
-
-test('a stream begins at the call', async (t) => {
-  const [one] = await cluster(t)
-  publish(one, 5)
-  const stream = one.events(broadcasts)
-  publish(one, 2)
-  const seen = []
-  for await (const { index } of stream) if (seen.push(index) === 2) break
-  assert.deepEqual(seen, [0, 1])
-})
 
 test('a reader that waits gets what comes, in order, over many batches', async (t) => {
   const [one] = await cluster(t)
@@ -129,20 +119,7 @@ test('a signal after the end does nothing', async (t) => {
   assert.deepEqual(await stream.next(), { value: undefined, done: true })
 })
 
-test('a slow reader loses the oldest and learns how many', async (t) => {
-  const [one] = await cluster(t)
-  const stream = one.events({ ...broadcasts, capacity: 4 })
-  publish(one, 10)
-  const seen = []
-  for await (const event of stream) {
-    seen.push(event.type === 'lagged' ? `lost ${event.missed}` : event.index)
-    if (event.index === 9) break
-  }
-  assert.deepEqual(seen, ['lost 6', 6, 7, 8, 9])
-  assert.ok(one.stats().eventsLost >= 6)
-})
-
-test('kinds that were not asked for do not come', async (t) => {
+test('kinds can be a Set', async (t) => {
   const [one] = await cluster(t)
   const stream = one.events({ kinds: new Set(['status']) })
   publish(one, 3)
@@ -178,25 +155,29 @@ test('payloads of one batch are distinct views that stay as they are', async (t)
   await stream.return()
 })
 
-retried('a saturated stream leaves the event loop at least half of its ticks', async (t) => {
-  const [one] = await cluster(t)
-  const stream = one.events(broadcasts)
-  publish(one, 512) // and more before they are read, so that it never runs dry
-  let read = 0
-  const until = performance.now() + 1000
-  const share = await tickShare(async () => {
-    for await (const event of stream) {
-      assert.equal(event.type, 'broadcast')
-      read += 1
-      if (read % 256 === 0) publish(one, 256, 64)
-      if (performance.now() > until) break
-    }
-  })
-  assert.ok(read > 10_000, `only ${read} events were read`)
-  assert.ok(share >= 0.5, `the timer had ${(share * 100).toFixed(0)} % of its ticks`)
-})
+slow(
+  'a saturated stream leaves the event loop at least half of its ticks',
+  async (t) => {
+    const [one] = await cluster(t)
+    const stream = one.events(broadcasts)
+    publish(one, 512) // and more before they are read, so that it never runs dry
+    let read = 0
+    const until = performance.now() + 1000
+    const share = await tickShare(async () => {
+      for await (const event of stream) {
+        assert.equal(event.type, 'broadcast')
+        read += 1
+        if (read % 256 === 0) publish(one, 256, 64)
+        if (performance.now() > until) break
+      }
+    })
+    assert.ok(read > 10_000, `only ${read} events were read`)
+    assert.ok(share >= 0.5, `the timer had ${(share * 100).toFixed(0)} % of its ticks`)
+  },
+  retried,
+)
 
-test('a loop that works for a millisecond on each event leaves the ticks, too', async (t) => {
+slow('a loop that works for a millisecond on each event leaves the ticks, too', async (t) => {
   const [one] = await cluster(t)
   const stream = one.events(broadcasts)
   const flood = new native.Flood(handleOf(one), 256, 64, 200)

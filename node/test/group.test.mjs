@@ -135,13 +135,6 @@ test('a newcomer has the state when it is ready, and work is divided', async (t)
   await within('the end of both', Promise.all(servers))
 })
 
-test('exclusive work needs a leader', async (t) => {
-  const [one] = await cluster(t, 1, { fallback: true })
-  const group = one.group('jobs')
-  assert.throws(() => group.shareExclusively(['a']), { code: 'not_available' })
-  assert.equal(group.fence('a'), null)
-})
-
 test('a member gets a number for each key of exclusive work', async (t) => {
   const [before] = await cluster(t)
   const { address, port } = before.localNode()

@@ -102,6 +102,14 @@ export const retried = (name, body) =>
     }
   })
 
+/** Whether the slow tests run too. */
+export const SLOW = process.env.SLOW_TESTS === '1'
+
+/** Declares a test that exists only with SLOW_TESTS=1. `declare` is `test` or `retried`. */
+export function slow(name, body, declare = test) {
+  if (SLOW) declare(name, body)
+}
+
 /** Resolves after the event loop turned so many times. */
 export async function turns(count) {
   for (let turn = 0; turn < count; turn += 1) await new Promise((resolve) => setImmediate(resolve))

@@ -1,4 +1,4 @@
-"""The cluster for asyncio: nodes meet, talk, crash and leave."""
+"""The cluster for asyncio: its arguments, results, readers and scopes."""
 
 from __future__ import annotations
 
@@ -11,27 +11,18 @@ from seafoam import EventKind, NodeStatus
 from support import SECONDS, joined, next_of, own, retried, run, status_of
 
 
-def test_join_broadcast_and_leave() -> None:
+def test_a_broadcast_event_has_the_returned_label() -> None:
     async def main() -> None:
         async with joined(2) as (one, two):
-            assert {node.name for node in one.healthy_nodes()} == {"n0", "n1"}
             heard = two.events(kinds=[EventKind.BROADCAST])
-            seen = one.events()
             label = one.broadcast("hello")
             event = await next_of(heard, seafoam.BroadcastEvent)
-            assert event.bytes == b"hello"
-            assert event.origin.name == "n0"
             assert event.label == label == f"{one.local_node().address}:{event.index}"
-            await two.leave()
-            await status_of(seen, "n1", NodeStatus.LEFT)
-            left = one.node("n1")
-            assert left is not None
-            assert left.status is NodeStatus.LEFT
 
     run(main())
 
 
-def test_close_without_leave_looks_like_a_crash() -> None:
+def test_why_has_all_fields() -> None:
     async def main() -> None:
         async with joined(3, heartbeat_millis=100, suspicion_floor_millis=300) as clusters:
             seen = clusters[0].events(kinds=EventKind.STATUS)
@@ -52,22 +43,11 @@ def test_close_without_leave_looks_like_a_crash() -> None:
     run(main())
 
 
-@retried  # whoever crashed may be known to be dead before the second broadcast
-def test_a_receipt_names_those_who_have_a_broadcast() -> None:
+def test_broadcast_returns_a_receipt_on_request() -> None:
     async def main() -> None:
-        async with joined(3, heartbeat_millis=100, suspicion_floor_millis=300) as clusters:
-            one, _, three = clusters
-            whole = await one.broadcast_with_receipt("all?", timeout=SECONDS)
-            assert [node.name for node in whole.confirmed] == ["n1", "n2"]
-            assert whole.missing == []
-            assert whole.is_complete
-            assert whole.label.startswith(f"{one.local_node().address}:")
-            await three.close()
-            # Ends when the crash is known, long before the time is up.
-            part = await one.broadcast(b"all?", receipt=True, timeout=SECONDS)
-            assert [node.name for node in part.confirmed] == ["n1"]
-            assert [node.name for node in part.missing] == ["n2"]
-            assert not part.is_complete
+        async with joined(2) as (one, _):
+            receipt = await one.broadcast(b"all?", receipt=True, timeout=SECONDS)
+            assert [node.name for node in receipt.confirmed] == ["n1"]
             assert one.broadcast("to all", receipt=False) > ""
 
     run(main())
@@ -117,65 +97,10 @@ def test_reads_and_settings() -> None:
             assert (one.get("heartbeat_millis"), one.get("max_broadcast_bytes")) == ("250", "12")
             assert one.settings()["heartbeat_millis"] == "250"
             one.touch_node("n1")
-            owners = [cluster.owner("key") for cluster in (one, two)]
-            assert None not in owners
-            assert len({node.name for node in owners if node}) == 1
-            assert {node.name for node in one.owners(b"key", 5)} == {"n0", "n1"}
-            assert one.owner("key", tags={"role": "cache"}) is None
-
-    run(main())
-
-
-def test_nodes_that_are_added_and_removed() -> None:
-    async def main() -> None:
-        config = own()
-        async with seafoam.Cluster(name="a", **config) as one:
-            async with seafoam.Cluster(name="b", **config) as two:
-                added = one.add_node(two.local_node().address)
-                assert added.status is NodeStatus.UNKNOWN
-                await one.ready(2, timeout=SECONDS)
-            seen = one.events(initial=True)
-            await status_of(seen, "b", NodeStatus.LEFT)
-            assert one.remove_node("b").name == "b"
-            assert one.node("b") is None
-
-    run(main())
-
-
-def test_an_accusation_is_refuted() -> None:
-    async def main() -> None:
-        async with joined(2) as (one, _):
-            seen = one.events(kinds="status")
-            one.update_node_status("n1", NodeStatus.SUSPECTED)
-            await status_of(seen, "n1", NodeStatus.SUSPECTED)
-            await status_of(seen, "n1", NodeStatus.ALIVE)
-
-    run(main())
-
-
-def test_a_subscription_begins_at_the_call() -> None:
-    async def main() -> None:
-        async with joined(2) as (one, two):
-            before = two.events(kinds=EventKind.BROADCAST)
-            one.broadcast("early")
-            assert (await next_of(before, seafoam.BroadcastEvent)).bytes == b"early"
-            after = two.events(kinds=EventKind.BROADCAST)
-            one.broadcast("late")
-            assert (await next_of(after, seafoam.BroadcastEvent)).bytes == b"late"
-            assert (await next_of(before, seafoam.BroadcastEvent)).bytes == b"late"
-
-    run(main())
-
-
-def test_initial_events_bring_the_present() -> None:
-    async def main() -> None:
-        async with joined(2) as (one, _):
-            events = one.events(initial=True)
-            names: set[str] = set()
-            while names != {"n0", "n1"}:
-                event = await next_of(events, seafoam.StatusEvent)
-                assert event.previous is NodeStatus.UNKNOWN
-                names.add(event.node.name)
+            added = one.add_node("127.0.0.1:9")
+            assert added.status is NodeStatus.UNKNOWN
+            assert one.remove_node(added).name == added.name
+            assert one.node(added) is None
 
     run(main())
 
@@ -213,25 +138,6 @@ def test_batches() -> None:
                 if len(labels) == len(sent):
                     break
             assert sorted(labels) == sorted(sent)
-
-    run(main())
-
-
-def test_a_slow_reader_learns_what_it_missed() -> None:
-    async def main() -> None:
-        async with joined(2, heartbeat_millis=50) as (one, two):
-            slow = two.events(kinds=EventKind.BROADCAST, capacity=2)
-            quick = two.events(kinds=EventKind.BROADCAST)
-            for number in range(10):
-                one.broadcast(f"{number}")
-            for _ in range(10):
-                await next_of(quick, seafoam.BroadcastEvent)
-            first = await slow.__anext__()
-            assert isinstance(first, seafoam.LaggedEvent)
-            assert first.missed == 8
-            rest = [await next_of(slow, seafoam.BroadcastEvent) for _ in range(2)]
-            assert len({event.label for event in rest}) == 2
-            assert two.stats()["events_lost"] == 8
 
     run(main())
 

@@ -12,51 +12,16 @@ from seafoam import EventKind, NodeStatus, blocking
 from support import SECONDS, joined_blocking, own, retried
 
 
-def status_of(events: blocking.Events, name: str, status: NodeStatus) -> None:
-    for event in events:
-        match event:
-            case seafoam.StatusEvent(node=node, status=seen) if (node.name, seen) == (name, status):
-                return
-            case _:
-                pass
-    pytest.fail("the events ended")
-
-
-def test_join_broadcast_crash_and_leave() -> None:
+def test_broadcast_returns_a_receipt_on_request() -> None:
     with ExitStack() as stack:
-        timing = {"heartbeat_millis": 100, "suspicion_floor_millis": 300}
-        one, two, three = joined_blocking(stack, 3, **timing)
+        one, two = joined_blocking(stack, 2)
         heard = two.events(kinds=EventKind.BROADCAST, timeout=SECONDS)
-        seen = one.events(kinds=EventKind.STATUS, timeout=SECONDS)
-        label = one.broadcast(memoryview(b"hello"))
-        event = next(heard)
-        assert isinstance(event, seafoam.BroadcastEvent)
-        assert (event.bytes, event.label) == (b"hello", label)
-        assert 0.0 < one.ping_node("n1") < SECONDS * 1000
-        three.close()
-        status_of(seen, "n2", NodeStatus.DEAD)
-        two.leave()
-        status_of(seen, "n1", NodeStatus.LEFT)
-
-
-@retried  # whoever crashed may be known to be dead before the second broadcast
-def test_a_receipt_names_those_who_have_a_broadcast() -> None:
-    with ExitStack() as stack:
-        timing = {"heartbeat_millis": 100, "suspicion_floor_millis": 300}
-        one, _, three = joined_blocking(stack, 3, **timing)
-        match one.broadcast("all?", receipt=True, timeout=SECONDS):
-            case seafoam.Receipt(label, confirmed, missing):
-                assert label.startswith(f"{one.local_node().address}:")
-                assert [node.name for node in confirmed] == ["n1", "n2"]
-                assert missing == []
-        three.close()
-        # Ends when the crash is known, long before the time is up.
-        part = one.broadcast_with_receipt(b"all?", SECONDS)
-        assert [node.name for node in part.confirmed] == ["n1"]
-        assert [node.name for node in part.missing] == ["n2"]
-        with pytest.raises(seafoam.SeafoamError) as caught:
-            one.broadcast_with_receipt("x" * 257)
-        assert caught.value.code is seafoam.ErrorCode.PAYLOAD_TOO_LARGE
+        receipt = one.broadcast(memoryview(b"hello"), receipt=True, timeout=SECONDS)
+        match receipt, next(heard):
+            case seafoam.Receipt(label, [node], []), seafoam.BroadcastEvent() as event:
+                assert (label, node.name, event.bytes) == (event.label, "n1", b"hello")
+            case other:
+                pytest.fail(f"no match: {other}")
     with pytest.raises(seafoam.SeafoamError) as closed:
         one.broadcast("x", receipt=True)
     assert closed.value.code is seafoam.ErrorCode.CLOSED

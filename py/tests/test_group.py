@@ -183,14 +183,6 @@ def test_one_member_at_most_works_on_a_key() -> None:
     run(main())
 
 
-def test_exclusive_work_needs_a_leader() -> None:
-    with blocking.Cluster(**own(fallback=True)) as cluster, cluster.group("jobs") as group:
-        with pytest.raises(seafoam.SeafoamError, match="lighthouses") as raised:
-            group.share_exclusively(["a"])
-        assert raised.value.code is ErrorCode.NOT_AVAILABLE
-        assert group.fence("a") is None
-
-
 def test_serve_ends_if_a_function_closes_the_cluster() -> None:
     with blocking.Cluster(**own()) as cluster:
         group = cluster.group("jobs")

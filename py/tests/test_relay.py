@@ -18,7 +18,7 @@ pytestmark = pytest.mark.skipif(
 )
 
 
-test_join_broadcast_and_leave = test_asyncio.test_join_broadcast_and_leave
+test_a_broadcast_event = test_asyncio.test_a_broadcast_event_has_the_returned_label
 test_batches = test_asyncio.test_batches
 test_aclose_ends_a_reader_that_waits = test_asyncio.test_aclose_ends_a_reader_that_waits
 test_many_pings_at_once = test_asyncio.test_many_pings_at_once

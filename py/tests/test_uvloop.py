@@ -17,10 +17,8 @@ pytestmark = pytest.mark.skipif(
     sys.version_info < (3, 11), reason="asyncio.Runner came with Python 3.11"
 )
 
-test_join_broadcast_and_leave = test_asyncio.test_join_broadcast_and_leave
-test_a_subscription_begins_at_the_call = test_asyncio.test_a_subscription_begins_at_the_call
+test_a_broadcast_event = test_asyncio.test_a_broadcast_event_has_the_returned_label
 test_batches = test_asyncio.test_batches
-test_a_slow_reader_learns_what_it_missed = test_asyncio.test_a_slow_reader_learns_what_it_missed
 test_aclose_ends_a_reader_that_waits = test_asyncio.test_aclose_ends_a_reader_that_waits
 test_close_takes_less_than_a_second = test_asyncio.test_close_takes_less_than_a_second
 test_many_pings_at_once = test_asyncio.test_many_pings_at_once

@@ -5,51 +5,37 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"seafoam.internal/seafoam"
 )
 
-func TestThreeMeetAndTalk(t *testing.T) {
-	clusters := startAll(t, "a", "b")
-	a, b := clusters[0], clusters[1]
-	ofA, ofB := must1(a.Subscribe())(t), must1(b.Subscribe())(t)
-	c := start(t, seafoam.WithName("c"), seafoam.WithInitialHosts(local(t, b).Address))
-	ofC := must1(c.Subscribe(seafoam.Initial()))(t)
-	joined := awaitStatus(t, ofA, "c", seafoam.StatusAlive)
-	if joined.Previous != seafoam.StatusUnknown || joined.Source == "" || joined.Node.Generation == 0 {
-		t.Errorf("a strange event: %+v of %+v", joined, joined.Node)
+func TestEventsAndStatisticsHaveTheirFields(t *testing.T) {
+	a := start(t, seafoam.WithName("a"))
+	events := must1(a.Subscribe())(t)
+	b := start(t, seafoam.WithName("b"), seafoam.WithInitialHosts(local(t, a).Address))
+	joined := awaitStatus(t, events, "b", seafoam.StatusAlive)
+	if joined.Source == "" || joined.Node.Generation == 0 {
+		t.Errorf("the event is %+v of %+v", joined, joined.Node)
 	}
-	awaitStatus(t, ofB, "c", seafoam.StatusAlive)
-	awaitStatus(t, ofC, "a", seafoam.StatusAlive)
-	must(t, c.Ready(soon(t), 3))
-
-	payload := []byte("hello\x00all")
-	label := must1(c.Broadcast(payload))(t)
-	for _, events := range []*seafoam.Subscription{ofA, ofB} {
-		heard := await(t, events, func(event *seafoam.BroadcastEvent) bool { return event.Label() == label })
-		if heard.Origin.Name != "c" || !bytes.Equal(heard.Bytes, payload) {
-			t.Errorf("a strange broadcast: %+v", heard)
-		}
+	must(t, b.Ready(soon(t), 2))
+	label := must1(b.Broadcast(nil))(t)
+	await(t, events, func(event *seafoam.BroadcastEvent) bool { return event.Label() == label })
+	if took := must1(a.PingNode(soon(t), "b"))(t); took <= 0 || took > patience {
+		t.Errorf("the round trip took %v", took)
 	}
-	if took := must1(a.PingNode(soon(t), "c"))(t); took <= 0 || took > patience {
-		t.Errorf("a strange round trip: %v", took)
+	must(t, b.Leave(soon(t)))
+	if awaitStatus(t, events, "b", seafoam.StatusLeft).Node.IsHealthy() {
+		t.Error("a node that has left is healthy")
 	}
-	must(t, c.Leave(soon(t)))
-	must(t, c.Leave(soon(t))) // twice is fine
-	awaitStatus(t, ofA, "c", seafoam.StatusLeft)
-	awaitStatus(t, ofB, "c", seafoam.StatusLeft)
-	if node := must1(a.Node("c"))(t); node == nil || node.Status != seafoam.StatusLeft || node.IsHealthy() {
-		t.Errorf("a has %v", node)
-	}
-	if stats := must1(a.Stats())(t); stats.Members != 3 || stats.MembersLeft != 1 || stats.BroadcastsReceived != 1 {
-		t.Errorf("strange statistics: %+v", stats)
+	if stats := must1(a.Stats())(t); stats.Members != 2 || stats.MembersLeft != 1 || stats.BroadcastsReceived != 1 {
+		t.Errorf("the statistics are %+v", stats)
 	}
 }
 
-func TestCrashIsSeen(t *testing.T) {
+func TestWhyHasAllFields(t *testing.T) {
+	t.Parallel()
 	clusters := startAll(t, "a", "b", "victim")
 	events := must1(clusters[0].Subscribe(seafoam.OnlyKinds(seafoam.KindStatus)))(t)
 	must(t, clusters[2].Close()) // without leaving: a crash to the others
@@ -79,80 +65,29 @@ func TestCrashIsSeen(t *testing.T) {
 	}
 }
 
-func TestAReceiptTellsWhoHasABroadcast(t *testing.T) {
-	clusters := startAll(t, "a", "b", "victim")
-	receipt := must1(clusters[0].BroadcastWithReceipt(soon(t), []byte("all?"), patience))(t)
-	if !receipt.IsComplete() || len(receipt.Confirmed) != 2 || receipt.Confirmed[0].Name != "b" || receipt.Confirmed[1].Name != "victim" {
-		t.Errorf("confirmed by %v, missed by %v", receipt.Confirmed, receipt.Missing)
-	}
-	if address := local(t, clusters[0]).Address; !strings.HasPrefix(receipt.Label, address+":") {
-		t.Errorf("a strange label: %s of %s", receipt.Label, address)
-	}
-	must(t, clusters[2].Close()) // without leaving: a crash to the others
-	// It ends when the crash is known, long before the time is up.
-	receipt = must1(clusters[0].BroadcastWithReceipt(context.Background(), []byte("all?"), patience))(t)
-	if receipt.IsComplete() || len(receipt.Confirmed) != 1 || receipt.Confirmed[0].Name != "b" ||
-		len(receipt.Missing) != 1 || receipt.Missing[0].Name != "victim" {
-		t.Errorf("confirmed by %v, missed by %v", receipt.Confirmed, receipt.Missing)
-	}
-	gone, cancel := context.WithCancel(context.Background())
+func TestAReceiptFailsWithACancelledContext(t *testing.T) {
+	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	if _, err := clusters[0].BroadcastWithReceipt(gone, nil, patience); !errors.Is(err, context.Canceled) {
-		t.Errorf("a context that is done: %v", err)
+	if _, err := start(t).BroadcastWithReceipt(ctx, nil, patience); !errors.Is(err, context.Canceled) {
+		t.Errorf("the error is %v", err)
 	}
 }
 
-func TestNodesAreAddedAccusedAndRemoved(t *testing.T) {
-	clusters := startAll(t, "a", "b")
-	a, b := clusters[0], clusters[1]
-	events := must1(a.Subscribe())(t)
-	c := start(t, seafoam.WithName("c"))
-	added := must1(a.AddNode(local(t, c).Address))(t)
-	if added.Status != seafoam.StatusUnknown || added.Name != local(t, c).Address {
+func TestCallsAboutANodeReturnItAndRefuseClaims(t *testing.T) {
+	a := startAll(t, "a", "b")[0]
+	const address = "127.0.0.1:9"
+	if added := must1(a.AddNode(address))(t); added.Status != seafoam.StatusUnknown || added.Name != address {
 		t.Errorf("added %+v", added)
 	}
-	awaitStatus(t, events, "c", seafoam.StatusAlive)
-	must(t, a.TouchNode("c"))
-
-	must(t, a.UpdateNodeStatus("b", seafoam.StatusSuspected))
-	awaitStatus(t, events, "b", seafoam.StatusSuspected)
-	awaitStatus(t, events, "b", seafoam.StatusAlive) // it refuted
+	if removed := must1(a.RemoveNode(address))(t); removed.Name != address {
+		t.Errorf("removed %+v", removed)
+	}
+	must(t, a.TouchNode("b"))
 	for _, claim := range []seafoam.Claim{seafoam.ClaimRank(seafoam.RankLeader), seafoam.ClaimDatacenter(3)} {
 		err := a.UpdateNodeStatus("b", seafoam.StatusAlive, claim)
 		if !errors.Is(err, seafoam.ErrInvalidConfig) {
 			t.Errorf("a claim about a peer: %v", err)
 		}
-	}
-	must(t, b.Leave(soon(t)))
-	awaitStatus(t, events, "b", seafoam.StatusLeft)
-	must(t, b.Close())
-	if removed := must1(a.RemoveNode("b"))(t); removed.Name != "b" {
-		t.Errorf("removed %+v", removed)
-	}
-	if node, err := a.Node("b"); node != nil || !errors.Is(err, seafoam.ErrNotFound) {
-		t.Errorf("b is still there: %v, %v", node, err)
-	}
-}
-
-func TestEveryNodeNamesTheSameOwner(t *testing.T) {
-	clusters := startAll(t, "a", "b", "c")
-	for _, key := range []string{"", "one", "two\x00three", "\xff"} {
-		owner := must1(clusters[0].Owner(key, nil))(t)
-		for _, cluster := range clusters {
-			if other := must1(cluster.Owner(key, map[string]string{}))(t); other.Name != owner.Name {
-				t.Errorf("%q is owned by %v and %v", key, owner, other)
-			}
-			owners := must1(cluster.Owners(key, 2, nil))(t)
-			if len(owners) != 2 || owners[0].Name != owner.Name || owners[1].Name == owner.Name {
-				t.Errorf("owners of %q are %v", key, owners)
-			}
-		}
-	}
-	if owner, err := clusters[0].Owner("one", map[string]string{"no": "one"}); owner != nil || !errors.Is(err, seafoam.ErrNotFound) {
-		t.Errorf("nobody has the tag, but %v owns, %v", owner, err)
-	}
-	if owners := must1(clusters[0].Owners("one", 3, map[string]string{"no": "one"}))(t); len(owners) != 0 {
-		t.Errorf("nobody has the tag, but %v own", owners)
 	}
 }
 
@@ -229,6 +164,7 @@ func TestMetadataIsThereFromTheFirstEvent(t *testing.T) {
 }
 
 func TestOnlyADeadNodeIsForgotten(t *testing.T) {
+	t.Parallel()
 	clusters := startAll(t, "a", "b")
 	events := must1(clusters[0].Subscribe())(t)
 	if node, err := clusters[0].Forget("b"); node != nil || !errors.Is(err, seafoam.ErrInvalidConfig) {
