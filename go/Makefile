@@ -1,4 +1,4 @@
-# make check      the format, go vet, and all tests: with cgo under the race detector, and without cgo
+# make check      the format, go vet and the tests; SLOW_TESTS=1 adds the slow ones, the race detector, and a build without cgo
 # make fmt        rewrites the sources in the format; make generate, the generated ones
 # LIBRARY_DIR=folder takes a library that was built elsewhere, PROFILE=debug the debug build.
 
@@ -24,15 +24,26 @@ export GOWORK := off
 check: library
 	@unformatted=$$(gofmt -l $(MODULES)); \
 	  if [ -n "$$unformatted" ]; then echo "not in gofmt's format:"; echo "$$unformatted"; exit 1; fi
-	@for module in $(MODULES); do (cd $$module && go vet ./... && CGO_ENABLED=0 go vet ./...); done
+	@for module in $(MODULES); do (cd $$module && go vet ./...); done
+ifeq ($(SLOW_TESTS),1)
+	@for module in $(MODULES); do (cd $$module && CGO_ENABLED=0 go vet ./...); done
+endif
 	@$(MAKE) --no-print-directory test
 
-# -count=1: a result from an earlier library proves nothing about this one.
+# -count=1: a result from an earlier library proves nothing about this one. -parallel: the tests mostly wait.
+GO_TEST := go test -v -count=1 -parallel=16
+
+ifeq ($(SLOW_TESTS),1)
 test: library door
-	@go test -race -v -count=1 ./...
-	@CGO_ENABLED=0 go test -v -count=1 .
-	@cd $(TOP)/examples/go && CGO_ENABLED=0 go test -v -count=1 ./...
-	@LD_LIBRARY_PATH=$(DOOR) go test -v -tags seafoam_bench -run Sleeps -count=1 .
+	@$(GO_TEST) -race ./...
+	@CGO_ENABLED=0 $(GO_TEST) .
+	@cd $(TOP)/examples/go && CGO_ENABLED=0 $(GO_TEST) ./...
+	@LD_LIBRARY_PATH=$(DOOR) $(GO_TEST) -tags seafoam_bench -run Sleeps .
+else
+test: library
+	@$(GO_TEST) ./...
+	@cd $(TOP)/examples/go && $(GO_TEST) ./...
+endif
 
 fmt:
 	@gofmt -w $(MODULES)

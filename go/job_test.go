@@ -31,6 +31,7 @@ func TestTheLoopOfAJobEndsWithItsContextAndGivesTheJobBack(t *testing.T) {
 }
 
 func TestJobsAndClaimsCheckTheirArguments(t *testing.T) {
+	t.Parallel()
 	cluster := voters(t, 1)[0]
 	job := cluster.Job("one\x00two")
 	if _, err := job.Lease(); !errors.Is(err, seafoam.ErrInvalidConfig) || job.IsLeader() {

@@ -41,7 +41,7 @@ func main() {
 
 // A program that imports the package as `seafoam`, with a go.mod that names no other module, loads the
 // library, or is linked with the one that pkg-config knows.
-func TestAModuleOfItsOwnUsesThePackage(t *testing.T) {
+func TestSlowAnotherModuleUsesThePackage(t *testing.T) {
 	here := must1(filepath.Abs("."))(t)
 	folder := t.TempDir()
 	write := func(name, text string) { must(t, os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600)) }

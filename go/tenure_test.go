@@ -45,6 +45,7 @@ func ended(t *testing.T, tenure *seafoam.Tenure) {
 }
 
 func TestATurnHoldsATenureAndGivesItUp(t *testing.T) {
+	t.Parallel()
 	cluster := voters(t, 1)[0]
 	var terms []uint64
 	for tenure, err := range cluster.Leadership(soon(t)) {
@@ -77,6 +78,7 @@ func TestATurnHoldsATenureAndGivesItUp(t *testing.T) {
 }
 
 func TestATenureEndsByTransferByCloseAndByItsContext(t *testing.T) {
+	t.Parallel()
 	clusters := voters(t, 3)
 	leader := clusters[leads(t, clusters)]
 	heir := clusters[0]
@@ -116,6 +118,7 @@ func TestATenureEndsByTransferByCloseAndByItsContext(t *testing.T) {
 }
 
 func TestATenureEndsWithItsLeaseWhereNoLighthouseAnswers(t *testing.T) {
+	t.Parallel()
 	clusters := voters(t, 3)
 	leader := leads(t, clusters)
 	for tenure, err := range clusters[leader].Leadership(soon(t)) {
@@ -134,6 +137,7 @@ func TestATenureEndsWithItsLeaseWhereNoLighthouseAnswers(t *testing.T) {
 }
 
 func TestNeverTwoAreInside(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithCancel(soon(t))
 	var inside, turns atomic.Int32
 	ends := make(chan struct{})
@@ -170,6 +174,7 @@ func TestNeverTwoAreInside(t *testing.T) {
 }
 
 func TestWhoeverCanNeverLeadIsToldAtOnce(t *testing.T) {
+	t.Parallel()
 	turns := 0
 	for tenure, err := range start(t, seafoam.WithFallback(true)).Leadership(soon(t)) {
 		turns++

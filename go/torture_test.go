@@ -2,6 +2,7 @@ package seafoam_test
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,7 +13,7 @@ import (
 	"seafoam.internal/seafoam"
 )
 
-func TestFiftyClustersInOneProcess(t *testing.T) {
+func TestSlowFiftyClustersRunInOneProcess(t *testing.T) {
 	const count = 50
 	slow := seafoam.WithHeartbeatMillis(250)
 	first := start(t, slow, seafoam.WithName("n0"))
@@ -45,6 +46,9 @@ func TestFiftyClustersInOneProcess(t *testing.T) {
 // A reader on its way into the wait, one in it, and a callback: the process ends all the same.
 const exits = "SEAFOAM_TEST_EXIT"
 
+// slow says whether the tests run whose names begin with TestSlow.
+var slow = os.Getenv("SLOW_TESTS") == "1"
+
 func TestMain(m *testing.M) {
 	if os.Getenv(exits) != "" {
 		os.Exit(exitWithAClusterThatRuns())
@@ -55,6 +59,11 @@ func TestMain(m *testing.M) {
 	// What the library has to say about clusters that tests break is noise here.
 	if err := seafoam.SetLogLevel(seafoam.LevelOff); err != nil {
 		panic(err)
+	}
+	if !slow { // The flag -skip of the command line replaces this.
+		if err := flag.Set("test.skip", "^TestSlow"); err != nil {
+			panic(err)
+		}
 	}
 	os.Exit(m.Run())
 }
@@ -98,7 +107,11 @@ func exitWithAClusterThatRuns() int {
 }
 
 func TestAProcessEndsWithClustersThatRun(t *testing.T) {
-	const runs, atOnce = 100, 8
+	const atOnce = 8
+	runs := 4
+	if slow {
+		runs = 100
+	}
 	program := must1(os.Executable())(t)
 	places := make(chan struct{}, atOnce)
 	var all sync.WaitGroup

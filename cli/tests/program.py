@@ -24,7 +24,7 @@ signal.signal(signal.SIGHUP, signal.SIG_DFL)
 
 def environment(**more: str) -> dict[str, str]:
     """Return the environment without configuration of the machine."""
-    own = ("SEAFOAM_", "NO_COLOR")
+    own = ("SEAFOAM_", "NO_COLOR", "COLUMNS", "LINES")
     kept = {name: text for name, text in os.environ.items() if not name.startswith(own)}
     return {**kept, "SEAFOAM_MULTICAST_ENABLED": "false", **more}
 

@@ -2,6 +2,7 @@
 #   make check      headers, parity with the manifest and all programs; last line: `N passed, N failed`
 #   make valgrind   the programs under memcheck
 #   make sanitize   the programs with AddressSanitizer and UBSan
+# SLOW_TESTS=1 adds the programs `streams` and `torture`, and compiles the headers in more ways.
 # PROFILE=debug takes the debug build, LIBRARY_DIR=folder a library that was built elsewhere.
 
 TOP := ../..
@@ -19,7 +20,10 @@ STRICT := -std=c++17 -Wall -Wextra -Werror -pedantic -Wshadow -Wconversion -I$(T
 SANITIZE := -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
 LINK = -L$(OUT) -Wl,-rpath,$(abspath $(OUT)) -lseafoam -lpthread
 
-PROGRAMS := values cluster events callbacks groups leadership lifecycle streams torture scenarios
+PROGRAMS := values cluster events callbacks groups leadership lifecycle scenarios
+ifeq ($(SLOW_TESTS),1)
+PROGRAMS += streams torture
+endif
 PARITY := $(OUT)/parity.cpp
 HEADERS := $(wildcard $(TOP)/include/*.h $(TOP)/include/*.hpp $(TOP)/include/seafoam/*.hpp *.hpp) \
   $(C_TESTS)/scenario.h
@@ -33,7 +37,7 @@ check: $(PROGRAMS:%=$(OUT)/%) $(OUT)/parity
 	@CHECKS=checks.sh $(RUN) $(OUT) $(PROGRAMS) parity
 
 valgrind: $(PROGRAMS:%=$(OUT)/%)
-	@RUNNER="$(MEMCHECK)" $(RUN) $(OUT) $(filter-out scenarios streams torture,$(PROGRAMS))
+	@SIDE_BY_SIDE=2 RUNNER="$(MEMCHECK)" $(RUN) $(OUT) $(filter-out scenarios streams torture,$(PROGRAMS))
 
 sanitize: $(PROGRAMS:%=$(OUT)/%-sanitized)
 	@ASAN_OPTIONS=detect_stack_use_after_return=1 UBSAN_OPTIONS=print_stacktrace=1 \

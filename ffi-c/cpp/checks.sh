@@ -1,4 +1,4 @@
-# For run.sh of the tests in C: generated headers are current, and every standard takes them all.
+# For run.sh of the tests in C: generated headers are current, and compile with strict warnings.
 # shellcheck shell=bash disable=SC2154
 
 compiles() { # compiler, standard, header
@@ -9,6 +9,10 @@ compiles() { # compiler, standard, header
 
 compilations() {
   local compiler standard part
+  if [[ ${SLOW_TESTS:-} != 1 ]]; then
+    echo "${CXX:-c++} c++17 seafoam.hpp"
+    return
+  fi
   for compiler in g++ clang++; do
     command -v "$compiler" >/dev/null || continue
     # Some compilers of today know C++23 by its working name alone.

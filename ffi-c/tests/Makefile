@@ -4,6 +4,7 @@
 #   make sanitize   the same programs with AddressSanitizer and UBSan, but `fork`
 #   make abi        compares the interface of the header with that of the last release
 #   make bench      what an event costs on its way into C, one JSON object a line; MEASURES=name chooses
+# SLOW_TESTS=1 adds the programs `streams` and `torture`.
 # PROFILE=debug takes the debug build, LIBRARY_DIR=folder a library that was built elsewhere.
 
 TOP := ../..
@@ -19,7 +20,10 @@ SANITIZE := -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-fra
 HEADERS := $(wildcard *.h ../abi/*.h) $(TOP)/include/seafoam.h
 LINK = -L$(OUT) -Wl,-rpath,$(abspath $(OUT)) -lseafoam -lpthread
 
-PROGRAMS := layout words misuse threads cluster starting events flat callbacks groups leadership log fork lifecycle streams torture scenarios
+PROGRAMS := layout words misuse threads cluster starting events flat callbacks groups leadership log fork lifecycle scenarios
+ifeq ($(SLOW_TESTS),1)
+PROGRAMS += streams torture
+endif
 BUILT := $(PROGRAMS:%=$(OUT)/%)
 MEMCHECK := valgrind --quiet --fair-sched=try --leak-check=full --show-leak-kinds=definite,indirect \
   --errors-for-leak-kinds=definite,indirect \
@@ -31,7 +35,7 @@ check: programs
 	@CHECKS=checks.sh ./run.sh $(OUT) $(PROGRAMS)
 
 valgrind: programs
-	@RUNNER="$(MEMCHECK)" ./run.sh $(OUT) $(filter-out scenarios torture,$(PROGRAMS))
+	@SIDE_BY_SIDE=2 RUNNER="$(MEMCHECK)" ./run.sh $(OUT) $(filter-out scenarios torture,$(PROGRAMS))
 
 # AddressSanitizer's allocator takes its locks before a fork since LLVM 18 (llvm-project#75290). Before, a child that
 # allocates waits for ever where another thread held one: `fork` is left to `check` and to `valgrind`.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # usage: run.sh FOLDER PROGRAM...
-# Runs each program with a time limit, two of them at once or SIDE_BY_SIDE, and adds up what they report; last line:
+# Runs each program with a time limit, four of them at once or SIDE_BY_SIDE, and adds up what they report; last line:
 # `N passed, N failed`. RUNNER is put before each program, for memory checkers. CHECKS is a script that runs first and
 # counts its own by `count WHAT STATUS`; it finds the folder in `out`.
 set -uo pipefail
@@ -36,7 +36,7 @@ run() {
 
 running=0
 for program in "$@"; do
-  if ((running == ${SIDE_BY_SIDE:-2})); then
+  if ((running == ${SIDE_BY_SIDE:-4})); then
     wait -n
     running=$((running - 1))
   fi

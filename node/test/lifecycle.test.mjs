@@ -17,6 +17,7 @@ import {
   native,
   program,
   retried,
+  slow,
   within,
 } from './helpers.mjs'
 
@@ -24,7 +25,7 @@ const publish = (node, count, bytes = 64) => native.benchPublish(handleOf(node),
 const threads = () => readdirSync('/proc/self/task').length
 const residentBytes = () => Number(readFileSync('/proc/self/statm', 'utf8').split(' ')[1]) * 4096
 
-test('200 times started and closed leaves no thread, no file and no memory behind', async () => {
+slow('200 times started and closed leaves no thread, no file and no memory behind', async () => {
   const { code, out, err } = await program('cycles.mjs', [], {
     flags: ['--expose-gc'],
     timeoutMillis: 60_000,
@@ -39,25 +40,29 @@ test('200 times started and closed leaves no thread, no file and no memory behin
   assert.ok(grown < 20 * 1024, `${Math.round(grown)} bytes stayed of each cluster`)
 })
 
-retried('fifty clusters in one process: one thread, all hear all, closing takes a moment', async (t) => {
-  const before = threads()
-  const name = freshName()
-  const nodes = [await Cluster.start(local(name))]
-  t.after(() => Promise.all(nodes.map((node) => node.close())))
-  const initialHosts = [nodes[0].localNode().address]
-  const starting = Array.from({ length: 49 }, () => Cluster.start(local(name, { initialHosts })))
-  nodes.push(...(await Promise.all(starting)))
-  await Promise.all(nodes.map((node) => node.ready(50, { timeoutMillis: LONG })))
-  assert.ok(threads() - before <= 4, `${threads() - before} threads more`)
-  const streams = nodes.slice(1).map((node) => node.events({ kinds: ['broadcast'] }))
-  const heard = streams.map((stream, index) => first(stream, `the broadcast at ${index}`, () => true))
-  nodes[0].broadcast('to all')
-  for (const event of await Promise.all(heard)) assert.equal(event.bytes.toString(), 'to all')
-  const start = performance.now()
-  await Promise.all(nodes.map((node) => node.close()))
-  const millis = performance.now() - start
-  assert.ok(millis < 2000, `closing took ${millis} ms`)
-})
+slow(
+  'fifty clusters in one process: one thread, all hear all, closing takes a moment',
+  async (t) => {
+    const before = threads()
+    const name = freshName()
+    const nodes = [await Cluster.start(local(name))]
+    t.after(() => Promise.all(nodes.map((node) => node.close())))
+    const initialHosts = [nodes[0].localNode().address]
+    const starting = Array.from({ length: 49 }, () => Cluster.start(local(name, { initialHosts })))
+    nodes.push(...(await Promise.all(starting)))
+    await Promise.all(nodes.map((node) => node.ready(50, { timeoutMillis: LONG })))
+    assert.ok(threads() - before <= 4, `${threads() - before} threads more`)
+    const streams = nodes.slice(1).map((node) => node.events({ kinds: ['broadcast'] }))
+    const heard = streams.map((stream, index) => first(stream, `the broadcast at ${index}`, () => true))
+    nodes[0].broadcast('to all')
+    for (const event of await Promise.all(heard)) assert.equal(event.bytes.toString(), 'to all')
+    const start = performance.now()
+    await Promise.all(nodes.map((node) => node.close()))
+    const millis = performance.now() - start
+    assert.ok(millis < 2000, `closing took ${millis} ms`)
+  },
+  retried,
+)
 
 test('closing while readers and waits are open ends each of them', async (t) => {
   const [one] = await cluster(t)
@@ -86,7 +91,7 @@ async function readAll(node, stream, events) {
   return busyMillis() - start
 }
 
-test('a reader that reads nothing until 100 000 events were written harms nobody', async (t) => {
+slow('a reader that reads nothing until 100 000 events were written harms nobody', async (t) => {
   const [one, two] = await cluster(t, 2)
   const events = 100_000
   const { name } = two.localNode()

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { test } from 'node:test'
 
+import { SLOW, slow } from './helpers.mjs'
 import {
   addon,
   at,
@@ -18,7 +18,7 @@ import {
   version,
 } from './packages.mjs'
 
-usePackages()
+if (SLOW) usePackages()
 
 /** A project that has these packages installed, and nothing else. */
 async function project(name, ...tarballs) {
@@ -29,7 +29,7 @@ async function project(name, ...tarballs) {
   return folder
 }
 
-test('a project with both packages: import, require, types', async (t) => {
+slow('a project with both packages: import, require, types', async (t) => {
   const consumer = await project('both', packed.addon, packed.main)
   cpSync(join(root, 'test', 'consumer'), consumer, { recursive: true })
 
@@ -101,7 +101,7 @@ test('a project with both packages: import, require, types', async (t) => {
   })
 })
 
-test('without the package of the platform, import and require say what to do', async () => {
+slow('without the package of the platform, import and require fail with a hint', async () => {
   const consumer = await project('main-alone', packed.main)
   const advice = `there is no addon for ${here}. Both the package @seafoam/${here}@${version} and the file `
   for (const program of ["require('seafoam')", "import('seafoam')"]) {

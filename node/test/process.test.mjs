@@ -6,7 +6,7 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { test } from 'node:test'
 import { Worker } from 'node:worker_threads'
 
-import { cluster, first as firstOf, LONG, local, program, turns, within } from './helpers.mjs'
+import { cluster, first as firstOf, LONG, local, program, SLOW, slow, turns, within } from './helpers.mjs'
 
 test('an idle cluster does not keep the process alive', async () => {
   const { code, signal, out, err } = await program('idle.mjs')
@@ -44,12 +44,13 @@ const ends = {
   throw: { code: 1, err: /Error: on purpose/ },
 }
 
-test('leaving amid busy events by any way, a hundred times or for twenty seconds', async () => {
+test('a process can end in any way during a flood of events', async () => {
   const ways = Object.keys(ends)
   const late = performance.now() + LONG
+  const runs = SLOW ? 100 : ways.length
   let next = 0
   const lane = async () => {
-    while (next < 100 && performance.now() < late) {
+    while (next < runs && performance.now() < late) {
       const run = next++
       const way = ways[run % ways.length]
       const { code, signal, out, err } = await program('busy.mjs', [way])
@@ -182,7 +183,7 @@ function more(now, before) {
   })
 }
 
-test('threads of workers that were terminated end, and what their clusters held is given back', async (t) => {
+slow('threads of workers that were terminated end, and what their clusters held is given back', async (t) => {
   const round = async () => {
     const [one] = await cluster(t)
     const all = await members(t, [one], 4, true)

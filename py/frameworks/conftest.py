@@ -10,6 +10,13 @@ from seafoam import _shared, blocking
 from support import own
 
 
+def pytest_configure(config: pytest.Config) -> None:
+    """Deselect the slow tests, unless SLOW_TESTS=1 or the option -m chooses."""
+    config.addinivalue_line("markers", "slow: runs only with SLOW_TESTS=1")
+    if os.environ.get("SLOW_TESTS") != "1":
+        config.option.markexpr = config.option.markexpr or "not slow"
+
+
 @pytest.fixture(scope="module")
 def seed() -> Iterator[blocking.Cluster]:
     """Start a node, which the shared clusters of this process and of its children join."""

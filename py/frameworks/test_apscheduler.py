@@ -30,6 +30,7 @@ SUITE = Suite(
 )
 
 
+@pytest.mark.slow
 def test_suite() -> None:
     assert run(SUITE) == 13
 

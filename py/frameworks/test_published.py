@@ -9,6 +9,8 @@ from __future__ import annotations
 import pytest
 from published import Suite, run
 
+pytestmark = pytest.mark.slow
+
 _CORE = "tests/test_core.py::"
 _PUBSUB = "tests/test_pubsub.py::"
 _PRIVATE = "uses attributes of the Redis layer that are not in the specification"

@@ -18,7 +18,7 @@ from processes import started
 from support import SECONDS, free_port, until
 from websockets.sync.client import ClientConnection, connect
 
-pytestmark = pytest.mark.usefixtures("seed")
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("seed")]
 
 TREE = Path(__file__).resolve().parents[2]
 RECIPES = TREE / "examples" / "python" / "recipes"

@@ -21,6 +21,8 @@ from support import SECONDS, free_port, until
 from websockets.exceptions import WebSocketException
 from websockets.sync.client import connect
 
+pytestmark = pytest.mark.slow
+
 # Several servers load Django at the same time.
 START_SECONDS = 3 * SECONDS
 UVICORN = "-m uvicorn --log-level warning --port {port} --workers 2"

@@ -19,6 +19,8 @@ import seafoam
 from seafoam import NodeStatus, blocking
 from support import MANIFEST, SECONDS, TREE, free_port, own, until
 
+pytestmark = pytest.mark.slow
+
 EXAMPLES = TREE / "examples" / "python"
 
 # A socket in a folder: there is no port that another program could take.

@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 import time
 
+import pytest
 from support import free_port, needs_unix, own, until
 
 from exclusive import KEYS, Worker, check, taken
@@ -13,6 +14,7 @@ LEASE_MILLIS = 500
 PAUSE_S = 1.5  # longer than a permit, which lasts two leases
 
 
+@pytest.mark.slow
 @needs_unix
 def test_one_process_at_most_works_on_a_key() -> None:
     chance = random.Random(5)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from importlib.util import find_spec
+from itertools import product
 
 import pytest
 from support import python
@@ -83,11 +84,14 @@ asyncio.run(main())
 print("done")
 """,
 }
+QUICK = {("gevent", "blocking", "before"), ("gevent", "asyncio", "after")}
+CASES = [
+    pytest.param(*case, marks=[] if case in QUICK else [pytest.mark.slow])
+    for case in product(PATCHES, PROGRAMS, ["before", "after"])
+]
 
 
-@pytest.mark.parametrize("order", ["before", "after"])
-@pytest.mark.parametrize("program", PROGRAMS)
-@pytest.mark.parametrize("library", PATCHES)
+@pytest.mark.parametrize(("library", "program", "order"), CASES)
 def test_a_member_under_greenlets(library: str, program: str, order: str) -> None:
     if library != "threads" and find_spec(library) is None:
         pytest.skip(f"{library} is not installed")

@@ -75,6 +75,7 @@ print(*settled(before))
 """
 
 
+@pytest.mark.slow
 @needs_proc
 @pytest.mark.parametrize("kind", ["asyncio", "blocking"])
 def test_cycles_leave_nothing_behind(kind: str) -> None:
@@ -161,6 +162,7 @@ def test_a_start_that_was_given_up_may_be_tried_again() -> None:
         assert not cluster.is_closed()
 
 
+@pytest.mark.slow
 def test_fifty_clusters_in_one_process() -> None:
     with ExitStack() as stack:
         config = own()

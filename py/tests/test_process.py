@@ -157,6 +157,7 @@ RUNS = 50
 AT_ONCE = 4
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("end", ENDS)
 def test_the_interpreter_ends_with_busy_clusters(end: str) -> None:
     late = time.monotonic() + SECONDS
@@ -254,6 +255,7 @@ def test_a_forked_child_joins_its_parent() -> None:
     assert (done.returncode, done.stdout) == (0, "done\n"), done.stderr
 
 
+@pytest.mark.slow
 def test_import_takes_less_than_half_as_long_as_that_of_asyncio() -> None:
     # Processor time, and a ratio: neither what else this machine does nor how fast it is may count.
     empty, loaded, beside = [], [], []

@@ -10,6 +10,8 @@ import pytest
 import seafoam
 from support import SECONDS, interpreter
 
+pytestmark = pytest.mark.slow
+
 VERSIONS = ("3.10", "3.11", "3.12", "3.13", "3.14")
 
 

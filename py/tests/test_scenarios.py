@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -16,7 +17,7 @@ DRIVERS: dict[str, Callable[[], Driver]] = {
     "asyncio": Asyncio,
     "blocking": Blocking,
 }
-if sys.platform != "win32":
+if sys.platform != "win32" and os.environ.get("SLOW_TESTS") == "1":
     import uvloop
 
     DRIVERS["uvloop"] = lambda: Asyncio(uvloop.new_event_loop)

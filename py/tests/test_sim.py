@@ -306,6 +306,7 @@ def test_a_program_that_does_not_test_does_not_load_it() -> None:
     assert (done.stdout, done.stderr) == ("fine\n", "")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("file", "count"), [("test_failover.py", 8), ("test_sharing.py", 4)])
 def test_the_examples(file: str, count: int) -> None:
     example = TREE / "examples" / "python" / file

@@ -25,7 +25,7 @@ VERSIONS = ("3.10", "3.11", "3.12", "3.13", "3.14")
 GIVEN = os.environ.get("SEAFOAM_WHEEL")
 # Packing a wheel and starting pip for each Python waits for nothing but the processor, which other
 # tests keep busy.
-pytestmark = pytest.mark.timeout(240)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(240)]
 
 
 @pytest.fixture(scope="module")
@@ -116,7 +116,7 @@ def try_on(python: str, wheel: Path, folder: Path) -> tuple[Path, subprocess.Com
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_it_works_on_every_python(answers: Answers, version: str) -> None:
+def test_the_wheel_works_on_every_python(answers: Answers, version: str) -> None:
     if version not in answers:
         pytest.skip(f"Python {version} is not at hand")
     target, done = answers[version].result()
@@ -125,7 +125,7 @@ def test_it_works_on_every_python(answers: Answers, version: str) -> None:
     assert done.stdout == f"two\ninvalid_config\n{place} {version.replace('.', ' ')}\n"
 
 
-def test_it_is_for_every_python(wheel: Path) -> None:
+def test_the_wheel_is_tagged_for_every_python(wheel: Path) -> None:
     _, version, python, abi, platform = wheel.stem.split("-")
     assert (version, python, abi) == (seafoam.__version__, "cp310", "abi3")
     assert "linux" in platform
@@ -133,12 +133,12 @@ def test_it_is_for_every_python(wheel: Path) -> None:
         assert "manylinux2014" in platform
 
 
-def test_it_is_small(wheel: Path) -> None:
+def test_the_wheel_is_small(wheel: Path) -> None:
     # A released wheel also has the command, which contains the engine once more.
     assert wheel.stat().st_size < (5_500_000 if GIVEN else 3_300_000)
 
 
-def test_it_holds_the_package_and_nothing_else(wheel: Path) -> None:
+def test_the_wheel_contains_only_the_package(wheel: Path) -> None:
     expected = {path.name for path in PACKAGE.glob("*.py*") if path.suffix in {".py", ".pyi"}}
     with zipfile.ZipFile(wheel) as archive:
         names = [name for name in archive.namelist() if ".dist-info/" not in name]

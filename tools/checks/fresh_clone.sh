@@ -34,9 +34,9 @@ count "make wheels" $?
 [[ ! -e $clone/.venv && ! -e $clone/node/node_modules ]]
 count "make wheels installs no developers' tools" $?
 
-SEAFOAM_WHEEL=$(echo "$clone"/dist/seafoam-*.whl) pytest -q py/tests/test_wheel.py -k 'not small'
+SLOW_TESTS=1 SEAFOAM_WHEEL=$(echo "$clone"/dist/seafoam-*.whl) pytest -q py/tests/test_wheel.py -k 'not small'
 count "the wheel" $?
-PACKAGES_DIR=$clone/dist node --test --test-reporter=dot node/test/package.test.mjs
+SLOW_TESTS=1 PACKAGES_DIR=$clone/dist node --test --test-reporter=dot node/test/package.test.mjs
 count "the packages for Node" $?
 
 # As a user builds them, but with the tools that `make wheels` installed, and what it compiled of other projects.

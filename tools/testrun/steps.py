@@ -222,7 +222,14 @@ _ON_SOCKETS = (
         (*_RUNTIME, "core/*"),
     ),
     _rust("command with nodes", "network", "--test groups --test play", _COMMAND),
-    Step("command", "network", "pytest cli/tests", pytest, (*_COMMAND, *_PAGES), _COMPILED),
+    Step(
+        "command",
+        "network",
+        "pytest -n 4 --maxschedchunk 1 cli/tests",
+        pytest,
+        (*_COMMAND, *_PAGES),
+        _COMPILED,
+    ),
 )
 
 _HOSTS = (

@@ -126,6 +126,10 @@ def free_threaded_python(
     return _pytest(runner, missing, log, tests)
 
 
+def _with_slow_tests(runner: Runner) -> Runner:
+    return replace(runner, environment={**runner.environment, "SLOW_TESTS": "1"})
+
+
 def _pytest(
     runner: Runner, missing: Sequence[LeftOut], log: Path, tests: Sequence[str] = ("tests",)
 ) -> Outcome:
@@ -133,7 +137,7 @@ def _pytest(
     for each in missing:
         option = "--deselect" if "::" in each.tests else "--ignore"
         words.append(f"{option}=tests/{each.tests}")
-    pytest = replace(runner, command=(*runner.command, *words, *tests))
+    pytest = _with_slow_tests(replace(runner, command=(*runner.command, *words, *tests)))
     _, said = _run(pytest, log, TREE / "py")
     return read_pytest(said)
 
@@ -202,7 +206,7 @@ def _node(
     shutil.copytree(TREE / "node" / "test", package / "test")
     for name in ("include", "testing/scenarios", "examples"):
         shutil.copytree(TREE / name, folder / name, ignore=_WITHOUT)
-    runner = _node_that_starts_itself(platform, runner, folder)
+    runner = _with_slow_tests(_node_that_starts_itself(platform, runner, folder))
     outcome = Outcome()
     for path in sorted((package / "test").glob("*.test.mjs")):
         names = [each.test for each in missing if each.file == path.name]
