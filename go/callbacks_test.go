@@ -166,7 +166,7 @@ func TestACallbackThatPanicsIsLoggedAndStays(t *testing.T) {
 	}
 }
 
-func TestACallbackThatEndsItsGoroutineEndsThere(t *testing.T) {
+func TestACallbackCanCallGoexit(t *testing.T) {
 	clusters := startAll(t, "a", "b")
 	remove := must1(clusters[0].OnBroadcast(func(*seafoam.Node, []byte) { runtime.Goexit() }))(t)
 	must1(clusters[1].Broadcast([]byte("one")))(t)
@@ -197,7 +197,7 @@ func TestAFullTableOfSubscriptionsIsBusy(t *testing.T) {
 	subscriptions(t, cluster, 0)
 }
 
-func TestPanicsReachTheFunctionForThem(t *testing.T) {
+func TestPanicsReachThePanicHandler(t *testing.T) {
 	problems := make(chan any, 1)
 	handler := func(*seafoam.Cluster, seafoam.Event) { panic("expected") }
 	cluster := start(t, seafoam.WithPanicHandler(func(problem any) { problems <- problem }),

@@ -109,7 +109,7 @@ func TestSettingsAreReadAndChanged(t *testing.T) {
 	}
 }
 
-func TestEnvironmentGivesWhatTheProgramDoesNot(t *testing.T) {
+func TestOptionsTakePrecedenceOverTheEnvironment(t *testing.T) {
 	t.Setenv(seafoam.EnvDatacenter, "9")
 	t.Setenv(seafoam.EnvName, "from-environment")
 	ask := func(options ...seafoam.Option) *seafoam.Node {
@@ -126,7 +126,7 @@ func TestEnvironmentGivesWhatTheProgramDoesNot(t *testing.T) {
 	}
 }
 
-func TestWithoutLighthousesThereIsPlainMembership(t *testing.T) {
+func TestAbsentResultsAreErrNotFound(t *testing.T) {
 	cluster := start(t)
 	validity := must1(cluster.Validity())(t)
 	if validity.State != seafoam.ValidityFallback || len(validity.Seen) != 0 || validity.Missing == nil {

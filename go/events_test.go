@@ -63,7 +63,7 @@ func subscriptions(t *testing.T, cluster *seafoam.Cluster, wanted uint64) {
 	}
 }
 
-func TestEventsThatNobodyReadsEnd(t *testing.T) {
+func TestUnreadIteratorsEndTheirSubscriptions(t *testing.T) {
 	cluster := start(t)
 	ctx, cancel := context.WithCancel(context.Background())
 	kept := cluster.Events(ctx)
@@ -150,7 +150,7 @@ func TestAWaitThatWasCancelledLosesNothing(t *testing.T) {
 	}
 }
 
-func TestClosingEndsWhoeverWaits(t *testing.T) {
+func TestCloseEndsAllWaits(t *testing.T) {
 	cluster := start(t)
 	events := must1(cluster.Subscribe())(t)
 	other := must1(cluster.Subscribe())(t)

@@ -104,7 +104,7 @@ func TestGroupsShareStateAndWork(t *testing.T) {
 	}
 }
 
-func TestServeSaysWhyTheClusterClosedItself(t *testing.T) {
+func TestServeReportsWhyTheClusterClosedItself(t *testing.T) {
 	t.Parallel()
 	one := start(t, seafoam.WithName("taken"))
 	other := start(t, seafoam.WithName("taken"), seafoam.WithInitialHosts(local(t, one).Address))

@@ -9,7 +9,7 @@ import (
 	"seafoam.internal/seafoam"
 )
 
-func TestTheLoopOfAJobEndsWithItsContextAndGivesTheJobBack(t *testing.T) {
+func TestTheLoopOfAJobEndsWithItsContextAndResigns(t *testing.T) {
 	t.Parallel()
 	job := voters(t, 1)[0].Job("mailer")
 	ctx, cancel := context.WithCancel(context.Background())

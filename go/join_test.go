@@ -42,7 +42,7 @@ func TestJoinFailsIfNobodyAnswers(t *testing.T) {
 	}
 }
 
-func TestEachPackageHasItsOwnTags(t *testing.T) {
+func TestSingleTagsCanBeSetAndRemoved(t *testing.T) {
 	cluster := start(t, seafoam.WithTags(map[string]string{"role": "db"}))
 	must(t, cluster.SetTag("zone", "a"))
 	if tags := must1(cluster.Get("tags"))(t); tags != "role=db,zone=a" {

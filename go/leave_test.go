@@ -24,7 +24,7 @@ func late(t *testing.T) context.Context {
 	return ctx
 }
 
-func TestLeavingWithAContextThatIsDoneIsNoCrash(t *testing.T) {
+func TestLeaveWithACancelledContextIsReportedAsLeft(t *testing.T) {
 	for name, ctx := range map[string]context.Context{"cancelled": cancelled(), "late": late(t)} {
 		t.Run(name, func(t *testing.T) {
 			clusters := startAll(t, "a", "b", "c")

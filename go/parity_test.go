@@ -312,7 +312,7 @@ func sameCalls(t *testing.T, value any, name string, expected ...string) {
 	}
 }
 
-func TestWhatWaitsTakesAContext(t *testing.T) {
+func TestCallsThatWaitTakeAContext(t *testing.T) {
 	cluster := reflect.TypeOf(&seafoam.Cluster{})
 	waits := map[string]bool{}
 	for _, row := range table[[]map[string]any](t, "cluster_calls") {

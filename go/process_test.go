@@ -58,7 +58,7 @@ func TestLinesArriveAtTheLogger(t *testing.T) {
 	}
 }
 
-func TestALoggerThatPanicsLosesItsLineAlone(t *testing.T) {
+func TestALoggerThatPanicsLosesOnlyItsLine(t *testing.T) {
 	heard := make(chan string, 10)
 	capture(t, seafoam.LevelInfo)
 	before := os.Stderr

@@ -10,7 +10,7 @@ import (
 	"seafoam.internal/seafoam"
 )
 
-func TestBadConfigurationNamesKeyValueAndWhatIsAccepted(t *testing.T) {
+func TestConfigurationErrorsNameKeyValueAndAcceptedValues(t *testing.T) {
 	for _, row := range []struct {
 		option seafoam.Option
 		code   seafoam.ErrorCode
@@ -45,7 +45,7 @@ func TestBadConfigurationNamesKeyValueAndWhatIsAccepted(t *testing.T) {
 	}
 }
 
-func TestAnErrorIsItsCodeAlone(t *testing.T) {
+func TestAnErrorMatchesOnlyItsCode(t *testing.T) {
 	_, err := seafoam.Start(context.Background(), seafoam.WithHeartbeatMillis(3))
 	var failure *seafoam.Error
 	if !errors.As(err, &failure) || failure.Code != seafoam.ErrInvalidConfig || failure.Message == "" {

@@ -33,7 +33,7 @@ func stopped(t *testing.T, cluster *seafoam.Cluster) {
 	}
 }
 
-func TestALeaveThatIsGivenUpHoldsCloseForAMoment(t *testing.T) {
+func TestACancelledLeaveDelaysCloseBriefly(t *testing.T) {
 	cluster := start(t)
 	stopped(t, cluster)
 	ctx, cancel := context.WithCancel(context.Background())

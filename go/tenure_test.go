@@ -44,7 +44,7 @@ func ended(t *testing.T, tenure *seafoam.Tenure) {
 	}
 }
 
-func TestATurnHoldsATenureAndGivesItUp(t *testing.T) {
+func TestEachIterationHoldsATenureAndResigns(t *testing.T) {
 	t.Parallel()
 	cluster := voters(t, 1)[0]
 	var terms []uint64
@@ -117,7 +117,7 @@ func TestATenureEndsByTransferByCloseAndByItsContext(t *testing.T) {
 	}
 }
 
-func TestATenureEndsWithItsLeaseWhereNoLighthouseAnswers(t *testing.T) {
+func TestATenureEndsWithItsLeaseIfNoLighthouseAnswers(t *testing.T) {
 	t.Parallel()
 	clusters := voters(t, 3)
 	leader := leads(t, clusters)
@@ -136,7 +136,7 @@ func TestATenureEndsWithItsLeaseWhereNoLighthouseAnswers(t *testing.T) {
 	}
 }
 
-func TestNeverTwoAreInside(t *testing.T) {
+func TestTwoTenuresNeverOverlap(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(soon(t))
 	var inside, turns atomic.Int32
@@ -173,7 +173,7 @@ func TestNeverTwoAreInside(t *testing.T) {
 	}
 }
 
-func TestWhoeverCanNeverLeadIsToldAtOnce(t *testing.T) {
+func TestLeadershipFailsAtOnceIfTheNodeCanNeverLead(t *testing.T) {
 	t.Parallel()
 	turns := 0
 	for tenure, err := range start(t, seafoam.WithFallback(true)).Leadership(soon(t)) {

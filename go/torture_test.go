@@ -106,7 +106,7 @@ func exitWithAClusterThatRuns() int {
 	return 0
 }
 
-func TestAProcessEndsWithClustersThatRun(t *testing.T) {
+func TestAProcessCanExitWithRunningClusters(t *testing.T) {
 	const atOnce = 8
 	runs := 4
 	if slow {
@@ -172,7 +172,7 @@ func TestEventsThatAreKeptDoNotChange(t *testing.T) {
 }
 
 // A subscription that waits takes little: what batches are read into belongs to those who read.
-func TestASubscriptionThatWaitsTakesLittle(t *testing.T) {
+func TestAnIdleSubscriptionUsesLittleMemory(t *testing.T) {
 	const count, most = 500, 128 << 10
 	cluster := start(t)
 	before := resident(t)

@@ -69,7 +69,7 @@ fn a_shell_lists_groups_and_asks_them() {
 }
 
 #[test]
-fn a_shell_sees_who_works_and_fails_while_keys_have_no_worker() {
+fn work_lists_the_workers_and_fails_while_keys_have_none() {
     let east = start("east", &[]);
     assert_eq!(run(&east, &["work"]), (Some(1), "no member reports shared keys or jobs\n".into()));
     let group = east.group("feeds").expect("it joins");

@@ -17,7 +17,7 @@ from hosts import HARMS, hosts, repair, resigned
 from program import PROGRAM, environment, is_running, run, running, until
 
 
-def test_the_command_runs_again_whatever_happens_to_the_leader(tmp_path: Path) -> None:
+def test_the_command_runs_again_after_any_failure_of_the_leader(tmp_path: Path) -> None:
     with hosts(tmp_path, "--stubborn", "--scatter") as made:
         span = made.after(0)
         for harm in HARMS:
@@ -29,7 +29,7 @@ def test_the_command_runs_again_whatever_happens_to_the_leader(tmp_path: Path) -
             repair(made, leader)
 
 
-def test_a_command_may_finish_when_its_host_is_told_to_stop(tmp_path: Path) -> None:
+def test_a_command_can_finish_when_its_host_stops(tmp_path: Path) -> None:
     with hosts(tmp_path) as made:
         first = made.after(0)
         made.processes[first.host].terminate()
@@ -101,7 +101,7 @@ def test_a_command_without_a_death_signal_ends_with_member_and_guard(tmp_path: P
         until("its end", lambda: not any(map(is_running, pids)))
 
 
-def test_it_gives_up_in_time() -> None:
+def test_lead_fails_after_its_timeout() -> None:
     assert alone("--timeout=0.1", "--", "true")[0] == 124
     code, _, errors = alone("--grace=9", "--", "true")
     assert (code, "set leader_lease_millis to 22500" in errors) == (2, True)
@@ -143,7 +143,7 @@ def test_a_job_runs_beside_the_leader_and_ends_before_a_short_permit(tmp_path: P
     assert (code, '"two words"' in errors) == (2, True)
 
 
-def test_without_voters_it_says_so() -> None:
+def test_lead_reports_missing_voters() -> None:
     reachable = ("--listen-port=0", "--listen-ip=0.0.0.0", "--insecure=true")
     code, _, errors = run("lead", *reachable, "--", "true")
     assert (code, "  SEAFOAM_LIGHTHOUSES=" in errors) == (2, True), errors

@@ -65,7 +65,7 @@ def on_terminal(words: list[str], env: dict[str, str], is_done: Callable[[str], 
     return output.decode(errors="replace")
 
 
-def test_status_judges_as_the_live_page_does() -> None:
+def test_status_agrees_with_the_live_page() -> None:
     a, b = member("a"), member("b")
     voters = {"state": "valid", "basis": "listed", "seen": ["a", "b"], "needed": 2}
     lost = [member(name, "dead", datacenter=1) for name in "xy"]
@@ -111,7 +111,7 @@ def test_a_terminal_shows_trouble_first_and_nothing_scrolls_away() -> None:
     assert "130 more members" in lines[-1]
 
 
-def test_a_pipe_gets_all_members_in_the_table_that_scripts_know() -> None:
+def test_a_pipe_gets_all_members_in_the_stable_table() -> None:
     with serving(large()) as env:
         heading, *rows = run("members", env=env)[1].splitlines()
         everything = run("members", "--all", env=env)[1].splitlines()
@@ -120,7 +120,7 @@ def test_a_pipe_gets_all_members_in_the_table_that_scripts_know() -> None:
     assert (len(everything), "0.2.0 go  role=api,zone=north-1" in everything[-1]) == (152, True)
 
 
-def test_watch_fits_the_terminal_and_its_durations_move() -> None:
+def test_watch_fits_the_terminal_and_updates_its_durations() -> None:
     with serving(large()) as env:
         text = on_terminal(["watch"], env, lambda it: re.search(r"dead 1[3-9] s", it))
     first = re.sub(r"\x1b\[2?[JK]", "", text.split("\x1b[H")[1]).splitlines()

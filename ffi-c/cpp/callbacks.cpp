@@ -30,7 +30,7 @@ static void functions_are_called() {
   CHECK(heard.wait(1) && events.wait(1));
 }
 
-static void what_they_throw_is_logged_and_they_stay() {
+static void a_callback_that_throws_is_logged_and_stays_installed() {
   const Pair pair("throw");
   check::Latch calls, lines;
   seafoam::set_logger([&](seafoam::LogLevel level, std::string_view line) {
@@ -60,7 +60,7 @@ static void what_they_throw_is_logged_and_they_stay() {
   seafoam::set_logger(nullptr);
 }
 
-static void what_they_throw_can_be_received() {
+static void exceptions_of_callbacks_reach_the_handler() {
   const Pair pair("received");
   check::Latch errors;
   seafoam::set_callback_error_handler([&](const std::exception_ptr& thrown) {
@@ -78,7 +78,7 @@ static void what_they_throw_can_be_received() {
   seafoam::set_callback_error_handler(nullptr);
 }
 
-static void what_they_hold_is_freed_once() {
+static void captures_of_callbacks_are_freed_once() {
   Cluster cluster = start("held", "a");
   const auto held = std::make_shared<int>(1);
   auto removed = cluster.on_event({}, [held](const Event&) {});
@@ -118,7 +118,7 @@ static void no_call_begins_after_removal() {
   CHECK(calls.count() == 1);
 }
 
-static void any_call_may_be_made_from_inside() {
+static void a_callback_can_make_any_call() {
   const Pair pair("inside");
   check::Latch done;
   seafoam::CallbackHandle handle;
@@ -168,10 +168,10 @@ static void each_cluster_can_have_its_own_logger() {
 int main() {
   RUN(each_cluster_can_have_its_own_logger);
   RUN(functions_are_called);
-  RUN(what_they_throw_is_logged_and_they_stay);
-  RUN(what_they_throw_can_be_received);
-  RUN(what_they_hold_is_freed_once);
+  RUN(a_callback_that_throws_is_logged_and_stays_installed);
+  RUN(exceptions_of_callbacks_reach_the_handler);
+  RUN(captures_of_callbacks_are_freed_once);
   RUN(no_call_begins_after_removal);
-  RUN(any_call_may_be_made_from_inside);
+  RUN(a_callback_can_make_any_call);
   return check::report();
 }

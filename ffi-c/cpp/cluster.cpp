@@ -9,7 +9,7 @@ using namespace nodes;
 using namespace std::chrono_literals;
 using seafoam::ErrorCode;
 
-static void nodes_are_described() {
+static void a_node_has_all_fields() {
   Pair pair("described");
   const seafoam::Node local = pair.a.local_node();
   CHECK(local.name() == "a" && local.status() == NodeStatus::alive && local.is_healthy());
@@ -70,7 +70,7 @@ static void errors_of_calls_have_their_codes() {
   CHECK(cluster.try_broadcast(error, "to nobody") && !error);
 }
 
-static void what_is_not_there_yet_says_so() {
+static void calls_without_keys_or_a_leader_fail_or_are_empty() {
   const Cluster cluster = start("later", "a");
   cluster.send("a", "text");
   THROWS(unknown_node, "nobody", cluster.send("nobody", "text"));
@@ -107,7 +107,7 @@ static void empty_braces_are_an_empty_list_or_key() {
   CHECK(cluster.owner({}) && cluster.owners("key", 5).size() == 1);
 }
 
-static void values_change_while_it_runs() {
+static void settings_change_at_run_time() {
   const Cluster cluster = start("live", "a");
   cluster.set_heartbeat_millis(250);
   CHECK(cluster.get("heartbeat_millis") == "250");
@@ -160,7 +160,7 @@ static void statistics_are_listed() {
   CHECK(found);
 }
 
-static void a_closed_cluster_says_so() {
+static void a_closed_cluster_throws() {
   const Pair pair("closed");
   pair.a.close();
   pair.a.close(); // twice is fine
@@ -178,7 +178,7 @@ static void a_closed_cluster_says_so() {
   CHECK(!pair.a.is_leader() && !pair.a.is_valid());
 }
 
-static void a_moved_cluster_says_so() {
+static void a_moved_cluster_throws() {
   Cluster first = start("moved", "a");
   Cluster second(std::move(first));
   THROWS(invalid_config, "cluster", first.local_node()); // NOLINT
@@ -236,7 +236,7 @@ static void a_wait_ends_when_another_thread_closes() {
   CHECK(events.next(check::deadline)->kind() == EventKind::closed && !events.next());
 }
 
-static void a_forked_child_is_told() {
+static void calls_in_a_forked_child_throw() {
   Cluster cluster = start("fork", "a");
   Events events = cluster.events();
   const pid_t child = fork();
@@ -262,21 +262,21 @@ static void a_forked_child_is_told() {
 }
 
 int main() {
-  RUN(nodes_are_described);
+  RUN(a_node_has_all_fields);
   RUN(snapshots_are_values);
   RUN(errors_of_calls_have_their_codes);
-  RUN(what_is_not_there_yet_says_so);
+  RUN(calls_without_keys_or_a_leader_fail_or_are_empty);
   RUN(one_tag_changes_and_the_others_stay);
   RUN(empty_braces_are_an_empty_list_or_key);
-  RUN(values_change_while_it_runs);
+  RUN(settings_change_at_run_time);
   RUN(members_are_added_and_forgotten);
   RUN(a_forgotten_member_has_the_metadata_of_its_start);
   RUN(statistics_are_listed);
-  RUN(a_closed_cluster_says_so);
-  RUN(a_moved_cluster_says_so);
+  RUN(a_closed_cluster_throws);
+  RUN(a_moved_cluster_throws);
   RUN(the_end_of_a_scope_leaves);
   RUN(the_end_of_a_scope_is_short);
   RUN(a_wait_ends_when_another_thread_closes);
-  RUN(a_forked_child_is_told);
+  RUN(calls_in_a_forked_child_throw);
   return check::report();
 }

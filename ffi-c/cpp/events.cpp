@@ -8,7 +8,7 @@
 using namespace nodes;
 using namespace std::chrono_literals;
 
-static void an_event_tells_what_belongs_to_its_kind() {
+static void an_event_has_only_the_fields_of_its_kind() {
   const Pair pair("kinds");
   Events events = everything(pair.a);
   const auto status = events.next(check::deadline);
@@ -105,7 +105,7 @@ static void a_loop_ends_with_the_cluster() {
   CHECK(std::count(kinds.begin(), kinds.end(), EventKind::closed) == 1);
 }
 
-static void a_loop_ends_where_nothing_comes() {
+static void a_loop_can_end_at_a_timeout() {
   const Cluster cluster = start("within", "a");
   Events events = everything(cluster);
   std::size_t count = 0;
@@ -181,7 +181,7 @@ static void threads_share_a_stream() {
   CHECK(got == many);
 }
 
-static void a_moved_stream_says_so() {
+static void a_moved_stream_throws() {
   const Cluster cluster = start("moved", "a");
   Events events = everything(cluster);
   Events other(std::move(events));
@@ -194,16 +194,16 @@ static void a_moved_stream_says_so() {
 int main() {
   RUN(a_prepared_cluster_misses_nothing);
   RUN(payloads_wait_for_the_first_subscription);
-  RUN(an_event_tells_what_belongs_to_its_kind);
+  RUN(an_event_has_only_the_fields_of_its_kind);
   RUN(an_event_outlives_its_stream_and_cluster);
   RUN(an_empty_payload_is_a_payload);
   RUN(a_timeout_is_no_error);
   RUN(a_loop_ends_with_the_cluster);
-  RUN(a_loop_ends_where_nothing_comes);
+  RUN(a_loop_can_end_at_a_timeout);
   RUN(a_loop_may_own_its_stream);
   RUN(batches_keep_the_order);
   RUN(the_descriptor_is_readable_while_events_wait);
   RUN(threads_share_a_stream);
-  RUN(a_moved_stream_says_so);
+  RUN(a_moved_stream_throws);
   return check::report();
 }

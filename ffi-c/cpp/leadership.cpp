@@ -88,7 +88,7 @@ static void the_loss_of_lighthouses_ends_a_tenure_and_validity() {
   CHECK(!nodes[*first].is_valid());
 }
 
-static void a_scope_gives_up_its_own_tenure_alone() {
+static void a_scope_resigns_only_its_own_tenure() {
   const auto nodes = lighthouses("scope", 1);
   auto leadership = nodes[0].leadership();
   std::uint64_t term = 0;
@@ -113,7 +113,7 @@ static void a_scope_gives_up_its_own_tenure_alone() {
   THROWS(closed, "closed", leadership.next(check::deadline));
 }
 
-static void functions_come_in_turns() {
+static void elected_and_lost_are_called_alternately() {
   const auto nodes = lighthouses("turns", 1);
   check::Latch elected, lost, freed;
   const std::shared_ptr<int> held(new int(0), [&](const int* value) {
@@ -144,7 +144,7 @@ static void functions_come_in_turns() {
   CHECK(lost.count() == 2);
 }
 
-static void what_cannot_be_is_refused() {
+static void leadership_is_refused_without_a_leader_or_a_function() {
   const Cluster plain(config("plain", "a").fallback(true));
   THROWS(not_valid, "can never lead", plain.leadership().next(check::deadline));
   THROWS(not_valid, "can never lead",
@@ -177,9 +177,9 @@ static void a_tenure_of_a_job_ends_with_its_scope() {
 int main() {
   RUN(a_transfer_ends_a_tenure);
   RUN(the_loss_of_lighthouses_ends_a_tenure_and_validity);
-  RUN(a_scope_gives_up_its_own_tenure_alone);
-  RUN(functions_come_in_turns);
+  RUN(a_scope_resigns_only_its_own_tenure);
+  RUN(elected_and_lost_are_called_alternately);
   RUN(a_tenure_of_a_job_ends_with_its_scope);
-  RUN(what_cannot_be_is_refused);
+  RUN(leadership_is_refused_without_a_leader_or_a_function);
   return check::report();
 }

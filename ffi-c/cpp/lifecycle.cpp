@@ -60,7 +60,7 @@ private:
   int reader_ = -1;
 };
 
-static void a_killed_process_is_told(Victim& victim) {
+static void why_explains_a_killed_process(Victim& victim) {
   const std::string address = victim.address();
   REQUIRE(!address.empty());
   // Its cluster is named by its own process.
@@ -86,6 +86,6 @@ static void a_killed_process_is_told(Victim& victim) {
 
 int main() {
   Victim victim;
-  RUN([&] { a_killed_process_is_told(victim); });
+  RUN([&] { why_explains_a_killed_process(victim); });
   return check::report();
 }

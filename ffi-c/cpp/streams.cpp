@@ -45,7 +45,7 @@ struct Eager {
   }
 };
 
-void who_does_not_read_slows_nobody() {
+void an_idle_reader_slows_no_other_reader() {
   const Cluster cluster = start("streams", "a");
   Events lazy = cluster.events(EventKind::broadcast);
   Eager eager(cluster);
@@ -88,7 +88,7 @@ void the_last_status_survives_a_flood() {
 } // namespace
 
 int main() {
-  RUN(who_does_not_read_slows_nobody);
+  RUN(an_idle_reader_slows_no_other_reader);
   RUN(the_last_status_survives_a_flood);
   return check::report();
 }

@@ -71,7 +71,7 @@ void cycles_leave_nothing_behind() {
   CHECK(sanitized() || resident_bytes() - resident < grown_bytes);
 }
 
-void fifty_clusters_live_in_one_process() {
+void fifty_clusters_run_in_one_process() {
   constexpr std::uint32_t many = 50;
   std::vector<Cluster> clusters;
   clusters.push_back(start("many", "n0"));
@@ -145,7 +145,7 @@ void expect_what_is_left() {
   }
 }
 
-void processes_end_in_the_midst_of_events() {
+void a_process_can_exit_during_a_flood() {
   int running = 0;
   expect_what_is_left();
   for (int i = 0; i < (sanitized() ? exits / 10 : exits); i++) {
@@ -172,7 +172,7 @@ int main(int count, char** words) {
     return end_in_the_midst(std::atoi(words[2]));
   }
   RUN(cycles_leave_nothing_behind);
-  RUN(fifty_clusters_live_in_one_process);
-  RUN(processes_end_in_the_midst_of_events);
+  RUN(fifty_clusters_run_in_one_process);
+  RUN(a_process_can_exit_during_a_flood);
   return check::report();
 }

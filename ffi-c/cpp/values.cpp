@@ -42,7 +42,7 @@ static void words_have_names() {
   CHECK(name(ErrorCode::ok) == "ok");
 }
 
-static void errors_name_key_value_and_what_is_accepted() {
+static void errors_name_key_value_and_accepted_values() {
   Config config;
   THROWS(invalid_config, "listen_port", config.listen_port(65536));
   THROWS(invalid_config, "65536", config.listen_port(65536));
@@ -68,7 +68,7 @@ static void every_kind_of_setter_takes_its_values() {
   THROWS(invalid_config, "prefer_datacenters", config.prefer_datacenters({1, 255}));
 }
 
-static void a_moved_handle_answers_with_an_error() {
+static void a_moved_handle_fails() {
   Config config;
   Config other(std::move(config));
   THROWS(invalid_config, "config", config.name("a"));
@@ -78,7 +78,7 @@ static void a_moved_handle_answers_with_an_error() {
   config.name("b");
 }
 
-static void nothing_is_started_where_the_configuration_is_wrong() {
+static void an_invalid_configuration_starts_no_node() {
   Config config;
   config.ignore_environment().listen_ip("0.0.0.0").listen_port(0).multicast_enabled(false);
   THROWS(key_required, "insecure", seafoam::Cluster::start(config));
@@ -143,10 +143,10 @@ static void a_logger_may_throw_and_may_not_replace_itself() {
 
 int main() {
   RUN(words_have_names);
-  RUN(errors_name_key_value_and_what_is_accepted);
+  RUN(errors_name_key_value_and_accepted_values);
   RUN(every_kind_of_setter_takes_its_values);
-  RUN(a_moved_handle_answers_with_an_error);
-  RUN(nothing_is_started_where_the_configuration_is_wrong);
+  RUN(a_moved_handle_fails);
+  RUN(an_invalid_configuration_starts_no_node);
   RUN(the_process_is_described);
   RUN(the_log_has_one_logger);
   RUN(a_logger_may_throw_and_may_not_replace_itself);

@@ -29,7 +29,7 @@ static void say_hello(void) {
   CHECK(worked(seafoam_cluster_broadcast_text(pair.b, "hello", NULL, &error), &error));
 }
 
-static void broadcasts_are_called_until_removal(void) {
+static void on_broadcast_is_called_until_removal(void) {
   struct notes notes = NOTES;
   seafoam_error* error = NULL;
   REQUIRE(worked(
@@ -60,7 +60,7 @@ static void on_event(void* user_data, const seafoam_event* event) {
   latch_up(&notes->calls);
 }
 
-static void events_are_called_by_kind(void) {
+static void on_event_filters_by_kind(void) {
   struct notes notes = NOTES;
   seafoam_error* error = NULL;
   uint32_t kinds = SEAFOAM_EVENT_BIT(SEAFOAM_EVENT_BROADCAST);
@@ -81,7 +81,7 @@ static void on_status(void* user_data, const seafoam_node* node, seafoam_status 
   }
 }
 
-static void statuses_are_called(void) {
+static void on_status_is_called(void) {
   char address[80];
   struct notes notes = NOTES;
   seafoam_error* error = NULL;
@@ -117,7 +117,7 @@ static void on_broadcast_inside(void* user_data, const seafoam_node* origin, con
   latch_up(&notes->calls);
 }
 
-static void any_call_may_be_made_from_inside(void) {
+static void a_callback_can_make_any_call(void) {
   struct notes notes = NOTES;
   seafoam_error* error = NULL;
   notes.cluster = pair.a;
@@ -190,7 +190,7 @@ static void removal_gives_up_after_a_second(void) {
   CHECK(latch_count(&notes.drops) == 1);
 }
 
-static void what_cannot_be_installed_is_dropped(void) {
+static void a_refused_callback_is_dropped(void) {
   struct notes notes = NOTES;
   seafoam_error* error = NULL;
   seafoam_callback* callback = (seafoam_callback*)(uintptr_t)1;
@@ -217,7 +217,7 @@ static void dropped_with_a_call(void* user_data) {
   latch_up(&notes->drops);
 }
 
-static void closing_drops_all(void) {
+static void close_drops_all_callbacks(void) {
   struct notes held = NOTES, detached = NOTES, closed = NOTES;
   seafoam_error* error = NULL;
   detached.cluster = pair.a;
@@ -267,14 +267,14 @@ int main(void) {
   if (pair.a == NULL || pair.b == NULL) {
     return 1;
   }
-  RUN(broadcasts_are_called_until_removal);
-  RUN(events_are_called_by_kind);
-  RUN(statuses_are_called);
-  RUN(any_call_may_be_made_from_inside);
+  RUN(on_broadcast_is_called_until_removal);
+  RUN(on_event_filters_by_kind);
+  RUN(on_status_is_called);
+  RUN(a_callback_can_make_any_call);
   RUN(removal_waits_for_a_running_call);
   RUN(removal_gives_up_after_a_second);
-  RUN(what_cannot_be_installed_is_dropped);
-  RUN(closing_drops_all); /* closes a */
+  RUN(a_refused_callback_is_dropped);
+  RUN(close_drops_all_callbacks); /* closes a */
   RUN(a_cluster_is_closed_from_inside);
   free_pair(pair);
   return REPORT();

@@ -45,7 +45,7 @@ static void lists_hold_the_local_node(void) {
   seafoam_node_free(node);
 }
 
-static void any_key_is_owned_by_the_only_node(void) {
+static void owner_and_owners_check_their_arguments(void) {
   seafoam_error* error = NULL;
   seafoam_node* owner = NULL;
   seafoam_nodes* owners = NULL;
@@ -134,7 +134,7 @@ static void statistics_are_read_by_name_and_by_row(void) {
   seafoam_stats_free(stats);
 }
 
-static void nodes_are_added_and_removed(void) {
+static void add_node_and_remove_node_have_optional_results(void) {
   seafoam_error* error = NULL;
   seafoam_node* node = NULL;
   REQUIRE(worked(seafoam_cluster_add_node(cluster, "127.0.0.1:1", &node, &error), &error));
@@ -153,7 +153,7 @@ static void nodes_are_added_and_removed(void) {
   CHECK(node == NULL);
 }
 
-static void unknown_nodes_are_told(void) {
+static void touch_node_and_why_refuse_unknown_nodes(void) {
   seafoam_error* error = NULL;
   seafoam_why* why = (seafoam_why*)(uintptr_t)1;
 #define UNKNOWN(call) CHECK(failed_with(call, SEAFOAM_UNKNOWN_NODE, &error, "nobody"))
@@ -162,7 +162,7 @@ static void unknown_nodes_are_told(void) {
   CHECK(why == NULL);
 }
 
-static void statements_out_of_range_are_refused(void) {
+static void update_node_status_refuses_numbers_out_of_range(void) {
   seafoam_error* error = NULL;
 #define REFUSED(status, rank, datacenter, fragment)                                                \
   CHECK(failed_with(                                                                               \
@@ -177,7 +177,7 @@ static void statements_out_of_range_are_refused(void) {
   REFUSED(SEAFOAM_STATUS_DEAD, -1, 7, "own claims");
 }
 
-static void nobody_leads_in_this_version(void) {
+static void results_are_empty_without_a_leader(void) {
   seafoam_error* error = NULL;
   seafoam_node* leader = (seafoam_node*)(uintptr_t)1;
   seafoam_validity* validity = NULL;
@@ -277,7 +277,7 @@ static void keys_are_rotated(void) {
   free(first_id);
 }
 
-static void tags_and_messages_are_checked(void) {
+static void tags_metadata_and_messages_check_their_arguments(void) {
   static const char bytes[SEAFOAM_LIMIT_MESSAGE_BYTES + 1];
   seafoam_error* error = NULL;
   const char* const names[] = {"role"};
@@ -310,7 +310,7 @@ static void tags_and_messages_are_checked(void) {
                     &error, "nobody"));
 }
 
-static void a_join_says_who_answered(void) {
+static void the_accessors_of_a_join_check_their_index(void) {
   seafoam_error* error = NULL;
   seafoam_joined* joined = NULL;
   seafoam_node* node = NULL;
@@ -334,7 +334,7 @@ static void a_join_says_who_answered(void) {
   CHECK(joined == NULL && seafoam_joined_failures_length(NULL) == 0);
 }
 
-static void broadcasts_are_bounded(void) {
+static void broadcasts_check_their_pointers_and_lengths(void) {
   static const char bytes[SEAFOAM_LIMIT_BROADCAST_BYTES + 1];
   seafoam_error* error = NULL;
   char* label = (char*)(uintptr_t)1;
@@ -363,7 +363,7 @@ static void broadcasts_are_bounded(void) {
   seafoam_string_free(label);
 }
 
-static void a_taken_port_is_told(void) {
+static void a_port_in_use_is_reported(void) {
   char address[80];
   seafoam_error* error = NULL;
   seafoam_cluster* second = (seafoam_cluster*)(uintptr_t)1;
@@ -400,7 +400,7 @@ static void* hammer(void* nothing) {
   return nothing;
 }
 
-static void closing_under_the_feet_of_threads(void) {
+static void close_is_safe_while_threads_make_calls(void) {
   pthread_t threads[4];
   seafoam_error* error = NULL;
   for (int i = 0; i < 4; i++) {
@@ -417,7 +417,7 @@ static void closing_under_the_feet_of_threads(void) {
   }
 }
 
-static void a_closed_handle_says_so(void) {
+static void a_closed_handle_fails_and_clears_the_results(void) {
   seafoam_error* error = NULL;
   seafoam_node* node = (seafoam_node*)(uintptr_t)1;
   seafoam_keys* keys = NULL;
@@ -493,22 +493,22 @@ int main(void) {
   cluster = start_node("cluster", "solo", "");
   RUN(local_node_is_as_configured);
   RUN(lists_hold_the_local_node);
-  RUN(any_key_is_owned_by_the_only_node);
+  RUN(owner_and_owners_check_their_arguments);
   RUN(settings_are_read_and_changed);
   RUN(each_live_key_has_a_setter);
   RUN(statistics_are_read_by_name_and_by_row);
-  RUN(nodes_are_added_and_removed);
-  RUN(unknown_nodes_are_told);
-  RUN(statements_out_of_range_are_refused);
-  RUN(nobody_leads_in_this_version);
+  RUN(add_node_and_remove_node_have_optional_results);
+  RUN(touch_node_and_why_refuse_unknown_nodes);
+  RUN(update_node_status_refuses_numbers_out_of_range);
+  RUN(results_are_empty_without_a_leader);
   RUN(a_plain_cluster_has_no_keys);
   RUN(keys_are_rotated);
-  RUN(tags_and_messages_are_checked);
-  RUN(a_join_says_who_answered);
-  RUN(broadcasts_are_bounded);
-  RUN(a_taken_port_is_told);
-  RUN(closing_under_the_feet_of_threads);
-  RUN(a_closed_handle_says_so);
+  RUN(tags_metadata_and_messages_check_their_arguments);
+  RUN(the_accessors_of_a_join_check_their_index);
+  RUN(broadcasts_check_their_pointers_and_lengths);
+  RUN(a_port_in_use_is_reported);
+  RUN(close_is_safe_while_threads_make_calls);
+  RUN(a_closed_handle_fails_and_clears_the_results);
   seafoam_cluster_free(cluster);
   RUN(a_member_that_has_left_can_be_forgotten);
   return REPORT();

@@ -12,7 +12,7 @@ static void a_status_event_has_a_source(void) {
   seafoam_events_free(events);
 }
 
-static void nothing_in_time_is_no_error(void) {
+static void a_timeout_sets_no_error(void) {
   seafoam_events* events = NULL;
   seafoam_error* error = (seafoam_error*)(uintptr_t)1;
   const seafoam_event* event = (const seafoam_event*)(uintptr_t)1;
@@ -127,7 +127,7 @@ static void the_descriptor_follows_the_queue(void) {
   CHECK(fcntl(fd, F_GETFD) == -1); /* it went with the stream */
 }
 
-static void a_late_descriptor_knows_what_waits(void) {
+static void a_late_descriptor_is_readable_if_events_are_queued(void) {
   seafoam_events* events = open_events(pair.a, true);
   seafoam_error* error = NULL;
   int fd = -1;
@@ -236,12 +236,12 @@ int main(void) {
     return 1;
   }
   RUN(a_status_event_has_a_source);
-  RUN(nothing_in_time_is_no_error);
+  RUN(a_timeout_sets_no_error);
   RUN(capacities_out_of_range_are_refused);
   RUN(a_broadcast_has_all_its_fields);
   RUN(a_clone_outlives_its_stream);
   RUN(the_descriptor_follows_the_queue);
-  RUN(a_late_descriptor_knows_what_waits);
+  RUN(a_late_descriptor_is_readable_if_events_are_queued);
   RUN(a_batch_is_borrowed_as_a_whole);
   RUN(readers_share_a_stream_and_end_with_it);
   RUN(reading_after_the_closed_event_fails); /* closes a */

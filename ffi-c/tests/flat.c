@@ -132,7 +132,7 @@ static void broadcasts_share_their_origin(void) {
   seafoam_events_free(events);
 }
 
-static void what_does_not_fit_stays(void) {
+static void events_that_do_not_fit_stay_queued(void) {
   seafoam_events* events = open_broadcasts();
   seafoam_error* error = NULL;
   char payload[200];
@@ -197,7 +197,7 @@ int main(void) {
   }
   RUN(members_come_with_all_their_fields);
   RUN(broadcasts_share_their_origin);
-  RUN(what_does_not_fit_stays);
+  RUN(events_that_do_not_fit_stay_queued);
   RUN(arguments_are_checked);
   RUN(the_end_is_an_event);
   free_pair(pair);

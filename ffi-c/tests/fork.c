@@ -14,7 +14,7 @@ static void ignore(void* user_data, const seafoam_event* event) {
 
 #define FORKED(call) CHECK(failed_with(call, SEAFOAM_FORKED, &error, "parent process"))
 
-static void calls_of_the_child_say_forked(void) {
+static void calls_of_the_child_fail_with_forked(void) {
   seafoam_error* error = NULL;
   seafoam_nodes* nodes = NULL;
   seafoam_node* node = NULL;
@@ -61,7 +61,7 @@ static void the_child_starts_anew(void) {
 /* Ends in another program, because a memory checker would report what the parent's threads held. */
 static void child(void) {
   alarm(60); /* a call that waits for a thread of the parent would wait for ever */
-  RUN(calls_of_the_child_say_forked);
+  RUN(calls_of_the_child_fail_with_forked);
   RUN(handles_are_freed_in_the_child);
   RUN(the_child_starts_anew);
   const char* verdict = check_tests_failed == 0 ? "true" : "false";
@@ -69,7 +69,7 @@ static void child(void) {
   _exit(2);
 }
 
-static void the_child_is_told_and_unharmed(void) {
+static void the_child_exits_cleanly(void) {
   pid_t pid = fork();
   REQUIRE(pid >= 0);
   if (pid == 0) {
@@ -80,7 +80,7 @@ static void the_child_is_told_and_unharmed(void) {
   CHECK(WIFEXITED(status) && WEXITSTATUS(status) == 0);
 }
 
-static void the_parent_goes_on(void) {
+static void the_parent_keeps_running(void) {
   seafoam_error* error = NULL;
   seafoam_nodes* nodes = NULL;
   CHECK(worked(seafoam_cluster_healthy_nodes(pair.a, &nodes, &error), &error));
@@ -99,8 +99,8 @@ int main(void) {
   events = open_events(pair.a, false);
   CHECK(worked(seafoam_cluster_on_event(pair.a, 0, ignore, &drops, latch_drop, &callback, &error),
                &error));
-  RUN(the_child_is_told_and_unharmed);
-  RUN(the_parent_goes_on);
+  RUN(the_child_exits_cleanly);
+  RUN(the_parent_keeps_running);
   seafoam_callback_remove(callback);
   seafoam_events_free(events);
   free_pair(pair);

@@ -81,7 +81,7 @@ static void a_lease_fills_all_its_results(void) {
 }
 
 /* Validity and a tenure end when the lighthouses go, the tenure within its lease. */
-static void the_loss_of_lighthouses_is_told(void) {
+static void the_loss_of_lighthouses_ends_a_tenure_and_validity(void) {
   seafoam_cluster* nodes[3] = {NULL, NULL, NULL};
   seafoam_error* error = NULL;
   uint64_t term = 0;
@@ -117,7 +117,7 @@ static void the_loss_of_lighthouses_is_told(void) {
   }
 }
 
-static void a_tenure_is_waited_for_and_given_up(void) {
+static void a_tenure_can_be_awaited_and_resigned(void) {
   seafoam_cluster* cluster = start_alone("waits");
   seafoam_error* error = NULL;
   uint64_t term = 0, remaining = 0;
@@ -176,7 +176,7 @@ static void tenures_dropped(void* user_data) {
   latch_up(&((struct tenures*)user_data)->drops);
 }
 
-static void a_pair_is_called_in_turns(void) {
+static void elected_and_lost_are_called_alternately(void) {
   struct tenures tenures = TENURES, later = TENURES;
   seafoam_cluster* cluster = start_alone("pair");
   seafoam_error* error = NULL;
@@ -209,7 +209,7 @@ static void closes(void* user_data, uint64_t term, uint64_t remaining_millis,
   latch_up(&tenures->lost);
 }
 
-static void it_may_be_removed_and_closed_from_inside(void) {
+static void a_callback_can_remove_itself_and_close_the_cluster(void) {
   struct tenures tenures = TENURES;
   seafoam_error* error = NULL;
   tenures.cluster = start_alone("inside");
@@ -222,7 +222,7 @@ static void it_may_be_removed_and_closed_from_inside(void) {
   seafoam_cluster_free(tenures.cluster);
 }
 
-static void refused_calls_drop_and_say_why(void) {
+static void refused_calls_drop_the_user_data(void) {
   struct tenures tenures = TENURES;
   seafoam_cluster* plain = start_leaderless("plain");
   seafoam_error* error = NULL;
@@ -250,7 +250,7 @@ static void refused_calls_drop_and_say_why(void) {
   seafoam_cluster_free(plain);
 }
 
-static void a_job_calls_its_pair_until_the_close(void) {
+static void the_callbacks_of_a_job_run_until_the_close(void) {
   struct tenures tenures = TENURES;
   seafoam_cluster* cluster = start_alone("job");
   seafoam_error* error = NULL;
@@ -296,12 +296,12 @@ static void jobs_and_claims_check_their_arguments(void) {
 
 int main(void) {
   RUN(a_lease_fills_all_its_results);
-  RUN(the_loss_of_lighthouses_is_told);
-  RUN(a_tenure_is_waited_for_and_given_up);
-  RUN(a_pair_is_called_in_turns);
-  RUN(it_may_be_removed_and_closed_from_inside);
-  RUN(refused_calls_drop_and_say_why);
-  RUN(a_job_calls_its_pair_until_the_close);
+  RUN(the_loss_of_lighthouses_ends_a_tenure_and_validity);
+  RUN(a_tenure_can_be_awaited_and_resigned);
+  RUN(elected_and_lost_are_called_alternately);
+  RUN(a_callback_can_remove_itself_and_close_the_cluster);
+  RUN(refused_calls_drop_the_user_data);
+  RUN(the_callbacks_of_a_job_run_until_the_close);
   RUN(jobs_and_claims_check_their_arguments);
   return REPORT();
 }

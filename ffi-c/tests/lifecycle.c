@@ -67,7 +67,7 @@ static void explain(seafoam_cluster* cluster, const char* name) {
   seafoam_why_free(why);
 }
 
-static void a_killed_process_is_told(void) {
+static void why_explains_a_killed_process(void) {
   char address[80] = "";
   char group[80];
   REQUIRE(read(victim_address, address, sizeof address) > 0);
@@ -101,7 +101,7 @@ int main(void) {
   if (!start_victim()) {
     return 1;
   }
-  RUN(a_killed_process_is_told);
+  RUN(why_explains_a_killed_process);
   if (victim > 0) {
     kill(victim, SIGKILL);
     waitpid(victim, NULL, 0);

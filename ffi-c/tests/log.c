@@ -44,7 +44,7 @@ static void lines_reach_the_logger(void) {
   CHECK(latch_count(&notes.drops) == 1);
 }
 
-static void lines_below_the_threshold_are_not_made(void) {
+static void lines_below_the_threshold_are_skipped(void) {
   static struct notes notes = NOTES;
   seafoam_error* error = NULL;
   install(note, &notes);
@@ -165,7 +165,7 @@ static void each_cluster_can_have_its_own_logger(void) {
 int main(void) {
   RUN(each_cluster_can_have_its_own_logger);
   RUN(lines_reach_the_logger);
-  RUN(lines_below_the_threshold_are_not_made);
+  RUN(lines_below_the_threshold_are_skipped);
   RUN(a_new_logger_drops_the_old_one);
   RUN(calls_from_inside_the_logger_end);
   RUN(drop_may_call_the_library);

@@ -25,7 +25,7 @@ static void null_is_freed(void) {
   CHECK(seafoam_event_clone(NULL) == NULL);
 }
 
-static void null_is_read_as_nothing(void) {
+static void accessors_accept_null(void) {
   CHECK(seafoam_error_code(NULL) == SEAFOAM_OK);
   CHECK(strcmp(seafoam_error_message(NULL), "") == 0);
   CHECK(seafoam_cluster_is_closed(NULL));
@@ -66,7 +66,7 @@ static void null_is_read_as_nothing(void) {
   CHECK(seafoam_validity_missing(NULL, 0) == NULL);
 }
 
-static void null_events_are_read_as_nothing(void) {
+static void accessors_of_events_accept_null(void) {
   size_t length = 7;
   CHECK(seafoam_event_kind(NULL) == -1 && seafoam_event_node(NULL) == NULL);
   CHECK(seafoam_event_status(NULL) == -1 && seafoam_event_previous(NULL) == -1);
@@ -206,7 +206,7 @@ static void configuration_is_checked_where_it_is_set(void) {
   seafoam_config_free(config);
 }
 
-static void values_must_go_together(void) {
+static void conflicting_values_are_refused(void) {
   seafoam_error* error = NULL;
   seafoam_cluster* cluster = (seafoam_cluster*)(uintptr_t)1;
   seafoam_config* config = test_config("misuse", "a", "");
@@ -255,13 +255,13 @@ static void errors_are_cloned(void) {
 
 int main(void) {
   RUN(null_is_freed);
-  RUN(null_is_read_as_nothing);
-  RUN(null_events_are_read_as_nothing);
+  RUN(accessors_accept_null);
+  RUN(accessors_of_events_accept_null);
   RUN(null_handles_of_reading_calls);
   RUN(null_handles_of_acting_calls);
   RUN(null_streams);
   RUN(configuration_is_checked_where_it_is_set);
-  RUN(values_must_go_together);
+  RUN(conflicting_values_are_refused);
   RUN(listening_beyond_loopback_needs_a_key);
   RUN(errors_are_always_set_and_may_be_ignored);
   RUN(errors_are_cloned);

@@ -65,7 +65,7 @@ static void check_what_was_kept(seafoam_events* lazy) {
   CHECK(seafoam_events_next(lazy, 0, &event, NULL) == SEAFOAM_TIMEOUT);
 }
 
-static void who_does_not_read_slows_nobody(void) {
+static void an_idle_reader_slows_no_other_reader(void) {
   uint32_t broadcasts = SEAFOAM_EVENT_BIT(SEAFOAM_EVENT_BROADCAST);
   seafoam_events* lazy = open_kinds(broadcasts);
   struct eager eager = {.events = open_kinds(broadcasts), .chunks = LATCH, .in_order = true};
@@ -104,7 +104,7 @@ int main(void) {
   if (pair.a == NULL || pair.b == NULL) {
     return 1;
   }
-  RUN(who_does_not_read_slows_nobody);
+  RUN(an_idle_reader_slows_no_other_reader);
   RUN(the_last_status_survives_a_flood);
   free_pair(pair);
   return REPORT();

@@ -153,7 +153,7 @@ static void closing_ends_every_wait(void) {
   }
 }
 
-static void many_clusters_live_in_one_process(void) {
+static void many_clusters_run_in_one_process(void) {
   char address[80];
   seafoam_cluster* clusters[MANY] = {start_node("many", "n0", "")};
   seafoam_error* error = NULL;
@@ -242,7 +242,7 @@ static void expect_what_is_left(void) {
   }
 }
 
-static void processes_end_in_the_midst_of_events(void) {
+static void a_process_can_exit_during_a_flood(void) {
   int running = 0;
   expect_what_is_left();
   int exits = sanitized() ? EXITS / 10 : EXITS;
@@ -271,7 +271,7 @@ int main(int count, char** words) {
   }
   RUN(cycles_leave_nothing_behind);
   RUN(closing_ends_every_wait);
-  RUN(many_clusters_live_in_one_process);
-  RUN(processes_end_in_the_midst_of_events);
+  RUN(many_clusters_run_in_one_process);
+  RUN(a_process_can_exit_during_a_flood);
   return REPORT();
 }

@@ -92,7 +92,7 @@ static void words_of_the_rest(void) {
   WORD(seafoam_term_quality_name, TERM_, CLOCK_FLOOR);
 }
 
-static void numbers_that_are_none(void) {
+static void unknown_numbers_have_no_name(void) {
   const char* (*const namers[])(int) = {
       seafoam_code_name,           seafoam_status_name,       seafoam_rank_name,
       seafoam_event_kind_name,     seafoam_log_level_name,    seafoam_validity_state_name,
@@ -115,7 +115,7 @@ static void version_of_header_and_library(void) {
         SEAFOAM_VERSION_MAJOR * 1000000 + SEAFOAM_VERSION_MINOR * 1000 + SEAFOAM_VERSION_PATCH);
 }
 
-static void clock_is_that_of_the_wall(void) {
+static void the_clock_is_the_wall_clock(void) {
   uint64_t year_2026 = UINT64_C(1767225600000);
   uint64_t first = seafoam_now_millis();
   CHECK(first > year_2026 && first < 2 * year_2026);
@@ -135,9 +135,9 @@ int main(void) {
   RUN(words_of_nodes);
   RUN(words_of_events);
   RUN(words_of_the_rest);
-  RUN(numbers_that_are_none);
+  RUN(unknown_numbers_have_no_name);
   RUN(version_of_header_and_library);
-  RUN(clock_is_that_of_the_wall);
+  RUN(the_clock_is_the_wall_clock);
   RUN(own_address);
   return REPORT();
 }

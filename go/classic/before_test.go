@@ -51,7 +51,7 @@ func TestNodesCanBeAddedBeforeTheStart(t *testing.T) {
 	}
 }
 
-func TestWhatNeedsTheNodeFailsBeforeTheStart(t *testing.T) {
+func TestCallsThatNeedTheNodeFailBeforeTheStart(t *testing.T) {
 	fresh(t)
 	node := must1(seafoam.CreateNodeByAddress("127.0.0.1:7001"))(t)
 	if seafoam.PingNode(node) == nil || seafoam.BroadcastString("hello") == nil || seafoam.BroadcastBytes(nil) == nil {
@@ -59,7 +59,7 @@ func TestWhatNeedsTheNodeFailsBeforeTheStart(t *testing.T) {
 	}
 }
 
-func TestNodesFromNowhereAreErrorsAndNoPanics(t *testing.T) {
+func TestInvalidNodesCauseErrorsInsteadOfPanics(t *testing.T) {
 	fresh(t)
 	for _, node := range []*seafoam.Node{nil, {}} {
 		_, addError := seafoam.AddNode(node)

@@ -63,7 +63,7 @@ func TestANodeThatLeavesIsDead(t *testing.T) {
 	}
 }
 
-func TestListenersHearOneNodeForEachAddress(t *testing.T) {
+func TestListenersGetOneNodeForEachAddress(t *testing.T) {
 	fresh(t)
 	heard := make(changes, 10)
 	seafoam.AddStatusListener(heard)
@@ -102,7 +102,7 @@ func TestANodeThatMovesStaysTheSame(t *testing.T) {
 	}
 }
 
-func TestWhatAProgramSaysOfAMember(t *testing.T) {
+func TestAProgramCanReportTheStatusOfAMember(t *testing.T) {
 	fresh(t)
 	self, heard := begin(t)
 	other := peer(t, engine.WithInitialHosts(self.Address()))

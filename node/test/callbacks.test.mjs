@@ -44,7 +44,7 @@ async function delivered(node) {
   handle.remove()
 }
 
-test('on, onStatus and onBroadcast call with what happened', async (t) => {
+test('on, onStatus and onBroadcast pass the event', async (t) => {
   const [one, two] = await cluster(t, 2)
   const events = recorder(1)
   const bytes = recorder(1)
@@ -72,7 +72,7 @@ test('on, onStatus and onBroadcast call with what happened', async (t) => {
   assert.deepEqual([node.name, left.type, left.status], [name, 'status', 'left'])
 })
 
-test('onEvent calls for the kinds that were asked for, and always for closed', async (t) => {
+test('onEvent passes the requested kinds, and always closed', async (t) => {
   const [one] = await cluster(t)
   const some = recorder()
   const all = recorder()
@@ -101,7 +101,7 @@ test('callbacks of different types see events in their order', async (t) => {
   assert.deepEqual(order, ['first 0', 'second 0', 'first 1', 'second 1', 'closed'])
 })
 
-test('a callback sees only what happens after it was installed', async (t) => {
+test('a callback gets no events from before its installation', async (t) => {
   const [one] = await cluster(t)
   const early = recorder(3)
   const late = recorder(1)
@@ -114,7 +114,7 @@ test('a callback sees only what happens after it was installed', async (t) => {
   assert.equal(late.calls.length, 1)
 })
 
-test('one that throws, or whose promise rejects, is logged and stays', async (t) => {
+test('a callback that throws or rejects is logged and stays installed', async (t) => {
   const [one] = await cluster(t)
   const lines = []
   setLogLevel('error')
@@ -146,7 +146,7 @@ test('one that throws, or whose promise rejects, is logged and stays', async (t)
   )
 })
 
-test('any call may be made from inside', async (t) => {
+test('a callback can make any call', async (t) => {
   const [one] = await cluster(t)
   const inner = recorder(1)
   let nodes
@@ -220,7 +220,7 @@ for (const { name, waits } of methods) {
   })
 }
 
-test('off inside of a callback, of itself and of others: none is called after it', async (t) => {
+test('off inside a callback prevents further calls of any callback that it removes', async (t) => {
   const [one] = await cluster(t)
   const counts = { self: 0, other: 0, again: 0 }
   const other = () => {
@@ -244,7 +244,7 @@ test('off inside of a callback, of itself and of others: none is called after it
   assert.equal(counts.again, 2)
 })
 
-test('a thousand callbacks come and go while events pour in', async (t) => {
+test('a thousand callbacks are added and removed during a flood', async (t) => {
   const [one] = await cluster(t)
   const before = one.stats().subscriptions
   const flood = new native.Flood(handleOf(one), 64, 64, 100)
@@ -263,7 +263,7 @@ test('a thousand callbacks come and go while events pour in', async (t) => {
   assert.equal(one.stats().subscriptions, before)
 })
 
-test('removal inside of a callback: none begins after it, for itself and for others', async (t) => {
+test('a handle that is removed inside a callback gets no further calls', async (t) => {
   const [one] = await cluster(t)
   const other = recorder()
   let calls = 0
@@ -280,7 +280,7 @@ test('removal inside of a callback: none begins after it, for itself and for oth
   assert.equal(other.calls.length, 0)
 })
 
-test('off removes what was installed last, once is called once', async (t) => {
+test('off removes the latest listener, and once is called once', async (t) => {
   const [one] = await cluster(t)
   const twice = recorder()
   const once = recorder()
@@ -301,7 +301,7 @@ test('off removes what was installed last, once is called once', async (t) => {
   assert.equal(once.calls.length, 1)
 })
 
-test('no callback after removal, even for what waits already', async (t) => {
+test('a removed callback does not get queued events', async (t) => {
   const [one] = await cluster(t)
   const gone = recorder()
   const handle = one.onBroadcast(gone.callback)
@@ -322,7 +322,7 @@ test('the subscription behind the callbacks ends with the last of them', async (
   assert.equal(one.stats().subscriptions, before)
 })
 
-test('closing hands over what waits; none is called after it', async (t) => {
+test('close delivers the queued events, and no callback runs afterwards', async (t) => {
   const [one] = await cluster(t)
   const all = recorder()
   one.onEvent(all.callback)
@@ -334,7 +334,7 @@ test('closing hands over what waits; none is called after it', async (t) => {
   assert.equal(all.calls.length, length)
 })
 
-test('closing from inside of a callback', async (t) => {
+test('a callback can close its cluster', async (t) => {
   const [one] = await cluster(t)
   const types = []
   const closed = new Promise((resolve) => {
@@ -348,7 +348,7 @@ test('closing from inside of a callback', async (t) => {
   assert.deepEqual(types, ['broadcast', 'closed'])
 })
 
-test('a thread that was held up between two looks at the clock calls its callbacks all the same', async (t) => {
+test('callbacks run even if the thread was paused between two reads of the clock', async (t) => {
   const [one] = await cluster(t)
   const all = recorder(3)
   one.on('broadcast', all.callback)
@@ -361,7 +361,7 @@ test('a thread that was held up between two looks at the clock calls its callbac
   await all.reached()
 })
 
-retried('who closes while somebody else does waits for the same end, and no longer', async (t) => {
+retried('concurrent calls of close end together', async (t) => {
   const [one] = await cluster(t)
   let calls = 0
   one.on('broadcast', () => {
@@ -378,7 +378,7 @@ retried('who closes while somebody else does waits for the same end, and no long
   await one.close()
 })
 
-retried('a slow callback does not keep close for over a second, nor the loop from turning', async (t) => {
+retried('a slow callback delays close by at most a second, and does not block the loop', async (t) => {
   const [one] = await cluster(t)
   one.on('broadcast', () => {
     const busy = performance.now() + 5

@@ -64,7 +64,7 @@ test('a broadcast event has the label that the call returned', async (t) => {
   assert.equal(label, `${one.localNode().address}:${event.index}`)
 })
 
-test('a scope that ends leaves first, then closes', async (t) => {
+test('asyncDispose leaves and then closes', async (t) => {
   const [one, two] = await cluster(t, 2)
   const stream = one.events({ kinds: ['status'] })
   const { name } = two.localNode()
@@ -94,7 +94,7 @@ test('why has all its fields', async (t) => {
   assert.deepEqual([...why.helpersFailed, ...why.helpersSilent, ...why.stuckGroups], [])
 })
 
-test('another process that is killed is dead to the others', async (t) => {
+test('a killed process is reported as dead', async (t) => {
   const [one] = await cluster(t)
   const stream = one.events({ kinds: ['status'] })
   // This example waits for a broadcast, which never comes.
@@ -143,7 +143,7 @@ test('settings change while the cluster runs, by setter and by name', async (t) 
   assert.equal(typeof one.broadcast('1234'), 'string')
 })
 
-test('statistics count', async (t) => {
+test('statistics count members, broadcasts and datagrams', async (t) => {
   const [one, two] = await cluster(t, 2)
   const before = one.stats()
   assert.equal(before.members, 2)
@@ -165,7 +165,7 @@ test('clusters of other names stay apart', async (t) => {
   assert.equal(one.allNodes().length, 1)
 })
 
-retried('closing is fast, whatever is open', async (t) => {
+retried('close is fast with open readers, callbacks and waits', async (t) => {
   const [one, two] = await cluster(t, 2)
   const flood = new native.Flood(handleOf(one), 64, 64, 100)
   t.after(() => flood.stop())

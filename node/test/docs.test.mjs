@@ -78,7 +78,7 @@ test('every public item is documented', () => {
   assert.ok(counted[1].count > 50, `the cluster has ${counted[1].count} items`)
 })
 
-test('one that is not is found', (t) => {
+test('the check finds an undocumented item', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'seafoam-docs-'))
   t.after(() => rmSync(folder, { recursive: true }))
   writeFileSync(join(folder, 'tsconfig.json'), '{ "files": ["bare.d.ts"] }')

@@ -62,7 +62,7 @@ test('addListener and removeListener are on and off', async (t) => {
   assert.deepEqual(calls, ['broadcast'])
 })
 
-test('error is an event that may be asked for and never comes', async (t) => {
+test('the event error is accepted and never emitted', async (t) => {
   const [one] = await cluster(t)
   const before = one.stats().subscriptions
   const never = () => assert.fail('it came')

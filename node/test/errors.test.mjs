@@ -53,7 +53,7 @@ for (const [index, [config, message]] of badConfig.entries()) {
   })
 }
 
-test('values that do not go together are refused', async () => {
+test('conflicting values are refused', async () => {
   const config = local(freshName(), { lighthouses: ['127.0.0.1:1'], leaderScope: 'datacenter' })
   await assert.rejects(
     Cluster.start(config),
@@ -77,7 +77,7 @@ test('a secret is never shown', async () => {
   })
 })
 
-test('an address that is taken', async (t) => {
+test('an address in use is reported', async (t) => {
   const [one] = await cluster(t)
   const config = local(freshName(), { listenPort: one.localNode().port })
   await assert.rejects(
@@ -86,7 +86,7 @@ test('an address that is taken', async (t) => {
   )
 })
 
-test('a cluster is not made by its constructor', () => {
+test('the constructor of a cluster throws', () => {
   assert.throws(() => new Cluster(), {
     name: 'TypeError',
     message: 'a cluster is made by await Cluster.start(config)',
@@ -148,7 +148,7 @@ test('arguments of a wrong type or range', async (t) => {
   refused(() => setLogger('f'), 'callback = "f" is refused: it takes a function')
 })
 
-test('promises are refused by rejection, never by a throw', async (t) => {
+test('calls that return a promise reject instead of throwing', async (t) => {
   const [one] = await cluster(t)
   const rejected = (promise, message) => assert.rejects(promise, refusal('invalid_config', message))
   await rejected(
@@ -175,7 +175,7 @@ test('promises are refused by rejection, never by a throw', async (t) => {
   await rejected(one.pingNode(3), 'node = 3 is refused: it takes a name, an address or a node')
 })
 
-test('what the engine refuses carries its code', async (t) => {
+test('errors of the engine have their codes', async (t) => {
   const [one] = await cluster(t)
   assert.throws(() => one.why('nobody'), refusal('unknown_node', /nobody/))
   assert.throws(() => one.removeNode('nobody'), refusal('unknown_node', /nobody/))

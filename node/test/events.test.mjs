@@ -8,7 +8,7 @@ import { cluster, handleOf, native, retried, slow, tickShare, turns, within } fr
 const publish = (node, count, bytes = 8) => native.benchPublish(handleOf(node), count, bytes)
 const broadcasts = { kinds: ['broadcast'] }
 
-test('a reader that waits gets what comes, in order, over many batches', async (t) => {
+test('a waiting reader gets events in order across many batches', async (t) => {
   const [one] = await cluster(t)
   const stream = one.events({ ...broadcasts, capacity: 10_000 })
   const reading = (async () => {
@@ -54,7 +54,7 @@ test('a throw inside the loop ends the subscription', async (t) => {
   assert.equal(one.stats().subscriptions, before)
 })
 
-test('return, throw and dispose end it, also for a reader that waits', async (t) => {
+test('return, throw and dispose end a stream, even while a reader waits', async (t) => {
   const [one] = await cluster(t)
   const before = one.stats().subscriptions
   const stream = one.events(broadcasts)
@@ -89,7 +89,7 @@ test('an abort rejects the reader with its reason and ends the subscription', as
   assert.equal(one.stats().subscriptions, before)
 })
 
-test('an abort between two reads is told at the next one, once, and drops what waits', async (t) => {
+test('an abort between two reads rejects the next one, and drops queued events', async (t) => {
   const [one] = await cluster(t)
   const controller = new AbortController()
   const stream = one.events({ ...broadcasts, signal: controller.signal })
@@ -129,7 +129,7 @@ test('kinds can be a Set', async (t) => {
   assert.deepEqual(types, ['closed'])
 })
 
-test('closing ends every stream with closed, after what waits', async (t) => {
+test('close ends every stream with closed, after the queued events', async (t) => {
   const [one] = await cluster(t)
   const streams = [one.events(broadcasts), one.events(broadcasts)]
   publish(one, 2)
@@ -142,7 +142,7 @@ test('closing ends every stream with closed, after what waits', async (t) => {
   }
 })
 
-test('payloads of one batch are distinct views that stay as they are', async (t) => {
+test('payloads of one batch are independent views', async (t) => {
   const [one] = await cluster(t)
   const stream = one.events(broadcasts)
   publish(one, 2, 100)

@@ -36,7 +36,7 @@ async function until(isSo) {
 const untilMembers = (service, expected) =>
   until(async () => isDeepStrictEqual(await members(service), expected))
 
-test('two services answer who is there, pass words on, and end at SIGTERM', async (t) => {
+test('two services list their members, forward messages, and end at SIGTERM', async (t) => {
   const group = freshName()
   const ada = await service(t, 'ada', group)
   const grace = await service(t, 'grace', group, ada.address)
@@ -79,7 +79,7 @@ test('two services answer who is there, pass words on, and end at SIGTERM', asyn
 })
 
 for (const signal of ['SIGTERM', 'SIGINT']) {
-  test(`the first program of the documentation leaves at ${signal}, and ends with nothing to complain of`, async (t) => {
+  test(`the first program of the documentation leaves at ${signal}, and ends without errors`, async (t) => {
     const [one] = await cluster(t)
     const { name, address } = one.localNode()
     const statuses = one.events({ kinds: ['status'] })

@@ -75,7 +75,7 @@ test('each message has a receipt of its own', async (t) => {
   assert.match(failed.stack, /group\.test\.mjs/)
 })
 
-test('serve answers requests, and an error names who cannot', async (t) => {
+test('serve answers requests, and reports failed handlers', async (t) => {
   const [nodes, [asker, good, bad]] = await joined(t, 3, 'jobs')
   const servers = [
     good.serve({ request: async (_sender, bytes) => Buffer.concat([bytes, bytes]) }),
@@ -157,7 +157,7 @@ test('serve ends if a function closes the cluster', async (t) => {
   await within('the end', group.serve({ work: () => one.close() }))
 })
 
-test('serve says why the cluster closed itself', async (t) => {
+test('serve reports why the cluster closed itself', async (t) => {
   const settings = local(freshName(), { name: 'taken' })
   const one = await Cluster.start(settings)
   const initialHosts = [one.localNode().address]

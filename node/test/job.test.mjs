@@ -8,7 +8,7 @@ import { cluster, retried } from './helpers.mjs'
 // Nobody listens at this port: the node is its own lighthouse.
 const ALONE = { name: 'a', lighthouses: ['a=127.0.0.1:1'], leaderLeaseMillis: 500 }
 
-retried('the loop of a job ends with its signal, and gives the job back', async (t) => {
+retried('the loop of a job ends with its signal, and resigns', async (t) => {
   const [one] = await cluster(t, 1, ALONE)
   const job = 'mailer'
   const stop = new AbortController()

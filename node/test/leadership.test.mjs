@@ -45,7 +45,7 @@ async function leads(nodes) {
   }
 }
 
-retried('a turn for each tenure, and the end of a turn gives it up', async (t) => {
+retried('the loop runs once for each tenure, and resigns after each iteration', async (t) => {
   const [one] = await voters(t, 1)
   const terms = []
   for await (const tenure of one.leadership()) {
@@ -95,7 +95,7 @@ retried('a tenure ends by transfer, and by close, which ends the loop', async (t
   assert.equal(turns, 1)
 })
 
-retried('a tenure ends with its lease where no lighthouse answers', async (t) => {
+retried('a tenure ends with its lease if no lighthouse answers', async (t) => {
   const nodes = await voters(t, 3)
   const leader = await leads(nodes)
   for await (const tenure of leader.leadership()) {
@@ -106,7 +106,7 @@ retried('a tenure ends with its lease where no lighthouse answers', async (t) =>
   assert.equal(leader.isLeader(), false)
 })
 
-retried('a signal ends the wait, and follows into the turn', async (t) => {
+retried('a signal ends the wait, and also a running tenure', async (t) => {
   const [one] = await voters(t, 1)
   const turn = new AbortController()
   const inside = async () => {
@@ -125,7 +125,7 @@ retried('a signal ends the wait, and follows into the turn', async (t) => {
   assert.throws(() => one.leadership({ signal: wait.signal }), /no more/)
 })
 
-retried('never two are inside', async (t) => {
+retried('two tenures never overlap', async (t) => {
   const nodes = await voters(t, 3)
   const done = new AbortController()
   let inside = 0
@@ -145,7 +145,7 @@ retried('never two are inside', async (t) => {
   for (const { reason } of outcomes) assert.equal(reason.message, 'enough')
 })
 
-test('whoever can never lead is told at once', async (t) => {
+test('leadership fails at once if the node can never lead', async (t) => {
   const [plain] = await cluster(t, 1, { fallback: true })
   await assert.rejects(plain.leadership().next(), { code: 'not_valid' })
   assert.throws(() => plain.leadership({ resign: 'no' }), { code: 'invalid_config' })

@@ -25,7 +25,7 @@ const publish = (node, count, bytes = 64) => native.benchPublish(handleOf(node),
 const threads = () => readdirSync('/proc/self/task').length
 const residentBytes = () => Number(readFileSync('/proc/self/statm', 'utf8').split(' ')[1]) * 4096
 
-slow('200 times started and closed leaves no thread, no file and no memory behind', async () => {
+slow('200 starts and closes leak no thread, file or memory', async () => {
   const { code, out, err } = await program('cycles.mjs', [], {
     flags: ['--expose-gc'],
     timeoutMillis: 60_000,
@@ -41,7 +41,7 @@ slow('200 times started and closed leaves no thread, no file and no memory behin
 })
 
 slow(
-  'fifty clusters in one process: one thread, all hear all, closing takes a moment',
+  'fifty clusters share one thread, get a broadcast, and close quickly',
   async (t) => {
     const before = threads()
     const name = freshName()
@@ -91,7 +91,7 @@ async function readAll(node, stream, events) {
   return busyMillis() - start
 }
 
-slow('a reader that reads nothing until 100 000 events were written harms nobody', async (t) => {
+slow('a reader that ignores 100,000 events delays no other reader', async (t) => {
   const [one, two] = await cluster(t, 2)
   const events = 100_000
   const { name } = two.localNode()

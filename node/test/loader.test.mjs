@@ -29,11 +29,13 @@ const having = (modules) => (name) => {
   return { cause: Object.assign(new Error(`Cannot find module '${name}'`), { code: 'MODULE_NOT_FOUND' }) }
 }
 
-test('both ways to know the C library agree', { skip: process.platform !== 'linux' && 'Linux alone' }, () => {
+test('both ways to detect the C library agree', {
+  skip: process.platform !== 'linux' && 'Linux alone',
+}, () => {
   assert.equal(byLinker(), byReport())
 })
 
-test('the addon says what decode.js reads', () => {
+test('the addon has the layout that decode.js expects', () => {
   assert.deepEqual({ ...native.identity() }, identity())
 })
 
@@ -43,7 +45,7 @@ test('the addon beside the loader comes before the package of the platform', () 
   assert.equal(load(having({ [PACKAGE]: installed }), 'linux-x64-gnu'), installed)
 })
 
-test('where there is no addon, the platform, the package and the ways out are named', () => {
+test('the error for a missing addon names the platform, the package and the remedies', () => {
   assert.throws(() => load(having({}), 'plan9-mips'), {
     message:
       `seafoam: there is no addon for plan9-mips. Both the package @seafoam/plan9-mips@${version} and the file ` +
@@ -65,7 +67,7 @@ test('the loader names the package of each platform that is built', () => {
   assert.ok(named.length >= 7)
 })
 
-test('an addon that is there but does not load says why', () => {
+test('the error for an addon that does not load has the reason', () => {
   const cause = Object.assign(new Error('libwanted.so.1: cannot open'), { code: 'ERR_DLOPEN_FAILED' })
   const broken = () => ({ cause })
   assert.throws(() => load(broken, 'linux-x64-gnu'), {

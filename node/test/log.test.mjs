@@ -55,7 +55,7 @@ test('a logger that throws loses its line and stays', async (t) => {
   assert.deepEqual(seen, ['first', 'last'])
 })
 
-test('a logger that logs does not keep the loop from turning', async (t) => {
+test('a logger that logs does not block the event loop', async (t) => {
   let lines = 0
   let again = true
   setLogger(() => {
@@ -74,7 +74,7 @@ test('a logger that logs does not keep the loop from turning', async (t) => {
   assert.equal(lines, after)
 })
 
-test('lines of before a change are for the old logger', (t) => {
+test('lines from before a change go to the old logger', (t) => {
   const { lines } = keeper(t)
   setLogLevel('info')
   log('info', 'old')

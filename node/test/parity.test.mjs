@@ -319,7 +319,7 @@ function assertFields(value, fields, what) {
   }
 }
 
-test('an event of each kind crosses whole', async (t) => {
+test('an event of each kind arrives with all fields', async (t) => {
   const [one] = await cluster(t)
   const batch = new Batch(native.sampleEvents(handleOf(one)))
   for (const { name, fields } of manifest.event_kinds) {

@@ -30,7 +30,7 @@ for (const [what, output] of [
   ['leave', 'left\n'],
   ['serve', 'stopped\n'],
 ]) {
-  test(`whoever waits for ${what} keeps the process alive, and no longer`, async () => {
+  test(`a wait for ${what} keeps the process alive until it ends`, async () => {
     const { code, signal, out, err } = await program('waits.mjs', [what])
     assert.deepEqual([code, signal, out, err], [0, null, output, ''])
   })
@@ -70,12 +70,12 @@ test('a callback can be installed while events come faster than they are read', 
   assert.deepEqual([code, signal, out, err], [0, null, 'called\n', ''])
 })
 
-test('a subscription that is garbage is given back, one that is waited for is not', async () => {
+test('an unreferenced subscription is collected, unless a reader waits for it', async () => {
   const { code, out, err } = await program('collect.mjs', [], { flags: ['--expose-gc'] })
   assert.deepEqual([code, out, err], [0, '40 opened, 20 left\n', ''])
 })
 
-test('lines that wait at the end reach the logger', async () => {
+test('queued lines reach the logger at exit', async () => {
   const { code, out, err } = await program('logs.mjs')
   assert.deepEqual([code, out, err], [0, 'info: line 0\ninfo: line 1\ninfo: line 2\n', ''])
 })
@@ -135,7 +135,7 @@ test('worker threads have nodes of their own', async (t) => {
   for (const member of all) assert.deepEqual(await within('the end of a worker', member.exit), [0])
 })
 
-test('workers that are terminated amid busy events harm nobody', async (t) => {
+test('terminating a worker during a flood does not affect other nodes', async (t) => {
   const [one, two] = await cluster(t, 2)
   const [first, ...others] = await members(t, [one, two], 3, true)
   one.broadcast('begin')
@@ -183,7 +183,7 @@ function more(now, before) {
   })
 }
 
-slow('threads of workers that were terminated end, and what their clusters held is given back', async (t) => {
+slow('terminated workers leak no threads or descriptors', async (t) => {
   const round = async () => {
     const [one] = await cluster(t)
     const all = await members(t, [one], 4, true)

@@ -25,7 +25,7 @@ async function until(what, condition) {
   }
 }
 
-test('a failed function costs only the event', async (t) => {
+test('a failed handler loses only its event', async (t) => {
   const [, two, sender, receiver] = await joined(t, 'chat')
   const seen = []
   const served = receiver.serve({

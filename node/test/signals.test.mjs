@@ -34,7 +34,7 @@ const answered = {
 }
 
 for (const [name, call] of Object.entries(answered)) {
-  test(`${name} that is answered leaves its signal alone`, async (t) => {
+  test(`${name} that completes removes its listener from the signal`, async (t) => {
     const [one] = await cluster(t)
     const controller = new AbortController()
     await call(one, controller.signal)
@@ -60,7 +60,7 @@ for (const [name, call] of Object.entries(all)) {
     assert.deepEqual(one.localNode().status, 'alive')
   })
 
-  test(`${name} refuses what is no signal`, async (t) => {
+  test(`${name} refuses an invalid signal`, async (t) => {
     const [one] = await cluster(t)
     await assert.rejects(call(one, 7), {
       code: 'invalid_config',

@@ -23,7 +23,7 @@ async function join(test, one, more) {
   return other
 }
 
-test('callbacks that start is given miss nothing, and are called after it has resolved', async (t) => {
+test('callbacks that are passed to start miss no event, and run after it has resolved', async (t) => {
   const [one] = await cluster(t)
   greet(one)
   let other
@@ -47,7 +47,7 @@ test('a callback for another kind does not take an early message away', async (t
   assert.equal((await within('the message', message)).bytes.toString(), 'early')
 })
 
-test('what is no callback is refused before anything starts', async () => {
+test('an invalid callback is refused before the start', async () => {
   for (const [on, text] of [
     [7, 'on = 7 is refused: it takes an object of callbacks by type of event'],
     [{ message: 7 }, 'callback = 7 is refused: it takes a function'],

@@ -53,7 +53,7 @@ def test_broadcast_returns_a_receipt_on_request() -> None:
     run(main())
 
 
-def test_the_ways_to_start() -> None:
+def test_start_works_on_the_class_and_on_an_instance() -> None:
     async def main() -> None:
         made = await seafoam.Cluster.start(**own())
         held = seafoam.Cluster(**own())
@@ -105,7 +105,7 @@ def test_reads_and_settings() -> None:
     run(main())
 
 
-def test_matching_and_showing_events() -> None:
+def test_events_support_match_repr_and_equality() -> None:
     async def main() -> None:
         async with joined(2) as (one, two):
             heard, again = two.events(kinds=["broadcast"]), two.events(kinds=[2])
@@ -161,7 +161,7 @@ async def _collect(events: seafoam.Events) -> list[seafoam.Event]:
     return [event async for event in events]
 
 
-def test_a_subscription_that_nobody_holds_ends() -> None:
+def test_an_unreferenced_subscription_ends() -> None:
     async def main() -> None:
         async with joined(2) as (one, two):
             async for _ in two.events(initial=True):

@@ -27,7 +27,7 @@ def test_broadcast_returns_a_receipt_on_request() -> None:
     assert closed.value.code is seafoam.ErrorCode.CLOSED
 
 
-def test_the_ways_to_start() -> None:
+def test_start_works_on_the_class_and_on_an_instance() -> None:
     made = blocking.Cluster.start(**own())
     held = blocking.Cluster(**own())
     assert held.start() is held
@@ -37,7 +37,7 @@ def test_the_ways_to_start() -> None:
     assert held.is_closed()
 
 
-def test_an_iteration_with_a_limit() -> None:
+def test_an_iteration_can_time_out() -> None:
     with blocking.Cluster(**own()) as cluster:
         events = cluster.events(kinds=EventKind.MESSAGE, timeout=0.05)
         for _ in range(2):  # the subscription goes on
@@ -85,7 +85,7 @@ def test_threads_share_a_subscription() -> None:
         assert sorted(got) == sorted(sent)
 
 
-def test_threads_that_wait_share_what_comes_at_once() -> None:
+def test_waiting_threads_share_a_burst_of_events() -> None:
     with ExitStack() as stack:
         one, two = joined_blocking(stack, 2)
         heard = two.events(kinds=EventKind.BROADCAST)

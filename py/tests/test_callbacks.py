@@ -41,7 +41,7 @@ def test_asyncio_calls_on_the_thread_of_the_loop() -> None:
     run(main())
 
 
-def test_asyncio_callbacks_may_do_everything(caplog: pytest.LogCaptureFixture) -> None:
+def test_asyncio_callbacks_can_make_any_call(caplog: pytest.LogCaptureFixture) -> None:
     async def main() -> None:
         async with joined(2) as (one, two):
             done = asyncio.Event()
@@ -78,7 +78,7 @@ def test_asyncio_callbacks_may_do_everything(caplog: pytest.LogCaptureFixture) -
     assert "a callback raised on a broadcast event; it stays" in raised[0].getMessage()
 
 
-def test_asyncio_none_begins_after_removal() -> None:
+def test_asyncio_no_callback_starts_after_removal() -> None:
     async def main() -> None:
         async with joined(2) as (one, two):
             calls: list[bytes] = []
@@ -98,7 +98,7 @@ def test_asyncio_none_begins_after_removal() -> None:
 
 
 @retried
-def test_asyncio_none_begins_after_close() -> None:
+def test_asyncio_no_callback_starts_after_close() -> None:
     async def main() -> None:
         async with joined(2) as (one, two):
             calls: list[str] = []
@@ -134,7 +134,7 @@ def test_asyncio_a_callback_needs_a_loop() -> None:
     run(cluster.close())
 
 
-def test_asyncio_many_events_do_not_hold_the_loop() -> None:
+def test_asyncio_many_events_do_not_block_the_loop() -> None:
     async def main() -> None:
         async with joined(2) as (one, two):
             finished = asyncio.Event()
@@ -164,7 +164,7 @@ def test_asyncio_many_events_do_not_hold_the_loop() -> None:
     run(main())
 
 
-def test_blocking_calls_on_one_thread_of_pythons() -> None:
+def test_blocking_callbacks_run_on_one_python_thread() -> None:
     with ExitStack() as stack:
         one, two = joined_blocking(stack, 2)
         calls: Queue[tuple[object, str]] = Queue()
@@ -181,7 +181,7 @@ def test_blocking_calls_on_one_thread_of_pythons() -> None:
             pass
 
 
-def test_blocking_callbacks_may_do_everything(caplog: pytest.LogCaptureFixture) -> None:
+def test_blocking_callbacks_can_make_any_call(caplog: pytest.LogCaptureFixture) -> None:
     with caplog.at_level(logging.ERROR, logger="seafoam"), ExitStack() as stack:
         one, two = joined_blocking(stack, 2)
         calls: Queue[str] = Queue()
@@ -206,7 +206,7 @@ def test_blocking_callbacks_may_do_everything(caplog: pytest.LogCaptureFixture) 
     assert len([record for record in caplog.records if record.exc_info]) == 3
 
 
-def test_blocking_an_exit_ends_the_call_alone(caplog: pytest.LogCaptureFixture) -> None:
+def test_blocking_system_exit_ends_only_the_call(caplog: pytest.LogCaptureFixture) -> None:
     with caplog.at_level(logging.ERROR, logger="seafoam"), ExitStack() as stack:
         one, two = joined_blocking(stack, 2)
         calls: Queue[tuple[str, bytes]] = Queue()
@@ -283,7 +283,7 @@ def test_blocking_close_detaches_from_a_call_that_hangs() -> None:
         one.close()  # nobody is left to acknowledge that it leaves
 
 
-def test_blocking_none_begins_after_close() -> None:
+def test_blocking_no_callback_starts_after_close() -> None:
     with ExitStack() as stack:
         one, two = joined_blocking(stack, 2)
         calls: list[str] = []
@@ -345,7 +345,7 @@ def _has_thread(dispatcher: blocking._Dispatcher) -> bool:
     return dispatcher._thread is not None
 
 
-def test_exceptions_reach_the_function_for_them() -> None:
+def test_exceptions_reach_the_error_handler() -> None:
     errors: list[BaseException] = []
 
     def fails(event: seafoam.Event) -> None:

@@ -65,7 +65,7 @@ class _deadline:  # noqa: N801 - reads as a word
         await self.events.aclose()
 
 
-def test_waiting_with_a_limit_keeps_the_subscription() -> None:
+def test_a_timeout_keeps_the_subscription() -> None:
     async def main() -> None:
         async with joined(2) as (one, two):
             events = two.events(kinds=EventKind.BROADCAST)
@@ -80,7 +80,7 @@ def test_waiting_with_a_limit_keeps_the_subscription() -> None:
     run(main())
 
 
-def test_breaking_out_keeps_what_follows() -> None:
+def test_break_keeps_the_following_events() -> None:
     async def main() -> None:
         async with joined(3) as (one, two, three):
             events = three.events(initial=True)
@@ -96,7 +96,7 @@ def test_breaking_out_keeps_what_follows() -> None:
     run(main())
 
 
-def test_a_cancelled_wait_is_given_up() -> None:
+def test_a_cancelled_wait_is_released() -> None:
     async def main() -> None:
         async with seafoam.Cluster(**own()) as cluster:
             waiting = [asyncio.ensure_future(cluster.ready(2, timeout=None)) for _ in range(10)]

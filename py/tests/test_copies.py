@@ -27,14 +27,14 @@ def seen() -> tuple[seafoam.Node, seafoam.Event | None]:
         return cluster.local_node(), event
 
 
-def test_copies_are_the_thing_itself() -> None:
+def test_copy_returns_the_same_object() -> None:
     node, event = seen()
     assert copy.copy(node) is copy.deepcopy(node) is node
     assert copy.copy(event) is copy.deepcopy(event) is event
     assert asdict(Report(node, event)) == {"node": node, "event": event}
 
 
-def test_a_node_travels_between_processes() -> None:
+def test_a_node_can_be_pickled() -> None:
     node, event = seen()
     unknown = pickle.loads(pickle.dumps(added()))
     assert (unknown.name, unknown.ip, unknown.status) == ("nobody:1", None, node.status.UNKNOWN)

@@ -55,7 +55,7 @@ def text_of(item: object) -> str:
 
 
 @pytest.mark.parametrize("name", sorted(ITEMS))
-def test_it_is_described(name: str) -> None:
+def test_each_item_has_a_docstring(name: str) -> None:
     text = text_of(ITEMS[name])
     assert len(text) >= SHORTEST, f"{name} has no docstring: {text!r}"
 
@@ -71,13 +71,13 @@ FAIL = (
 
 @pytest.mark.parametrize("call", FAIL)
 @pytest.mark.parametrize("cls", [seafoam.Cluster, blocking.Cluster])
-def test_it_says_how_it_fails(cls: type[object], call: str) -> None:
+def test_each_docstring_lists_its_errors(cls: type[object], call: str) -> None:
     text = text_of(getattr(cls, call))
     codes = {str(code) for code in seafoam.ErrorCode}
     assert any(f"`{code}`" in text for code in codes), f"{call} names no error: {text!r}"
 
 
-def test_there_is_something_to_check() -> None:
+def test_the_check_finds_items() -> None:
     assert len(ITEMS) > 200
     for name in (
         "seafoam.Cluster.broadcast",

@@ -11,7 +11,7 @@ from seafoam import EventKind, blocking
 from support import SECONDS, free_port, needs_unix, next_of, own, python, run
 
 
-def test_threads_hear_of_the_first_member() -> None:
+def test_threads_get_the_event_of_the_first_member() -> None:
     config = own()
     with blocking.Cluster(name="one", **config) as one:
         two = blocking.Cluster(name="two", initial_hosts=[one.local_node().address], **config)
@@ -26,7 +26,7 @@ def test_threads_hear_of_the_first_member() -> None:
             assert seen.get(timeout=SECONDS) == "one"
 
 
-def test_asyncio_hears_of_the_first_member() -> None:
+def test_asyncio_gets_the_event_of_the_first_member() -> None:
     config = own()
     called = asyncio.Event()
     two = seafoam.Cluster(name="two", **config)  # without a loop, as at the top of a module
@@ -46,7 +46,7 @@ def test_asyncio_hears_of_the_first_member() -> None:
     run(main())
 
 
-def test_a_message_that_comes_at_once_is_not_lost() -> None:
+def test_a_message_right_after_the_start_is_not_lost() -> None:
     config = own()
     heard: Queue[bytes] = Queue()
     with blocking.Cluster(name="one", **config) as one:
@@ -60,7 +60,7 @@ def test_a_message_that_comes_at_once_is_not_lost() -> None:
             assert heard.get(timeout=SECONDS) == b""  # closed
 
 
-def test_a_failed_start_keeps_what_was_installed() -> None:
+def test_a_failed_start_keeps_callbacks_and_subscriptions() -> None:
     config = own()
     seen: Queue[str] = Queue()
     with blocking.Cluster(**config) as other:
@@ -77,7 +77,7 @@ def test_a_failed_start_keeps_what_was_installed() -> None:
             assert events.next(SECONDS) is not None
 
 
-def test_what_is_refused() -> None:
+def test_invalid_calls_are_refused() -> None:
     with pytest.raises(seafoam.SeafoamError, match="kinds"):
         blocking.Cluster().on_event(print, kinds="nonsense")
     with pytest.raises(TypeError, match="coroutine"):

@@ -16,7 +16,7 @@ PAUSE_S = 1.5  # longer than a permit, which lasts two leases
 
 @pytest.mark.slow
 @needs_unix
-def test_one_process_at_most_works_on_a_key() -> None:
+def test_at_most_one_process_works_on_a_key() -> None:
     chance = random.Random(5)
     ports = [free_port() for _ in range(3)]
     lighthouses = ",".join(f"127.0.0.1:{port}" for port in ports)

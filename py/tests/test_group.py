@@ -46,7 +46,7 @@ async def until_message(
                 return
 
 
-def test_serve_answers_requests_and_names_who_cannot() -> None:
+def test_serve_answers_requests_and_reports_failed_handlers() -> None:
     async def main() -> None:
         async with joined(3) as clusters:
             chats = [cluster.group("jobs") for cluster in clusters]
@@ -136,7 +136,7 @@ def test_a_name_is_checked_and_can_be_joined_once() -> None:
             assert [node.name for node in chat.members()] == ["n0"]
 
 
-def test_one_member_at_most_works_on_a_key() -> None:
+def test_serve_gives_a_key_to_at_most_one_member() -> None:
     port = free_port()
     config = own(
         lighthouses=f"127.0.0.1:{port}", initial_hosts=f"127.0.0.1:{port}", leader_lease_millis=500
@@ -191,7 +191,7 @@ def test_serve_ends_if_a_function_closes_the_cluster() -> None:
         assert cluster.is_closed()
 
 
-def test_serve_says_why_the_cluster_closed_itself() -> None:
+def test_serve_reports_why_the_cluster_closed_itself() -> None:
     settings = own()
     with blocking.Cluster(**settings) as cluster:
         me = cluster.local_node()

@@ -16,7 +16,7 @@ ALONE: dict[str, Any] = {"lighthouses": "n0=127.0.0.1:1", "leader_lease_millis":
 
 
 @retried
-def test_the_block_of_a_job_gives_it_back_and_is_cancelled_with_its_tenure() -> None:
+def test_the_block_of_a_job_resigns_and_is_cancelled_with_its_tenure() -> None:
     async def until_closed(cluster: seafoam.Cluster) -> None:
         async with cluster.leadership(job="mailer"):
             await cluster.close()

@@ -29,7 +29,7 @@ def test_join_of_asyncio_refuses_a_single_text() -> None:
     run(main())
 
 
-def test_each_library_has_its_own_tags() -> None:
+def test_single_tags_can_be_set_and_removed() -> None:
     with blocking.Cluster(**own(tags={"role": "db"})) as cluster:
         cluster.set_tag("zone", "a")
         assert cluster.local_node().tags == {"role": "db", "zone": "a"}

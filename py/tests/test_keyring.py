@@ -32,7 +32,7 @@ def test_a_key_is_rotated_in_a_running_cluster() -> None:
         assert old not in str(first.get("keys"))
 
 
-def test_asyncio_waits_for_the_members() -> None:
+def test_the_keyring_of_asyncio_has_coroutines() -> None:
     async def main() -> None:
         key = seafoam.generate_key()
         async with seafoam.Cluster(**own(keys=key)) as cluster:

@@ -42,7 +42,7 @@ async def entered(clusters: list[seafoam.Cluster]) -> tuple[seafoam.Cluster, sea
 
 
 @retried
-def test_leaving_the_block_gives_the_lead_up() -> None:
+def test_leaving_the_block_resigns() -> None:
     async def main() -> None:
         async with joined(1, **ALONE) as (cluster,):
             async with cluster.leadership() as tenure:
@@ -67,7 +67,7 @@ def test_leaving_the_block_gives_the_lead_up() -> None:
 
 
 @retried
-def test_a_loss_cancels_the_block_and_says_so() -> None:
+def test_a_lost_lead_cancels_the_block_and_raises() -> None:
     async def main() -> None:
         async with joined(1, **ALONE) as (cluster,):
             with pytest.raises(LeadershipLost) as caught:
@@ -111,7 +111,7 @@ def test_a_transfer_and_a_close_end_the_block() -> None:
 
 
 @retried
-def test_the_lighthouses_go_and_the_block_ends_within_the_lease() -> None:
+def test_the_block_ends_within_the_lease_if_the_lighthouses_fail() -> None:
     async def main() -> None:
         async with joined(3, **THREE) as clusters:
             leader, tenure = await entered(clusters)
@@ -130,7 +130,7 @@ def test_the_lighthouses_go_and_the_block_ends_within_the_lease() -> None:
 
 
 @retried
-def test_an_outer_cancellation_stays_one() -> None:
+def test_an_outer_cancellation_propagates() -> None:
     async def main() -> None:
         async with joined(1, **ALONE) as (cluster,):
             inside = asyncio.Event()
@@ -163,7 +163,7 @@ def test_an_outer_cancellation_stays_one() -> None:
 
 
 @retried
-def test_errors_of_the_block_come_out_and_the_lead_is_given_up() -> None:
+def test_an_exception_in_the_block_propagates_and_resigns() -> None:
     async def main() -> None:
         async with joined(1, **ALONE) as (cluster,):
             with pytest.raises(ZeroDivisionError):
@@ -181,7 +181,7 @@ def test_errors_of_the_block_come_out_and_the_lead_is_given_up() -> None:
 
 
 @retried
-def test_never_two_are_inside() -> None:
+def test_two_blocks_never_overlap() -> None:
     async def main() -> None:
         inside: list[str] = []
         turns: list[int] = []
@@ -216,7 +216,7 @@ def test_never_two_are_inside() -> None:
     run(main())
 
 
-def test_whoever_can_never_lead_is_told_at_once() -> None:
+def test_leadership_fails_at_once_if_the_node_can_never_lead() -> None:
     async def main() -> None:
         async with seafoam.Cluster(**own(fallback=True)) as cluster:
             with pytest.raises(seafoam.SeafoamError) as caught:
@@ -228,7 +228,7 @@ def test_whoever_can_never_lead_is_told_at_once() -> None:
 
 
 @retried
-def test_threads_have_it_too() -> None:
+def test_threads_can_hold_a_tenure() -> None:
     with ExitStack() as stack:
         (cluster,) = joined_blocking(stack, 1, **ALONE)
         with cluster.leadership(timeout=SECONDS) as tenure:
@@ -253,7 +253,7 @@ def test_threads_have_it_too() -> None:
 
 
 @retried
-def test_threads_see_the_end_by_the_clock_and_by_close() -> None:
+def test_threads_see_a_tenure_end_by_expiry_and_by_close() -> None:
     with ExitStack() as stack:
         clusters = joined_blocking(stack, 3, **THREE)
         while not any(cluster.is_leader() for cluster in clusters):
@@ -278,7 +278,7 @@ def test_threads_see_the_end_by_the_clock_and_by_close() -> None:
 
 
 @needs_unix
-def test_whoever_was_stopped_past_time_and_lease_is_told_of_the_end() -> None:
+def test_a_process_that_was_paused_beyond_its_lease_sees_the_tenure_end() -> None:
     source = """
     import json, os, subprocess, sys
     from seafoam import blocking

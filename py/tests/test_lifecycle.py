@@ -139,7 +139,7 @@ def test_a_close_during_the_start_ends_it() -> None:
     assert cluster.is_closed()
 
 
-def test_a_start_that_failed_may_be_tried_again() -> None:
+def test_a_failed_start_can_be_repeated() -> None:
     with ExitStack() as stack:
         taken = stack.enter_context(blocking.Cluster(**own()))
         cluster = blocking.Cluster(**{**own(), "listen_port": taken.local_node().port})
@@ -155,7 +155,7 @@ def test_a_start_that_failed_may_be_tried_again() -> None:
             assert twice.value.code is ErrorCode.BUSY
 
 
-def test_a_start_that_was_given_up_may_be_tried_again() -> None:
+def test_a_cancelled_start_can_be_repeated() -> None:
     cluster = blocking.Cluster(**own())
     cluster._start().give_up()  # as a cancelled task does, or Ctrl-C
     with cluster:

@@ -51,7 +51,7 @@ def test_levels_are_those_of_logging() -> None:
         logger.setLevel(before)
 
 
-def test_the_programs_own_logger() -> None:
+def test_a_custom_logger_gets_the_lines() -> None:
     lines: Queue[tuple[LogLevel, str]] = Queue()
     seafoam.set_logger(lambda level, text: lines.put((level, text)))
     seafoam.set_log_level("warn")
@@ -64,7 +64,7 @@ def test_the_programs_own_logger() -> None:
 
 
 @pytest.mark.parametrize("error", [ValueError, SystemExit])
-def test_a_logger_that_raises_stays(
+def test_a_logger_that_raises_stays_installed(
     caplog: pytest.LogCaptureFixture, error: type[BaseException]
 ) -> None:
     lines: Queue[str] = Queue()
@@ -96,7 +96,7 @@ def test_a_refused_thread_is_tried_again(monkeypatch: pytest.MonkeyPatch) -> Non
         pass
 
 
-def test_what_is_refused() -> None:
+def test_invalid_calls_are_refused() -> None:
     with pytest.raises(TypeError, match="a logger is callable"):
         seafoam.set_logger("print")  # type: ignore[arg-type]
     with pytest.raises(seafoam.SeafoamError, match="one of all, trace"):
@@ -105,7 +105,7 @@ def test_what_is_refused() -> None:
         seafoam.set_log_level(99)
 
 
-def test_lines_at_the_end_are_not_lost() -> None:
+def test_lines_are_flushed_at_exit() -> None:
     done = python(
         """
         import logging, seafoam
@@ -147,7 +147,9 @@ def test_each_cluster_can_have_a_logger_of_its_own() -> None:
     assert not [text for text in common.queue if "listens on" in text]
 
 
-def test_a_logger_that_hangs_or_raises_delays_nobody(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_logger_that_hangs_or_raises_delays_no_other_one(
+    caplog: pytest.LogCaptureFixture,
+) -> None:
     go = threading.Event()
 
     class Broken(logging.Handler):

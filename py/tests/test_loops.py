@@ -90,7 +90,7 @@ def test_the_thread_of_a_loop_ends_with_it() -> None:
     assert not thread.is_alive()
 
 
-def test_an_interpreter_ends_although_such_a_loop_is_open() -> None:
+def test_an_open_loop_does_not_prevent_the_exit() -> None:
     ended = python(f"""
         import sys
         sys.path[:0] = {sys.path!r}

@@ -159,7 +159,7 @@ def test_every_argument(cls: type[Any], row: dict[str, Any]) -> None:
 
 
 @pytest.mark.parametrize("row", CLUSTER_CALLS, ids=lambda row: str(row["name"]))
-def test_what_waits_is_a_coroutine(row: dict[str, Any]) -> None:
+def test_calls_that_wait_are_coroutines(row: dict[str, Any]) -> None:
     if row["name"] == "start":
         return
     call = getattr(seafoam.Cluster, row["name"])
@@ -195,7 +195,7 @@ def test_constants() -> None:
     assert {name: getattr(seafoam, name) for name in MANIFEST["constants"]} == MANIFEST["constants"]
 
 
-def test_everything_listed_can_be_loaded() -> None:
+def test_all_exported_names_can_be_loaded() -> None:
     assert all(getattr(seafoam, name) is not None for name in seafoam.__all__)
     assert set(seafoam.__all__) <= set(dir(seafoam))
     with pytest.raises(AttributeError, match="no attribute 'nonsense'"):

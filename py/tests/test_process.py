@@ -157,9 +157,9 @@ RUNS = 50
 AT_ONCE = 4
 
 
-@pytest.mark.slow
+@pytest.mark.parametrize("runs", [1, pytest.param(RUNS, marks=pytest.mark.slow)])
 @pytest.mark.parametrize("end", ENDS)
-def test_the_interpreter_ends_with_busy_clusters(end: str) -> None:
+def test_the_interpreter_ends_with_busy_clusters(end: str, runs: int) -> None:
     late = time.monotonic() + SECONDS
 
     def once(number: int) -> subprocess.CompletedProcess[str] | None:
@@ -168,7 +168,7 @@ def test_the_interpreter_ends_with_busy_clusters(end: str) -> None:
         return python(BUSY + ENDS[end], f"end-{end}-{os.getpid()}-{number}", seconds=SECONDS)
 
     with ThreadPoolExecutor(AT_ONCE) as pool:
-        for number, done in enumerate(pool.map(once, range(RUNS))):
+        for number, done in enumerate(pool.map(once, range(runs))):
             if done is not None:
                 assert (done.returncode, done.stdout) == (0, ""), f"run {number}: {done.stderr}"
 

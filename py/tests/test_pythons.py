@@ -56,7 +56,7 @@ for waits in (lambda: asyncio.sleep(30), lambda: asyncio.gather(asyncio.sleep(30
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_a_lost_lead_is_told_whatever_the_block_awaits(version: str) -> None:
+def test_a_lost_lead_raises_at_any_await_in_the_block(version: str) -> None:
     assert run_on(version, LEADS) == "lost\n" * 3
 
 
@@ -78,5 +78,5 @@ except ImportError:
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_a_second_interpreter_is_refused_with_the_cure(version: str) -> None:
+def test_a_second_interpreter_is_refused_with_a_hint(version: str) -> None:
     assert "WSGIApplicationGroup %{GLOBAL}" in run_on(version, SECOND)

@@ -41,7 +41,7 @@ REFUSED: list[tuple[dict[str, Any], str]] = [
 
 @pytest.mark.parametrize(("given", "text"), REFUSED, ids=lambda case: str(case)[:30])
 @pytest.mark.parametrize("cls", [seafoam.Cluster, blocking.Cluster])
-def test_a_bad_value_never_makes_a_cluster(
+def test_an_invalid_value_is_refused_by_the_constructor(
     cls: Callable[..., object], given: dict[str, Any], text: str
 ) -> None:
     with pytest.raises(seafoam.SeafoamError) as caught:
@@ -59,7 +59,7 @@ def test_a_secret_is_never_shown() -> None:
         assert "secret" not in str(caught.value)
 
 
-def test_values_of_every_kind_are_understood(tmp_path: Path) -> None:
+def test_values_of_every_type_are_accepted(tmp_path: Path) -> None:
     cluster = seafoam.Cluster(
         listen_ip=IPv4Address("127.0.0.1"),
         listen_port="0",
@@ -91,7 +91,7 @@ def test_the_environment_is_checked_at_start(monkeypatch: pytest.MonkeyPatch) ->
         cluster.start()
 
 
-def test_code_comes_before_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_code_takes_precedence_over_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("SEAFOAM_HEARTBEAT_MILLIS", "700")
     monkeypatch.setenv("SEAFOAM_MIN_PING_TIME", "70")
     with blocking.Cluster(heartbeat_millis=600, **own()) as cluster:
@@ -99,7 +99,7 @@ def test_code_comes_before_the_environment(monkeypatch: pytest.MonkeyPatch) -> N
         assert cluster.get("min_ping_time_millis") == "70"
 
 
-def test_values_that_do_not_go_together_are_refused() -> None:
+def test_conflicting_values_are_refused() -> None:
     with pytest.raises(seafoam.SeafoamError) as caught:
         blocking.Cluster.start(
             leader_scope="datacenter", lighthouses=["127.0.0.1:1", "127.0.0.1:2@3"], **own()
@@ -114,7 +114,7 @@ def test_listening_beyond_loopback_needs_a_key() -> None:
     assert caught.value.code is ErrorCode.KEY_REQUIRED
 
 
-def test_a_port_that_is_taken() -> None:
+def test_a_port_in_use_is_reported() -> None:
     with blocking.Cluster(**own()) as first:
         taken = {**own(), "listen_port": first.local_node().port}
         with pytest.raises(seafoam.SeafoamError) as caught:
@@ -122,7 +122,7 @@ def test_a_port_that_is_taken() -> None:
     assert caught.value.code is ErrorCode.ADDRESS_IN_USE
 
 
-def test_nothing_works_before_the_start() -> None:
+def test_calls_fail_before_the_start() -> None:
     cluster = seafoam.Cluster(**own())
     for call in (cluster.local_node, cluster.stats, cluster.all_nodes):
         with pytest.raises(seafoam.SeafoamError, match="was not started") as caught:

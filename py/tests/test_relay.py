@@ -26,7 +26,7 @@ test_callbacks_on_the_thread_of_the_loop = (
     test_callbacks.test_asyncio_calls_on_the_thread_of_the_loop
 )
 test_no_event_is_lost = test_cancellation.test_no_event_is_lost_by_cancelling_a_reader
-test_a_cancelled_wait_is_given_up = test_cancellation.test_a_cancelled_wait_is_given_up
+test_a_cancelled_wait_is_released = test_cancellation.test_a_cancelled_wait_is_released
 test_a_loop_in_each_thread = test_loops.test_a_loop_in_each_thread
 
 

@@ -50,7 +50,7 @@ def test_scenario(verdicts: Verdicts, name: str, kind: str) -> None:
 
 @pytest.mark.parametrize("kind", DRIVERS)
 @pytest.mark.parametrize("name", CONTROLS)
-def test_what_must_fail(verdicts: Verdicts, name: str, kind: str) -> None:
+def test_a_control_fails(verdicts: Verdicts, name: str, kind: str) -> None:
     with pytest.raises(AssertionError) as caught:
         verdicts[name, kind].result()
     assert "did not come" not in str(caught.value), "it failed by waiting in vain"

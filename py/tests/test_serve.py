@@ -44,7 +44,7 @@ def only_ones(seen: list[bytes]) -> None:
         raise ValueError("not a message")
 
 
-def test_a_failed_function_costs_only_the_event(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_failed_handler_loses_only_its_event(caplog: pytest.LogCaptureFixture) -> None:
     async def main() -> None:
         async with joined(2) as clusters:
             sender, receiver = (cluster.group("chat") for cluster in clusters)
@@ -74,7 +74,7 @@ def test_a_failed_function_costs_only_the_event(caplog: pytest.LogCaptureFixture
     assert record.exc_info is not None
 
 
-def test_a_failed_function_costs_only_the_event_in_threads() -> None:
+def test_a_failed_handler_loses_only_its_event_in_threads() -> None:
     with ExitStack() as stack:
         sender, receiver = join_threads(stack, 2, "chat")
         seen: list[bytes] = []
@@ -108,7 +108,7 @@ def test_stop_on_error_ends_serve_and_leaves() -> None:
     run(main())
 
 
-def test_a_state_that_cannot_be_merged_or_sent_ends_nothing() -> None:
+def test_a_state_that_cannot_be_merged_or_sent_does_not_end_serve() -> None:
     async def main() -> None:
         async with groups(2, "cache", shares_state=True) as (old, new):
             seen = asyncio.Event()
@@ -216,7 +216,7 @@ def test_threads_answer_requests_while_a_function_runs() -> None:
         assert not serving.is_alive()
 
 
-def test_a_cancelled_serve_finishes_what_it_has_begun() -> None:
+def test_a_cancelled_serve_finishes_running_handlers() -> None:
     async def main() -> None:
         async with groups(2, "end") as (asker, server):
             begun, release, handled = asyncio.Event(), asyncio.Event(), list[bytes]()

@@ -75,7 +75,7 @@ def test_the_same_calls_give_the_same_events() -> None:
     assert story(4) != story(5)
 
 
-def test_a_cut_makes_the_minority_invalid_and_heals() -> None:
+def test_a_partition_makes_the_minority_invalid_until_it_heals() -> None:
     with sim.Cluster(nodes=5, seed=2, lighthouses=3) as cluster:
         cluster.cut(["n0", "n3"])
         cluster.run_until(lambda: not cluster["n3"].is_valid(), timeout=7)
@@ -88,7 +88,7 @@ def test_a_cut_makes_the_minority_invalid_and_heals() -> None:
         assert cluster["n3"].is_valid()
 
 
-def test_one_way() -> None:
+def test_a_link_can_fail_in_one_direction() -> None:
     with sim.Cluster(nodes=2, seed=2) as cluster:
         cluster.cut("n0", "n1", one_way=True)
         cluster["n1"].broadcast("there")
@@ -143,7 +143,7 @@ def test_payloads() -> None:
             a.send("nobody", "")
 
 
-def test_a_node_leaves_and_a_node_comes() -> None:
+def test_nodes_can_leave_and_be_added() -> None:
     with sim.Cluster(nodes=3, configs={"n1": {"datacenter": 4}}) as cluster:
         cluster["n1"].leave()
         cluster.run_until(lambda: not cluster["n1"].is_running(), timeout=6)
@@ -161,7 +161,7 @@ def test_a_node_leaves_and_a_node_comes() -> None:
         assert [member.name for member in cluster.running()] == ["n0", "n2", "n9"]
 
 
-def test_a_stopped_process_is_spared_and_a_host_that_vanished_is_not() -> None:
+def test_a_vanished_host_is_declared_dead_but_a_paused_process_is_not() -> None:
     with sim.Cluster(nodes=5, seed=3) as cluster:
         cluster.pause("n4", 5)
         cluster.vanish("n3")
@@ -170,7 +170,7 @@ def test_a_stopped_process_is_spared_and_a_host_that_vanished_is_not() -> None:
         assert statuses(cluster["n0"], "n3")[-1] is NodeStatus.DEAD
 
 
-def test_sealed_traffic_and_a_stranger() -> None:
+def test_an_encrypted_cluster_rejects_a_node_without_the_key() -> None:
     key, other = seafoam.generate_key(), seafoam.generate_key()
     made = sim.Cluster(nodes=3, config={"keys": [key]}, configs={"n2": {"keys": [other]}})
     made.advance(10)
@@ -178,7 +178,7 @@ def test_sealed_traffic_and_a_stranger() -> None:
     assert not made["n2"].node("n0")
 
 
-def test_time_that_runs_out_tells_what_was_seen() -> None:
+def test_a_timeout_lists_the_recent_events() -> None:
     def never() -> bool:
         return False
 
@@ -223,12 +223,12 @@ def test_a_dead_node_answers_nothing() -> None:
         ({"config": {"hartbeat": 1}}, "hartbeat"),
     ],
 )
-def test_what_is_refused(arguments: dict[str, object], match: str) -> None:
+def test_invalid_calls_are_refused(arguments: dict[str, object], match: str) -> None:
     with pytest.raises(SeafoamValueError, match=match):
         sim.Cluster(**arguments)  # type: ignore[arg-type]
 
 
-def test_what_is_refused_later() -> None:
+def test_invalid_calls_are_refused_after_the_start() -> None:
     with sim.Cluster(nodes=2) as cluster:
         with pytest.raises(SeafoamLookupError, match='"n5" is none of the nodes: they are n0, n1'):
             cluster["n5"]
@@ -248,7 +248,7 @@ def test_what_is_refused_later() -> None:
         assert cluster.now < 5, "nothing of it let time pass"
 
 
-def test_events_stay() -> None:
+def test_events_are_kept() -> None:
     with sim.Cluster(nodes=3, seed=1) as cluster:
         assert cluster["n0"].events() == cluster["n0"].events() != []
         assert cluster["n0"].events(since=cluster.now + 1) == []
@@ -261,7 +261,7 @@ def test_events_stay() -> None:
         )
 
 
-def test_threads_may_look_on() -> None:
+def test_other_threads_can_read_during_a_run() -> None:
     with sim.Cluster(nodes=20) as cluster:
         stop, looks = threading.Event(), list[float]()
 
@@ -295,7 +295,7 @@ def test_ctrl_c_ends_a_long_advance() -> None:
     assert (done.stdout, done.stderr) == ("interrupted\n", "")
 
 
-def test_a_program_that_does_not_test_does_not_load_it() -> None:
+def test_the_simulator_is_imported_lazily() -> None:
     done = python("""
         import sys, seafoam
         assert "seafoam.sim" not in sys.modules
@@ -321,7 +321,7 @@ def test_the_examples(file: str, count: int) -> None:
     assert f"{count} passed" in done.stdout
 
 
-def test_groups_talk_and_share_work() -> None:
+def test_groups_exchange_messages_and_share_work() -> None:
     with sim.Cluster(nodes=3, seed=2, lighthouses=3) as cluster:
         groups = [member.group("jobs") for member in cluster]
         cluster.run_until(lambda: all(len(group.members()) == 3 for group in groups), timeout=5)
@@ -430,7 +430,7 @@ def test_a_node_has_a_log() -> None:
 
 
 @pytest.mark.parametrize("seconds", [1 / 3, 0.1 + 0.2, 1e-9])
-def test_any_time_passes(seconds: float) -> None:
+def test_any_duration_can_be_simulated(seconds: float) -> None:
     cluster = sim.Cluster(nodes=2)
     cluster.advance(seconds)
     assert cluster.now == pytest.approx(seconds, abs=1e-6)

@@ -38,7 +38,7 @@ def test_subclasses_for_asyncio() -> None:
 
 
 @pytest.mark.parametrize("cls", [seafoam.Cluster, blocking.Cluster])
-def test_a_subclass_that_forgets_super_is_told(cls: type[Any]) -> None:
+def test_a_subclass_that_forgets_super_gets_an_error(cls: type[Any]) -> None:
     class Forgets(cls):  # type: ignore[misc]
         def __init__(self, label: str) -> None:
             self.label = label
@@ -63,7 +63,7 @@ def test_a_subclass_written_for_the_first_version_works() -> None:
 
 
 @pytest.mark.parametrize("cls", [seafoam.Cluster, blocking.Cluster])
-def test_what_is_refused_is_refused_at_once(cls: type[Any]) -> None:
+def test_invalid_settings_are_refused_at_once(cls: type[Any]) -> None:
     with pytest.raises(seafoam.SeafoamValueError, match="listen_port"):
         cls(listen_port=70_000)
     with pytest.raises(TypeError):
@@ -77,7 +77,7 @@ def test_a_call_before_the_start_names_the_way_to_start() -> None:
         blocking.Cluster().all_nodes()
 
 
-def test_an_item_that_is_no_text_is_named() -> None:
+def test_the_error_names_an_item_that_is_not_text() -> None:
     hosts: Any = [("127.0.0.1", 9999)]
     with pytest.raises(seafoam.SeafoamValueError, match=r'"127.0.0.1:9999".*not tuple') as caught:
         seafoam.Cluster(initial_hosts=hosts)
@@ -85,6 +85,6 @@ def test_an_item_that_is_no_text_is_named() -> None:
 
 
 @pytest.mark.parametrize("cls", [seafoam.Cluster, blocking.Cluster])
-def test_start_describes_itself(cls: type[Any]) -> None:
+def test_start_has_a_docstring_and_a_signature(cls: type[Any]) -> None:
     assert "start it" in cls.start.__doc__
     assert "join the others" in cls().start.__doc__

@@ -43,7 +43,7 @@ def test_every_last_status_survives_the_smallest_capacity() -> None:
         assert isinstance(everything[-1], seafoam.ClosedEvent)
 
 
-def test_a_subscription_ends_alone() -> None:
+def test_closing_a_subscription_leaves_others_open() -> None:
     with ExitStack() as stack:
         one, two = joined_blocking(stack, 2)
         first = two.events(kinds=EventKind.BROADCAST)

@@ -34,7 +34,7 @@ func TestNames(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoManifestIsRefused(t *testing.T) {
+func TestAnInvalidManifestIsRefused(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "manifest.json")
 	for _, text := range []string{"", "[]", "{}", `{"error_codes": 1}`} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

@@ -64,19 +64,19 @@ LEFT_OUT: tuple[LeftOut, ...] = (
     ),
     LeftOut(
         "node",
-        "lifecycle.test.mjs: 200 times started and closed",
+        "lifecycle.test.mjs: 200 starts and closes",
         "reads /proc",
         ("windows",),
     ),
     LeftOut(
         "node",
-        "lifecycle.test.mjs: 200 times started and closed",
+        "lifecycle.test.mjs: 200 starts and closes",
         "the emulator and the allocator of musl take memory in larger steps",
         ("emulated", "musl"),
     ),
     LeftOut(
         "node",
-        "loader.test.mjs: both ways to know the C library agree",
+        "loader.test.mjs: both ways to detect the C library agree",
         "reads the interpreter, which is started by a script there",
         ("emulated", "musl"),
     ),
