@@ -62,7 +62,7 @@ impl Cluster {
             return Pending::ready(outcome);
         }
         let (promise, pending) = pending();
-        let shared = Arc::clone(&self.shared.0);
+        let shared = Arc::clone(&**self.shared);
         let task = async move {
             let began = shared.now();
             let waits =
@@ -73,7 +73,7 @@ impl Cluster {
             let abouts = shared.engine.lock().abouts();
             promise.deliver(Ok(abouts));
         };
-        crate::runtime::spawn(&self.shared.0, task);
+        crate::runtime::spawn(&self.shared, task);
         pending
     }
 

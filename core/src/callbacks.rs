@@ -13,6 +13,7 @@ use tokio::sync::Notify;
 
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::event::{Event, EventKind, EventKinds};
+use crate::api::node::{Node, NodeStatus};
 use crate::events::{EventOptions, Events};
 use crate::fork::Home;
 use crate::limits;
@@ -21,6 +22,30 @@ use crate::sync::Mutex;
 
 /// Function that is called for each event of the selected kinds.
 pub type Callback = Box<dyn FnMut(&Event) + Send>;
+
+/// Converts a function of a node and its new status to a callback.
+pub(crate) fn status_call(
+    mut call: impl FnMut(&Arc<Node>, NodeStatus) + Send + 'static,
+) -> (EventKinds, Callback) {
+    let adapted = move |event: &Event| {
+        if let Event::Status { node, status, .. } = event {
+            call(node, *status);
+        }
+    };
+    (EventKinds::of(&[EventKind::Status]), Box::new(adapted))
+}
+
+/// Converts a function of the sender and the payload of a broadcast to a callback.
+pub(crate) fn broadcast_call(
+    mut call: impl FnMut(&Arc<Node>, &[u8]) + Send + 'static,
+) -> (EventKinds, Callback) {
+    let adapted = move |event: &Event| {
+        if let Event::Broadcast { origin, bytes, .. } = event {
+            call(origin, bytes);
+        }
+    };
+    (EventKinds::of(&[EventKind::Broadcast]), Box::new(adapted))
+}
 
 /// Maximum number of events that are delivered before the list of callbacks is read again.
 const BATCH: usize = 256;

@@ -1,15 +1,11 @@
 //! Claims: of all calls with the same name, at most one returns true.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
-use tokio::sync::Notify;
-
-use crate::api::error::{Error, Result};
 use crate::cluster::Cluster;
 use crate::limits;
-use crate::pending::{Pending, Promise, pending};
-use crate::sync::Mutex;
+use crate::pending::Pending;
+use crate::shared::calls::Call;
 
 /// **Once for each name**
 impl Cluster {
@@ -58,40 +54,6 @@ impl Cluster {
         }
         let remember = remember.unwrap_or(limits::CLAIM_REMEMBER);
         let times = (remember, timeout.unwrap_or(limits::CLAIM_TIMEOUT));
-        let (promise, pending) = pending();
-        let ticket = shared.next_ticket();
-        shared.claims.waiting.lock().insert(ticket, promise);
-        // If the cluster closes meanwhile, either this fails or `fail` finds the promise.
-        let begun = shared.with_engine(|engine, now| engine.claim(now, name, times, ticket));
-        if let Err(error) = begun {
-            shared.claims.complete(ticket, Err(error));
-        }
-        pending
-    }
-}
-
-/// The calls of `claim` that wait for their result. The engine limits their number.
-#[derive(Default)]
-pub(crate) struct ClaimCalls {
-    waiting: Mutex<BTreeMap<u64, Promise<bool>>>,
-    /// Notified when the engine has claims to write to disk.
-    pub(crate) changed: Notify,
-}
-
-impl ClaimCalls {
-    /// Delivers the result of a call. Must run without the engine's lock.
-    pub(crate) fn complete(&self, ticket: u64, result: Result<bool>) {
-        let promise = self.waiting.lock().remove(&ticket);
-        if let Some(promise) = promise {
-            promise.deliver(result);
-        }
-    }
-
-    /// Fails all calls, because the cluster has closed.
-    pub(crate) fn fail(&self, error: &Error) {
-        let waiting = std::mem::take(&mut *self.waiting.lock());
-        for promise in waiting.into_values() {
-            promise.deliver(Err(error.clone()));
-        }
+        shared.call(Call::Claim, |engine, now, ticket| engine.claim(now, name, times, ticket))
     }
 }

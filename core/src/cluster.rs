@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::config::{Config, Settings};
+use crate::api::config::Settings;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::event::EventKinds;
 use crate::api::joined::Joined;
@@ -15,13 +15,12 @@ use crate::api::receipt::Receipt;
 use crate::api::stats::Stats;
 use crate::api::validity::{Validity, Why};
 use crate::api::value::Arg;
-use crate::callbacks::{Callback, CallbackHandle};
+use crate::callbacks::{Callback, CallbackHandle, broadcast_call, status_call};
 use crate::events::{EventOptions, Events};
+use crate::handle::Handle;
 use crate::log::{ClusterLogger, LogLines};
 use crate::pending::Pending;
-use crate::prepared::{Prepared, broadcast_call, status_call};
-use crate::shared::Handle;
-use crate::waiters::Wanted;
+use crate::shared::waiters::Wanted;
 
 /// This node's membership in a cluster.
 ///
@@ -41,25 +40,6 @@ pub struct Cluster {
 
 /// **Start and end**
 impl Cluster {
-    /// Starts a node: binds its sockets, starts to probe other members, and joins the cluster in
-    /// the background.
-    ///
-    /// An unreachable seed is not an error. The node keeps trying to reach it.
-    ///
-    /// # Errors
-    /// `invalid_config`, `key_required`, `address_in_use`, `invalid_address`, or
-    /// `resolve_failed` if `advertise_address` cannot be resolved. Nothing is left running.
-    pub fn start(config: Config) -> Pending<Self> {
-        Self::prepare(config).start()
-    }
-
-    /// Prepares a cluster without starting it. Subscriptions and callbacks that are installed
-    /// before [`Prepared::start`] receive every event.
-    #[must_use]
-    pub fn prepare(config: Config) -> Prepared {
-        Prepared::new(config)
-    }
-
     /// Waits until the cluster has `min_members` healthy members, including this node. If `valid`
     /// is true, also waits until [`is_valid`](Self::is_valid) returns true.
     ///
@@ -115,7 +95,7 @@ impl Cluster {
     }
 
     /// Sets the logger of this cluster. `None` returns its lines to the logger of the process
-    /// ([`set_logger`](crate::set_logger)). [`Prepared::set_logger`] also receives the lines of the
+    /// ([`set_logger`](crate::set_logger)). [`Prepared::set_logger`](crate::Prepared::set_logger) also receives the lines of the
     /// start.
     ///
     /// The logger runs on a thread of its own. If it is too slow, lines are dropped and counted
@@ -632,11 +612,7 @@ impl Cluster {
     /// # Errors
     /// `closed`, `forked`.
     pub fn settings(&self) -> Result<Settings> {
-        self.shared.check()?;
-        let mut settings = self.shared.settings.read().clone();
-        // Another member can change the key that encrypts, so only the engine has the present order.
-        settings.keys = self.shared.engine.lock().ring().list();
-        Ok(settings)
+        self.shared.all_settings()
     }
 
     /// Changes a configuration key to the value with this text. Keys that are fixed at start
@@ -704,13 +680,13 @@ impl fmt::Debug for Cluster {
 /// # Errors
 /// `invalid_address` if the system does not list its addresses and there is no default route.
 pub fn local_ip() -> Result<Option<std::net::IpAddr>> {
-    crate::runtime::local_ip()
+    crate::system::address::local_ip()
 }
 
 /// Returns the wall clock in milliseconds since the epoch.
 #[must_use]
 pub fn now_millis() -> u64 {
-    crate::runtime::wall_millis()
+    crate::system::wall_millis()
 }
 
 #[cfg(test)]

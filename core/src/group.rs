@@ -1,24 +1,22 @@
 //! [`Group`]: members that exchange ordered messages, requests and answers.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use crate::any_event::AnyEvents;
-use crate::api::error::{Error, Result};
+use crate::api::error::Result;
 use crate::api::event::GroupEvent;
 use crate::api::node::Node;
 use crate::api::receipt::Receipt;
 use crate::cluster::Cluster;
 use crate::events::Events;
+use crate::handle::Handle;
 use crate::limits;
-use crate::pending::{Pending, pending};
+use crate::pending::Pending;
 use crate::queue::Queue;
-use crate::shared::{Handle, Shared};
-use crate::sync::Mutex;
-use crate::waiters::Wanted;
-use seafoam_proto::{Engine, SortedMap, Time};
+use crate::shared::calls::{Call, Reply};
+use crate::shared::waiters::Wanted;
 
 /// This program's membership in a group: processes that run the same service, for example.
 ///
@@ -93,11 +91,6 @@ pub struct GroupOptions {
 
 /// **Groups**
 impl Cluster {
-    /// Returns all groups of the cluster, with the names of their healthy members, both sorted.
-    pub(crate) fn groups(&self) -> Result<BTreeMap<String, Vec<Arc<str>>>> {
-        self.shared.with_engine(|engine, _| Ok(engine.groups()))
-    }
-
     /// Joins the group with this name: 1 to 64 letters, digits and `._:/@-`. The names of all
     /// groups of a node can take up to 200 bytes, each with 6 more.
     ///
@@ -135,7 +128,10 @@ impl Cluster {
                 None => engine.join_group_for_sending(now, name)?,
             };
             // Under the engine's lock, so that the queue receives the first events.
-            Ok((id, shared.inboxes.open(id, Arc::downgrade(shared), reader)))
+            let queue = Arc::new(queue_of(id, Arc::downgrade(shared)));
+            let shares_state = reader.is_some_and(|options| options.shares_state);
+            shared.inboxes.open(id, Arc::clone(&queue), reader.is_some(), shares_state);
+            Ok((id, queue))
         })?;
         let events = Arc::new(Events { queue, hub: Arc::clone(&shared.hub) });
         Ok(Group { shared: Arc::clone(shared), id, name: name.into(), events })
@@ -182,7 +178,7 @@ impl Group {
     /// # Errors
     /// `closed`, `forked`.
     pub fn owner(&self, key: &[u8]) -> Result<Option<Arc<Node>>> {
-        self.shared.with_group(|engine, _| Ok(engine.group_owner(self.id, key)))
+        self.shared.with_engine(|engine, _| Ok(engine.group_owner(self.id, key)))
     }
 
     /// Returns the events of the group. Each goes to one reader. Async code awaits
@@ -226,7 +222,7 @@ impl Group {
     /// Those of `publish`.
     pub fn post(&self, bytes: &[u8]) -> Result<()> {
         let messages = [bytes.into()];
-        self.shared.with_group(|engine, now| engine.post_to_group(now, self.id, &messages))
+        self.shared.with_engine(|engine, now| engine.post_to_group(now, self.id, &messages))
     }
 
     /// Sends a message to some members, given by name or address. It skips this node, and names that
@@ -242,7 +238,7 @@ impl Group {
         timeout: Option<Duration>,
     ) -> Pending<Receipt> {
         let (names, messages) = (names(members), [bytes.into()]);
-        await_receipt(&self.shared, |engine, now, ticket| {
+        self.shared.call(Call::Receipt, |engine, now, ticket| {
             engine.send_to_part_of_group(now, (self.id, &names), &messages, Some((ticket, timeout)))
         })
     }
@@ -254,7 +250,8 @@ impl Group {
     pub fn post_to(&self, members: &[impl AsRef<str>], bytes: &[u8]) -> Result<()> {
         let (names, messages) = (names(members), [bytes.into()]);
         let to = (self.id, &*names);
-        self.shared.with_group(|engine, now| engine.send_to_part_of_group(now, to, &messages, None))
+        self.shared
+            .with_engine(|engine, now| engine.send_to_part_of_group(now, to, &messages, None))
     }
 
     /// Sends several messages to all other members, for a binding that collects them. One receipt
@@ -289,17 +286,10 @@ impl Group {
     }
 
     fn send_with(&self, node: &str, bytes: &[u8], timeout: Option<Duration>) -> Pending<()> {
-        let (promise, pending) = pending();
-        let (ticket, messages) = (self.shared.next_ticket(), [bytes.into()]);
-        self.shared.waiters.add_send(ticket, node.into(), promise).deliver();
-        let to = (self.id, Some(node));
-        let begun = self.shared.with_group(|engine, now| {
+        let (to, messages) = ((self.id, Some(node)), [bytes.into()]);
+        self.shared.call(Call::send(node), |engine, now, ticket| {
             engine.send_to_group_within(now, to, &messages, (ticket, timeout))
-        });
-        if let Err(error) = begun {
-            self.shared.waiters.fail_ticket(ticket, error).deliver();
-        }
-        pending
+        })
     }
 
     /// Sends a request to one member, given by name or address, and returns its answer.
@@ -308,15 +298,10 @@ impl Group {
     /// `timeout` if the member has died, has left or did not answer in time; `not_available` if its
     /// program refused to answer; those of [`send`](Self::send).
     pub fn request(&self, node: &str, bytes: &[u8], timeout: Duration) -> Pending<Arc<[u8]>> {
-        let (promise, pending) = pending();
-        let (ticket, bytes) = (self.shared.next_ticket(), bytes.into());
-        self.shared.waiters.add_answer(ticket, promise).deliver();
-        let (to, until) = ((self.id, Some(node)), (ticket, timeout.min(limits::WAIT)));
-        let begun = self.shared.with_group(|engine, now| engine.ask_group(now, to, &bytes, until));
-        if let Err(error) = begun {
-            self.shared.waiters.answer(ticket, Err(error)).deliver();
-        }
-        pending
+        let (to, bytes) = ((self.id, Some(node)), bytes.into());
+        self.shared.call(Call::Request, |engine, now, ticket| {
+            engine.ask_group(now, to, &bytes, (ticket, timeout.min(limits::WAIT)))
+        })
     }
 
     /// Sends a request to all other members. The returned events are one [`GroupEvent::Answer`] for each
@@ -351,7 +336,7 @@ impl Group {
     /// `payload_too_large`; `busy` if 64 MiB of answers wait for that member; `closed`, `forked`.
     pub fn reply(&self, id: u64, bytes: &[u8]) -> Result<()> {
         let answer = bytes.into();
-        self.shared.with_group(|engine, now| engine.reply(now, id, Ok(answer)))
+        self.shared.with_engine(|engine, now| engine.reply(now, id, Ok(answer)))
     }
 
     /// Refuses to answer a request. The member that sent it gets the error `not_available` with
@@ -364,7 +349,7 @@ impl Group {
     /// # Errors
     /// `closed`, `forked`.
     pub fn refuse(&self, id: u64, reason: &str) -> Result<()> {
-        self.shared.with_group(|engine, now| engine.reply(now, id, Err(reason)))
+        self.shared.with_engine(|engine, now| engine.reply(now, id, Err(reason)))
     }
 
     /// Counts an event that the program could not handle, for [`Stats`](crate::Stats).
@@ -483,23 +468,9 @@ pub(crate) fn publish(
     messages: &[Arc<[u8]>],
     timeout: Option<Duration>,
 ) -> Pending<Receipt> {
-    await_receipt(shared, |engine, now, ticket| {
+    shared.call(Call::Receipt, |engine, now, ticket| {
         engine.send_to_group_within(now, (group, None), messages, (ticket, timeout))
     })
-}
-
-/// Returns the receipt that the engine reports for the ticket which `send` gets.
-fn await_receipt(
-    shared: &Handle,
-    send: impl FnOnce(&mut Engine, Time, u64) -> Result<()>,
-) -> Pending<Receipt> {
-    let (promise, pending) = pending();
-    let ticket = shared.next_ticket();
-    shared.waiters.add_receipt(ticket, promise).deliver();
-    if let Err(error) = shared.with_group(|engine, now| send(engine, now, ticket)) {
-        shared.waiters.receipt(ticket, Err(error)).deliver();
-    }
-    pending
 }
 
 fn names(members: &[impl AsRef<str>]) -> Vec<&str> {
@@ -513,147 +484,29 @@ pub(crate) fn ask(
     bytes: &[u8],
     timeout: Duration,
 ) -> Result<Events<GroupEvent>> {
-    let (ticket, bytes) = (shared.next_ticket(), bytes.into());
+    shared.check()?;
+    let (queue, bytes) = (Arc::new(Queue::lossless(None)), bytes.into());
+    let ticket = shared.calls.add(Call::Ask(Arc::clone(&queue)));
     let until = (ticket, timeout.min(limits::WAIT));
-    let queue = shared.with_engine(|engine, now| {
-        engine.ask_group(now, (group, node), &bytes, until)?;
-        Ok(shared.inboxes.expect_answers(ticket))
-    })?;
+    shared
+        .with_engine(|engine, now| engine.ask_group(now, (group, node), &bytes, until))
+        .inspect_err(|error| shared.calls.complete(ticket, Reply::Failed(error.clone())))?;
     Ok(Events { queue, hub: Arc::clone(&shared.hub) })
 }
 
-struct Inbox {
-    queue: Arc<Queue<GroupEvent>>,
-    /// The number of other members.
-    others: usize,
-    /// Whether the program has merged the state of another member, or shares none.
-    is_current: bool,
-    /// Whether the program reads events. Otherwise only the last one is queued.
-    reads: bool,
-}
-
-#[derive(Default)]
-struct State {
-    groups: SortedMap<u64, Inbox>,
-    /// The answers to requests, by the ticket of the request.
-    answers: SortedMap<u64, Arc<Queue<GroupEvent>>>,
-}
-
-/// The queues of all groups of one cluster, and those of requests to their members.
-#[derive(Default)]
-pub(crate) struct Inboxes(Mutex<State>);
-
-impl Inboxes {
-    fn open(
-        &self,
-        id: u64,
-        shared: Weak<Handle>,
-        reader: Option<GroupOptions>,
-    ) -> Arc<Queue<GroupEvent>> {
-        let on_read = move |cost, is_end| {
-            if let Some(shared) = shared.upgrade() {
-                shared.turn(|engine, now| {
-                    engine.group_alive(now, id);
-                    if cost > 0 || is_end {
-                        engine.group_read(id, cost);
-                    }
-                    if is_end {
-                        engine.group_read_to_end(now, id);
-                    }
-                });
+/// Creates the event queue of a group, which reports to the engine what the program has read.
+fn queue_of(id: u64, shared: Weak<Handle>) -> Queue<GroupEvent> {
+    let on_read = move |cost, is_end| {
+        let Some(shared) = shared.upgrade() else { return };
+        shared.feed(|engine, now| {
+            engine.group_alive(now, id);
+            if cost > 0 || is_end {
+                engine.group_read(id, cost);
             }
-        };
-        let queue = Arc::new(Queue::lossless(Some(Box::new(on_read))));
-        let is_current = !reader.is_some_and(|options| options.shares_state);
-        let inbox =
-            Inbox { queue: Arc::clone(&queue), others: 0, is_current, reads: reader.is_some() };
-        self.0.lock().groups.insert(id, inbox);
-        queue
-    }
-
-    fn expect_answers(&self, ticket: u64) -> Arc<Queue<GroupEvent>> {
-        let queue = Arc::new(Queue::lossless(None));
-        self.0.lock().answers.insert(ticket, Arc::clone(&queue));
-        queue
-    }
-
-    /// Puts an event into the queue of its group.
-    pub(crate) fn publish(&self, group: u64, event: GroupEvent) {
-        let mut state = self.0.lock();
-        let Some(inbox) = state.groups.get_mut(&group) else { return };
-        let is_last = matches!(event, GroupEvent::Closed { .. });
-        if inbox.reads || is_last {
-            inbox.queue.push([Arc::new(event)]);
-        }
-        if is_last {
-            state.groups.remove(&group);
-        }
-    }
-
-    /// Updates the number of other members of each group. Events do not show it: the event that a member
-    /// has left follows its last messages.
-    pub(crate) fn count_members(&self, others: impl Fn(u64) -> usize) {
-        for (id, inbox) in self.0.lock().groups.iter_mut() {
-            inbox.others = others(*id);
-        }
-    }
-
-    /// Puts an answer into the queue of its request. Returns false if there is none.
-    fn answer(&self, ticket: u64, event: Option<GroupEvent>, is_last: bool) -> bool {
-        let mut state = self.0.lock();
-        let Some(queue) = state.answers.get(&ticket) else { return false };
-        let end = is_last.then_some(GroupEvent::Closed { error: None });
-        queue.push(event.into_iter().chain(end).map(Arc::new));
-        if is_last {
-            state.answers.remove(&ticket);
-        }
-        true
-    }
-
-    /// Wakes the readers of a group without an event, to see whether its program still runs.
-    pub(crate) fn probe(&self, group: u64) {
-        if let Some(inbox) = self.0.lock().groups.get(&group) {
-            inbox.queue.probe();
-        }
-    }
-
-    /// The program has merged the state of another member.
-    pub(crate) fn note_current(&self, group: u64) {
-        if let Some(inbox) = self.0.lock().groups.get_mut(&group) {
-            inbox.is_current = true;
-        }
-    }
-
-    /// Returns the number of members of each group, with this node, and whether this program is up
-    /// to date.
-    pub(crate) fn members(&self) -> SortedMap<u64, (usize, bool)> {
-        let members = |inbox: &Inbox| (inbox.others + 1, inbox.is_current || inbox.others == 0);
-        self.0.lock().groups.iter().map(|(id, inbox)| (*id, members(inbox))).collect()
-    }
-
-    /// Ends all queues, because the cluster has closed.
-    pub(crate) fn end(&self, error: Option<&Error>) {
-        let State { groups, answers } = std::mem::take(&mut *self.0.lock());
-        let event = Arc::new(GroupEvent::Closed { error: error.cloned().map(Arc::new) });
-        for queue in groups.into_values().map(|inbox| inbox.queue).chain(answers.into_values()) {
-            queue.push([Arc::clone(&event)]);
-        }
-    }
-}
-
-impl Shared {
-    /// Delivers the answer of one member to a request.
-    pub(crate) fn deliver_answer(&self, ticket: u64, event: Option<GroupEvent>, is_last: bool) {
-        if let Some(GroupEvent::Answer { bytes, error, .. }) = &event
-            && !self.inboxes.0.lock().answers.contains_key(&ticket)
-        {
-            let outcome = match error {
-                None => Ok(Arc::clone(bytes)),
-                Some(error) => Err(Error::clone(error)),
-            };
-            self.waiters.answer(ticket, outcome).deliver();
-            return;
-        }
-        self.inboxes.answer(ticket, event, is_last);
-    }
+            if is_end {
+                engine.group_read_to_end(now, id);
+            }
+        });
+    };
+    Queue::lossless(Some(Box::new(on_read)))
 }

@@ -5,7 +5,8 @@ use std::time::Duration;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::keys::{KeyInfo, MemberKeys};
 use crate::cluster::Cluster;
-use crate::pending::{Pending, pending};
+use crate::pending::Pending;
+use crate::shared::calls::Call;
 use seafoam_proto::secure::{Key, KeyId, KeyList};
 use seafoam_proto::{Engine, Goal};
 
@@ -143,23 +144,11 @@ impl Keyring {
             Ok(goal) => goal,
             Err(error) => return Pending::ready(Err(error)),
         };
-        let (promise, pending) = pending();
-        let ticket = shared.next_ticket();
-        shared.waiters.add_report(ticket, promise).deliver();
-        let asked =
-            shared.with_engine(|engine, now| engine.survey_keys(now, ticket, goal, timeout));
-        if let Err(error) = asked {
-            shared.waiters.report(ticket, Err(error)).deliver();
-        }
-        pending
+        shared
+            .call(Call::Keys, |engine, now, ticket| engine.survey_keys(now, ticket, goal, timeout))
     }
 
     fn change(&self, change: impl FnOnce(&mut Engine) -> Result<()>) -> Result<()> {
-        let shared = &self.cluster.shared;
-        shared.with_engine(|engine, _| {
-            change(engine)?;
-            shared.settings.write().keys = engine.ring().list();
-            Ok(())
-        })
+        self.cluster.shared.with_engine(|engine, _| change(engine))
     }
 }

@@ -108,6 +108,8 @@ mod fork;
 #[cfg(feature = "runtime")]
 mod group;
 #[cfg(feature = "runtime")]
+mod handle;
+#[cfg(feature = "runtime")]
 mod hook;
 #[cfg(feature = "runtime")]
 mod hub;
@@ -120,6 +122,8 @@ mod links;
 #[cfg(feature = "runtime")]
 mod log;
 #[cfg(feature = "runtime")]
+mod operator;
+#[cfg(feature = "runtime")]
 mod pending;
 #[cfg(feature = "runtime")]
 mod prepared;
@@ -130,11 +134,13 @@ mod runtime;
 #[cfg(feature = "runtime")]
 mod shared;
 #[cfg(feature = "runtime")]
+mod start;
+#[cfg(feature = "runtime")]
 mod sync;
 #[cfg(feature = "runtime")]
-mod view;
+mod system;
 #[cfg(feature = "runtime")]
-mod waiters;
+mod view;
 
 #[doc(inline)]
 pub use api::about::About;

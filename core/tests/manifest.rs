@@ -228,9 +228,10 @@ fn the_tables_list_every_public_method() {
     let (of_leadership, _) = include_str!("../src/leadership/mod.rs")
         .split_once("impl Shared {")
         .expect("the methods for leadership");
-    let (of_group, _) = include_str!("../src/group.rs")
-        .split_once("struct Inbox {")
-        .expect("the methods of groups");
+    let (to_start, _) = include_str!("../src/prepared.rs")
+        .split_once("impl Prepared {")
+        .expect("the methods that start a cluster");
+    let of_group = include_str!("../src/group.rs");
     let (to_join, of_group) = of_group.split_once("impl Group {").expect("the methods of groups");
     let (to_find, of_job) = include_str!("../src/leadership/job.rs")
         .split_once("impl Job {")
@@ -253,7 +254,7 @@ fn the_tables_list_every_public_method() {
         "settled",
         "group_for_sending",
     ];
-    let sources = [cluster, to_join, of_cluster, of_leadership, to_find, of_claims];
+    let sources = [to_start, cluster, to_join, of_cluster, of_leadership, to_find, of_claims];
     compare(CLUSTER_CALLS, &sources, &beside);
     compare(JOB_CALLS, &[of_job], &["name", "elected", "deposed", "step_down", "on_leadership"]);
     compare(KEYRING_CALLS, &[of_keyring], &[]);

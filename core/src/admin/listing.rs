@@ -31,14 +31,8 @@ const ABOUT_CHECK: Duration = Duration::from_millis(10);
 /// `Cluster::abouts`, it does not copy all descriptions for each client.
 pub(super) async fn collect_abouts(member: &dyn Member) -> Result<()> {
     let Ok(cluster) = member.cluster() else { return Ok(()) }; // simulated nodes have no process
-    let is_waiting = || {
-        cluster.shared.with_engine(|engine, now| {
-            engine.collect_abouts(now);
-            Ok(engine.awaits_abouts())
-        })
-    };
     let began = Instant::now();
-    while is_waiting()? && began.elapsed() < ABOUT_TIME {
+    while cluster.request_abouts()? && began.elapsed() < ABOUT_TIME {
         sleep(ABOUT_CHECK).await;
     }
     Ok(())

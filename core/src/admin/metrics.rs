@@ -40,7 +40,7 @@ pub(super) fn render(cluster: &Cluster) -> Result<String> {
 
 /// Renders the gauges about work. Prometheus reserves the label `job`, so that of a job is `name`.
 fn put_work(text: &mut String, cluster: &Cluster) -> Result<()> {
-    let work = cluster.shared.with_engine(|engine, now| Ok(engine.work_gauges(now)))?;
+    let work = cluster.work_gauges()?;
     let gauges = [
         ("keys_listed", "group", "Keys of a group that this node lists.", work.keys_listed),
         ("keys_held", "group", "Keys of a group on which this node works.", work.keys_held),

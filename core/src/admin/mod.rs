@@ -1,8 +1,9 @@
 //! The admin endpoint: the state of a running node as JSON over HTTP, and actions on it, for people
 //! and for programs in any language. `docs/operations.md` describes it.
 //!
-//! The endpoint has a thread and a runtime of its own and uses the public API, so that no client can
-//! delay the engine. Without `admin_address`, nothing of it runs.
+//! The endpoint has a thread and a runtime of its own, so that no client can delay the engine. It uses
+//! the methods of [`Cluster`](crate::Cluster): the public ones, and those in `operator.rs`.
+//! Without `admin_address`, nothing of it runs.
 
 mod answer;
 mod connection;
@@ -32,9 +33,9 @@ use tokio::sync::{Semaphore, oneshot};
 use crate::api::config::Settings;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::event::Event;
+use crate::handle::Handle;
 use crate::limits;
 use crate::log::logged;
-use crate::shared::Handle;
 use connection::State;
 use guard::Guard;
 use listener::Listener;

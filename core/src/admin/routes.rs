@@ -24,7 +24,6 @@ use crate::api::node::{Node, NodeStatus};
 use crate::api::stats::Stats;
 use crate::cluster::now_millis;
 use crate::events::EventOptions;
-use crate::group;
 use crate::limits;
 use seafoam_proto::WorkQuery;
 
@@ -260,7 +259,7 @@ async fn groups(asked: Asked) -> Outcome {
 /// Returns the id of the group that the client has named.
 fn joined_group(asked: &Asked) -> Result<u64, Failure> {
     let (name, cluster) = (&asked.segment, asked.member.cluster()?);
-    let id = cluster.shared.with_engine(|engine, _| Ok(engine.joined_group(name)))?;
+    let id = cluster.joined_group(name)?;
     id.ok_or_else(|| {
         let text = format!("this node is not in the group {name:?}: ask one of its members");
         Failure::new(StatusCode::NOT_FOUND, "unknown_node", text)
@@ -269,16 +268,14 @@ fn joined_group(asked: &Asked) -> Result<u64, Failure> {
 
 async fn publish(asked: Asked) -> Outcome {
     let group = joined_group(&asked)?;
-    let message = [asked.body[..].into()];
-    let receipt = group::publish(&asked.member.cluster()?.shared, group, &message, None).await?;
+    let receipt = asked.member.cluster()?.publish_in(group, &asked.body).await?;
     Ok(Answer::Json(json::receipt(&receipt)))
 }
 
 async fn ask(asked: Asked) -> Outcome {
     let group = joined_group(&asked)?;
     let timeout = asked.query.seconds("timeout")?.unwrap_or(USUAL);
-    let shared = &asked.member.cluster()?.shared;
-    let mut answers = group::ask(shared, (group, None), &asked.body, timeout)?;
+    let mut answers = asked.member.cluster()?.ask_in(group, &asked.body, timeout)?;
     let mut replies = Vec::new();
     while let Some(event) = poll_fn(|context| Pin::new(&mut answers).poll_next(context)).await {
         if let GroupEvent::Answer { node, bytes, error } = &*event {
@@ -296,7 +293,7 @@ async fn work_report(asked: Asked) -> Outcome {
         limit: asked.query.value("limit", &accepted, parse)?.unwrap_or(WorkQuery::DEFAULT_LIMIT),
     };
     let timeout = asked.query.seconds("timeout")?.unwrap_or(USUAL);
-    let report = asked.member.cluster()?.shared.survey_work(query, timeout).await?;
+    let report = asked.member.cluster()?.survey_work(query, timeout).await?;
     Ok(Answer::Json(work::report(&report)))
 }
 
@@ -398,7 +395,7 @@ async fn patch_tags(asked: Asked) -> Outcome {
     let refused = || Failure::bad_request("the body must be an object of texts and nulls, in JSON");
     let changes = read_texts(&asked.body).ok_or_else(refused)?;
     let changes = changes.iter().map(|(key, value)| (&**key, value.as_deref()));
-    let tags = asked.member.cluster()?.shared.change_tags(changes)?;
+    let tags = asked.member.cluster()?.change_tags(changes)?;
     Ok(Answer::Json((&tags).to_json()))
 }
 

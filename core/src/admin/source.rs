@@ -14,8 +14,8 @@ use crate::api::node::Node;
 use crate::api::validity::{Lease, Validity, Why};
 use crate::cluster::Cluster;
 use crate::events::{EventOptions, Events};
+use crate::handle::Handle;
 use crate::links::Links;
-use crate::shared::Handle;
 
 /// The leader that a member knows.
 pub struct Leader {
@@ -79,8 +79,7 @@ impl Member for Cluster {
     }
 
     fn links(&self) -> Result<Links> {
-        self.shared.check()?;
-        Ok(self.shared.view.read().links.clone())
+        self.links()
     }
 
     fn groups(&self) -> Result<BTreeMap<String, Vec<Arc<str>>>> {
@@ -88,12 +87,12 @@ impl Member for Cluster {
     }
 
     fn stuck_groups(&self) -> Result<BTreeMap<Arc<str>, Vec<Arc<str>>>> {
-        self.shared.with_engine(|engine, _| Ok(engine.stuck_groups()))
+        self.stuck_groups()
     }
 
     fn leader(&self) -> Result<Leader> {
         let (node, lease) = (self.leader()?, self.lease()?);
-        Ok(Leader { node, term: self.shared.view.read().term(), lease })
+        Ok(Leader { node, term: self.leader_term(), lease })
     }
 
     fn quorum(&self) -> Result<(Arc<Validity>, bool)> {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::thread::ThreadId;
 use std::time::{Duration, Instant};
 
-use super::Role;
+use super::role::Role;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::validity::Lease;
 use crate::callbacks::spawn_for_callbacks;

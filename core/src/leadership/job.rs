@@ -150,14 +150,6 @@ impl Shared {
         self.check().ok().and_then(|()| self.jobs.current(name, self.now()))
     }
 
-    /// Wakes the calls whose tenure of a job has begun or ended, and gives back the jobs that the
-    /// program no longer needs.
-    pub(super) fn check_jobs(&self) {
-        if self.jobs.check(self.now()) {
-            self.feed(|engine, now| self.jobs.inform(engine, now));
-        }
-    }
-
     pub(super) fn job_elected(self: &Arc<Self>, name: &Arc<str>, after: u64) -> Pending<Lease> {
         let (promise, pending) = pending();
         let waits = self.with_engine(|engine, now| {
@@ -167,6 +159,7 @@ impl Shared {
             return Pending::ready(Err(error));
         }
         self.check_jobs();
+        self.wake.notify_one(); // the driver may have an earlier deadline now
         let shared = Arc::downgrade(self);
         pending.notify_on_drop(move || {
             if let Some(shared) = shared.upgrade() {

@@ -2,9 +2,7 @@
 
 mod callbacks;
 mod job;
-mod lease;
 mod machine;
-mod permits;
 mod role;
 
 use std::fmt;
@@ -20,12 +18,12 @@ use crate::api::validity::Lease;
 use crate::cluster::Cluster;
 use crate::pending::{Pending, pending};
 use crate::shared::Shared;
+use crate::shared::calls::{Call, Reply};
+use seafoam_proto::{Engine, Time};
 
 pub(crate) use callbacks::LeadershipCallbacks;
 pub use callbacks::LeadershipHandle;
 pub use job::Job;
-pub(crate) use lease::LeaseTracker;
-pub(crate) use permits::JobTracker;
 use role::Role;
 
 /// **Leadership**
@@ -185,18 +183,6 @@ impl Shared {
         Err(Error::new(ErrorCode::NotValid, text))
     }
 
-    /// Wakes the calls whose tenure has begun or ended. Tells the engine if the program has started
-    /// or stopped to want the lead.
-    pub(crate) fn check_tenures(&self) {
-        if self.leases.check(self.now()).is_some() {
-            // Read again under the engine's lock: if two threads get here, the last value applies.
-            self.feed(|engine, now| {
-                engine.set_wants_leadership(now, self.leases.wants_leadership());
-            });
-        }
-        self.check_jobs();
-    }
-
     fn elected(&self, after: u64) -> Pending<Lease> {
         if let Err(error) = self.can_lead() {
             return Pending::ready(Err(error));
@@ -218,6 +204,15 @@ impl Shared {
         pending
     }
 
+    /// Runs a command that ends this node's lease. The result is delivered when the engine reports
+    /// the ticket of the command.
+    fn end_lease(&self, command: impl FnOnce(&mut Engine, Time, u64) -> Result<()>) -> Pending<()> {
+        match self.check() {
+            Ok(()) => self.call(Call::Resign, command),
+            Err(error) => Pending::ready(Err(error)),
+        }
+    }
+
     fn step_down(&self, term: u64) -> Pending<()> {
         if let Err(error) = self.check_home() {
             return Pending::ready(Err(error));
@@ -228,16 +223,10 @@ impl Shared {
         self.end_lease(|engine, now, ticket| {
             let leads = self.leases.current(now).is_some_and(|lease| lease.term == term);
             if !leads || engine.resign(now, ticket).is_err() {
-                self.leases.complete_resignation(ticket, Ok(()));
+                self.calls.complete(ticket, Reply::Resigned { done: true });
             }
             Ok(())
         })
-    }
-
-    /// Resigns after the engine has renewed a lease that was already reported as expired.
-    pub(crate) fn resign_expired_lease(&self) {
-        let ticket = self.next_ticket();
-        let _ = self.with_engine(|engine, now| engine.resign(now, ticket)); // fails if it does not lead
     }
 }
 

@@ -8,7 +8,9 @@
 //! they go to that of the process.
 
 mod cluster;
+mod limiter;
 mod lines;
+mod record;
 mod statuses;
 #[cfg(feature = "tracing")]
 mod subscriber;
@@ -24,8 +26,10 @@ use crate::api::level::LogLevel;
 use crate::fork::{ForkLocal, Home};
 use crate::limits;
 pub(crate) use cluster::{ClusterLog, carried, write};
+pub(crate) use limiter::LogLimiter;
 use lines::Lines;
 pub(crate) use lines::lost;
+pub use record::{LogLine, LogRecord};
 pub(crate) use statuses::log_statuses;
 
 /// Function that receives log lines. It runs on a thread of its own, never on an engine's thread.
@@ -34,31 +38,6 @@ pub type Logger = Box<dyn Fn(LogLevel, &str) + Send>;
 
 /// Function that receives the log lines of one cluster, as [`Logger`] does those of the process.
 pub type ClusterLogger = Box<dyn Fn(&LogRecord) + Send>;
-
-/// One line of the log.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct LogLine {
-    /// Severity of the line.
-    pub level: LogLevel,
-    /// Text of the line, without a line end.
-    pub text: String,
-}
-
-/// One line of the log, and where it is from.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub struct LogRecord {
-    /// Severity of the line.
-    pub level: LogLevel,
-    /// Text of the line, without a line end.
-    pub text: String,
-    /// Name of the cluster (`cluster_name`). Empty if the line belongs to no cluster.
-    pub cluster: Arc<str>,
-    /// Name of the local node. Empty until the node has one.
-    pub node: Arc<str>,
-    /// When the line was created. A slow logger receives it later.
-    pub time: SystemTime,
-}
 
 /// The log of the process. A forked child starts with a new one, but keeps the threshold.
 static PROCESS: ForkLocal<Arc<Lines>> = ForkLocal::new(|| Arc::new(Lines::new(write_default)));

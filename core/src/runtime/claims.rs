@@ -10,12 +10,11 @@ use std::io::{self, Write as _};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::counters::LogLimiter;
 use super::state::StateDir;
-use super::wall_millis;
 use crate::api::error::{Error, ErrorCode, Result};
-use crate::log::logged;
+use crate::log::{LogLimiter, logged};
 use crate::shared::Shared;
+use crate::system::wall_millis;
 use seafoam_proto::claims::{ClaimWrite, Memory, StoredClaims};
 use seafoam_proto::hash::checksum;
 use seafoam_proto::wire::{ClaimRow, RowId};
@@ -68,7 +67,7 @@ pub(super) fn load(dir: &StateDir) -> Result<StoredClaims> {
 pub(super) async fn remember(shared: Arc<Shared>, dir: Arc<StateDir>) {
     let failing = LogLimiter::default();
     loop {
-        shared.claims.changed.notified().await;
+        shared.claims_changed.notified().await;
         let Err(error) = save(&shared, &dir).await else { continue };
         if let Some(others) = failing.passes() {
             logged!(
@@ -92,7 +91,7 @@ pub(super) async fn save_at_end(shared: &Shared, dir: &Arc<StateDir>) {
 }
 
 async fn save(shared: &Shared, dir: &Arc<StateDir>) -> io::Result<()> {
-    let Some(write) = shared.turn(|engine, now| engine.poll_claim_write(now)).flatten() else {
+    let Some(write) = shared.feed(|engine, now| engine.poll_claim_write(now)).flatten() else {
         return Ok(());
     };
     let now = wall_millis();

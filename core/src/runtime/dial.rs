@@ -13,14 +13,13 @@ use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::timeout;
 
-use super::address::{Scope, plain, scoped};
 use super::channel::{Channel, Seal};
-use super::counters::LogLimiter;
 use super::idle::IdleConnections;
 use super::stream::{CHECK, greeting_of};
 use crate::limits;
-use crate::log::logged;
+use crate::log::{LogLimiter, logged};
 use crate::shared::Shared;
+use crate::system::address::{Scope, plain, scoped};
 use seafoam_proto::{StreamFailure, StreamKind, TcpProbeResult};
 
 /// Time after which an exchange gives up its slot if the peer has not responded.
@@ -314,7 +313,7 @@ async fn new_socket(shared: &Shared, to: SocketAddr) -> io::Result<TcpSocket> {
         };
         match socket {
             Err(error) if is_exhausted(&error) => {
-                shared.groups.after_exhaustion(shared, &error).await;
+                shared.groups.after_exhaustion(&shared.engine, shared.now(), &error).await;
             }
             socket => return socket,
         }

@@ -13,8 +13,6 @@ use std::time::Duration;
 use seafoam_os::{Alarm, Datagrams, Inbox, TIMER_DELAY, is_truncated};
 use tokio::sync::futures::Notified;
 
-use super::address::{Scope, plain, scoped};
-use super::counters::LogLimiter;
 use super::dial::Dialer;
 use super::follow::Follower;
 use super::groups;
@@ -24,8 +22,9 @@ use super::udp::CloseOnFork;
 use super::will::OwnWill;
 use super::writes::Writer;
 use crate::limits;
-use crate::log::logged;
+use crate::log::{LogLimiter, logged};
 use crate::shared::Shared;
+use crate::system::address::{Scope, plain, scoped};
 use seafoam_proto::election::{ListFile, TermFile};
 use seafoam_proto::will::WillAction;
 use seafoam_proto::{Engine, StreamKind, Time, Transmit};
@@ -159,7 +158,6 @@ impl Driver {
         let Some(change) = self.follower.look(now, &self.shared) else { return };
         if let Some(address) = change.address() {
             *self.shared.address.lock() = address;
-            self.shared.settings.write().advertise_address = Some(address.to_string());
         }
         self.turn(|engine, now| change.apply(engine, now));
     }
@@ -233,7 +231,7 @@ impl Driver {
             return;
         }
         let Self { shared, out, will_out, free_buffers, .. } = self;
-        shared.turn(|engine, now| {
+        shared.feed(|engine, now| {
             free_buffers.drain(..).for_each(|bytes| engine.recycle(bytes));
             engine.handle_datagram(now, from, bytes);
             will_out.extend(std::iter::from_fn(|| engine.poll_will(now)));
@@ -254,7 +252,7 @@ impl Driver {
     /// Passes an input without a datagram to the engine, and sends the resulting packets.
     fn turn(&mut self, input: impl FnOnce(&mut Engine, Time)) {
         let Self { shared, out, will_out, free_buffers, .. } = self;
-        shared.turn(|engine, now| {
+        shared.feed(|engine, now| {
             free_buffers.drain(..).for_each(|bytes| engine.recycle(bytes));
             input(engine, now);
             will_out.extend(std::iter::from_fn(|| engine.poll_will(now)));
@@ -269,7 +267,7 @@ impl Driver {
         while !will_out.is_empty() {
             will_out.drain(..).for_each(|action| will.act(shared, action));
             shared
-                .turn(|engine, now| will_out.extend(std::iter::from_fn(|| engine.poll_will(now))));
+                .feed(|engine, now| will_out.extend(std::iter::from_fn(|| engine.poll_will(now))));
         }
         if will.forbids_packets() {
             self.out.clear();

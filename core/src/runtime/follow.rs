@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use super::address::{AddressState, Choice, Scope, successor};
-use super::host;
 use super::multicast::Multicast;
 use crate::log::logged;
 use crate::shared::Shared;
+use crate::system::address::{AddressState, Choice, Scope, successor};
+use crate::system::host;
 use seafoam_proto::{Engine, Time};
 
 /// Interval between two checks of the host's addresses.

@@ -10,12 +10,12 @@ use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::time::timeout;
 
 use super::channel::{Channel, Parts};
-use super::connections::{Connect, Signals};
 use super::dial::Dialer;
-use super::room::Share;
 use super::stream::first_of;
 use crate::limits;
 use crate::shared::Shared;
+use crate::shared::connections::{Connect, Signals};
+use crate::shared::room::Share;
 use seafoam_proto::secure::{Greeting, StreamOpener, StreamSealer};
 use seafoam_proto::{Engine, GroupFlow, GroupFrame, GroupFrameHead, StreamFailure, Time};
 
@@ -49,7 +49,7 @@ pub(super) async fn connect(shared: Arc<Shared>, dialer: Arc<Dialer>, connect: C
     if answer.is_err() {
         shared.counters.streams_failed.one();
     }
-    let is_open = shared.turn(|engine, now| engine.group_connected(now, token, &answer));
+    let is_open = shared.feed(|engine, now| engine.group_connected(now, token, &answer));
     if let Some(channel) = channel.filter(|_| is_open == Some(true)) {
         serve(&shared, token, &signals, channel).await;
     }
@@ -80,7 +80,7 @@ async fn serve(shared: &Shared, token: u64, signals: &Signals, channel: Channel)
         first_of(writer.run(), closed).await.err().unwrap_or_else(|| io::ErrorKind::Other.into())
     };
     let _end: io::Result<()> = first_of(reader.run(), ended).await;
-    shared.turn(|engine, now| engine.group_disconnected(now, token));
+    shared.feed(|engine, now| engine.group_disconnected(now, token));
 }
 
 /// What reader and writer of a connection share.
@@ -96,8 +96,8 @@ struct Of<'a> {
 impl Of<'_> {
     /// Passes an input to the engine. Fails if the key of the connection was removed, so that the
     /// sender opens another one.
-    fn turn<T>(&self, input: impl FnOnce(&mut Engine, Time) -> T) -> io::Result<T> {
-        let outcome = self.shared.turn(|engine, now| {
+    fn feed<T>(&self, input: impl FnOnce(&mut Engine, Time) -> T) -> io::Result<T> {
+        let outcome = self.shared.feed(|engine, now| {
             self.signals.note_use(now);
             let is_current = self.greeting.as_ref().is_none_or(|it| engine.has_key_of(it));
             is_current.then(|| input(engine, now))
@@ -118,7 +118,7 @@ impl Writer<'_> {
         loop {
             buffer.clear();
             // A large payload is written from its own memory.
-            let large = self.of.turn(|engine, now| {
+            let large = self.of.feed(|engine, now| {
                 while buffer.len() < WRITE_BYTES {
                     let Some(frame) = engine.next_group_frame(self.of.token) else { break };
                     buffer.extend_from_slice(&frame.head());
@@ -173,7 +173,7 @@ impl Writer<'_> {
     }
 
     fn is_idle(&self) -> io::Result<bool> {
-        self.of.turn(|engine, _| engine.is_group_connection_idle(self.of.token))
+        self.of.feed(|engine, _| engine.is_group_connection_idle(self.of.token))
     }
 
     async fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
@@ -258,7 +258,7 @@ impl<'a> Reader<'a> {
         let mut waiting = std::mem::take(frames).into_iter();
         let mut next = waiting.next();
         while next.is_some() {
-            let is_open = self.of.turn(|engine, now| {
+            let is_open = self.of.feed(|engine, now| {
                 while let Some(frame) = next.take() {
                     match engine.handle_group_frame(now, self.of.token, frame) {
                         GroupFlow::Continue => next = waiting.next(),

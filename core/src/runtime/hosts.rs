@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use tokio::task::JoinSet;
 
-use super::executor::waiting_for_disk;
 use super::files::read_into;
 use super::resolve::Target;
 use super::srv;
 use crate::api::seed::{SeedSource, hosts_of_file};
 use crate::api::value::split_host;
 use crate::limits;
+use crate::system::executor::waiting_for_disk;
 
 /// Maximum size of a file with seeds. It has room for 256 long names with comments.
 const FILE_BYTES: u64 = 256 << 10;

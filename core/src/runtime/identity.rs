@@ -2,12 +2,13 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use super::address::{self, Choice, Reach};
 use super::resolve::Target;
-use super::{generation, host, random, seeds};
+use super::seeds;
 use crate::api::config::Settings;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::log::logged;
+use crate::system::address::{self, Choice, Reach};
+use crate::system::{generation, host, random};
 use seafoam_proto::LocalNode;
 
 /// Determines the identity of the local node, and how it chose its address if none is configured.

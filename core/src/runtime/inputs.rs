@@ -14,6 +14,20 @@ use crate::fork::ForkLocal;
 use crate::log::logged;
 use crate::sync::Mutex;
 
+/// Completes the resolved settings for a start, and logs what may surprise the user.
+pub(crate) fn prepare_settings(config: &Config, settings: &mut Settings) {
+    make_paths_absolute(settings);
+    if config.is_given("log_level") {
+        crate::log::set_log_level(settings.log_level);
+    }
+    widen_default_port(config, settings);
+    warn_of_changed_values(config, settings);
+    log_overridden_variables(config, settings);
+    if config.reads_environment() {
+        warn_of_unknown_variables();
+    }
+}
+
 /// Variables that are not settings of a node. The Go package reads the first one, and the command
 /// `seafoam` sets the others for the programs that it starts.
 const NO_SETTINGS: [&str; 4] = ["SEAFOAM_LIBRARY", "SEAFOAM_EVENT", "SEAFOAM_NODE", "SEAFOAM_TERM"];
@@ -24,7 +38,7 @@ const LOOPBACK_PORTS: RangeInclusive<u16> = 9999..=10_030;
 /// Lets a node on loopback take another port if the default one is in use. The port stays fixed if
 /// `advertise_address` has one, and with lighthouses: they are often named by their address, so a
 /// process on the next port could become one by accident.
-pub(super) fn widen_default_port(config: &Config, settings: &mut Settings) {
+fn widen_default_port(config: &Config, settings: &mut Settings) {
     let advertised = settings.advertise_address.as_deref().and_then(split_host);
     let is_fixed = config.is_given("listen_port")
         || advertised.is_some_and(|(_, port)| port.is_some())
@@ -36,7 +50,7 @@ pub(super) fn widen_default_port(config: &Config, settings: &mut Settings) {
 }
 
 /// Logs the environment variables that have no effect, because the program sets their keys.
-pub(super) fn log_overridden_variables(config: &Config, settings: &Settings) {
+fn log_overridden_variables(config: &Config, settings: &Settings) {
     for (key, variable) in config.overridden() {
         let value = settings.get(key).unwrap_or_default();
         logged!(
@@ -47,7 +61,7 @@ pub(super) fn log_overridden_variables(config: &Config, settings: &Settings) {
 }
 
 /// Makes relative paths absolute, so that they stay valid if the program changes its directory.
-pub(super) fn make_paths_absolute(settings: &mut Settings) {
+fn make_paths_absolute(settings: &mut Settings) {
     for path in [&mut settings.state_dir, &mut settings.keys_file, &mut settings.admin_token_file]
         .into_iter()
         .flatten()
@@ -70,7 +84,7 @@ fn absolute(path: &str) -> String {
 
 /// Warns if quotes or white space around a value were removed. Version 0.1.0 kept them, so a node
 /// may need another text after an upgrade to stay in its cluster or to find its state.
-pub(super) fn warn_of_changed_values(config: &Config, settings: &Settings) {
+fn warn_of_changed_values(config: &Config, settings: &Settings) {
     let cluster_name = ("cluster_name", Some(&settings.cluster_name));
     for (key, value) in [cluster_name, ("state_dir", settings.state_dir.as_ref())] {
         if let (Some(given), Some(value)) = (config.wrapped(key), value) {
@@ -86,7 +100,7 @@ pub(super) fn warn_of_changed_values(config: &Config, settings: &Settings) {
 
 /// Warns of environment variables that look like settings but are probably misspelled. Each
 /// variable is reported once per process.
-pub(super) fn warn_of_unknown_variables() {
+fn warn_of_unknown_variables() {
     static REPORTED: ForkLocal<Mutex<BTreeSet<String>>> = ForkLocal::new(Mutex::default);
     let known: Vec<_> = CONFIG_KEYS.iter().map(|key| key.environment).collect();
     let is_known = |name: &str| CONFIG_KEYS.iter().flat_map(names).any(|known| known == name);

@@ -11,13 +11,15 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::hosts::{Host, Seed};
 use super::resolve::short;
-use super::seeds::{Failure, is_elsewhere, is_own, loopback_hint};
+use super::seeds::is_own;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::joined::{JoinFailure, JoinReason, Joined};
 use crate::api::node::Node;
 use crate::limits;
 use crate::pending::{Pending, Promise, pending};
 use crate::shared::Shared;
+use crate::shared::seeds::{Failure, loopback_hint};
+use crate::system::host::is_elsewhere;
 
 /// Delay before an address is contacted again that gave no answer.
 const PAUSE: Duration = Duration::from_millis(250);

@@ -1,4 +1,4 @@
-//! Keys: the system's random bytes, and key files.
+//! New keys, and files with keys or other secrets.
 
 use std::path::Path;
 use std::time::Duration;
@@ -9,7 +9,8 @@ use zeroize::Zeroizing;
 use super::files::read_into;
 use crate::api::config::Settings;
 use crate::api::error::{Error, ErrorCode, Result};
-use seafoam_proto::secure::{Entropy, Key, KeyList};
+use crate::system::System;
+use seafoam_proto::secure::{Key, KeyList};
 
 /// Maximum size of a key file. It has room for eight keys with long comments.
 const FILE_BYTES: u64 = 64 << 10;
@@ -18,21 +19,6 @@ const FILE_BYTES: u64 = 64 << 10;
 const START_PATIENCE: Duration = Duration::from_secs(10);
 /// The same for a reload, which blocks its caller.
 const RELOAD_PATIENCE: Duration = Duration::from_secs(1);
-
-/// The system's random number generator.
-pub(crate) struct System;
-
-impl Entropy for System {
-    fn fill(&mut self, bytes: &mut [u8]) -> bool {
-        fill_random(bytes).is_ok()
-    }
-}
-
-/// Fills a buffer with random bytes. In a static program with glibc, the crate `getrandom` always
-/// opens `/dev/random`, which a chroot lacks, so it is only the second choice.
-pub(super) fn fill_random(bytes: &mut [u8]) -> std::result::Result<(), getrandom::Error> {
-    if seafoam_os::fill_random(bytes) { Ok(()) } else { getrandom::fill(bytes) }
-}
 
 /// Creates a key, as text for the configuration key `keys`.
 ///

@@ -15,13 +15,13 @@ use tokio::io::ReadBuf;
 use tokio::net::UdpSocket;
 use tokio::sync::Notify;
 
-use super::address::{interfaces_of, plain};
 use super::udp::{CloseOnFork, new_socket};
 use crate::api::config::Settings;
 use crate::limits;
 use crate::log::logged;
 use crate::shared::Shared;
 use crate::sync::Mutex;
+use crate::system::address::{interfaces_of, plain};
 
 /// Time after which the group is joined again on interfaces that have refused it.
 const RETRY_AFTER: Duration = Duration::from_secs(30);
@@ -238,7 +238,8 @@ fn join_on(socket: &Socket, group: IpAddr, (number, ip): Interface) -> io::Resul
     }
 }
 
-#[cfg(all(test, target_os = "linux"))]
+#[cfg(test)]
+#[cfg(target_os = "linux")]
 mod tests {
     use super::*;
 

@@ -1,6 +1,5 @@
 //! Storage of peer addresses in `state_dir`, so that a node can rejoin if no seed answers.
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +9,6 @@ use crate::api::node::NodeStatus;
 use crate::limits;
 use crate::log::logged;
 use crate::shared::Shared;
-use crate::sync::Mutex;
 
 pub(super) const PEERS: Stored = Stored { name: "peers", title: "seafoam peers 1" };
 /// Interval at which the addresses are saved if they have changed.
@@ -22,48 +20,6 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 /// Number of stored peers that a node without other members contacts per attempt. Other nodes
 /// contact one.
 const TRIES: usize = 4;
-
-/// Addresses of present and former peers, including those of earlier processes. The most recently
-/// seen ones come first. At most [`limits::PEERS_REMEMBERED`].
-#[derive(Default)]
-pub(crate) struct PeerAddresses(Mutex<Vec<SocketAddr>>);
-
-impl PeerAddresses {
-    /// Moves the present members to the front and returns the whole list.
-    fn update(&self, present: Vec<SocketAddr>) -> Vec<SocketAddr> {
-        let mut all = self.0.lock();
-        let known: BTreeSet<_> = present.iter().copied().collect();
-        let before = std::mem::replace(&mut *all, present);
-        all.extend(before.into_iter().filter(|address| !known.contains(address)));
-        all.truncate(limits::PEERS_REMEMBERED);
-        all.clone()
-    }
-
-    /// Removes the address of a node that the program has removed.
-    pub(crate) fn remove(&self, address: SocketAddr) {
-        self.0.lock().retain(|other| *other != address);
-    }
-
-    /// Returns up to `count` addresses for which `wanted` returns true. Continues after those of
-    /// the previous call.
-    fn next(
-        &self,
-        turn: &mut usize,
-        count: usize,
-        wanted: impl Fn(&SocketAddr) -> bool,
-    ) -> Vec<SocketAddr> {
-        let all = self.0.lock();
-        let mut found = Vec::new();
-        for _ in 0..all.len() {
-            *turn = (*turn + 1) % all.len();
-            found.extend(all.get(*turn).copied().filter(&wanted));
-            if found.len() >= count {
-                break;
-            }
-        }
-        found
-    }
-}
 
 /// Returns the addresses of the members, healthy ones first.
 fn present(shared: &Shared) -> Vec<SocketAddr> {
@@ -121,7 +77,7 @@ pub(super) async fn save_at_end(shared: &Shared, dir: &Arc<StateDir>) {
 pub(super) async fn follow(shared: Arc<Shared>) {
     let (mut turn, mut pause, mut is_first) = (usize::MAX - 1, FIRST_PAUSE, true);
     while !shared.waiters.leaves() {
-        let (own, healthy) = (shared.advertised(), healthy(&shared));
+        let (own, healthy) = (shared.advertised(), shared.healthy_addresses());
         let alone = healthy.len() <= 1;
         let count = if alone { TRIES } else { 1 };
         let some = shared.peers.next(&mut turn, count, |peer| {
@@ -135,51 +91,5 @@ pub(super) async fn follow(shared: Arc<Shared>) {
         }
         tokio::time::sleep(pause).await;
         pause = if alone { (pause * 2).min(LONGEST_PAUSE) } else { LONGEST_PAUSE };
-    }
-}
-
-/// Returns the addresses of the healthy members, including this node.
-pub(super) fn healthy(shared: &Shared) -> BTreeSet<SocketAddr> {
-    let nodes = shared.view.read().healthy(shared.now());
-    nodes.iter().filter_map(|node| Some(SocketAddr::new(node.ip?, node.port))).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn peers(ports: impl IntoIterator<Item = u16>) -> Vec<SocketAddr> {
-        ports.into_iter().map(|port| SocketAddr::from(([10, 0, 0, 1], port))).collect()
-    }
-
-    #[test]
-    fn former_peers_come_after_present_ones() {
-        let addresses = PeerAddresses::default();
-        addresses.update(peers([1, 2, 3]));
-        assert_eq!(addresses.update(peers([4, 2])), peers([4, 2, 1, 3]));
-        addresses.remove(peers([1])[0]);
-        assert_eq!(addresses.update(Vec::new()), peers([4, 2, 3]));
-    }
-
-    #[test]
-    fn the_least_recently_seen_peer_is_dropped_first() {
-        let most = u16::try_from(limits::PEERS_REMEMBERED).expect("a small number");
-        let addresses = PeerAddresses::default();
-        addresses.update(peers(1..=most));
-        let all = addresses.update(peers([most + 1]));
-        assert_eq!(all, peers([most + 1].into_iter().chain(1..most)));
-    }
-
-    #[test]
-    fn all_wanted_peers_are_returned_in_turn() {
-        let (addresses, mut turn) = (PeerAddresses::default(), usize::MAX - 1);
-        let odd = |peer: &SocketAddr| peer.port() % 2 == 1;
-        assert_eq!(addresses.next(&mut turn, 2, odd), []);
-        addresses.update(peers(0..7));
-        let mut found = BTreeSet::new();
-        for _ in 0..3 {
-            found.extend(addresses.next(&mut turn, 1, odd));
-        }
-        assert_eq!(found, BTreeSet::from_iter(peers([1, 3, 5])));
     }
 }

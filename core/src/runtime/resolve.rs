@@ -4,8 +4,6 @@ use std::io;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
 
-use super::address::plain;
-use super::executor::waiting_for_names;
 use super::hosts::Seed;
 use super::seeds::{FIRST_PAUSE, LONGEST_PAUSE, SeedLog};
 use crate::api::error::{Error, ErrorCode, Result};
@@ -13,6 +11,8 @@ use crate::api::node::{Node, NodeStatus};
 use crate::api::value::split_host;
 use crate::limits;
 use crate::shared::Shared;
+use crate::system::address::plain;
+use crate::system::executor::waiting_for_names;
 
 /// A host and a port, as a user specified them.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -2,33 +2,25 @@
 //! the likely cause.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
-use std::fmt;
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::ops::RangeInclusive;
-use std::pin::pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use tokio::sync::{Notify, oneshot};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::dial::Dialer;
-use super::host;
 use super::hosts::{self, Seed};
 use super::ports::seek;
 use super::resolve::Target;
-use crate::api::joined::JoinReason;
 use crate::api::value::split_host;
-use crate::limits;
 use crate::log::logged;
 use crate::shared::Shared;
-use crate::sync::Mutex;
-use seafoam_proto::SortedMap;
-use seafoam_proto::StreamFailure;
+use crate::shared::seeds::{Failure, Seeds, loopback_hint};
+use crate::system::host::{self, is_elsewhere};
 
 /// Delay before the second attempt to reach a seed. It doubles after each attempt.
 pub(super) const FIRST_PAUSE: Duration = Duration::from_millis(500);
@@ -47,174 +39,6 @@ const PATIENCE: u32 = 5;
 /// Number of failed attempts before a warning if the answer of the seed shows that waiting does not
 /// help.
 const SHORT_PATIENCE: u32 = 3;
-/// Maximum number of seeds that an error describes.
-const EXPLAINED: usize = 8;
-
-/// Receives the failure of an exchange, or `None` if there was an answer.
-type Watcher = oneshot::Sender<Option<Failure>>;
-
-/// Addresses and failures of seeds and added nodes.
-#[derive(Default)]
-pub(crate) struct Seeds {
-    /// Addresses by the text of the seed.
-    addresses: Mutex<SortedMap<String, Vec<SocketAddr>>>,
-    /// Why a seed has no addresses, by its text.
-    unresolved: Mutex<SortedMap<String, String>>,
-    /// Outcome of the last failed exchange with each address.
-    failures: Mutex<SortedMap<SocketAddr, Failure>>,
-    /// Addresses that have accepted the connection of an exchange that is still in progress.
-    connected: Mutex<BTreeSet<SocketAddr>>,
-    /// Added nodes that have not answered yet, by their text.
-    pub(super) added: Mutex<BTreeSet<String>>,
-    /// Calls of `join` that wait for the outcome of an exchange. They are as many as the addresses
-    /// that calls contact at the same time.
-    watchers: Mutex<Vec<(SocketAddr, Watcher)>>,
-    again: Notify,
-    /// Number of changes of the network.
-    changes: AtomicU32,
-    /// Whether the warning about a seed that loopback cannot reach was logged.
-    warned_of_loopback: AtomicBool,
-}
-
-/// Outcome of a failed exchange with a seed. The most informative one comes first.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Failure {
-    /// The connection was accepted and closed without a valid answer.
-    Foreign,
-    /// The connection was accepted, and nothing followed.
-    Mute,
-    Refused,
-    Silent,
-}
-
-impl Failure {
-    pub(super) const fn reason(self) -> JoinReason {
-        match self {
-            Self::Foreign => JoinReason::Foreign,
-            Self::Refused => JoinReason::Refused,
-            Self::Mute | Self::Silent => JoinReason::Silent,
-        }
-    }
-}
-
-/// Says what the failure means to an operator.
-impl fmt::Display for Failure {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Foreign => {
-                "something accepts the connection there but gives no valid answer: another cluster_name, \
-                 other keys or none, or another program"
-            }
-            Self::Mute => {
-                "it accepts the connection and stays silent: a key is missing there or is different, its \
-                 process is paused, or it is another program"
-            }
-            Self::Refused => {
-                "its host refuses the connection, so no node listens on that address and port"
-            }
-            Self::Silent => {
-                "no packet comes back: the host is down, the address is wrong, or a firewall blocks TCP on \
-                 that port"
-            }
-        })
-    }
-}
-
-impl Seeds {
-    /// Notes that an address has accepted the connection of a table exchange.
-    pub(super) fn note_connection(&self, at: SocketAddr) {
-        self.connected.lock().insert(at);
-    }
-
-    /// Stores the outcome of a table exchange, and returns its failure.
-    pub(super) fn note(
-        &self,
-        at: SocketAddr,
-        outcome: &Result<Vec<u8>, StreamFailure>,
-    ) -> Option<Failure> {
-        let was_connected = self.connected.lock().remove(&at);
-        let failure = match outcome {
-            Ok(answer) if !answer.is_empty() => {
-                self.failures.lock().remove(&at);
-                return None;
-            }
-            Ok(_) | Err(StreamFailure::Broken) => Failure::Foreign,
-            Err(StreamFailure::Refused) => Failure::Refused,
-            Err(StreamFailure::TimedOut) if was_connected => Failure::Mute,
-            Err(StreamFailure::TimedOut) => Failure::Silent,
-        };
-        let mut failures = self.failures.lock();
-        if failures.len() >= limits::PEERS_REMEMBERED && !failures.contains_key(&at) {
-            failures.clear();
-        }
-        failures.insert(at, failure);
-        Some(failure)
-    }
-
-    /// Returns the most informative failure of a seed with several addresses.
-    fn failure(&self, addresses: &[SocketAddr]) -> Option<Failure> {
-        let mute = self.is_connected(addresses).then_some(Failure::Mute);
-        let failures = self.failures.lock();
-        addresses.iter().filter_map(|at| failures.get(at)).min().copied().or(mute)
-    }
-
-    /// Returns whether one of these addresses has accepted a connection and not answered yet.
-    pub(super) fn is_connected(&self, addresses: &[SocketAddr]) -> bool {
-        let connected = self.connected.lock();
-        addresses.iter().any(|at| connected.contains(at))
-    }
-
-    /// Reports the outcome of the next exchange with an address that ends.
-    pub(super) fn watch(&self, at: SocketAddr, watcher: Watcher) {
-        let mut watchers = self.watchers.lock();
-        watchers.retain(|(_, other)| !other.is_closed());
-        watchers.push((at, watcher));
-    }
-
-    /// Reports an exchange that has ended, after the engine has handled it.
-    pub(super) fn report(&self, at: SocketAddr, failure: Option<Failure>) {
-        let ended =
-            self.watchers.lock().extract_if(.., |(other, _)| *other == at).collect::<Vec<_>>();
-        for (_, watcher) in ended {
-            let _ = watcher.send(failure); // fails if the call does not wait any more
-        }
-    }
-
-    /// Returns whether a process at this address accepts connections but gives no valid answer.
-    pub(super) fn is_foreign(&self, at: SocketAddr) -> bool {
-        self.failures.lock().get(&at) == Some(&Failure::Foreign)
-    }
-
-    /// Returns the last known addresses of seeds, one per seed.
-    pub(super) fn addresses(&self, most: usize) -> Vec<SocketAddr> {
-        let all = self.addresses.lock();
-        all.values().filter_map(|found| found.first()).take(most).copied().collect()
-    }
-
-    fn found(&self, seed: &str, addresses: &[SocketAddr]) {
-        self.addresses.lock().insert(seed.to_owned(), addresses.to_vec());
-        self.unresolved.lock().remove(seed);
-    }
-
-    /// Tries every seed now, because the network has changed.
-    pub(super) fn try_again(&self) {
-        self.changes.fetch_add(1, Ordering::Relaxed);
-        self.again.notify_waiters();
-    }
-
-    /// Returns the number of changes of the network, for [`pause`](Self::pause).
-    pub(super) fn changes(&self) -> u32 {
-        self.changes.load(Ordering::Relaxed)
-    }
-
-    /// Waits until the next attempt. Returns whether it comes early because the network has changed
-    /// since the last attempt began.
-    pub(super) async fn pause(&self, pause: Duration, changes: u32) -> bool {
-        let mut again = pin!(self.again.notified());
-        again.as_mut().enable(); // no change is missed from here on
-        self.changes() != changes || timeout(pause, again).await.is_ok()
-    }
-}
 
 /// Returns the addresses of the configured seeds, which help to choose the address to advertise.
 /// Host names are looked up only if `waits` is true, and only for a short time.
@@ -240,56 +64,6 @@ pub(super) async fn at_start(
     found
 }
 
-/// Says that a node on loopback can never reach this seed.
-pub(super) fn loopback_hint(listen: IpAddr, seed: &str) -> String {
-    let any = if listen.is_ipv4() { "0.0.0.0" } else { "::" };
-    format!(
-        "listen_ip = {listen} can only be reached from this machine, but the seed {seed} is on another one: \
-         set listen_ip to {any} or to an address of this machine"
-    )
-}
-
-/// Says what is known of each seed, for a program that has found too few members.
-pub(crate) fn explain(shared: &Shared) -> String {
-    let (own, seeds) = (shared.advertised(), &shared.seeds);
-    let healthy = super::peers::healthy(shared);
-    let (unresolved, resolved) = (seeds.unresolved.lock().clone(), seeds.addresses.lock().clone());
-    let state = |(seed, addresses): (&String, &Vec<SocketAddr>)| match seeds.failure(addresses) {
-        _ if addresses.iter().any(|at| *at != own && healthy.contains(at)) => {
-            format!("seed {seed} is a member")
-        }
-        _ if addresses.is_empty() => format!("seed {seed} has no address"),
-        _ if own.ip().is_loopback() && addresses.iter().all(is_elsewhere) => {
-            loopback_hint(own.ip(), seed)
-        }
-        Some(failure) => format!("seed {seed} does not answer: {failure}"),
-        None if addresses.iter().all(|at| *at == own) => format!("seed {seed} is this node"),
-        None => format!("no member is known at seed {seed}"),
-    };
-    let failed =
-        unresolved.iter().map(|(seed, why)| format!("seed {seed} does not resolve: {why}"));
-    let others = resolved.iter().filter(|(seed, _)| !unresolved.contains_key(*seed)).map(state);
-    let mut parts: Vec<_> = failed.chain(others).collect();
-    if parts.len() > EXPLAINED {
-        let rest = parts.split_off(EXPLAINED).len();
-        parts.push(format!("and {rest} other seeds"));
-    }
-    match (parts.is_empty(), shared.search.has_announced()) {
-        (false, _) => parts.join("; "),
-        (true, false) => "initial_hosts names no seed, and multicast is off".to_owned(),
-        (true, true) => {
-            "initial_hosts names no seed, and multicast finds only nodes in this network \
-                         with the same cluster_name and keys"
-                .to_owned()
-        }
-    }
-}
-
-/// Returns whether an address belongs to another machine.
-pub(super) fn is_elsewhere(at: &SocketAddr) -> bool {
-    !at.ip().is_loopback() && !host::is_local(at.ip())
-}
-
 /// Contacts one seed repeatedly while the cluster runs. Its name can change its address, and after
 /// a partition a seed that died may be the only way to reunite the cluster.
 ///
@@ -306,7 +80,7 @@ pub(super) async fn follow_seed(
     let mut log = SeedLog::new(&text, &seed, listen.ip());
     let mut pause = FIRST_PAUSE;
     let (mut turn, mut is_first) = (0, true);
-    shared.seeds.unresolved.lock().insert(text.clone(), "the lookup has not ended".to_owned());
+    shared.seeds.note_unresolved(&text, "the lookup has not ended".to_owned());
     while !shared.waiters.leaves() {
         let changes = shared.seeds.changes();
         // Boxed, because the task waits most of the time and would need their memory meanwhile.
@@ -341,7 +115,7 @@ pub(super) async fn follow_seed(
             }
             Err(error) => {
                 shared.counters.resolve_failures.one();
-                shared.seeds.unresolved.lock().insert(text.clone(), error.to_string());
+                shared.seeds.note_unresolved(&text, error.to_string());
                 log.unresolved(&error);
             }
         }
@@ -480,7 +254,8 @@ pub(super) fn ends_like_a_port(text: &str) -> Option<String> {
 mod tests {
     use std::net::SocketAddr;
 
-    use super::{Seed, SeedLog, Seeds, StreamFailure, Target, ends_like_a_port};
+    use super::{Seed, SeedLog, Seeds, Target, ends_like_a_port};
+    use seafoam_proto::StreamFailure;
 
     /// Returns the attempt at which a warning is logged if all attempts fail in this way.
     fn warned_at(seed: &str, failure: StreamFailure) -> usize {

@@ -13,8 +13,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpStream, UdpSocket};
 use tokio::time::timeout;
 
-use super::executor::waiting_for_names;
 use crate::limits;
+use crate::system::executor::waiting_for_names;
 
 const FILE: &str = "/etc/resolv.conf";
 const DNS_PORT: u16 = 53;
@@ -58,7 +58,8 @@ pub(super) async fn look_up(service: &str) -> io::Result<Vec<Target>> {
 fn server_address(ip: ScopedIp) -> SocketAddr {
     match ip {
         ScopedIp::V6(ip, Some(scope)) => {
-            let number = super::host::interface_named(&scope).or_else(|| scope.parse().ok());
+            let number =
+                crate::system::host::interface_named(&scope).or_else(|| scope.parse().ok());
             SocketAddrV6::new(ip, DNS_PORT, 0, number.unwrap_or(0)).into()
         }
         ScopedIp::V4(_) | ScopedIp::V6(_, None) => SocketAddr::new(ip.into(), DNS_PORT),
@@ -108,7 +109,7 @@ impl Resolver {
     }
 
     async fn ask_server(&self, server: SocketAddr, name: &str) -> io::Result<Vec<Target>> {
-        let id = super::random().map_err(io::Error::other)? as u16;
+        let id = crate::system::random().map_err(io::Error::other)? as u16;
         let query = query(id, name)?;
         let short = timeout(self.timeout, ask_over_udp(server, id, &query)).await??;
         if !short.is_cut {

@@ -10,11 +10,11 @@ use std::sync::Arc;
 use seafoam_os::{Inherited, create_private_folder, inherited, replace_file, sync_folder};
 use siphasher::sip::SipHasher24;
 
-use super::executor::waiting_for_disk;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::fork::Home;
 use crate::log::logged;
 use crate::sync::Mutex;
+use crate::system::executor::waiting_for_disk;
 use seafoam_proto::SortedMap;
 
 /// A file of the folder with one entry per line.

@@ -13,17 +13,16 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-use super::address::plain;
 use super::channel::{Channel, Seal};
-use super::counters::LogLimiter;
 use super::groups;
 use super::slots::{Greetings, Slot, Slots};
 use super::udp::{CloseOnFork, HeldPort};
 use crate::limits::{
     GREETING_TIME, KEPT_IDLE, KEPT_SLOTS, STREAM_SLOTS, STREAM_SLOTS_PER_ADDRESS, STREAM_TIME,
 };
-use crate::log::logged;
+use crate::log::{LogLimiter, logged};
 use crate::shared::Shared;
+use crate::system::address::plain;
 use seafoam_proto::secure::{Greeting, HELLO_BYTES};
 
 /// Bytes that a TCP probe sends: the beginning of a frame (docs/internals/wire.md, "Streams"). Some proxies
@@ -89,7 +88,7 @@ pub(super) async fn listen(
                 });
             }
             Err(error) if is_exhausted(&error) => {
-                shared.groups.after_exhaustion(&shared, &error).await;
+                shared.groups.after_exhaustion(&shared.engine, shared.now(), &error).await;
             }
             Err(error) => {
                 if let Some(others) = failing.passes() {

@@ -6,22 +6,9 @@ use super::state::StateDir;
 use crate::api::config::Settings;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::log::logged;
-use seafoam_proto::claims::StoredClaims;
-use seafoam_proto::election::{ListFile, StoredTerm, TermFile};
+use seafoam_proto::election::{StoredTerm, TermFile};
 
 pub(super) const NAME: &str = "term";
-
-/// State of the election and of claims that was read from `state_dir`.
-pub(crate) struct Disk {
-    /// Whether `state_dir` is set.
-    pub(crate) exists: bool,
-    /// List of lighthouses that was changed at run time.
-    pub(crate) list: Option<ListFile>,
-    /// Highest term of this lighthouse.
-    pub(crate) kept: StoredTerm,
-    /// Claims that this node remembers.
-    pub(crate) claims: Option<StoredClaims>,
-}
 
 impl StateDir {
     /// Replaces the file of the term. When this returns, the file survives a crash.

@@ -10,6 +10,7 @@ use crate::api::value::split_host;
 use crate::limits;
 use crate::pending::{Pending, pending};
 use crate::shared::Shared;
+use crate::shared::calls::{Call, Reply};
 use seafoam_proto::{Engine, Time};
 
 /// The node that a name or an address refers to.
@@ -28,8 +29,7 @@ impl Shared {
             Err(error) => return Pending::ready(Err(error)),
         };
         let (promise, pending) = pending();
-        let ticket = self.next_ticket();
-        self.waiters.add_pong(ticket, node.into(), promise).deliver();
+        let ticket = self.calls.add(Call::Ping(promise, node.into()));
         match recipient {
             Recipient::Member => self.with_member(ticket, |engine, now| {
                 engine.ping_member(now, node, ticket, limits::PING_TIME)
@@ -49,9 +49,8 @@ impl Shared {
             Err(error) => return Pending::ready(Err(error)),
         };
         let (promise, pending) = pending();
-        let ticket = self.next_ticket();
         let bytes: Arc<[u8]> = bytes.into();
-        self.waiters.add_send(ticket, node.into(), promise).deliver();
+        let ticket = self.calls.add(Call::Send(promise, node.into()));
         match recipient {
             Recipient::Member => {
                 self.with_member(ticket, |engine, now| engine.send_to(now, node, &bytes, ticket));
@@ -69,7 +68,7 @@ impl Shared {
     /// with `ticket` fails.
     fn with_member(&self, ticket: u64, command: impl FnOnce(&mut Engine, Time) -> Result<()>) {
         if let Err(error) = self.with_engine(command) {
-            self.waiters.fail_ticket(ticket, error).deliver();
+            self.calls.complete(ticket, Reply::Failed(error));
         }
     }
 
@@ -83,7 +82,7 @@ impl Shared {
     ) {
         let begin = move |shared: &Self, to| {
             if let Err(error) = shared.with_engine(|engine, now| command(engine, now, to)) {
-                shared.waiters.fail_ticket(ticket, error).deliver();
+                shared.calls.complete(ticket, Reply::Failed(error));
             }
         };
         if let Some(address) = target.literal() {
@@ -94,7 +93,7 @@ impl Shared {
             let text =
                 format!("{} host names are being looked up, which is the limit", limits::LOOKUPS);
             let busy = Error::new(ErrorCode::Busy, text);
-            self.waiters.fail_ticket(ticket, busy).deliver();
+            self.calls.complete(ticket, Reply::Failed(busy));
             return;
         };
         let shared = Arc::clone(self);
@@ -109,7 +108,7 @@ impl Shared {
             shared.counters.resolve_failures.one();
             let text = format!("{} does not resolve: {error}", target.host);
             let failed = Error::new(ErrorCode::ResolveFailed, text);
-            shared.waiters.fail_ticket(ticket, failed).deliver();
+            shared.calls.complete(ticket, Reply::Failed(failed));
         };
         super::spawn(self, task);
     }

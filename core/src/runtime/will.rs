@@ -19,7 +19,7 @@ use crate::shared::Shared;
 pub(super) fn start(shared: &Arc<Shared>) -> OwnWill {
     let open = || -> io::Result<_> {
         let name =
-            place().and_then(|place| shared.turn(|engine, _| engine.enable_wills(&place))?);
+            place().and_then(|place| shared.feed(|engine, _| engine.enable_wills(&place))?);
         let Some(name) = name else { return Ok((None, None)) };
         let awaits_children = shared.settings.read().last_will_awaits_children;
         let children = awaits_children.then(Children::new).transpose()?;
@@ -81,7 +81,7 @@ impl OwnWill {
                 let names = names.iter().filter(|_| self.is_enabled);
                 let (index, sender) = names.enumerate().find_map(connect).unzip();
                 self.link = sender.map(|sender| Link { sender, has_will: false, waiting: None });
-                shared.turn(|engine, _| engine.handle_witness(index));
+                shared.feed(|engine, _| engine.handle_witness(index));
             }
             WillAction::Write(frame) => self.write(shared, frame),
             WillAction::Revoke => self.revoke(shared),
@@ -116,7 +116,7 @@ impl OwnWill {
     /// Gives a connection up that does not work, and lets the engine choose another witness.
     fn lose(&mut self, shared: &Shared) {
         self.revoke(shared);
-        shared.turn(|engine, now| engine.handle_witness_closed(now));
+        shared.feed(|engine, now| engine.handle_witness_closed(now));
     }
 
     fn revoke(&mut self, shared: &Shared) {

@@ -51,7 +51,7 @@ async fn keep(shared: &Shared, mut connection: Receiver) -> Option<Will> {
     let mut length = timeout(FIRST_FRAME, connection.receive(&mut buffer)).await.ok()?.ok()?;
     while length > 0 {
         let frame = buffer.get(..length)?;
-        deposit.apply(shared.turn(|engine, _| engine.read_will(frame))??);
+        deposit.apply(shared.feed(|engine, _| engine.read_will(frame))??);
         deposit.will()?; // a revocation ends the connection
         length = connection.receive(&mut buffer).await.ok()?;
     }

@@ -4,9 +4,8 @@
 use std::io;
 use std::sync::Arc;
 
-use super::counters::LogLimiter;
 use super::state::StateDir;
-use crate::log::logged;
+use crate::log::{LogLimiter, logged};
 use crate::shared::Shared;
 use crate::sync::Mutex;
 use seafoam_proto::{Engine, Time};

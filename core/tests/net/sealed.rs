@@ -190,6 +190,27 @@ fn a_key_file_must_not_be_readable_by_others() {
 }
 
 #[test]
+fn settings_change_at_run_time_with_keys_from_either_source() {
+    let path = std::env::temp_dir().join(format!("{}.keys", cluster_name()));
+    std::fs::write(&path, key()).expect("it is written");
+    #[cfg(unix)]
+    std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o600))
+        .expect("a mode");
+    let with_file = config(&cluster_name()).keys_file(path.to_str().expect("a path in UTF-8"));
+    for config in [with_file, sealed(&cluster_name(), &[&key()])] {
+        let cluster = start(config);
+        assert_eq!(cluster.set_tag("role", "api"), Ok(()));
+        assert_eq!(cluster.set("heartbeat_millis", "250"), Ok(()));
+        let settings = cluster.settings().expect("it is open");
+        assert_eq!(
+            (settings.heartbeat_millis, settings.tags.len(), settings.keys.0.len()),
+            (250, 1, 1)
+        );
+    }
+    std::fs::remove_file(&path).expect("it was there");
+}
+
+#[test]
 fn listening_beyond_loopback_requires_a_key_or_insecure() {
     let beyond = |config: Config| config.listen_ip("0.0.0.0");
     let name = cluster_name();

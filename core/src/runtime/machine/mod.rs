@@ -7,19 +7,16 @@ mod link;
 use std::future::{Future, poll_fn};
 use std::io;
 use std::pin::pin;
-use std::sync::{Arc, Weak};
+use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
-use seafoam_os::{HAS_NAMED_SOCKETS, InheritableSocket, NamedSocket};
+use seafoam_os::{HAS_NAMED_SOCKETS, NamedSocket};
 use seafoam_proto::{MachineInput, MachinePlan, hash};
-use tokio::sync::Notify;
 
-use super::counters::LogLimiter;
 use crate::limits;
-use crate::log::logged;
+use crate::log::{LogLimiter, logged};
 use crate::shared::Shared;
-use crate::sync::Mutex;
 use held::Held;
 use link::{Link, is_open};
 
@@ -31,25 +28,6 @@ const MAX_ACCEPTS: usize = 100;
 /// Number of steps after which the task pauses, unless they took [`RETRY`] together. A process that
 /// misbehaves therefore cannot keep the engine's thread busy.
 const BURST: u32 = 32;
-
-/// What the task shares with the rest of the cluster.
-#[derive(Default)]
-pub(crate) struct MachineSockets {
-    /// Notified when the plan of the engine has changed.
-    pub(crate) wake: Notify,
-    /// The slot outlives the task, see [`release_slot`].
-    slot: Mutex<Option<Arc<NamedSocket>>>,
-    lock: Mutex<Weak<NamedSocket>>,
-}
-
-impl MachineSockets {
-    /// Returns copies of the slot and, optionally, of the lock, as far as this node has them.
-    pub(crate) fn inheritable(&self, with_lock: bool) -> io::Result<Vec<InheritableSocket>> {
-        let slot = self.slot.lock().clone();
-        let lock = self.lock.lock().upgrade().filter(|_| with_lock);
-        slot.iter().chain(&lock).map(|socket| socket.inheritable()).collect()
-    }
-}
 
 /// Lets the node use the lock, if the system has one and the configuration allows it.
 pub(super) fn start(shared: &Arc<Shared>) {
@@ -120,10 +98,11 @@ fn accept_all(listener: &NamedSocket) -> (Vec<NamedSocket>, io::Result<()>) {
 /// Runs from the moment at which the node takes part until the cluster ends.
 async fn run(shared: Arc<Shared>) {
     shared.machine.wake.notified().await;
+    let is_encrypted = shared.engine.lock().is_sealed();
     let names = {
         let settings = shared.settings.read();
         let lock = format!("seafoam/{:016x}", hash::configuration([&*settings.cluster_name]));
-        Names { lock, is_encrypted: !settings.keys.0.is_empty() }
+        Names { lock, is_encrypted }
     };
     let failures = LogLimiter::default();
     let warn = |error: &io::Error| {
@@ -220,7 +199,7 @@ impl Task<'_> {
     }
 
     fn report(&self, inputs: Vec<MachineInput>) -> Option<MachinePlan> {
-        self.shared.turn(|engine, now| engine.handle_machine(now, inputs)).flatten()
+        self.shared.feed(|engine, now| engine.handle_machine(now, inputs)).flatten()
     }
 
     /// Reads what holders have written to the slot, in the order in which they held the lock.
@@ -289,8 +268,10 @@ impl Task<'_> {
         let mut inputs = Vec::new();
         let accepted = self.read_slot(&mut inputs);
         self.holder = None;
-        inputs
-            .push(MachineInput::Locked { wall_millis: super::wall_millis(), slots: held.slots() });
+        inputs.push(MachineInput::Locked {
+            wall_millis: crate::system::wall_millis(),
+            slots: held.slots(),
+        });
         self.held = Some(held);
         self.report(inputs);
         accepted

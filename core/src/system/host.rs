@@ -19,7 +19,7 @@ const BEYOND: (Ipv4Addr, Ipv6Addr) =
 /// # Errors
 /// The process may not open a netlink socket, for example in a systemd unit whose
 /// `RestrictAddressFamilies` lacks AF_NETLINK.
-pub(super) fn locals() -> io::Result<Vec<Local>> {
+pub(crate) fn locals() -> io::Result<Vec<Local>> {
     let of = |one: Interface| Local {
         ip: one.ip(),
         interface: one.index.unwrap_or(0),
@@ -32,7 +32,7 @@ pub(super) fn locals() -> io::Result<Vec<Local>> {
 
 /// Returns the source address that the kernel chooses for packets to `to`, or `None` if there is no
 /// route. Connecting a UDP socket looks up the route and sends nothing.
-pub(super) fn source(to: SocketAddr) -> Option<IpAddr> {
+pub(crate) fn source(to: SocketAddr) -> Option<IpAddr> {
     let socket = Socket::new(Domain::for_address(to), Type::DGRAM, Some(Protocol::UDP)).ok()?;
     if to.is_ipv6() {
         let _ = prefer_public_source(&socket); // any source address is better than none
@@ -43,13 +43,13 @@ pub(super) fn source(to: SocketAddr) -> Option<IpAddr> {
 }
 
 /// Returns the source address of the default route.
-pub(super) fn default_source(ipv4: bool) -> Option<IpAddr> {
+pub(crate) fn default_source(ipv4: bool) -> Option<IpAddr> {
     let beyond: IpAddr = if ipv4 { BEYOND.0.into() } else { BEYOND.1.into() };
     source(SocketAddr::new(beyond, 9))
 }
 
 /// Returns the addresses of this machine in one family, and the routes to `others`.
-pub(super) fn look(ipv4: bool, others: &[SocketAddr]) -> Host {
+pub(crate) fn look(ipv4: bool, others: &[SocketAddr]) -> Host {
     let locals = locals().map(|mut all| {
         all.retain(|one| one.ip.is_ipv4() == ipv4);
         all
@@ -64,21 +64,26 @@ pub(super) fn look(ipv4: bool, others: &[SocketAddr]) -> Host {
 }
 
 /// Returns whether `ip` is an address of this machine.
-pub(super) fn is_local(ip: IpAddr) -> bool {
+pub(crate) fn is_local(ip: IpAddr) -> bool {
     match locals() {
         Ok(all) => all.iter().any(|one| one.ip == ip),
         Err(_) => can_bind(ip),
     }
 }
 
+/// Returns whether an address belongs to another machine.
+pub(crate) fn is_elsewhere(at: &SocketAddr) -> bool {
+    !at.ip().is_loopback() && !is_local(at.ip())
+}
+
 /// Returns whether the system accepts `ip` as a local address. This needs no list of interfaces.
-pub(super) fn can_bind(ip: IpAddr) -> bool {
+pub(crate) fn can_bind(ip: IpAddr) -> bool {
     std::net::UdpSocket::bind((ip, 0)).is_ok()
 }
 
 /// Returns the number of the interface with `ip`, or 0 if it is unknown. Link-local IPv6 addresses
 /// need it.
-pub(super) fn interface_of(ip: IpAddr) -> u32 {
+pub(crate) fn interface_of(ip: IpAddr) -> u32 {
     if ip.is_ipv4() {
         return 0;
     }
@@ -87,6 +92,6 @@ pub(super) fn interface_of(ip: IpAddr) -> u32 {
 }
 
 /// Returns the number of the interface with this name.
-pub(super) fn interface_named(name: &str) -> Option<u32> {
+pub(crate) fn interface_named(name: &str) -> Option<u32> {
     get_if_addrs().ok()?.into_iter().find(|one| one.name == name)?.index
 }

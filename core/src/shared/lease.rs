@@ -2,23 +2,21 @@
 
 use std::time::Duration;
 
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Error, ErrorCode};
 use crate::api::validity::{Lease, TermQuality};
 use crate::limits;
 use crate::pending::Promise;
 use crate::sync::Mutex;
-use seafoam_proto::{SortedMap, Time};
+use seafoam_proto::Time;
 
 /// Time for which a program still wants the lead after it stopped waiting for it. It covers the
 /// pauses of a program that waits in short intervals, or that resigns after each piece of work.
 const WANTED_FOR: Duration = Duration::from_secs(3);
 
-/// The last lease that the engine reported, and the calls that wait for a tenure, for its end, or
-/// for a resignation.
+/// The last lease that the engine reported, and the calls that wait for a tenure or for its end.
 #[derive(Default)]
 pub(crate) struct LeaseTracker {
     state: Mutex<State>,
-    resignations: Mutex<SortedMap<u64, Promise<()>>>,
 }
 
 #[derive(Default)]
@@ -184,25 +182,6 @@ impl LeaseTracker {
         until.map_or(Time::NEVER, |(_, until, _)| until)
     }
 
-    /// Delivers once the resignation with this ticket is complete.
-    pub(crate) fn wait_resignation(&self, ticket: u64, promise: Promise<()>) {
-        self.resignations.lock().insert(ticket, promise);
-    }
-
-    pub(crate) fn resigned(&self, ticket: u64, done: bool) {
-        let text = "the other node did not become the leader in time; this node has given up the lead, \
-                    and a new election follows";
-        let outcome = if done { Ok(()) } else { Err(Error::new(ErrorCode::Timeout, text)) };
-        self.complete_resignation(ticket, outcome);
-    }
-
-    pub(crate) fn complete_resignation(&self, ticket: u64, outcome: Result<()>) {
-        let promise = self.resignations.lock().remove(&ticket);
-        if let Some(promise) = promise {
-            promise.deliver(outcome);
-        }
-    }
-
     /// Ends every tenure and every waiting call, because the cluster has closed.
     pub(crate) fn fail(&self, error: &Error) {
         let mut state = self.state.lock();
@@ -215,10 +194,6 @@ impl LeaseTracker {
             promise.deliver(Ok(()));
         }
         for (_, promise) in elected {
-            promise.deliver(Err(error.clone()));
-        }
-        let resignations = std::mem::take(&mut *self.resignations.lock());
-        for promise in resignations.into_values() {
             promise.deliver(Err(error.clone()));
         }
     }

@@ -36,14 +36,14 @@ pub(crate) struct Found<'a> {
 impl Search {
     /// `heartbeat_millis` is given if the node announces itself by multicast. Members answer at a random
     /// time within this interval.
-    pub(super) fn begin(&self, sources: usize, heartbeat_millis: Option<u32>) {
+    pub(crate) fn begin(&self, sources: usize, heartbeat_millis: Option<u32>) {
         let window = heartbeat_millis.map_or(0, |millis| u64::from(millis) + ANSWER_MILLIS);
         self.untried.store(sources, Ordering::Release);
         self.window_millis.store(window, Ordering::Release);
     }
 
     /// One source of addresses has made its first attempt. The exchange may still be in progress.
-    pub(super) fn tried(&self) {
+    pub(crate) fn tried(&self) {
         self.untried.fetch_sub(1, Ordering::AcqRel);
     }
 

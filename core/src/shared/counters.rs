@@ -1,10 +1,8 @@
 //! Counters of the runtime, in addition to those of the engine.
 
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
 
 use crate::api::stats::Stats;
-use crate::sync::Mutex;
 
 macro_rules! counters {
     ($($field:ident),* $(,)?) => {
@@ -57,27 +55,5 @@ impl Counter {
 
     fn get(&self) -> u64 {
         self.0.load(Ordering::Relaxed)
-    }
-}
-
-/// Limits repeated log lines to one per minute, and counts the lines that were left out.
-#[derive(Default)]
-pub(crate) struct LogLimiter {
-    state: Mutex<(Option<Instant>, u64)>,
-}
-
-impl LogLimiter {
-    const SPAN: Duration = Duration::from_secs(60);
-
-    /// Returns the number of lines that were left out since the last one, or `None` if this line
-    /// must be left out.
-    pub(crate) fn passes(&self) -> Option<u64> {
-        let mut state = self.state.lock();
-        if state.0.is_some_and(|last| last.elapsed() < Self::SPAN) {
-            state.1 += 1;
-            return None;
-        }
-        state.0 = Some(Instant::now());
-        Some(std::mem::take(&mut state.1))
     }
 }

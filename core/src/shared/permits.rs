@@ -218,7 +218,7 @@ impl JobTracker {
     }
 
     /// Returns the permit if it is valid at `now`, and the program has received its tenure.
-    pub(super) fn current(&self, name: &str, now: Time) -> Option<Lease> {
+    pub(crate) fn current(&self, name: &str, now: Time) -> Option<Lease> {
         let mut state = self.state.lock();
         let job = state.jobs.get_mut(name)?;
         job.expire(now);
@@ -228,7 +228,7 @@ impl JobTracker {
 
     /// Delivers the permit once this node leads the job in a term higher than `after`. Calls `want`
     /// if the node does not ask for the job yet. The caller holds the engine's lock.
-    pub(super) fn wait_elected(
+    pub(crate) fn wait_elected(
         &self,
         name: &Arc<str>,
         after: u64,
@@ -254,7 +254,7 @@ impl JobTracker {
     }
 
     /// Returns a result that arrives once this node does not lead the job in `term`.
-    pub(super) fn wait_deposed(&self, name: &str, term: u64) -> Pending<()> {
+    pub(crate) fn wait_deposed(&self, name: &str, term: u64) -> Pending<()> {
         let mut state = self.state.lock();
         let Some(job) = state.jobs.get_mut(name) else { return Pending::ready(Ok(())) };
         if let Err(error) = job.check_room(name) {
@@ -266,7 +266,7 @@ impl JobTracker {
     }
 
     /// Ends the tenure with this term, whose work has stopped.
-    pub(super) fn step_down(&self, name: &str, term: u64) {
+    pub(crate) fn step_down(&self, name: &str, term: u64) {
         let mut state = self.state.lock();
         let Some(job) = state.jobs.get_mut(name) else { return };
         if job.permit.as_ref().is_some_and(|permit| permit.term == term) {
@@ -282,7 +282,7 @@ impl JobTracker {
     /// Wakes the calls whose tenure has begun or ended. Must run without locks. Returns whether the
     /// caller must [`inform`](Self::inform) the engine.
     #[must_use]
-    pub(super) fn check(&self, now: Time) -> bool {
+    pub(crate) fn check(&self, now: Time) -> bool {
         let (mut due, mut has_news) = (Due::default(), false);
         for job in self.state.lock().jobs.values_mut() {
             job.collect(now, &mut due);
@@ -294,7 +294,7 @@ impl JobTracker {
 
     /// Gives back the jobs whose work has stopped, and stops asking for those that the program no
     /// longer uses.
-    pub(super) fn inform(&self, engine: &mut Engine, now: Time) {
+    pub(crate) fn inform(&self, engine: &mut Engine, now: Time) {
         self.take_news(now, |name, news| match news {
             News::Stopped(term) => engine.resign_job(now, name, term),
             News::Unwanted => drop(engine.want_job(now, name, false)), // the name was accepted before

@@ -11,11 +11,11 @@ use crate::api::error::{Error, ErrorCode, Result};
 
 /// Number of the interface on which this node reaches link-local IPv6 addresses, or 0 if there is
 /// none. It changes when the node advertises an address of another interface.
-pub(super) type Scope = Arc<AtomicU32>;
+pub(crate) type Scope = Arc<AtomicU32>;
 
 /// Range within which an address can be reached, best first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Reach {
+pub(crate) enum Reach {
     Global,
     Private,
     LinkLocal,
@@ -26,7 +26,7 @@ pub(super) enum Reach {
 }
 
 impl Reach {
-    pub(super) const fn word(self) -> &'static str {
+    pub(crate) const fn word(self) -> &'static str {
         match self {
             Self::Global => "global",
             Self::Private => "private",
@@ -37,7 +37,7 @@ impl Reach {
     }
 
     /// Returns the reach of an address of the interface with this name.
-    pub(super) fn on(ip: IpAddr, interface: &str) -> Self {
+    pub(crate) fn on(ip: IpAddr, interface: &str) -> Self {
         let of = Self::of(ip);
         if of < Self::Containers && leads_to_containers(interface) { Self::Containers } else { of }
     }
@@ -56,7 +56,7 @@ impl Reach {
     }
 
     /// Returns whether other machines can probably reach the address and do not have the same one.
-    pub(super) fn is_good(self) -> bool {
+    pub(crate) fn is_good(self) -> bool {
         self <= Self::Private
     }
 }
@@ -80,34 +80,34 @@ fn leads_to_containers(interface: &str) -> bool {
 
 /// One address of this machine.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Local {
-    pub(super) ip: IpAddr,
+pub(crate) struct Local {
+    pub(crate) ip: IpAddr,
     /// Number of the interface, or 0 if the system does not report it.
-    pub(super) interface: u32,
+    pub(crate) interface: u32,
     /// Whether the interface is up and has a carrier.
-    pub(super) is_up: bool,
+    pub(crate) is_up: bool,
     /// Whether the interface is a point-to-point link, as VPNs use.
-    pub(super) is_tunnel: bool,
-    pub(super) reach: Reach,
+    pub(crate) is_tunnel: bool,
+    pub(crate) reach: Reach,
 }
 
 /// An address to advertise.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Choice {
-    pub(super) ip: IpAddr,
-    pub(super) reach: Reach,
+pub(crate) struct Choice {
+    pub(crate) ip: IpAddr,
+    pub(crate) reach: Reach,
     /// Whether the address is the source address of a route to another node.
-    pub(super) is_by_route: bool,
+    pub(crate) is_by_route: bool,
 }
 
 /// Addresses and routes of this machine, for one address family.
-pub(super) struct Host {
+pub(crate) struct Host {
     /// Addresses of the machine, or the reason why the system does not list them.
-    pub(super) locals: io::Result<Vec<Local>>,
+    pub(crate) locals: io::Result<Vec<Local>>,
     /// Source addresses of the routes to other nodes.
-    pub(super) routes: Vec<IpAddr>,
+    pub(crate) routes: Vec<IpAddr>,
     /// Source address of the default route.
-    pub(super) default: Option<IpAddr>,
+    pub(crate) default: Option<IpAddr>,
 }
 
 impl Host {
@@ -121,7 +121,7 @@ impl Host {
     }
 
     /// Returns whether other machines can probably reach the address now.
-    pub(super) fn is_good(&self, ip: IpAddr) -> bool {
+    pub(crate) fn is_good(&self, ip: IpAddr) -> bool {
         self.reach(ip).is_some_and(Reach::is_good)
     }
 
@@ -139,7 +139,7 @@ impl Host {
     }
 
     /// Returns whether there are several good addresses, so that the routes to other nodes decide.
-    pub(super) fn has_choice(&self) -> bool {
+    pub(crate) fn has_choice(&self) -> bool {
         self.locals.as_ref().map_or(true, |all| {
             all.iter().filter(|one| one.is_up && one.reach.is_good()).count() > 1
         })
@@ -148,7 +148,7 @@ impl Host {
     /// Returns the address to advertise: the source address of the route to another node, or that
     /// of the default route, or the one with the best reach. A VPN can have the default route
     /// although the other nodes are in the local network.
-    pub(super) fn choose(&self) -> Option<Choice> {
+    pub(crate) fn choose(&self) -> Option<Choice> {
         let listed = self.best().map(|one| one.ip);
         let by_route = self.routes.iter().map(|ip| (*ip, true));
         let others = self.default.into_iter().chain(listed).map(|ip| (ip, false));
@@ -165,21 +165,21 @@ impl Host {
 
 /// State that decides whether a node changes its advertised address.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct AddressState {
-    pub(super) advertised: IpAddr,
+pub(crate) struct AddressState {
+    pub(crate) advertised: IpAddr,
     /// The address that the node chose when it started.
-    pub(super) first: IpAddr,
+    pub(crate) first: IpAddr,
     /// Whether the machine still has the advertised address.
-    pub(super) is_held: bool,
+    pub(crate) is_held: bool,
     /// Whether a healthy member on another machine reaches this node.
-    pub(super) is_reached: bool,
+    pub(crate) is_reached: bool,
     /// Whether the node knows of nodes on other machines, healthy or not.
-    pub(super) knows_others: bool,
+    pub(crate) knows_others: bool,
 }
 
 /// Returns the address to change to, or `None` to keep the advertised one. A node gives up an
 /// address only if others cannot use it, and only for one that has a route to them.
-pub(super) fn successor(host: &Host, state: &AddressState) -> Option<IpAddr> {
+pub(crate) fn successor(host: &Host, state: &AddressState) -> Option<IpAddr> {
     let AddressState { advertised, first, is_held, is_reached, knows_others } = *state;
     let sources = match host.routes.as_slice() {
         [] => host.default.as_slice(),
@@ -210,7 +210,7 @@ pub(super) fn successor(host: &Host, state: &AddressState) -> Option<IpAddr> {
 }
 
 /// Chooses the address to advertise for a node that listens on all addresses of one family.
-pub(super) fn advertised(listen: IpAddr, host: &Host) -> Result<Choice> {
+pub(crate) fn advertised(listen: IpAddr, host: &Host) -> Result<Choice> {
     host.choose().ok_or_else(|| {
         let text = match &host.locals {
             Ok(_) => format!(
@@ -249,7 +249,7 @@ pub(crate) fn local_ip() -> Result<Option<IpAddr>> {
 /// Returns the interfaces on which a node that listens on `listen` uses multicast, each with its
 /// number and an address. This is the interface with the listen address. For an unspecified
 /// address, these are all interfaces that are up, or loopback if there is no other.
-pub(super) fn interfaces_of(listen: IpAddr, advertised: IpAddr) -> Vec<(u32, IpAddr)> {
+pub(crate) fn interfaces_of(listen: IpAddr, advertised: IpAddr) -> Vec<(u32, IpAddr)> {
     match host::locals() {
         Ok(all) => multicast_interfaces(&all, listen),
         // The kernel then finds the interface by its address.
@@ -287,12 +287,12 @@ fn multicast_interfaces(all: &[Local], listen: IpAddr) -> Vec<(u32, IpAddr)> {
 
 /// Removes the interface number and the flow label from an address. They are valid only on this
 /// machine, and one peer must not appear under two addresses.
-pub(super) fn plain(address: SocketAddr) -> SocketAddr {
+pub(crate) fn plain(address: SocketAddr) -> SocketAddr {
     SocketAddr::new(address.ip(), address.port())
 }
 
 /// Adds the interface number to a link-local address, as this machine's kernel requires.
-pub(super) fn scoped(address: SocketAddr, scope: &AtomicU32) -> SocketAddr {
+pub(crate) fn scoped(address: SocketAddr, scope: &AtomicU32) -> SocketAddr {
     match address {
         SocketAddr::V6(v6) if v6.ip().is_unicast_link_local() => {
             SocketAddrV6::new(*v6.ip(), v6.port(), 0, scope.load(Ordering::Relaxed)).into()

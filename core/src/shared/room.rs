@@ -17,33 +17,33 @@ use tokio::sync::{Notify, Semaphore, SemaphorePermit};
 use crate::sync::Mutex;
 
 /// The memory for large messages, in MiB.
-pub(super) struct Room {
+pub(crate) struct Room {
     free: Mutex<u32>,
     freed: Notify,
     reserve: Semaphore,
 }
 
 /// What one message takes. Dropping it releases the room.
-pub(super) struct Share<'a> {
+pub(crate) struct Share<'a> {
     room: &'a Room,
     taken: u32,
     reserved: Option<SemaphorePermit<'a>>,
 }
 
 impl Room {
-    pub(super) const fn new(shared: u32, reserve: u32) -> Self {
+    pub(crate) const fn new(shared: u32, reserve: u32) -> Self {
         let reserve = Semaphore::const_new(reserve as usize);
         Self { free: Mutex::new(shared), freed: Notify::const_new(), reserve }
     }
 
-    pub(super) const fn share(&self) -> Share<'_> {
+    pub(crate) const fn share(&self) -> Share<'_> {
         Share { room: self, taken: 0, reserved: None }
     }
 }
 
 impl Share<'_> {
     /// Waits until the message can take another MiB. `rest` is what it needs until its end, in MiB.
-    pub(super) async fn grow(&mut self, rest: u32) {
+    pub(crate) async fn grow(&mut self, rest: u32) {
         if self.is_reserved() || self.take() {
             return;
         }
@@ -66,7 +66,7 @@ impl Share<'_> {
     }
 
     /// Whether others can wait for the end of this message.
-    pub(super) const fn is_reserved(&self) -> bool {
+    pub(crate) const fn is_reserved(&self) -> bool {
         self.reserved.is_some()
     }
 

@@ -1,16 +1,11 @@
-//! Calls that wait for an event of the cluster: enough members, an acknowledgement, an answer, or
-//! the end.
+//! Calls that wait for a state of the cluster: `ready`, `settled`, `leave` and `close`.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::keys::MemberKeys;
-use crate::api::receipt::Receipt;
 use crate::api::validity::Validity;
-use crate::api::work::WorkReport;
 use crate::limits;
 use crate::pending::Promise;
 use crate::sync::Mutex;
@@ -23,45 +18,17 @@ const SEARCH_INTERVAL: Duration = Duration::from_millis(2);
 /// runs wake functions of the program.
 #[must_use = "calls wait for these results"]
 #[derive(Default)]
-pub(crate) struct Deliveries {
-    units: Vec<(Promise<()>, Result<()>)>,
-    millis: Vec<(Promise<f64>, Result<f64>)>,
-    reports: Vec<(Promise<Report>, Result<Report>)>,
-    work: Vec<(Promise<WorkReport>, Result<WorkReport>)>,
-    receipts: Vec<(Promise<Receipt>, Result<Receipt>)>,
-    answers: Vec<(Promise<Answer>, Result<Answer>)>,
-}
-
-/// The answer to a request in a group.
-pub(crate) type Answer = Arc<[u8]>;
-
-/// The keys of all members.
-pub(crate) type Report = Vec<MemberKeys>;
+pub(crate) struct Deliveries(Vec<(Promise<()>, Result<()>)>);
 
 impl Deliveries {
     pub(crate) fn deliver(self) {
-        for (promise, result) in self.units {
-            promise.deliver(result);
-        }
-        for (promise, result) in self.millis {
-            promise.deliver(result);
-        }
-        for (promise, result) in self.reports {
-            promise.deliver(result);
-        }
-        for (promise, result) in self.work {
-            promise.deliver(result);
-        }
-        for (promise, result) in self.receipts {
-            promise.deliver(result);
-        }
-        for (promise, result) in self.answers {
+        for (promise, result) in self.0 {
             promise.deliver(result);
         }
     }
 }
 
-/// All waiting calls of one cluster.
+/// The calls that wait for a state of one cluster.
 #[derive(Default)]
 pub(crate) struct Waiters {
     state: Mutex<State>,
@@ -71,12 +38,6 @@ pub(crate) struct Waiters {
 struct State {
     ready: Vec<Ready>,
     leave: Leave,
-    pongs: SortedMap<u64, Pong>,
-    sends: BTreeMap<u64, Sent>,
-    reports: SortedMap<u64, Promise<Report>>,
-    work: SortedMap<u64, Promise<WorkReport>>,
-    receipts: SortedMap<u64, Promise<Receipt>>,
-    answers: SortedMap<u64, Promise<Answer>>,
     close: Vec<Promise<()>>,
     /// Calls of `close` from inside callbacks.
     close_inside: Vec<Promise<()>>,
@@ -157,16 +118,6 @@ enum Leave {
     Done,
 }
 
-struct Pong {
-    promise: Promise<f64>,
-    to: Arc<str>,
-}
-
-struct Sent {
-    promise: Promise<()>,
-    to: Arc<str>,
-}
-
 impl Waiters {
     /// Adds a call of `ready`. `current` runs under the lock, so that no change is missed.
     pub(crate) fn add_ready(
@@ -235,147 +186,6 @@ impl Waiters {
         !matches!(self.state.lock().leave, Leave::No)
     }
 
-    /// Adds a ping. The engine limits their number.
-    pub(crate) fn add_pong(&self, ticket: u64, to: Arc<str>, promise: Promise<f64>) -> Deliveries {
-        let mut state = self.state.lock();
-        if let Some(closed) = &state.closed {
-            return millis(promise, Err(closed.clone()));
-        }
-        state.pongs.insert(ticket, Pong { promise, to });
-        Deliveries::default()
-    }
-
-    /// Adds a message that waits for its acknowledgement. The engine limits their number.
-    pub(crate) fn add_send(&self, ticket: u64, to: Arc<str>, promise: Promise<()>) -> Deliveries {
-        let mut state = self.state.lock();
-        if let Some(closed) = &state.closed {
-            return unit(promise, Err(closed.clone()));
-        }
-        state.sends.insert(ticket, Sent { promise, to });
-        Deliveries::default()
-    }
-
-    /// Adds a broadcast that waits for its receipt. The engine limits their number.
-    pub(crate) fn add_receipt(&self, ticket: u64, promise: Promise<Receipt>) -> Deliveries {
-        let mut state = self.state.lock();
-        if let Some(closed) = &state.closed {
-            return receipt(promise, Err(closed.clone()));
-        }
-        state.receipts.insert(ticket, promise);
-        Deliveries::default()
-    }
-
-    /// Delivers the receipt of a broadcast, or the reason why it was not sent.
-    pub(crate) fn receipt(&self, ticket: u64, outcome: Result<Receipt>) -> Deliveries {
-        match self.state.lock().receipts.remove(&ticket) {
-            Some(promise) => receipt(promise, outcome),
-            None => Deliveries::default(),
-        }
-    }
-
-    /// Adds a request to a member of a group. The engine limits their number.
-    pub(crate) fn add_answer(&self, ticket: u64, promise: Promise<Answer>) -> Deliveries {
-        let mut state = self.state.lock();
-        if let Some(closed) = &state.closed {
-            return answer(promise, Err(closed.clone()));
-        }
-        state.answers.insert(ticket, promise);
-        Deliveries::default()
-    }
-
-    /// Delivers the answer to a request, or the reason why there is none.
-    pub(crate) fn answer(&self, ticket: u64, outcome: Result<Answer>) -> Deliveries {
-        match self.state.lock().answers.remove(&ticket) {
-            Some(promise) => answer(promise, outcome),
-            None => Deliveries::default(),
-        }
-    }
-
-    /// Delivers the outcome of a message to members of a group: the receipt, or for a message to a
-    /// single member whether it has the message.
-    pub(crate) fn group_sent(&self, ticket: u64, receipt: Receipt) -> Deliveries {
-        let Some(send) = self.state.lock().sends.remove(&ticket) else {
-            return self.receipt(ticket, Ok(receipt));
-        };
-        if receipt.is_complete() {
-            return unit(send.promise, Ok(()));
-        }
-        let text = format!(
-            "{} has died or left the group; it may have received the message nevertheless",
-            send.to
-        );
-        unit(send.promise, Err(Error::new(ErrorCode::Timeout, text)))
-    }
-
-    /// Fails a ping or a message that was refused before it was sent.
-    pub(crate) fn fail_ticket(&self, ticket: u64, error: Error) -> Deliveries {
-        let mut state = self.state.lock();
-        match (state.pongs.remove(&ticket), state.sends.remove(&ticket)) {
-            (Some(pong), _) => millis(pong.promise, Err(error)),
-            (None, Some(send)) => unit(send.promise, Err(error)),
-            (None, None) => Deliveries::default(),
-        }
-    }
-
-    /// Delivers the outcome of a message.
-    pub(crate) fn sent(&self, ticket: u64, acknowledged: bool) -> Deliveries {
-        let Some(send) = self.state.lock().sends.remove(&ticket) else {
-            return Deliveries::default();
-        };
-        let outcome = if acknowledged {
-            Ok(())
-        } else {
-            let within = limits::MESSAGE_TIME.as_millis();
-            let text = format!(
-                "{} is dead, has left, was restarted, or did not acknowledge the message within {within} \
-                 ms; it may have received the message nevertheless",
-                send.to
-            );
-            Err(Error::new(ErrorCode::Timeout, text))
-        };
-        unit(send.promise, outcome)
-    }
-
-    /// Adds a call that waits for the keys of all members. The engine limits their number and their
-    /// duration.
-    pub(crate) fn add_report(&self, ticket: u64, promise: Promise<Report>) -> Deliveries {
-        let mut state = self.state.lock();
-        if let Some(closed) = &state.closed {
-            return report(promise, Err(closed.clone()));
-        }
-        state.reports.insert(ticket, promise);
-        Deliveries::default()
-    }
-
-    /// Delivers the keys of all members, or the reason why they are not available.
-    pub(crate) fn report(&self, ticket: u64, outcome: Result<Report>) -> Deliveries {
-        match self.state.lock().reports.remove(&ticket) {
-            Some(promise) => report(promise, outcome),
-            None => Deliveries::default(),
-        }
-    }
-
-    /// Adds a call that waits for a report on the work. The engine limits their number and their
-    /// duration.
-    pub(crate) fn add_work(&self, ticket: u64, promise: Promise<WorkReport>) -> Deliveries {
-        let mut state = self.state.lock();
-        if let Some(closed) = &state.closed {
-            return Deliveries {
-                work: vec![(promise, Err(closed.clone()))],
-                ..Deliveries::default()
-            };
-        }
-        state.work.insert(ticket, promise);
-        Deliveries::default()
-    }
-
-    /// Delivers a report on the work, or the reason why there is none.
-    pub(crate) fn work(&self, ticket: u64, outcome: Result<WorkReport>) -> Deliveries {
-        let promise = self.state.lock().work.remove(&ticket);
-        let work = promise.map(|promise| (promise, outcome)).into_iter().collect();
-        Deliveries { work, ..Deliveries::default() }
-    }
-
     /// Adds a call of `close`. It completes when everything is released. A call from inside a
     /// callback does not wait for callbacks.
     pub(crate) fn add_close(&self, promise: Promise<()>, inside: bool) -> Deliveries {
@@ -391,26 +201,13 @@ impl Waiters {
         Deliveries::default()
     }
 
-    /// Delivers the result of a ping.
-    pub(crate) fn pong(&self, ticket: u64, answer: Option<f64>) -> Deliveries {
-        let Some(pong) = self.state.lock().pongs.remove(&ticket) else {
-            return Deliveries::default();
-        };
-        let answer = answer.ok_or_else(|| {
-            let within = limits::PING_TIME.as_millis();
-            let text = format!("no answer from {} within {within} ms", pong.to);
-            Error::new(ErrorCode::Timeout, text)
-        });
-        millis(pong.promise, answer)
-    }
-
     /// Completes the calls of `leave`, because enough members know that this node leaves.
     pub(crate) fn left(&self) -> Deliveries {
         let mut state = self.state.lock();
         let mut out = Deliveries::default();
         if let Leave::Waiting(waiters) = std::mem::replace(&mut state.leave, Leave::Done) {
             let answers = waiters.into_iter().map(|(.., promise)| (promise, Ok(())));
-            out.units.extend(answers);
+            out.0.extend(answers);
         }
         out
     }
@@ -448,10 +245,10 @@ impl Waiters {
             let current = current();
             for mut ready in std::mem::take(&mut state.ready) {
                 if ready.wanted.is_met(&current) {
-                    out.units.push((ready.promise, Ok(())));
+                    out.0.push((ready.promise, Ok(())));
                 } else if ready.deadline <= now {
                     let error = Err(ready.timed_out(&current, &seeds));
-                    out.units.push((ready.promise, error));
+                    out.0.push((ready.promise, error));
                 } else {
                     ready.next_check = ready.wanted.next_check(now, &current);
                     state.ready.push(ready);
@@ -482,23 +279,11 @@ impl Waiters {
         state.closed = Some(error.clone());
         let mut out = Deliveries::default();
         let ready = std::mem::take(&mut state.ready).into_iter();
-        out.units.extend(ready.map(|ready| (ready.promise, Err(error.clone()))));
+        out.0.extend(ready.map(|ready| (ready.promise, Err(error.clone()))));
         if let Leave::Waiting(waiters) = std::mem::take(&mut state.leave) {
             let answers = waiters.into_iter().map(|(.., promise)| (promise, Err(error.clone())));
-            out.units.extend(answers);
+            out.0.extend(answers);
         }
-        let sends = std::mem::take(&mut state.sends).into_values();
-        out.units.extend(sends.map(|send| (send.promise, Err(error.clone()))));
-        let receipts = std::mem::take(&mut state.receipts).into_values();
-        out.receipts.extend(receipts.map(|promise| (promise, Err(error.clone()))));
-        let answers = std::mem::take(&mut state.answers).into_values();
-        out.answers.extend(answers.map(|promise| (promise, Err(error.clone()))));
-        let pongs = std::mem::take(&mut state.pongs).into_values();
-        out.millis.extend(pongs.map(|pong| (pong.promise, Err(error.clone()))));
-        let reports = std::mem::take(&mut state.reports).into_values();
-        out.reports.extend(reports.map(|promise| (promise, Err(error.clone()))));
-        let work = std::mem::take(&mut state.work).into_values();
-        out.work.extend(work.map(|promise| (promise, Err(error.clone()))));
         out
     }
 
@@ -529,7 +314,7 @@ impl State {
         };
         for (deadline, timeout, promise) in std::mem::take(waiters) {
             if deadline <= now {
-                out.units.push((promise, Err(leave_timed_out(timeout))));
+                out.0.push((promise, Err(leave_timed_out(timeout))));
             } else {
                 waiters.push((deadline, timeout, promise));
             }
@@ -577,26 +362,9 @@ fn leave_timed_out(timeout: Duration) -> Error {
 }
 
 fn all_done(waiters: Vec<Promise<()>>) -> Deliveries {
-    let units = waiters.into_iter().map(|promise| (promise, Ok(()))).collect();
-    Deliveries { units, ..Deliveries::default() }
+    Deliveries(waiters.into_iter().map(|promise| (promise, Ok(()))).collect())
 }
 
 fn unit(promise: Promise<()>, result: Result<()>) -> Deliveries {
-    Deliveries { units: vec![(promise, result)], ..Deliveries::default() }
-}
-
-fn report(promise: Promise<Report>, result: Result<Report>) -> Deliveries {
-    Deliveries { reports: vec![(promise, result)], ..Deliveries::default() }
-}
-
-fn receipt(promise: Promise<Receipt>, result: Result<Receipt>) -> Deliveries {
-    Deliveries { receipts: vec![(promise, result)], ..Deliveries::default() }
-}
-
-fn answer(promise: Promise<Answer>, result: Result<Answer>) -> Deliveries {
-    Deliveries { answers: vec![(promise, result)], ..Deliveries::default() }
-}
-
-fn millis(promise: Promise<f64>, result: Result<f64>) -> Deliveries {
-    Deliveries { millis: vec![(promise, result)], ..Deliveries::default() }
+    Deliveries(vec![(promise, result)])
 }

@@ -10,10 +10,9 @@ use tokio::runtime::{Builder, Handle};
 use tokio::sync::{Notify, Semaphore, oneshot};
 use tokio::task::JoinSet;
 
-use super::counters::LogLimiter;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::fork::{ForkLocal, Home};
-use crate::log::{carried, logged};
+use crate::log::{LogLimiter, carried, logged};
 use crate::sync::Mutex;
 
 /// Maximum number of threads that wait for the system's resolver.
@@ -35,7 +34,7 @@ static REFUSED: ForkLocal<LogLimiter> = ForkLocal::new(LogLimiter::default);
 ///
 /// # Errors
 /// Those of [`on_own_thread`].
-pub(super) async fn waiting_for_names<T: Send + 'static>(
+pub(crate) async fn waiting_for_names<T: Send + 'static>(
     look_up: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
     on_own_thread(LOOKUPS.get(), look_up).await
@@ -45,7 +44,7 @@ pub(super) async fn waiting_for_names<T: Send + 'static>(
 ///
 /// # Errors
 /// Those of [`on_own_thread`].
-pub(super) async fn waiting_for_disk<T: Send + 'static>(
+pub(crate) async fn waiting_for_disk<T: Send + 'static>(
     access: impl FnOnce() -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
     on_own_thread(DISK.get(), access).await

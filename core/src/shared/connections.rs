@@ -10,13 +10,11 @@ use std::time::Duration;
 use seafoam_os::descriptor_limit;
 use tokio::sync::Notify;
 
-use super::counters::LogLimiter;
 use super::room::Room;
 use crate::limits;
-use crate::log::logged;
-use crate::shared::Shared;
+use crate::log::{LogLimiter, logged};
 use crate::sync::Mutex;
-use seafoam_proto::{GroupAction, SortedMap, Time};
+use seafoam_proto::{Engine, GroupAction, SortedMap, Time};
 
 /// Delay before the system is asked again for a file descriptor, if a connection was closed for it.
 const SOON: Duration = Duration::from_millis(2);
@@ -28,19 +26,19 @@ const QUIET: Duration = Duration::from_secs(1);
 
 /// A connection that the engine wants to open.
 pub(crate) struct Connect {
-    pub(super) token: u64,
-    pub(super) to: SocketAddr,
-    pub(super) request: Vec<u8>,
+    pub(crate) token: u64,
+    pub(crate) to: SocketAddr,
+    pub(crate) request: Vec<u8>,
 }
 
 /// Wakes the tasks of one connection.
 #[derive(Default)]
-pub(super) struct Signals {
+pub(crate) struct Signals {
     /// The engine has frames to write.
-    pub(super) write: Notify,
+    pub(crate) write: Notify,
     /// The program has room for the frame that was held back.
-    pub(super) read: Notify,
-    pub(super) close: Notify,
+    pub(crate) read: Notify,
+    pub(crate) close: Notify,
     /// Whether the other member has opened the connection.
     is_incoming: bool,
     /// When the connection was last used, in microseconds.
@@ -48,7 +46,7 @@ pub(super) struct Signals {
 }
 
 impl Signals {
-    pub(super) fn note_use(&self, now: Time) {
+    pub(crate) fn note_use(&self, now: Time) {
         self.used.store(now.0, Ordering::Relaxed);
     }
 }
@@ -63,7 +61,7 @@ struct State {
 pub(crate) struct GroupConnections {
     state: Mutex<State>,
     /// Memory for large messages that are being received.
-    pub(super) room: Room,
+    pub(crate) room: Room,
     /// Whether the log says that the process needs more file descriptors.
     is_limit_logged: AtomicBool,
     exhausted: LogLimiter,
@@ -107,32 +105,37 @@ impl GroupConnections {
     }
 
     /// Returns the signals of a connection that this node opens.
-    pub(super) fn opening(&self, token: u64) -> Arc<Signals> {
+    pub(crate) fn opening(&self, token: u64) -> Arc<Signals> {
         Arc::clone(self.state.lock().open.get_or_insert_with(token, Arc::default))
     }
 
     /// Adds a connection that another member has opened.
-    pub(super) fn accepted(&self, token: u64, now: Time) -> Arc<Signals> {
+    pub(crate) fn accepted(&self, token: u64, now: Time) -> Arc<Signals> {
         let used = AtomicU64::new(now.0);
         let signals = Arc::new(Signals { is_incoming: true, used, ..Signals::default() });
         self.state.lock().open.insert(token, Arc::clone(&signals));
         signals
     }
 
-    pub(super) fn remove(&self, token: u64) {
+    pub(crate) fn remove(&self, token: u64) {
         self.state.lock().open.remove(&token);
     }
 
     /// Returns whether the connections take more than half of the file descriptors that the process may
     /// have. The program needs some, too.
-    pub(super) fn are_many(&self) -> bool {
+    pub(crate) fn are_many(&self) -> bool {
         descriptor_limit().is_some_and(|limit| self.state.lock().open.len() > limit / 2)
     }
 
     /// Closes connections without work after the system had no file descriptor for another one, and
     /// waits until it is worth another attempt.
-    pub(super) async fn after_exhaustion(&self, shared: &Shared, error: &io::Error) {
-        if self.close_unused(shared) {
+    pub(crate) async fn after_exhaustion(
+        &self,
+        engine: &Mutex<Engine>,
+        now: Time,
+        error: &io::Error,
+    ) {
+        if self.close_unused(engine, now) {
             self.advise();
             return tokio::time::sleep(SOON).await;
         }
@@ -161,7 +164,7 @@ impl GroupConnections {
 
     /// Closes an eighth of the connections if they have no work, those that were not used for the
     /// longest time first. Returns whether there was one.
-    fn close_unused(&self, shared: &Shared) -> bool {
+    fn close_unused(&self, engine: &Mutex<Engine>, now: Time) -> bool {
         let mut all: Vec<_> = {
             let state = self.state.lock();
             let open = state.open.iter();
@@ -170,14 +173,14 @@ impl GroupConnections {
         };
         all.sort_unstable_by_key(|(used, token, _)| (*used, *token));
         let most = all.len().div_ceil(8);
-        let unused = shared.turn(|engine, now| {
+        let unused = {
+            let engine = engine.lock();
             let is_unused = |(used, token, signals): &(Time, u64, Arc<Signals>)| {
                 engine.is_group_connection_idle(*token)
                     || signals.is_incoming && *used + QUIET < now
             };
             all.into_iter().filter(is_unused).take(most).collect::<Vec<_>>()
-        });
-        let unused = unused.unwrap_or_default();
+        };
         unused.iter().for_each(|(.., signals)| signals.close.notify_one());
         !unused.is_empty()
     }

@@ -1,0 +1,51 @@
+//! The part of a [`Cluster`](crate::Cluster) that its clones share.
+
+use std::ops::Deref;
+use std::sync::Arc;
+
+use crate::leadership::LeadershipCallbacks;
+use crate::pending::{Pending, pending};
+use crate::shared::Shared;
+
+/// Keeps a cluster open. Dropping it closes the cluster, although the cluster's tasks hold references
+/// to [`Shared`].
+pub(crate) struct Handle {
+    shared: Arc<Shared>,
+    pub(crate) leadership_callbacks: Arc<LeadershipCallbacks>,
+}
+
+impl Handle {
+    pub(crate) fn new(shared: Arc<Shared>) -> Self {
+        Self { shared, leadership_callbacks: Arc::default() }
+    }
+
+    pub(crate) fn close(&self) -> Pending<()> {
+        if let Err(error) = self.check_home() {
+            return Pending::ready(Err(error));
+        }
+        let inside = self.callbacks.is_own_thread() || self.leadership_callbacks.is_own_thread();
+        if inside {
+            self.callbacks.detach(); // the thread that runs them cannot wait for later calls
+        }
+        let (promise, pending) = pending();
+        self.waiters.add_close(promise, inside).deliver();
+        self.shut(None);
+        pending
+    }
+}
+
+impl Deref for Handle {
+    type Target = Arc<Shared>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.shared
+    }
+}
+
+impl Drop for Handle {
+    fn drop(&mut self) {
+        if self.check_home().is_ok() {
+            self.shut(None);
+        }
+    }
+}

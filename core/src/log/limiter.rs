@@ -1,0 +1,27 @@
+//! A rate limit for repeated log lines.
+
+use std::time::{Duration, Instant};
+
+use crate::sync::Mutex;
+
+/// Limits repeated log lines to one per minute, and counts the lines that were left out.
+#[derive(Default)]
+pub(crate) struct LogLimiter {
+    state: Mutex<(Option<Instant>, u64)>,
+}
+
+impl LogLimiter {
+    const SPAN: Duration = Duration::from_secs(60);
+
+    /// Returns the number of lines that were left out since the last one, or `None` if this line
+    /// must be left out.
+    pub(crate) fn passes(&self) -> Option<u64> {
+        let mut state = self.state.lock();
+        if state.0.is_some_and(|last| last.elapsed() < Self::SPAN) {
+            state.1 += 1;
+            return None;
+        }
+        state.0 = Some(Instant::now());
+        Some(std::mem::take(&mut state.1))
+    }
+}

@@ -1,0 +1,85 @@
+//! The calls of [`Cluster`] that only the admin endpoint makes.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::api::error::Result;
+use crate::api::event::GroupEvent;
+use crate::api::receipt::Receipt;
+use crate::api::work::WorkReport;
+use crate::cluster::Cluster;
+use crate::events::Events;
+use crate::group;
+use crate::links::Links;
+use crate::pending::Pending;
+use crate::shared::calls::Call;
+use seafoam_proto::{WorkGauges, WorkQuery};
+
+impl Cluster {
+    /// Returns the links that work in one direction only.
+    pub(crate) fn links(&self) -> Result<Links> {
+        self.shared.check().map(|()| self.shared.view.read().links.clone())
+    }
+
+    /// Returns the term of the leader that was last announced.
+    pub(crate) fn leader_term(&self) -> u64 {
+        self.shared.view.read().term()
+    }
+
+    /// Asks members for missing descriptions of their processes. Returns whether answers are due.
+    pub(crate) fn request_abouts(&self) -> Result<bool> {
+        self.shared.with_engine(|engine, now| {
+            engine.collect_abouts(now);
+            Ok(engine.awaits_abouts())
+        })
+    }
+
+    /// Sets several tags at once, and removes those without a value. Returns all tags.
+    pub(crate) fn change_tags<'a>(
+        &self,
+        changes: impl IntoIterator<Item = (&'a str, Option<&'a str>)>,
+    ) -> Result<BTreeMap<String, String>> {
+        self.shared.change_tags(changes)
+    }
+
+    /// Returns all groups of the cluster, with the names of their healthy members, both sorted.
+    pub(crate) fn groups(&self) -> Result<BTreeMap<String, Vec<Arc<str>>>> {
+        self.shared.with_engine(|engine, _| Ok(engine.groups()))
+    }
+
+    /// Returns the groups from which programs do not read, by the names of the members.
+    pub(crate) fn stuck_groups(&self) -> Result<BTreeMap<Arc<str>, Vec<Arc<str>>>> {
+        self.shared.with_engine(|engine, _| Ok(engine.stuck_groups()))
+    }
+
+    /// Returns the id of a group if the program has joined it.
+    pub(crate) fn joined_group(&self, name: &str) -> Result<Option<u64>> {
+        self.shared.with_engine(|engine, _| Ok(engine.joined_group(name)))
+    }
+
+    /// Publishes a message in a group that the program has joined.
+    pub(crate) fn publish_in(&self, group: u64, bytes: &[u8]) -> Pending<Receipt> {
+        group::publish(&self.shared, group, &[bytes.into()], None)
+    }
+
+    /// Asks the other members of a group that the program has joined.
+    pub(crate) fn ask_in(
+        &self,
+        group: u64,
+        bytes: &[u8],
+        timeout: Duration,
+    ) -> Result<Events<GroupEvent>> {
+        group::ask(&self.shared, (group, None), bytes, timeout)
+    }
+
+    /// Asks the members for their work.
+    pub(crate) fn survey_work(&self, query: WorkQuery, timeout: Duration) -> Pending<WorkReport> {
+        self.shared
+            .call(Call::Work, |engine, now, ticket| engine.survey_work(now, ticket, query, timeout))
+    }
+
+    pub(crate) fn work_gauges(&self) -> Result<WorkGauges> {
+        self.shared.with_engine(|engine, now| Ok(engine.work_gauges(now)))
+    }
+}

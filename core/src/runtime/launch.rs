@@ -1,0 +1,258 @@
+//! Binds the sockets of a cluster, starts its tasks, and ends them.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::net::SocketAddr;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use super::dial::Dialer;
+use super::driver::Driver;
+use super::follow::Follower;
+use super::identity::identity;
+use super::multicast::Multicast;
+use super::state::StateDir;
+use super::udp::Sockets;
+use super::{claims, keys, learned, list, machine, peers, seeds, spawn, stream, term, udp, will};
+use crate::api::about::About;
+use crate::api::config::Settings;
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::limits;
+use crate::log::{ClusterLog, logged};
+use crate::shared::{Outlets, Shared, defect};
+use crate::system::executor::{Tasks, waiting_for_disk};
+use crate::system::{System, host, wall_millis};
+use seafoam_proto::claims::StoredClaims;
+use seafoam_proto::election::ListFile;
+use seafoam_proto::{Engine, LocalNode, Time};
+
+/// Port of addresses without one if this node listens on any free port.
+const DEFAULT_PORT: u16 = 9999;
+
+/// A node that has its sockets, its name and its files, but does not run yet. Dropping it releases
+/// them.
+pub(crate) struct Launch {
+    /// The settings with the values that were chosen at start.
+    pub(crate) settings: Settings,
+    me: LocalNode,
+    default_port: u16,
+    /// List of lighthouses that was changed at run time.
+    list: Option<ListFile>,
+    claims: Option<StoredClaims>,
+    resources: Resources,
+}
+
+/// What the tasks of a cluster own.
+struct Resources {
+    sockets: Sockets,
+    state: Option<Arc<StateDir>>,
+    multicast: Option<Arc<Multicast>>,
+    seeds: BTreeSet<String>,
+    /// Ports on which seeds without a port are searched.
+    ports: RangeInclusive<u16>,
+    dialer: Arc<Dialer>,
+    follower: Follower,
+}
+
+/// A cluster whose tasks run.
+pub(crate) struct Running {
+    pub(crate) shared: Arc<Shared>,
+    state: Option<Arc<StateDir>>,
+}
+
+impl Launch {
+    /// Reads the files and binds the sockets. `flag_is_given` says whether the program has set
+    /// `is_lighthouse`.
+    pub(crate) async fn bind(
+        settings: Settings,
+        flag_is_given: bool,
+        log: &ClusterLog,
+    ) -> Result<Self> {
+        let (mut settings, state, claims) = from_disk(settings).await?;
+        let sockets = udp::bind(settings.listen_ip, &settings.listen_ports)?;
+        let listen = sockets.listen;
+        let list = list::kept_list(&mut settings, state.as_deref())?;
+        let (me, chosen) = identity(&settings, listen).await?;
+        log.set_node(&me.name);
+        if chosen.is_some() {
+            sockets.scope.store(host::interface_of(me.address.ip()), Ordering::Relaxed);
+        }
+        list::check_own(&mut settings, &me, flag_is_given, list.as_ref())?;
+        let default_port = match settings.listen_port {
+            0 => DEFAULT_PORT,
+            port => port,
+        };
+        let join = || Arc::new(Multicast::join(&settings, me.address.ip()));
+        let multicast = settings.multicast_enabled.then(join);
+        let seeds = seeds_of(&settings, &me);
+        let dialer = Arc::new(Dialer::new(settings.listen_ip, Arc::clone(&sockets.scope)));
+        let follower = Follower::new(chosen, Arc::clone(&sockets.scope), multicast.clone());
+        log_start(&settings, &me, listen);
+        let ports = settings.listen_ports.clone();
+        let settings = as_they_are(settings, &me, listen);
+        let resources = Resources { sockets, state, multicast, seeds, ports, dialer, follower };
+        Ok(Self { settings, me, default_port, list, claims, resources })
+    }
+
+    /// Creates the engine and starts all tasks. `describe` gets the wall clock of the start.
+    pub(crate) fn run(
+        self,
+        tasks: Tasks,
+        outlets: Outlets,
+        describe: fn(&Settings, u64) -> About,
+    ) -> Result<Running> {
+        let Self { settings, me, default_port, list, claims, resources } = self;
+        let state = resources.state.clone();
+        let kept = term::kept_term(&settings, &me.name, state.as_deref())?;
+        let started = wall_millis();
+        let mut engine =
+            Engine::with_entropy(Time::ZERO, started, &settings, me.clone(), Box::new(System));
+        engine.set_about(&describe(&settings, started));
+        if let Some(claims) = &claims {
+            engine.restore_claims(Time::ZERO, claims);
+        }
+        engine.restore_list(state.is_some(), list.as_ref());
+        engine.restore_terms(Time::ZERO, kept);
+        let shared = Arc::new(Shared::new(engine, settings, me, default_port, tasks, outlets));
+        resources.spawn_tasks(&shared);
+        Ok(Running { shared, state })
+    }
+}
+
+impl Resources {
+    fn spawn_tasks(self, shared: &Arc<Shared>) {
+        let Self { sockets, state, multicast, seeds, ports, dialer, follower } = self;
+        let listen = sockets.listen;
+        let announced = multicast.as_ref().map(|_| shared.settings.read().heartbeat_millis);
+        shared.search.begin(seeds.len() + usize::from(state.is_some()), announced);
+        let udp = (sockets.udp, sockets.scope, sockets.alarm);
+        let (heard, kept) = (multicast.clone(), state.clone());
+        let (of, will) = (Arc::clone(shared), will::start(shared));
+        spawn(shared, Driver::new(of, udp, dialer.clone(), heard, kept, follower, will).run());
+        spawn(shared, stream::listen(Arc::clone(shared), sockets.tcp, sockets.held));
+        machine::start(shared);
+        spawn(shared, expire_early_events(Arc::clone(shared)));
+        if let Some(multicast) = multicast {
+            spawn(shared, multicast.listen(Arc::clone(shared)));
+        }
+        if let Some(dir) = &state {
+            peers::load(shared, dir);
+            spawn(shared, claims::remember(Arc::clone(shared), Arc::clone(dir)));
+            spawn(shared, peers::follow(Arc::clone(shared)));
+            spawn(shared, peers::remember(Arc::clone(shared), Arc::clone(dir)));
+            if learned::learns(shared) {
+                let names = learned::load(dir);
+                shared.feed(|engine, now| engine.learn(now, &names));
+                spawn(shared, learned::remember(Arc::clone(shared), Arc::clone(dir), names));
+            }
+        }
+        for seed in seeds {
+            let (of, dialer) = (Arc::clone(shared), Arc::clone(&dialer));
+            spawn(shared, seeds::follow_seed(of, dialer, seed, (listen, ports.clone())));
+        }
+    }
+}
+
+impl Running {
+    /// Releases the sockets, the tasks and `state_dir` of a cluster that has closed.
+    pub(crate) async fn end(self) {
+        let Self { shared, state } = self;
+        if shared.engine.lock().is_leaving() {
+            // If the program did not wait for its `leave`, give it time to reach other members, so that
+            // they do not regard the node as crashed. A second call does not wait for answers.
+            shared.feed(|engine, now| engine.leave(now));
+            let _in_time = tokio::time::timeout(limits::FAREWELL, shared.left.notified()).await;
+        }
+        shared.tasks.end().await;
+        machine::release_slot(&shared);
+        if let Some(dir) = state {
+            // The last reference to the folder must be dropped, which unlocks it, before `close`
+            // completes.
+            let (of, path) = (&shared, dir.path().to_owned());
+            let saves = async move {
+                claims::save_at_end(of, &dir).await;
+                peers::save_at_end(of, &dir).await;
+                learned::save_at_end(of, &dir).await;
+                drop(dir.turn().await); // waits for a term that is being written
+            };
+            if tokio::time::timeout(limits::LAST_WRITE, saves).await.is_err() {
+                logged!(
+                    Warn,
+                    "{}: the disk does not respond: recent changes are not saved",
+                    path.display()
+                );
+            }
+        }
+    }
+}
+
+/// Returns the configured hosts and those of the other lighthouses.
+fn seeds_of(settings: &Settings, me: &LocalNode) -> BTreeSet<String> {
+    let lighthouses = settings.lighthouse_entries().into_iter();
+    let others = lighthouses.filter(|entry| *entry.name != *me.name).map(|entry| entry.host);
+    settings.initial_hosts.iter().cloned().chain(others).collect()
+}
+
+fn log_start(settings: &Settings, me: &LocalNode, listen: SocketAddr) {
+    logged!(
+        Info,
+        "{}: listens on {listen}, advertised as {}, in cluster {:?}, generation {}, {}",
+        me.name,
+        me.address,
+        settings.cluster_name,
+        me.generation,
+        match settings.keys.0.first() {
+            Some(key) => format!("encrypted with key {}", key.id()),
+            None => "not encrypted".to_owned(),
+        }
+    );
+}
+
+/// Reads all files that a start needs, on a thread that may wait for the disk. If the disk hangs,
+/// only this cluster is delayed, not the others of the process.
+async fn from_disk(
+    mut settings: Settings,
+) -> Result<(Settings, Option<Arc<StateDir>>, Option<StoredClaims>)> {
+    const FILES: [&str; 4] = [list::NAME, term::NAME, peers::PEERS.name, learned::FILE.name];
+    if settings.keys_file.is_none() && settings.state_dir.is_none() {
+        return Ok((settings, None, None)); // no thread is needed
+    }
+    let read = move || {
+        settings.keys = keys::at_start(&settings)?;
+        let open = |path: &String| StateDir::open(path, &settings.cluster_name);
+        let state = settings.state_dir.as_ref().map(open).transpose()?.map(Arc::new);
+        if let Some(dir) = &state {
+            dir.read_ahead(&FILES);
+        }
+        let claims = state.as_deref().map(claims::load).transpose()?;
+        Ok((settings, state, claims))
+    };
+    let read = waiting_for_disk(move || Ok(read())).await;
+    read.unwrap_or_else(|error| {
+        let panicked = error.kind() == io::ErrorKind::Other;
+        Err(if panicked { defect() } else { Error::new(ErrorCode::Busy, error.to_string()) })
+    })
+}
+
+/// Stops keeping broadcasts and messages for the program's first subscription after the time limit.
+async fn expire_early_events(shared: Arc<Shared>) {
+    tokio::time::sleep(limits::EARLY_EVENTS).await;
+    shared.hub.expire_early();
+}
+
+/// Returns the settings with the values that were chosen at start, for the getters of the program.
+fn as_they_are(mut settings: Settings, me: &LocalNode, listen: SocketAddr) -> Settings {
+    settings.listen_port = listen.port();
+    settings.listen_ports = listen.port()..=listen.port();
+    settings.advertise_address = Some(me.address.to_string());
+    settings.name = Some(me.name.as_ref().to_owned());
+    settings.is_lighthouse |=
+        settings.lighthouse_entries().iter().any(|entry| *entry.name == *me.name);
+    settings.multicast_address = Some(settings.multicast_group());
+    let floor = settings.suspicion_floor().as_millis();
+    settings.suspicion_floor_millis = u64::try_from(floor).ok();
+    let patience = settings.hung_patience().as_millis();
+    settings.hung_patience_millis = u64::try_from(patience).ok();
+    settings
+}

@@ -1,0 +1,241 @@
+//! The table of calls that wait for a reply of the engine.
+//!
+//! A call gets a ticket, which it passes to the engine with its command and which the engine returns
+//! with the outcome. The engine limits the number of these calls and their duration.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::event::GroupEvent;
+use crate::api::keys::MemberKeys;
+use crate::api::receipt::Receipt;
+use crate::api::work::WorkReport;
+use crate::limits;
+use crate::pending::Promise;
+use crate::queue::Queue;
+use crate::sync::Mutex;
+
+/// A waiting call, with the destination of its result.
+pub(crate) enum Call {
+    /// A ping, and the node as the program named it.
+    Ping(Promise<f64>, Arc<str>),
+    /// A message to one node or one member of a group, and its receiver.
+    Send(Promise<()>, Arc<str>),
+    /// A broadcast, or a message to several members of a group.
+    Receipt(Promise<Receipt>),
+    /// A request to one member of a group.
+    Request(Promise<Arc<[u8]>>),
+    /// A request whose answers arrive as events.
+    Ask(Arc<Queue<GroupEvent>>),
+    Claim(Promise<bool>),
+    Keys(Promise<Vec<MemberKeys>>),
+    Work(Promise<WorkReport>),
+    /// A resignation, or a transfer of the lead.
+    Resign(Promise<()>),
+}
+
+/// The outcome that the engine reports for a ticket.
+pub(crate) enum Reply {
+    /// The round-trip time in milliseconds, or `None` after the timeout.
+    Pong(Option<f64>),
+    Sent {
+        acknowledged: bool,
+    },
+    Receipt(Receipt),
+    /// One answer to a request. There is no event if the group has no member to ask.
+    Answer {
+        event: Option<GroupEvent>,
+        is_last: bool,
+    },
+    Claimed(Result<bool>),
+    Keys(Result<Vec<MemberKeys>>),
+    Work(Box<WorkReport>),
+    Resigned {
+        done: bool,
+    },
+    /// The command was refused, or the cluster has closed.
+    Failed(Error),
+}
+
+impl Call {
+    pub(crate) fn send(node: &str) -> impl FnOnce(Promise<()>) -> Self {
+        move |promise| Self::Send(promise, node.into())
+    }
+
+    fn complete(self, reply: Reply) {
+        match (self, reply) {
+            (Self::Ping(promise, to), Reply::Pong(millis)) => {
+                promise.deliver(millis.ok_or_else(|| no_pong(&to)));
+            }
+            (Self::Send(promise, to), Reply::Sent { acknowledged }) => {
+                promise.deliver(acknowledged.then_some(()).ok_or_else(|| not_acknowledged(&to)));
+            }
+            (Self::Send(promise, to), Reply::Receipt(receipt)) => {
+                promise
+                    .deliver(receipt.is_complete().then_some(()).ok_or_else(|| not_in_group(&to)));
+            }
+            (Self::Receipt(promise), Reply::Receipt(receipt)) => promise.deliver(Ok(receipt)),
+            (
+                Self::Request(promise),
+                Reply::Answer { event: Some(GroupEvent::Answer { bytes, error, .. }), .. },
+            ) => {
+                promise.deliver(error.map_or(Ok(bytes), |error| Err(Error::clone(&error))));
+            }
+            (Self::Ask(queue), Reply::Answer { event, .. }) => {
+                let end = GroupEvent::Closed { error: None };
+                queue.push(event.into_iter().chain([end]).map(Arc::new));
+            }
+            (Self::Claim(promise), Reply::Claimed(result)) => promise.deliver(result),
+            (Self::Keys(promise), Reply::Keys(result)) => promise.deliver(result),
+            (Self::Work(promise), Reply::Work(report)) => promise.deliver(Ok(*report)),
+            (Self::Resign(promise), Reply::Resigned { done }) => {
+                promise.deliver(done.then_some(()).ok_or_else(no_successor));
+            }
+            (call, Reply::Failed(error)) => call.fail(Some(error)),
+            (call, _) => {
+                let text =
+                    "a defect in seafoam: the call received the reply to another kind of call";
+                call.fail(Some(Error::new(ErrorCode::Internal, text)));
+            }
+        }
+    }
+
+    /// Ends the call without a result. `reason` is `None` if the program has closed the cluster.
+    fn fail(self, reason: Option<Error>) {
+        let error = || reason.clone().unwrap_or_else(Error::closed);
+        match self {
+            Self::Ping(promise, _) => promise.deliver(Err(error())),
+            Self::Send(promise, _) | Self::Resign(promise) => promise.deliver(Err(error())),
+            Self::Receipt(promise) => promise.deliver(Err(error())),
+            Self::Request(promise) => promise.deliver(Err(error())),
+            Self::Claim(promise) => promise.deliver(Err(error())),
+            Self::Keys(promise) => promise.deliver(Err(error())),
+            Self::Work(promise) => promise.deliver(Err(error())),
+            Self::Ask(queue) => {
+                queue.push([Arc::new(GroupEvent::Closed { error: reason.map(Arc::new) })]);
+            }
+        }
+    }
+}
+
+/// The waiting calls of one cluster, by ticket.
+#[derive(Default)]
+pub(crate) struct Calls {
+    next_ticket: AtomicU64,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    waiting: BTreeMap<u64, Call>,
+    /// Reason why the cluster is closed, once it is. No call can wait after that.
+    closed: Option<Error>,
+}
+
+impl Calls {
+    /// Returns a ticket that no call waits for.
+    pub(crate) fn ticket(&self) -> u64 {
+        self.next_ticket.fetch_add(1, Ordering::Relaxed)
+    }
+
+    /// Adds a call and returns its ticket. The call fails at once if the cluster has closed.
+    pub(crate) fn add(&self, call: Call) -> u64 {
+        let ticket = self.ticket();
+        let mut state = self.state.lock();
+        match state.closed.clone() {
+            None => drop(state.waiting.insert(ticket, call)),
+            closed => {
+                drop(state);
+                call.fail(closed);
+            }
+        }
+        ticket
+    }
+
+    /// Passes a reply to the call with this ticket, if one waits. This runs wake functions of the
+    /// program.
+    pub(crate) fn complete(&self, ticket: u64, reply: Reply) {
+        let mut state = self.state.lock();
+        if let Some(Call::Ask(queue)) = state.waiting.get(&ticket)
+            && let Reply::Answer { event, is_last: false } = reply
+        {
+            // Under the lock, so that no answer follows the end of the queue.
+            queue.push(event.map(Arc::new));
+            return;
+        }
+        let call = state.waiting.remove(&ticket);
+        drop(state);
+        if let Some(call) = call {
+            call.complete(reply);
+        }
+    }
+
+    /// Fails all calls, because the cluster has closed. `reason` is set if it closed itself.
+    pub(crate) fn close(&self, reason: Option<&Error>) {
+        let mut state = self.state.lock();
+        state.closed = Some(reason.cloned().unwrap_or_else(Error::closed));
+        let waiting = std::mem::take(&mut state.waiting);
+        drop(state);
+        for call in waiting.into_values() {
+            call.fail(reason.cloned());
+        }
+    }
+}
+
+fn no_pong(to: &str) -> Error {
+    let within = limits::PING_TIME.as_millis();
+    Error::new(ErrorCode::Timeout, format!("no answer from {to} within {within} ms"))
+}
+
+fn not_acknowledged(to: &str) -> Error {
+    let within = limits::MESSAGE_TIME.as_millis();
+    let text = format!(
+        "{to} is dead, has left, was restarted, or did not acknowledge the message within {within} \
+         ms; it may have received the message nevertheless"
+    );
+    Error::new(ErrorCode::Timeout, text)
+}
+
+fn not_in_group(to: &str) -> Error {
+    let text =
+        format!("{to} has died or left the group; it may have received the message nevertheless");
+    Error::new(ErrorCode::Timeout, text)
+}
+
+fn no_successor() -> Error {
+    let text = "the other node did not become the leader in time; this node has given up the lead, \
+                and a new election follows";
+    Error::new(ErrorCode::Timeout, text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::pending::{Pending, pending};
+
+    fn claim(calls: &Calls) -> (u64, Pending<bool>) {
+        let (promise, pending) = pending();
+        (calls.add(Call::Claim(promise)), pending)
+    }
+
+    #[test]
+    fn a_reply_completes_only_the_call_with_its_ticket() {
+        let calls = Calls::default();
+        let ((_, first), (ticket, second)) = (claim(&calls), claim(&calls));
+        calls.complete(calls.ticket(), Reply::Claimed(Ok(false)));
+        calls.complete(ticket, Reply::Claimed(Ok(true)));
+        assert_eq!((first.try_take(), second.try_take()), (None, Some(Ok(true))));
+    }
+
+    #[test]
+    fn closing_fails_waiting_calls_and_later_ones_with_the_reason() {
+        let (calls, reason) = (Calls::default(), Error::new(ErrorCode::Conflict, "name in use"));
+        let (_, earlier) = claim(&calls);
+        calls.close(Some(&reason));
+        for call in [earlier, claim(&calls).1] {
+            assert_eq!(call.try_take(), Some(Err(reason.clone())));
+        }
+    }
+}

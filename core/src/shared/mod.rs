@@ -1,0 +1,543 @@
+//! The state that the public API and the tasks of one cluster share.
+//!
+//! This module does not import the runtime or the facade. They are built on top of it.
+
+pub(crate) mod calls;
+pub(crate) mod connections;
+mod counters;
+mod inboxes;
+mod lease;
+mod machine;
+mod output;
+mod peers;
+mod permits;
+pub(crate) mod room;
+mod search;
+pub(crate) mod seeds;
+mod settings;
+pub(crate) mod waiters;
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
+
+use tokio::sync::{Notify, Semaphore};
+
+use crate::api::config::Settings;
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::lighthouses::ValidityRule;
+use crate::api::node::Node;
+use crate::api::receipt::Receipt;
+use crate::api::stats::Stats;
+use crate::api::validity::Lease;
+use crate::callbacks::Callbacks;
+use crate::clock::Clock;
+use crate::events::{EventOptions, Events};
+use crate::fork::Home;
+use crate::hub::Hub;
+use crate::limits;
+use crate::log::{ClusterLog, is_logged, logged};
+use crate::pending::{Pending, Promise, pending};
+use crate::sync::{Mutex, RwLock};
+use crate::system::executor::Tasks;
+use crate::view::View;
+use calls::{Call, Calls, Reply};
+use connections::GroupConnections;
+use counters::Counters;
+use inboxes::Inboxes;
+use lease::LeaseTracker;
+use machine::MachineSockets;
+use peers::PeerAddresses;
+use permits::JobTracker;
+use seafoam_proto::secure::KeyList;
+use seafoam_proto::{Engine, LocalNode, Time};
+use search::{Found, Search};
+use seeds::Seeds;
+use waiters::{Deliveries, Readiness, Waiters, Wanted};
+
+/// A call of the engine. It is behind a pointer, so that the code around it is compiled once and not
+/// for each closure. `Shared::run` calls it once.
+type Input<'a> = &'a mut dyn FnMut(&mut Engine, Time);
+
+/// Time for which `ready` names the node that refused this one. It refuses again within a second if
+/// its table is still full, and reports that once a minute.
+const REFUSAL_AGE: Duration = Duration::from_secs(70);
+
+/// State of one cluster: the engine behind its lock, and copies of its state for readers.
+///
+/// Lock order: engine, settings, waiters, view, hub. The engine's lock is held for one input or
+/// command at a time, which takes microseconds. No code of the program runs under any of these
+/// locks, except the wake functions of subscriptions.
+pub(crate) struct Shared {
+    home: Home,
+    clock: Clock,
+    name: Arc<str>,
+    /// The address that other members use. It changes if the host gets another address.
+    pub(crate) address: Mutex<SocketAddr>,
+    /// Port of addresses that are given without one.
+    pub(crate) default_port: u16,
+    pub(crate) engine: Mutex<Engine>,
+    /// Without `keys` and `advertise_address`, see `settings.rs`.
+    pub(crate) settings: RwLock<Settings>,
+    pub(crate) view: RwLock<View>,
+    pub(crate) hub: Arc<Hub>,
+    pub(crate) callbacks: Arc<Callbacks>,
+    pub(crate) log: Arc<ClusterLog>,
+    pub(crate) waiters: Waiters,
+    pub(crate) calls: Calls,
+    /// Notified when the engine has claims to write to disk.
+    pub(crate) claims_changed: Notify,
+    pub(crate) leases: LeaseTracker,
+    pub(crate) jobs: JobTracker,
+    pub(crate) machine: MachineSockets,
+    pub(crate) counters: Counters,
+    pub(crate) tasks: Tasks,
+    /// Wakes the driver, because there is something to send or an earlier deadline.
+    pub(crate) wake: Notify,
+    /// Time until which the driver sleeps unless it is woken, in microseconds; 0 while it runs.
+    /// Written under the engine's lock.
+    pub(crate) sleeps_until: AtomicU64,
+    /// Notified when the cluster must stop.
+    pub(crate) stop: Notify,
+    /// Notified when enough members know that this node leaves.
+    pub(crate) left: Notify,
+    /// Time until which this side of a partition is valid, in microseconds. Read without a lock.
+    valid_until: AtomicU64,
+    closed: AtomicBool,
+    reason: Mutex<Option<Error>>,
+    /// Limits the number of host names that are looked up for calls of the program.
+    pub(crate) lookups: Arc<Semaphore>,
+    /// Addresses of peers, from this process and from earlier ones.
+    pub(crate) peers: PeerAddresses,
+    pub(crate) seeds: Seeds,
+    pub(crate) search: Search,
+    pub(crate) groups: GroupConnections,
+    pub(crate) inboxes: Inboxes,
+}
+
+/// The subscriptions, the callbacks and the log of a cluster. They exist before the cluster starts.
+#[derive(Clone)]
+pub(crate) struct Outlets {
+    pub(crate) hub: Arc<Hub>,
+    pub(crate) callbacks: Arc<Callbacks>,
+    pub(crate) log: Arc<ClusterLog>,
+}
+
+impl Shared {
+    /// `engine` was created from `settings` and `me` at [`Time::ZERO`], which is now.
+    pub(crate) fn new(
+        engine: Engine,
+        mut settings: Settings,
+        me: LocalNode,
+        default_port: u16,
+        tasks: Tasks,
+        Outlets { hub, callbacks, log }: Outlets,
+    ) -> Self {
+        (settings.keys, settings.advertise_address) = (KeyList::default(), None);
+        let shared = Self {
+            home: Home::here(),
+            clock: Clock::start(),
+            leases: LeaseTracker::default(),
+            jobs: JobTracker::default(),
+            name: me.name,
+            address: Mutex::new(me.address),
+            default_port,
+            engine: Mutex::new(engine),
+            settings: RwLock::new(settings),
+            view: RwLock::default(),
+            hub,
+            callbacks,
+            log,
+            waiters: Waiters::default(),
+            calls: Calls::default(),
+            claims_changed: Notify::new(),
+            machine: MachineSockets::default(),
+            counters: Counters::default(),
+            tasks,
+            wake: Notify::new(),
+            sleeps_until: AtomicU64::new(0),
+            stop: Notify::new(),
+            left: Notify::new(),
+            valid_until: AtomicU64::new(0),
+            closed: AtomicBool::new(false),
+            reason: Mutex::default(),
+            lookups: Arc::new(Semaphore::new(limits::LOOKUPS)),
+            peers: PeerAddresses::default(),
+            seeds: Seeds::default(),
+            search: Search::default(),
+            groups: GroupConnections::default(),
+            inboxes: Inboxes::default(),
+        };
+        shared.feed(|_, _| ()); // publishes what the engine reports before its first input
+        let capacity = shared.settings.read().event_capacity as usize;
+        let initial = shared.view.read().initial(shared.now());
+        shared.hub.begin(capacity, &initial);
+        shared
+    }
+
+    /// Fails with `forked` in a forked child process, and with `closed` after the cluster has
+    /// closed.
+    pub(crate) fn check(&self) -> Result<()> {
+        self.home.check()?;
+        if !self.closed.load(Ordering::Acquire) {
+            return Ok(());
+        }
+        Err(match &*self.reason.lock() {
+            None => Error::closed(),
+            Some(reason) => Error::new(
+                ErrorCode::Closed,
+                format!("the cluster closed itself ({reason}): start a new one to continue"),
+            ),
+        })
+    }
+
+    /// Returns the reason if the cluster closed itself.
+    pub(crate) fn reason(&self) -> Option<Error> {
+        self.reason.lock().clone()
+    }
+
+    /// Fails with `forked` in a forked child process.
+    pub(crate) fn check_home(&self) -> Result<()> {
+        self.home.check()
+    }
+
+    pub(crate) fn now(&self) -> Time {
+        self.clock.now()
+    }
+
+    /// Returns the local node. This works after `close` until everything is released, because
+    /// callbacks run until then.
+    pub(crate) fn local_node(&self) -> Result<Option<Arc<Node>>> {
+        self.home.check()?;
+        if self.waiters.is_released() {
+            self.check()?;
+        }
+        Ok(self.view.read().find(&self.name, self.now()))
+    }
+
+    pub(crate) fn local_name(&self) -> Arc<str> {
+        Arc::clone(&self.name)
+    }
+
+    /// Returns the address that other members use.
+    pub(crate) fn advertised(&self) -> SocketAddr {
+        *self.address.lock()
+    }
+
+    /// Returns the addresses of the healthy members, including this node.
+    pub(crate) fn healthy_addresses(&self) -> BTreeSet<SocketAddr> {
+        let nodes = self.view.read().healthy(self.now());
+        nodes.iter().filter_map(|node| Some(SocketAddr::new(node.ip?, node.port))).collect()
+    }
+
+    /// Runs a command of the program, as [`feed`](Self::feed) does. Fails if the cluster is closed.
+    pub(crate) fn with_engine<T>(
+        &self,
+        command: impl FnOnce(&mut Engine, Time) -> Result<T>,
+    ) -> Result<T> {
+        self.check()?;
+        self.feed(command).unwrap_or_else(|| Err(defect()))
+    }
+
+    /// Passes an input to the engine, publishes its effects, and wakes the driver if it has something
+    /// to do. When this function returns, the caller sees the effects of the input.
+    ///
+    /// If the engine panics, the cluster closes and this function returns `None`.
+    pub(crate) fn feed<T>(&self, input: impl FnOnce(&mut Engine, Time) -> T) -> Option<T> {
+        let (mut input, mut outcome) = (Some(input), None);
+        let is_done = self.run(&mut |engine, now| outcome = input.take().map(|it| it(engine, now)));
+        outcome.filter(|_| is_done)
+    }
+
+    /// The part of [`feed`](Self::feed) that is not generic. Returns false if the engine panicked.
+    fn run(&self, input: Input<'_>) -> bool {
+        let locked = AssertUnwindSafe(|| {
+            let mut engine = self.engine.lock();
+            engine.set_tracing(is_logged(crate::LogLevel::Trace));
+            // The clock is read under the lock, so that the engine's time never goes back.
+            input(&mut engine, self.now());
+            self.take_output(&mut engine)
+        });
+        self.log.mark(|| {
+            let output = catch_unwind(locked).map_err(|_| self.shut(Some(defect())));
+            output.map(|output| self.deliver(output)).is_ok()
+        })
+    }
+
+    /// Runs a command whose outcome the engine reports later, with the ticket that `command` gets.
+    pub(crate) fn call<T>(
+        &self,
+        kind: impl FnOnce(Promise<T>) -> Call,
+        command: impl FnOnce(&mut Engine, Time, u64) -> Result<()>,
+    ) -> Pending<T> {
+        if let Err(forked) = self.home.check() {
+            return Pending::ready(Err(forked));
+        }
+        let (promise, pending) = pending();
+        let ticket = self.calls.add(kind(promise));
+        if let Err(error) = self.with_engine(|engine, now| command(engine, now, ticket)) {
+            self.calls.complete(ticket, Reply::Failed(error));
+        }
+        pending
+    }
+
+    /// Wakes calls that wait for a tenure, and returns the results of other waiting calls for the
+    /// caller to deliver.
+    pub(crate) fn check_waiters(&self) -> Deliveries {
+        self.check_tenures();
+        let seeds = || {
+            self.seeds.explain(
+                self.advertised(),
+                &self.healthy_addresses(),
+                self.search.has_announced(),
+            )
+        };
+        self.waiters.check(self.now(), || self.readiness(), seeds)
+    }
+
+    /// Wakes the calls whose tenure has begun or ended. Tells the engine if the program has started
+    /// or stopped to want the lead.
+    pub(crate) fn check_tenures(&self) {
+        if self.leases.check(self.now()).is_some() {
+            // Read again under the engine's lock: if two threads get here, the last value applies.
+            self.feed(|engine, now| {
+                engine.set_wants_leadership(now, self.leases.wants_leadership());
+            });
+        }
+        self.check_jobs();
+    }
+
+    /// Wakes the calls whose tenure of a job has begun or ended, and gives back the jobs that the
+    /// program no longer needs.
+    pub(crate) fn check_jobs(&self) {
+        if self.jobs.check(self.now()) {
+            self.feed(|engine, now| self.jobs.inform(engine, now));
+            self.wake.notify_one(); // the deadlines of the jobs may have changed
+        }
+    }
+
+    /// Resigns after the engine has renewed a lease that was already reported as expired.
+    fn resign_expired_lease(&self) {
+        let ticket = self.calls.ticket();
+        let _ = self.with_engine(|engine, now| engine.resign(now, ticket)); // fails if it does not lead
+    }
+
+    /// Returns whether this side of a partition is valid. Reads the clock, because the engine's
+    /// result expires.
+    pub(crate) fn is_valid(&self) -> bool {
+        self.check().is_ok() && self.now().0 < self.valid_until.load(Ordering::Acquire)
+    }
+
+    pub(crate) fn leave(&self, timeout: Duration) -> Pending<()> {
+        if let Err(error) = self.check() {
+            return Pending::ready(Err(error));
+        }
+        let (promise, pending) = pending();
+        let (first, deliveries) = self.waiters.add_leave(promise, self.now(), timeout);
+        deliveries.deliver();
+        if first {
+            self.feed(|engine, now| engine.leave_within(now, timeout));
+        }
+        self.wake.notify_one(); // the driver may have an earlier deadline now
+        pending
+    }
+
+    /// Closes the cluster: calls fail, and waiting calls and subscriptions wake up. The driver
+    /// releases sockets and tasks later. If this is called again, the first reason applies.
+    pub(crate) fn shut(&self, error: Option<Error>) {
+        {
+            let mut reason = self.reason.lock();
+            if self.closed.load(Ordering::Acquire) {
+                return;
+            }
+            reason.clone_from(&error);
+            self.closed.store(true, Ordering::Release);
+        }
+        if let Some(error) = &error {
+            self.log.mark(|| {
+                logged!(Error, "{}: the cluster closes itself: {error}", self.name);
+            });
+        }
+        self.stop.notify_one();
+        let reason = error.clone().unwrap_or_else(Error::closed);
+        self.leases.fail(&reason);
+        self.calls.close(error.as_ref());
+        self.jobs.fail(&reason);
+        self.waiters.fail(&reason).deliver();
+        self.inboxes.end(error.as_ref());
+        self.hub.close(error);
+    }
+
+    pub(crate) fn broadcast(&self, bytes: &[u8]) -> Result<String> {
+        let index = self.with_engine(|engine, now| engine.broadcast(now, bytes))?;
+        Ok(format!("{}:{index}", self.advertised()))
+    }
+
+    pub(crate) fn broadcast_with_receipt(
+        &self,
+        bytes: &[u8],
+        timeout: Duration,
+    ) -> Pending<Receipt> {
+        let timeout = timeout.min(limits::WAIT);
+        self.call(Call::Receipt, |engine, now, ticket| {
+            engine.broadcast_with_receipt(now, bytes, ticket, timeout).map(drop)
+        })
+    }
+
+    pub(crate) fn subscribe(&self, options: &EventOptions) -> Result<Events> {
+        self.check()?;
+        let capacity = self.settings.read().event_capacity as usize;
+        let view = self.view.read();
+        let initial = if options.initial { view.initial(self.now()) } else { Vec::new() };
+        self.hub.subscribe(options, capacity, initial)
+    }
+
+    /// Returns this node's lease at this instant, or `None` if it does not lead.
+    pub(crate) fn lease(&self) -> Option<Lease> {
+        let here = self.home.is_here() && !self.closed.load(Ordering::Acquire);
+        here.then(|| self.leases.current(self.now())).flatten()
+    }
+
+    pub(crate) fn stats(&self) -> Stats {
+        let engine = self.engine.lock().stats();
+        let own = Stats {
+            events_lost: self.hub.lost(),
+            log_lines_lost: crate::log::lost(),
+            subscriptions: self.hub.count() as u64,
+            ..Stats::default()
+        };
+        engine.plus(&own).plus(&self.counters.stats())
+    }
+
+    /// Returns what `ready` compares with its conditions.
+    fn readiness(&self) -> Readiness {
+        let is_settled = self.is_settled();
+        let view = self.view.read();
+        let validity = Arc::clone(&view.validity);
+        let (members, groups) = (view.healthy_count(), self.inboxes.members());
+        let refusal = view.refusal.as_ref();
+        let refusal = refusal.filter(|(at, _)| self.now().since(*at) < REFUSAL_AGE);
+        let refusal = refusal.map(|(_, reason)| Arc::clone(reason));
+        Readiness { members, groups, is_valid: self.is_valid(), validity, refusal, is_settled }
+    }
+
+    /// Returns whether the first search for other members has ended.
+    fn is_settled(&self) -> bool {
+        let (now, awaits_seeds) = (self.now(), self.search.awaits_seeds());
+        let view = self.view.read();
+        let Some(me) = view.find(&self.name, now) else { return false };
+        let (age, generation) = (now.since(Time::ZERO), me.generation);
+        let oldest =
+            &|| view.healthy(now).iter().map(|it| it.generation).fold(generation, u64::min);
+        let found = Found { age, generation, members: view.healthy_count(), oldest };
+        self.search.is_over(awaits_seeds, &found)
+    }
+
+    /// Fails with `not_valid` if `is_valid` can never return true with this configuration.
+    fn can_be_valid(&self) -> Result<()> {
+        let settings = self.settings.read();
+        let listed = !settings.lighthouses.is_empty();
+        let text = match settings.rule() {
+            _ if settings.fallback => "fallback is set",
+            ValidityRule::Majority | ValidityRule::All | ValidityRule::Any if !listed => {
+                "none are listed in lighthouses, and validity_rule is no number"
+            }
+            ValidityRule::Majority
+            | ValidityRule::All
+            | ValidityRule::Any
+            | ValidityRule::Number(_) => return Ok(()),
+        };
+        let text = format!("this cluster can never be valid: {text}");
+        Err(Error::new(ErrorCode::NotValid, text))
+    }
+
+    pub(crate) fn ready(&self, wanted: Wanted, timeout: Duration) -> Pending<()> {
+        // If the cluster closed itself, return the reason, as a call that was waiting would.
+        let open = self.check().map_err(|error| self.reason().unwrap_or(error));
+        let possible = open.and_then(|()| match wanted.valid {
+            true => self.can_be_valid(),
+            false => Ok(()),
+        });
+        if let Err(error) = possible {
+            return Pending::ready(Err(error));
+        }
+        let (promise, pending) = pending();
+        let current = || self.readiness();
+        self.waiters.add_ready(promise, wanted, self.now(), timeout, current).deliver();
+        self.wake.notify_one();
+        pending
+    }
+}
+
+/// Returns the error for a panic that was caught. The panic hook of the program has already
+/// reported its message.
+pub(crate) fn defect() -> Error {
+    Error::new(
+        ErrorCode::Internal,
+        "a defect in seafoam closed this cluster; the rest of the program is not affected",
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use crate::api::error::ErrorCode;
+    use crate::api::event::Event;
+    use crate::{Cluster, Config, EventOptions};
+
+    const LONG: Duration = Duration::from_secs(20);
+
+    fn start() -> Cluster {
+        let config = Config::new().without_env().listen_port(0_u16).multicast_enabled(false);
+        Cluster::start(config).wait().expect("it starts")
+    }
+
+    /// The engine panics on the thread of the program, or on its own. A new cluster can start
+    /// afterwards.
+    #[test]
+    fn a_panic_closes_the_cluster_and_wakes_all_waiting_calls() {
+        for on_own_thread in [false, true] {
+            let cluster = start();
+            let events = cluster.events(EventOptions::default()).expect("a subscription");
+            let waiting = cluster.ready(9, false, LONG);
+            if on_own_thread {
+                let shared = std::sync::Arc::clone(&cluster.shared);
+                let task = async move {
+                    let _: Option<()> = shared.feed(|_, _| panic!("intended"));
+                };
+                cluster.shared.tasks.spawn(Box::pin(task));
+            } else {
+                let outcome =
+                    cluster.shared.with_engine(|_, _| -> crate::Result<()> { panic!("intended") });
+                assert_eq!(outcome.map_err(|error| error.code()), Err(ErrorCode::Internal));
+            }
+            assert_eq!(waiting.wait().map_err(|error| error.code()), Err(ErrorCode::Internal));
+            let end = std::iter::from_fn(|| events.next_timeout(LONG).ok().flatten()).last();
+            let Some(Event::Closed { error: Some(error) }) = end.as_deref() else {
+                panic!("{end:?}")
+            };
+            assert_eq!(error.code(), ErrorCode::Internal);
+            assert_eq!(cluster.all_nodes().map_err(|error| error.code()), Err(ErrorCode::Closed));
+            assert_eq!(cluster.close().wait(), Ok(()));
+        }
+        assert!(start().all_nodes().is_ok());
+    }
+
+    #[test]
+    fn a_wake_function_that_panics_does_not_affect_others() {
+        let cluster = start();
+        let (bad, good) = (EventOptions::default(), EventOptions::default());
+        let bad = cluster.events(bad).expect("a subscription");
+        let good = cluster.events(good).expect("a subscription");
+        bad.set_wake(Some(Box::new(|| panic!("intended"))));
+        let waiting = cluster.ready(9, false, LONG);
+        waiting.set_wake(Box::new(|| panic!("intended")));
+        assert_eq!(cluster.close().wait(), Ok(()));
+        let end = good.next_timeout(LONG).expect("an end").expect("an end");
+        assert_eq!(*end, Event::Closed { error: None });
+    }
+}

@@ -1,0 +1,201 @@
+//! Passes the outputs of the engine to the view, the subscriptions, waiting calls and tasks.
+
+use std::net::SocketAddr;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use super::Shared;
+use super::calls::Reply;
+use crate::api::event::{Event, GroupEvent};
+use crate::api::label::Label;
+use crate::api::receipt::Receipt;
+use crate::log::is_logged;
+use seafoam_proto::{Engine, GroupAction, Notice, Time, WorkNotice};
+
+/// Time for which a member continues after another process has taken its name.
+const CONFLICT_GRACE: Duration = Duration::from_secs(5);
+/// Time for which a node that has just joined stays open after its name turned out to be taken. It
+/// sends nothing any more, but the program that started it can still subscribe and read the reason.
+const REFUSAL_GRACE: Duration = Duration::from_millis(250);
+
+/// Outputs of the engine that are delivered after its lock is released.
+#[derive(Default)]
+pub(super) struct EngineOutput {
+    /// Whether a state has changed that calls may wait for.
+    changed: bool,
+    /// Whether the driver has packets to send, or must wake up earlier than it planned.
+    concerns_driver: bool,
+    /// Replies to waiting calls, with their tickets.
+    replies: Vec<(u64, Reply)>,
+    group_actions: Vec<GroupAction>,
+    /// Whether a lease was renewed after it had been reported as expired.
+    late: bool,
+    left: bool,
+    /// The process that keeps this node's name, and the time until this cluster closes.
+    name_taken: Option<(SocketAddr, Duration)>,
+    lighthouses: Option<Vec<String>>,
+}
+
+impl Shared {
+    /// Takes all outputs of the engine except its packets, which the driver takes.
+    pub(super) fn take_output(&self, engine: &mut Engine) -> EngineOutput {
+        let mut output = self.publish(engine);
+        self.search.set_exchanging(engine.awaits_seed());
+        while let Some((ticket, result)) = engine.poll_claim() {
+            output.replies.push((ticket, Reply::Claimed(result)));
+        }
+        if engine.has_claim_write() {
+            self.claims_changed.notify_one();
+        }
+        if engine.take_machine_change() {
+            self.machine.wake.notify_one();
+        }
+        let sleeps_until = Time(self.sleeps_until.load(Ordering::Relaxed));
+        output.concerns_driver = engine.has_transmits() || engine.next_deadline() < sleeps_until;
+        if let Some(lighthouses) = output.lighthouses.take() {
+            // Still under the engine's lock, so that an older list cannot replace a newer one.
+            self.store_lighthouses(lighthouses);
+        }
+        output
+    }
+
+    /// Updates the view and the subscriptions to the state of the engine, and returns its other
+    /// outputs.
+    ///
+    /// The view stays locked while events are published, so that a subscription with `initial`
+    /// neither misses an event nor receives one twice.
+    fn publish(&self, engine: &mut Engine) -> EngineOutput {
+        self.valid_until.store(engine.valid_until().0, Ordering::Release);
+        let mut output = EngineOutput::default();
+        output.group_actions.extend(std::iter::from_fn(|| engine.poll_group_action()));
+        while let Some(notice) = engine.poll_work_notice() {
+            self.apply_work_notice(notice, &mut output);
+        }
+        let mut change = engine.poll_change();
+        let mut notice = engine.poll_notice();
+        if change.is_none() && notice.is_none() {
+            return output;
+        }
+        let mut view = self.view.write();
+        while let Some(next) = change {
+            view.apply(next);
+            output.changed = true;
+            change = engine.poll_change();
+        }
+        let mut events = Vec::new();
+        while let Some(next) = notice {
+            if let Some(event) = self.apply_notice(next, &mut output) {
+                output.changed |= view.note(&event);
+                events.push(event);
+            }
+            notice = engine.poll_notice();
+        }
+        view.refusal = engine.refusal();
+        if output.changed {
+            self.inboxes.count_members(|group| engine.group_others(group));
+        }
+        if !events.is_empty() {
+            crate::log::log_statuses(&self.name, &events, || view.healthy_count());
+            self.hub.publish(events);
+        }
+        output
+    }
+
+    fn apply_work_notice(&self, notice: WorkNotice, output: &mut EngineOutput) {
+        match notice {
+            WorkNotice::Report { ticket, report } => {
+                output.replies.push((ticket, Reply::Work(report)))
+            }
+            WorkNotice::GroupProbe { group } => self.inboxes.probe(group),
+            WorkNotice::JobLease { job, lease } => {
+                self.jobs.update(self.now(), &job, lease);
+                output.changed = true;
+            }
+        }
+    }
+
+    /// Applies a notice of the engine, or adds it to `output`. Returns it if it is an event of the cluster.
+    fn apply_notice(&self, notice: Notice, output: &mut EngineOutput) -> Option<Event> {
+        match notice {
+            Notice::Event(event) => return Some(event),
+            Notice::Pong { ticket, millis } => output.replies.push((ticket, Reply::Pong(millis))),
+            Notice::Sent { ticket, acknowledged } => {
+                output.replies.push((ticket, Reply::Sent { acknowledged }))
+            }
+            Notice::Keys { ticket, outcome } => output.replies.push((ticket, Reply::Keys(outcome))),
+            Notice::Receipt { ticket, index, confirmed, missing } => {
+                let label = Label::new(self.advertised(), index);
+                output
+                    .replies
+                    .push((ticket, Reply::Receipt(Receipt { label, confirmed, missing })));
+            }
+            Notice::Group { group, event } => {
+                output.changed |= matches!(event, GroupEvent::Member { .. });
+                self.inboxes.publish(group, event);
+            }
+            Notice::GroupCurrent { group } => {
+                self.inboxes.note_current(group);
+                output.changed = true;
+            }
+            Notice::GroupSent { ticket, number, confirmed, missing } => {
+                let label = Label::new(self.advertised(), number);
+                output
+                    .replies
+                    .push((ticket, Reply::Receipt(Receipt { label, confirmed, missing })));
+            }
+            Notice::GroupAnswer { ticket, event, is_last } => {
+                output.replies.push((ticket, Reply::Answer { event, is_last }));
+            }
+            Notice::Lease(lease) => {
+                output.late |= !self.leases.update(lease);
+                output.changed = true;
+            }
+            Notice::Resigned { ticket, done } => {
+                output.replies.push((ticket, Reply::Resigned { done }))
+            }
+            Notice::Left => output.left = true,
+            Notice::Lighthouses { lighthouses } => output.lighthouses = Some(lighthouses),
+            Notice::NameTaken { other, at_once } => {
+                let grace = if at_once { REFUSAL_GRACE } else { CONFLICT_GRACE };
+                output.name_taken = Some((other, grace));
+            }
+            Notice::Log(level, text) if is_logged(level) => crate::log::write(level, text),
+            Notice::Log(..) => {}
+        }
+        None
+    }
+
+    /// Delivers results to waiting calls. Must run without the engine's lock.
+    pub(super) fn deliver(&self, output: EngineOutput) {
+        if output.concerns_driver {
+            self.wake.notify_one();
+        }
+        for (ticket, reply) in output.replies {
+            self.calls.complete(ticket, reply);
+        }
+        for action in output.group_actions {
+            if self.groups.act(action) {
+                self.wake.notify_one();
+            }
+        }
+        if output.late {
+            self.resign_expired_lease();
+        }
+        if output.left {
+            self.left.notify_one();
+            self.waiters.left().deliver();
+        }
+        if let Some((other, grace)) = output.name_taken {
+            self.waiters.schedule_close(self.now() + grace, &self.name, other);
+            self.wake.notify_one();
+        }
+        if output.changed {
+            self.check_waiters().deliver();
+            // The deadlines of leases and waiting calls may have changed. A running driver reads them
+            // before it sleeps.
+            if self.sleeps_until.load(Ordering::Relaxed) != 0 && !output.concerns_driver {
+                self.wake.notify_one();
+            }
+        }
+    }
+}

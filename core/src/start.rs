@@ -1,0 +1,114 @@
+//! Starts a cluster with its runtime and its admin endpoint, and releases them when it closes.
+
+use std::sync::Arc;
+
+use crate::api::config::{Config, Settings};
+use crate::api::error::Result;
+use crate::callbacks::Callbacks;
+use crate::cluster::Cluster;
+use crate::fork::Home;
+use crate::handle::Handle;
+use crate::log::ClusterLog;
+use crate::pending::{Pending, pending};
+use crate::runtime::{Launch, prepare_settings};
+use crate::shared::Outlets;
+use crate::system::executor::{EngineThread, Tasks};
+use crate::{about, admin};
+
+/// The outlets of a cluster that has not started yet.
+pub(crate) struct Listeners {
+    pub(crate) home: Home,
+    pub(crate) outlets: Outlets,
+}
+
+impl Listeners {
+    pub(crate) fn new() -> Self {
+        let log = ClusterLog::new();
+        let callbacks = Arc::new(Callbacks::new(Arc::clone(&log)));
+        Self { home: Home::here(), outlets: Outlets { hub: Arc::default(), callbacks, log } }
+    }
+}
+
+impl Drop for Listeners {
+    /// Ends the subscriptions of a cluster that never started.
+    fn drop(&mut self) {
+        if self.home.is_here() {
+            self.outlets.hub.close_unless_running();
+        }
+    }
+}
+
+/// One attempt to start a cluster. If it is dropped before the cluster runs, another attempt is
+/// possible.
+struct Attempt(Arc<Listeners>);
+
+impl Drop for Attempt {
+    fn drop(&mut self) {
+        self.0.outlets.hub.end_attempt();
+    }
+}
+
+/// Starts a cluster on the engine thread of the process. Does not block, because host names are
+/// looked up there.
+pub(crate) fn start(config: &Config, listeners: &Arc<Listeners>) -> Pending<Cluster> {
+    let Outlets { hub, log, .. } = &listeners.outlets;
+    if let Err(error) = listeners.home.check().and_then(|()| hub.begin_attempt()) {
+        return Pending::ready(Err(error));
+    }
+    let attempt = Attempt(Arc::clone(listeners));
+    let prepare = |mut settings: Settings| {
+        log.set_cluster(&settings.cluster_name);
+        prepare_settings(config, &mut settings);
+        Ok((settings, EngineThread::acquire()?))
+    };
+    let (settings, thread) = match log.mark(|| config.resolve().and_then(prepare)) {
+        Ok(prepared) => prepared,
+        Err(error) => return Pending::ready(Err(error)),
+    };
+    let (promise, pending) = pending();
+    let (flag_is_given, engine_thread) =
+        (config.is_given("is_lighthouse"), thread.handle().clone());
+    engine_thread.spawn(log.mark_task(async move {
+        promise.deliver(bring_up(settings, flag_is_given, thread, attempt).await);
+    }));
+    pending
+}
+
+/// Binds the sockets and starts all tasks of a cluster. If this fails, nothing is left running.
+async fn bring_up(
+    settings: Settings,
+    flag_is_given: bool,
+    thread: EngineThread,
+    attempt: Attempt,
+) -> Result<Cluster> {
+    let outlets = &attempt.0.outlets;
+    let mut launch = Launch::bind(settings, flag_is_given, &outlets.log).await?;
+    let endpoint = admin::Prepared::new(&launch.settings)?;
+    launch.settings.admin_address = endpoint.as_ref().map(admin::Prepared::address);
+    let engine_thread = thread.handle().clone();
+    let tasks = Tasks::new(engine_thread.clone());
+    let running = launch.run(tasks, outlets.clone(), about::of_this_process)?;
+    let shared = Arc::clone(&running.shared);
+    let handle = Arc::new(Handle::new(Arc::clone(&shared)));
+    let leadership_callbacks = Arc::clone(&handle.leadership_callbacks);
+    let started = endpoint.map(|endpoint| endpoint.start(Arc::downgrade(&handle))).transpose();
+    let (endpoint, outcome) = match started {
+        Ok(endpoint) => (endpoint, Ok(Cluster { shared: handle })),
+        Err(error) => (None, Err(error)), // the last handle is dropped, which closes the cluster
+    };
+    // Releases everything when the cluster closes, and then completes the calls of `close`.
+    engine_thread.spawn(outlets.log.mark_task(async move {
+        shared.stop.notified().await;
+        running.end().await;
+        if let Some(endpoint) = endpoint {
+            endpoint.end().await;
+        }
+        shared.waiters.freed().deliver();
+        shared.callbacks.join().await;
+        leadership_callbacks.join().await;
+        drop(thread);
+        shared.log.end();
+        shared.waiters.released().deliver();
+    }));
+    outcome
+}
