@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use seafoam::api::error::Cause;
 use seafoam::{Cluster, Config, ErrorCode, LogLevel, Prepared, log};
 
 use crate::config::ENDPOINT_KEY;
@@ -34,7 +35,7 @@ pub async fn start_beside<T>(
             Err(error) => error,
         };
         let is_taken =
-            error.code() == ErrorCode::AddressInUse && error.message().starts_with(ENDPOINT_KEY);
+            error.code() == ErrorCode::AddressInUse && error.is_caused_by(Cause::Key(ENDPOINT_KEY));
         let Some(spare) = spare_endpoint.take().filter(|_| is_taken) else {
             return Err(error.into());
         };

@@ -14,6 +14,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use seafoam::Config;
+use seafoam::api::error::Cause;
 
 use crate::client::{ADDRESS_VARIABLE, variable};
 use crate::input;
@@ -64,7 +65,7 @@ impl Source {
             config.set(ENDPOINT_KEY, &own_endpoint)?;
         }
         if let Err(error) = Config::from_env()
-            && !(is_foreign && error.message().starts_with(ENDPOINT_KEY))
+            && !(is_foreign && error.is_caused_by(Cause::Key(ENDPOINT_KEY)))
         {
             return Err(Failure::usage(error.message()));
         }

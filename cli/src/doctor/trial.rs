@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use seafoam::api::error::Cause;
 use seafoam::{Cluster, Config, Error, Node, NodeStatus, Settings};
 
 use super::finding::Finding;
@@ -73,7 +74,7 @@ async fn observed(
 }
 
 fn is_refusal(error: &Error) -> bool {
-    error.message().contains("table is full")
+    error.is_caused_by(Cause::TableFull)
 }
 
 fn not_joined(error: &Error) -> Finding {

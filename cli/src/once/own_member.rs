@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use seafoam::api::error::Cause;
 use seafoam::api::value::split_host;
 use seafoam::{Cluster, Config, Error, ErrorCode, LogLevel, Node, Settings};
 use tokio::time::{Instant, sleep};
@@ -77,9 +78,7 @@ fn has_voters(settings: &Settings) -> bool {
 }
 
 fn is_in_use(error: &Error) -> bool {
-    let text = error.message();
-    error.code() == ErrorCode::AddressInUse
-        || (text.starts_with("state_dir") && text.contains("it is in use"))
+    error.code() == ErrorCode::AddressInUse || error.is_caused_by(Cause::StateDirInUse)
 }
 
 /// Adapts the configuration to a member that lives for one claim.

@@ -58,8 +58,7 @@ impl Play {
     pub async fn run(self) -> Outcome {
         let stage = Stage::start(self.setup, self.speed)?;
         let endpoint = Endpoint::bind(self.port).map_err(|error| {
-            let text = error.message().trim_start_matches("admin_address = ").to_owned();
-            Failure::usage(format!("--port {}: {text}", self.port))
+            Failure::usage(format!("--port {}: {}", self.port, error.message()))
         })?;
         let mut signals = Signals::open(&[INT, TERM])?;
         let url = endpoint.url();

@@ -9,7 +9,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 
 use crate::api::endpoint::Address;
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Cause, Error, ErrorCode, Result};
 
 /// A connection of either kind.
 pub(super) trait Stream: AsyncRead + AsyncWrite + Send + 'static {}
@@ -32,7 +32,7 @@ impl Listener {
             match Self::bind_one(*address) {
                 Ok(listener) => return Ok(listener),
                 Err(error) if error.kind() == io::ErrorKind::AddrInUse => last = error,
-                Err(error) => return Err(refused(text, &error, "")),
+                Err(error) => return Err(key_refused(text, &error, "")),
             }
         }
         let advice = match addresses[..] {
@@ -44,7 +44,7 @@ impl Listener {
             [] => String::new(),
             _ => " on every port: set a wider range".to_owned(),
         };
-        Err(refused(text, &last, &advice))
+        Err(key_refused(text, &last, &advice))
     }
 
     pub(super) fn bind_one(address: Address<'_>) -> io::Result<Self> {
@@ -90,7 +90,13 @@ impl Listener {
 pub(super) fn refused(address: &str, error: &io::Error, advice: &str) -> Error {
     let in_use = error.kind() == io::ErrorKind::AddrInUse;
     let code = if in_use { ErrorCode::AddressInUse } else { ErrorCode::InvalidAddress };
-    Error::new(code, format!("admin_address = {address}: {error}{advice}"))
+    Error::new(code, format!("{address}: {error}{advice}"))
+}
+
+/// Returns the same error for the value of `admin_address`.
+fn key_refused(address: &str, error: &io::Error, advice: &str) -> Error {
+    refused(&format!("admin_address = {address}"), error, advice)
+        .with_cause(Cause::Key("admin_address"))
 }
 
 fn bind_tcp(address: SocketAddr) -> io::Result<Listener> {

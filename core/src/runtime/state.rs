@@ -10,7 +10,7 @@ use std::sync::Arc;
 use seafoam_os::{Inherited, create_private_folder, inherited, replace_file, sync_folder};
 use siphasher::sip::SipHasher24;
 
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Cause, Error, ErrorCode, Result};
 use crate::fork::Home;
 use crate::log::logged;
 use crate::sync::Mutex;
@@ -74,6 +74,7 @@ impl StateDir {
         lock.try_lock().map_err(|error| match error {
             TryLockError::WouldBlock => {
                 refused("is in use", &"another node keeps its state there; use another folder")
+                    .with_cause(Cause::StateDirInUse)
             }
             TryLockError::Error(error) => refused("cannot be locked", &error),
         })?;

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Cause, Error, ErrorCode, Result};
 use crate::api::validity::Validity;
 use crate::limits;
 use crate::pending::Promise;
@@ -346,7 +346,8 @@ impl Ready {
             let all = current.members;
             parts.push(format!("the cluster has {all}, but not all of them have joined the group"));
         }
-        Error::new(ErrorCode::Timeout, parts.join("; "))
+        let error = Error::new(ErrorCode::Timeout, parts.join("; "));
+        if current.refusal.is_some() { error.with_cause(Cause::TableFull) } else { error }
     }
 }
 

@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use std::ops::RangeInclusive;
 
 use crate::api::environment::{self, Variable};
-use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::error::{Cause, Error, ErrorCode, Result};
 use crate::api::level::LogLevel;
 use zeroize::Zeroizing;
 
@@ -299,7 +299,8 @@ impl Config {
     pub fn from_env() -> Result<Self> {
         let mut config = Self::new();
         for key in CONFIG_KEYS {
-            if let Some(text) = read_environment(key)? {
+            let text = read_environment(key).map_err(|it| it.with_cause(Cause::Key(key.name)))?;
+            if let Some(text) = text {
                 config.values.insert(key.name, text);
                 config.wrapped.extend(wrapped_variable(key).map(|text| (key.name, text)));
             }

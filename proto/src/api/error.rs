@@ -31,10 +31,24 @@ words! {
 ///
 /// The message says what failed and what would have been accepted. Unless the documentation of a
 /// call says otherwise, a call that fails has changed nothing.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, Eq)]
 pub struct Error {
     code: ErrorCode,
     message: String,
+    cause: Option<Cause>,
+}
+
+/// A distinction between errors with the same code, on which the command `seafoam` acts.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Cause {
+    /// The value of this configuration key is not accepted, or names a resource that is not
+    /// available.
+    Key(&'static str),
+    /// Another node uses `state_dir`.
+    StateDirInUse,
+    /// Another node refuses this one, because its member table is full.
+    TableFull,
 }
 
 /// Result of a call that can fail.
@@ -44,7 +58,7 @@ impl Error {
     /// Creates an error.
     #[must_use]
     pub fn new(code: ErrorCode, message: impl Into<String>) -> Self {
-        Self { code, message: message.into() }
+        Self { code, message: message.into(), cause: None }
     }
 
     /// Returns the kind of the error.
@@ -60,6 +74,18 @@ impl Error {
     }
 
     #[doc(hidden)]
+    #[must_use]
+    pub fn with_cause(self, cause: Cause) -> Self {
+        Self { cause: Some(cause), ..self }
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_caused_by(&self, cause: Cause) -> bool {
+        self.cause == Some(cause)
+    }
+
+    #[doc(hidden)]
     pub fn closed() -> Self {
         Self::new(ErrorCode::Closed, "the cluster is closed: start a new one to continue")
     }
@@ -70,6 +96,20 @@ impl Error {
             ErrorCode::Forked,
             "this cluster belongs to the parent process: start a new one in the forked child",
         )
+    }
+}
+
+/// Compares the code and the message.
+impl PartialEq for Error {
+    fn eq(&self, other: &Self) -> bool {
+        (self.code, &self.message) == (other.code, &other.message)
+    }
+}
+
+impl fmt::Debug for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { code, message, cause: _ } = self;
+        f.debug_struct("Error").field("code", code).field("message", message).finish()
     }
 }
 
