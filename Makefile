@@ -130,12 +130,12 @@ fmt: setup ## Rewrite the sources in the project's format
 
 header: bless ## The same as bless
 
-bless: ## Rewrite what is generated and committed: headers, manifest, tables of the documentation
+bless: ## Rewrite what is generated and committed: manifest, headers, wrappers, comments of calls, tables of the pages
+	@$(PYTHON) tools/generate.py --rust
 	@BLESS=1 cargo test --quiet -p seafoam --test manifest
 	@BLESS=1 cargo test --quiet -p seafoam --test net_admin documentation
 	@BLESS=1 cargo test --quiet -p seafoam-ffi --test header --lib
-	@$(PYTHON) ffi-c/cpp/generate.py
-	@$(PYTHON) java/generate.py
+	@$(PYTHON) tools/generate.py
 	@$(PYTHON) tools/checks/docs.py --fix
 
 key: ## Print a new key for `keys` or a `keys_file`: 32 random bytes in base64

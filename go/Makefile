@@ -1,5 +1,5 @@
 # make check      the format, go vet and the tests; SLOW_TESTS=1 adds the slow ones, the race detector, and a build without cgo
-# make fmt        rewrites the sources in the format; make generate, the generated ones
+# make fmt        rewrites the sources in the format
 # LIBRARY_DIR=folder takes a library that was built elsewhere, PROFILE=debug the debug build.
 
 SHELL := /bin/bash
@@ -19,7 +19,7 @@ export LD_LIBRARY_PATH := $(LIB):$(LD_LIBRARY_PATH)
 export GOTOOLCHAIN := local
 export GOWORK := off
 
-.PHONY: check test fmt generate library door
+.PHONY: check test fmt library door
 
 check: library
 	@unformatted=$$(gofmt -l $(MODULES)); \
@@ -47,9 +47,6 @@ endif
 
 fmt:
 	@gofmt -w $(MODULES)
-
-generate:
-	@go generate ./...
 
 # Floods come through a door that the library itself does not have; its build is that of C's tests.
 door:

@@ -7,11 +7,21 @@ import (
 )
 
 // function is a function of the C library, which include/seafoam.h and ffi-c/src/flat_*.rs document.
-// functions.go lists them.
+// `make bless` declares a variable for each one that the package uses: seafoamClusterSetTag is
+// seafoam_cluster_set_tag.
 type function struct {
 	name string
 	// Set by load.
 	address uintptr
+}
+
+// functions contains every function of the C library that this package calls.
+var functions []*function
+
+func declare(name string) *function {
+	made := &function{name: name}
+	functions = append(functions, made)
+	return made
 }
 
 // maxArguments is the highest number of arguments of a C function.

@@ -40,8 +40,11 @@ type callback struct {
 	returned chan struct{}
 }
 
-// OnStatus calls a function with the node and its new status each time that the status of a node
-// changes. Otherwise it works like OnEvent.
+// OnStatus calls a function at each change of a node's status.
+//
+// The function gets the node and its new status. Otherwise it is treated as in [Cluster.OnEvent].
+//
+// Errors: ErrBusy if too many subscriptions and callbacks are open; ErrClosed.
 func (c *Cluster) OnStatus(call func(node *Node, status NodeStatus)) (remove func(), err error) {
 	if call == nil {
 		return func() {}, badArgument("call", "is nil")
@@ -53,8 +56,11 @@ func (c *Cluster) OnStatus(call func(node *Node, status NodeStatus)) (remove fun
 	}, KindStatus)
 }
 
-// OnBroadcast calls a function with the sender and the payload of each broadcast. Otherwise it
-// works like OnEvent.
+// OnBroadcast calls a function for each broadcast of another member.
+//
+// The function gets the sender and the payload. Otherwise it is treated as in [Cluster.OnEvent].
+//
+// Errors: ErrBusy if too many subscriptions and callbacks are open; ErrClosed.
 func (c *Cluster) OnBroadcast(call func(origin *Node, payload []byte)) (remove func(), err error) {
 	if call == nil {
 		return func() {}, badArgument("call", "is nil")
@@ -66,20 +72,21 @@ func (c *Cluster) OnBroadcast(call func(origin *Node, payload []byte)) (remove f
 	}, KindBroadcast)
 }
 
-// OnEvent calls a function for each event of these kinds, or for all events if no kind is given.
-// The calls run one after the other on a goroutine of their own, until remove or Close. The
-// function can make any call of this package. If it panics, the panic is logged, or passed to the
-// function of WithPanicHandler, and the function stays installed.
+// OnEvent calls a function for each event of the selected kinds.
 //
-// OnEvent reports the events that follow. The first function for broadcasts or messages also
-// receives those that arrived earlier, within the limits that docs/events.md describes. To receive
-// every event, pass WithEventHandler to Start.
+// The function gets one event at a time, and can make any call of the cluster. Use the result of
+// this call to remove it.
+//
+// Note: Without kinds, the function gets all events. It runs on a goroutine of its own, until
+// remove or Close. If it panics, the panic is logged or passed to the function of
+// [WithPanicHandler], and the function stays installed. The first function for broadcasts or
+// messages also gets earlier ones, as in [Cluster.Subscribe]; to get every event, pass
+// [WithEventHandler] to Start. A nil function gives ErrInvalidConfig.
 //
 // remove waits up to 1 s for a running call, unless that call itself calls remove. No call starts
 // afterwards. remove can be called more than once, and does nothing if OnEvent returned an error.
 //
-// Errors: ErrInvalidConfig if the function is nil, ErrBusy if too many functions are installed,
-// ErrClosed.
+// Errors: ErrBusy if too many subscriptions and callbacks are open; ErrClosed.
 func (c *Cluster) OnEvent(call func(Event), kinds ...EventKind) (remove func(), err error) {
 	if call == nil {
 		return func() {}, badArgument("call", "is nil")

@@ -21,18 +21,22 @@ func RememberFor(span time.Duration) ClaimOption {
 	return func(options *claimOptions) { options.remember = &span }
 }
 
-// Claim claims a name of 1 to 1024 bytes. It returns true to the first caller in the cluster, and false
-// to all others while the claim is remembered. Two calls in one process are two callers. Without a
-// deadline in ctx, it waits for up to 30 s.
+// Claim claims a name, which only the first caller in the cluster wins.
 //
-// With lighthouses, a majority of them decides. Without them, the healthy members decide, and each side
-// of a network partition can have a winner.
+// The name has 1 to 1024 bytes. The result is true for the winner, and false for all other callers
+// while the claim is remembered, by default for 35 days. Two calls in one process are two callers.
 //
-// The name stays claimed if the winner crashes. If ctx is cancelled during the call, the claim continues
-// and can win, although no caller gets true.
+// With voters, a majority of them decides. Without voters, the healthy members decide, and each
+// side of a network partition can have a winner.
 //
-// Errors: ErrTimeout; ErrInvalidConfig for a name or a time that is not accepted; ErrBusy if too many
-// claims are remembered or undecided; ErrClosed; the context's error.
+// The name stays claimed if the winner crashes. A call that is abandoned can still win, although no
+// caller gets true.
+//
+// Note: [RememberFor] sets another time. Without a deadline in ctx, Claim waits for up to 30 s.
+//
+// Errors: ErrTimeout; ErrInvalidConfig for a name or a time that is not accepted; ErrBusy if too
+// many claims are remembered or undecided; ErrClosed, the context's error. In these cases the call
+// has not won, and can be repeated.
 func (c *Cluster) Claim(ctx context.Context, name string, options ...ClaimOption) (bool, error) {
 	var chosen claimOptions
 	for _, option := range options {

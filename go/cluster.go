@@ -55,15 +55,16 @@ type Cluster struct {
 	groupEvents sync.Map
 }
 
-// Start starts a node: it binds the sockets, starts to probe other members, and joins the cluster
-// in the background. It returns when the node has started, not when it has found other members: see
-// Ready. An unreachable seed is not an error. The node keeps trying to reach it.
+// Start starts a node, which listens at once and joins the cluster in the background.
 //
-// If ctx is done before the node has started, Start returns the context's error and closes what it
-// has started. The cluster does not depend on ctx afterwards.
+// An unreachable seed is not an error: the node keeps trying to reach it. Use [Cluster.Ready] to
+// wait for other members.
 //
-// Errors: ErrInvalidConfig, ErrKeyRequired, ErrAddressInUse, ErrInvalidAddress, or ErrResolveFailed
-// if advertise_address cannot be resolved. Nothing is left running.
+// Note: If ctx is done before the node has started, Start closes what it has started. The cluster
+// does not depend on ctx afterwards.
+//
+// Errors: ErrInvalidConfig, ErrKeyRequired, ErrAddressInUse, ErrInvalidAddress; ErrResolveFailed if
+// advertise_address cannot be resolved; the context's error. Nothing is left running.
 func Start(ctx context.Context, options ...Option) (*Cluster, error) {
 	var started []func()
 	start := func() (*Cluster, error) {
@@ -123,10 +124,13 @@ func (c *Cluster) release() {
 	}
 }
 
-// Ready waits until the cluster has minMembers healthy members, including this node. Without a
-// deadline in ctx, it waits without a limit.
+// Ready waits until the cluster has minMembers healthy members, including this node.
 //
-// Errors: ErrTimeout, whose message contains the number of members; ErrClosed; the context's error.
+// Note: Without a deadline in ctx, Ready waits without a limit. [Cluster.ReadyValid] also waits for
+// a quorum, and [Cluster.Settled] needs no number.
+//
+// Errors: ErrTimeout, with the number of members, the missing voters and the state of each seed in
+// the message; ErrClosed, the context's error.
 func (c *Cluster) Ready(ctx context.Context, minMembers int) error {
 	return c.ready(ctx, minMembers, false)
 }
@@ -134,16 +138,22 @@ func (c *Cluster) Ready(ctx context.Context, minMembers int) error {
 // ReadyValid waits until the cluster has minMembers healthy members, including this node, and
 // IsValid returns true. Without a deadline in ctx, it waits without a limit.
 //
-// Errors: ErrTimeout, whose message names the missing lighthouses; ErrNotValid, at once, if the
+// Errors: ErrTimeout, whose message names the missing voters; ErrNotValid, at once, if the
 // configuration does not allow the cluster to become valid; ErrClosed; the context's error.
 func (c *Cluster) ReadyValid(ctx context.Context, minMembers int) error {
 	return c.ready(ctx, minMembers, true)
 }
 
-// Settled is Ready without a number: it waits until this node has found the other members, or it is
-// clear that there are none. Without a deadline in ctx, it waits without a limit.
+// Settled waits until the other members are found, or it is clear that there are none.
 //
-// Errors: ErrTimeout, ErrClosed, the context's error.
+// Use it instead of [Cluster.Ready] if the number of members is not known. The wait ends when each
+// seed has answered or refused, which usually takes milliseconds. A silent seed delays it until 1 s
+// after the start, or 3 s if no member is found. With multicast, it lasts one heartbeat_millis and
+// 0.1 s, unless the node finds an older member.
+//
+// Note: Without a deadline in ctx, Settled waits without a limit.
+//
+// Errors: ErrTimeout if that takes too long; ErrClosed, the context's error.
 func (c *Cluster) Settled(ctx context.Context) error {
 	return awaitCondition(ctx, "settled", func(timeout uintptr) error { return c.call(seafoamClusterSettled, timeout) })
 }
@@ -157,23 +167,21 @@ func (c *Cluster) ready(ctx context.Context, minMembers int, valid bool) error {
 	})
 }
 
-// Leave announces to the other members that this node leaves. They report it as StatusLeft and not
-// as StatusDead. Leave returns when enough members have acknowledged the announcement, or if no
-// other member is reachable. Without a deadline in ctx, it waits for up to 5 s. Leave can be called
-// more than once. Methods that read the state of the cluster work until Close.
+// Leave announces that this node leaves, so that members do not report it as dead.
 //
-// The node leaves its groups first, and delivers what it has sent there as far as this time allows.
+// The node first leaves its groups, and delivers what it has sent there as far as the timeout
+// allows. The call ends when enough members have acknowledged the announcement, or if no other
+// member is reachable. It can be repeated. Calls that only read work until [Cluster.Close].
 //
-// Otherwise the context limits only the wait. If it is done, even before the call, Leave returns its
-// error, but the node leaves nevertheless. Close then waits up to 500 ms for the acknowledgements. If a
+// Note: The timeout is the deadline of ctx, or 5 s. Otherwise the context limits only the wait: if
+// it is done, even before the call, Leave returns its error, but the node leaves nevertheless. If a
 // program ends because its context was cancelled, pass a context without the cancellation:
 //
 //	defer cluster.Close()
 //	defer cluster.Leave(context.WithoutCancel(ctx))
 //
-// Errors: ErrTimeout if too few members acknowledged the announcement in time: the node no longer
-// takes part in the cluster in this case either. ErrClosed. The context's error: the node leaves
-// nevertheless.
+// Errors: ErrTimeout if too few members acknowledged in time: the node has left nevertheless;
+// ErrClosed, the context's error.
 func (c *Cluster) Leave(ctx context.Context) error {
 	// The timeout of the first call decides how long the groups can finish.
 	timeout := millis(remaining(ctx, leaveTimeout))
@@ -194,15 +202,15 @@ func (c *Cluster) wait(ctx context.Context, name string, call func() error) erro
 	return err
 }
 
-// Close stops the node and releases its resources. Pending calls return ErrClosed, and
-// subscriptions end with a ClosedEvent. Without an earlier Leave, the other members regard the node
-// as crashed.
+// Close stops the node and releases its sockets, timers and threads.
 //
-// Close takes much less than a second, or up to two seconds if the disk of state_dir does not
-// respond. It also waits up to 1 s for running callbacks, unless a callback calls it. If a Leave is
-// in progress, it has another 500 ms to reach other members.
+// Without an earlier [Cluster.Leave], the other members report the node as StatusDead. A leave that
+// is in progress has another 500 ms to reach them.
 //
-// Close can be called more than once and from several goroutines.
+// Closing takes much less than a second, or up to 2 s if the disk of state_dir does not respond.
+// Waiting and later calls fail with ErrClosed, and subscriptions end with a ClosedEvent. Callbacks
+// have up to 1 s to handle the waiting events, and are not called afterwards. The call can be
+// repeated, and a callback can make it.
 func (c *Cluster) Close() error {
 	if !c.uses.acquire() {
 		return nil
@@ -219,5 +227,7 @@ func (c *Cluster) Close() error {
 	return err
 }
 
-// IsClosed reports whether the cluster was closed, by Close or by itself.
+// IsClosed reports whether the program has closed the cluster, or it has closed itself.
+//
+// In a forked child process, the cluster of the parent counts as closed.
 func (c *Cluster) IsClosed() bool { return c.is(seafoamClusterIsClosed, true) }

@@ -59,5 +59,3 @@
 // closes only a [Subscription]. Without an earlier Leave, the other members regard a closed node as
 // crashed. Call Leave first, with a context that is not done yet (context.WithoutCancel).
 package seafoam
-
-//go:generate go run ./internal/gen

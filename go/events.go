@@ -73,7 +73,7 @@ type LeaderEvent struct {
 	Scope int
 }
 
-// ValidityEvent reports that this side of a partition gained or lost its quorum of the lighthouses.
+// ValidityEvent reports that this side of a partition gained or lost its quorum of the voters.
 type ValidityEvent struct {
 	Validity
 }

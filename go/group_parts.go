@@ -7,10 +7,11 @@ import (
 	"unsafe"
 )
 
-// Owner returns the member of the group that owns a key, as Cluster.Owner does for the cluster. Members
-// that only send own no keys.
+// Owner returns the member that owns a key, among those of the group that read.
 //
-// Errors: ErrNotFound if no member reads, ErrClosed.
+// The owner is chosen as in [Cluster.Owner].
+//
+// Errors: ErrNotFound if no member reads; ErrClosed.
 func (g *Group) Owner(key string) (*Node, error) {
 	var owner uintptr
 	err := g.call(seafoamGroupOwner, uintptr(unsafe.Pointer(unsafe.StringData(key))), uintptr(len(key)),
@@ -18,10 +19,12 @@ func (g *Group) Owner(key string) (*Node, error) {
 	return orNotFound(takeNode(owner), err, "no member of the group reads")
 }
 
-// PublishTo is Publish for the members with these names. It skips the name of this node and names that
-// are no members, so an empty list sends nothing.
+// PublishTo sends a message as [Group.Publish] does, but only to some members.
 //
-// Errors: ErrInvalidConfig for a name with a NUL byte, and those of Publish.
+// They are given by name or address. This node and names that are not those of members are skipped,
+// so an empty list sends nothing.
+//
+// Errors: the same as [Group.Publish].
 func (g *Group) PublishTo(ctx context.Context, members []string, payload []byte) (*Receipt, error) {
 	members, payload = slices.Clone(members), slices.Clone(payload) // the call can continue after ctx is done
 	limit := millis(remaining(ctx, forever))
@@ -40,9 +43,9 @@ func (g *Group) PublishTo(ctx context.Context, members []string, payload []byte)
 	}, func(*Receipt) {})
 }
 
-// PostTo is Post for the members with these names, which it selects as PublishTo does.
+// PostTo sends a message as [Group.PublishTo] does, without waiting.
 //
-// Errors: those of PublishTo.
+// Errors: the same as [Group.Publish].
 func (g *Group) PostTo(members []string, payload []byte) error {
 	return g.callTo(seafoamGroupPostTo, members, payload)
 }

@@ -44,11 +44,15 @@ func OnlySends() GroupOption {
 	return func(options *groupOptions) { options.onlySends = true }
 }
 
-// Group joins the group with this name: 1 to 64 letters, digits and ._:/@-. The names of all groups
-// of a node can take up to 200 bytes, each with 6 more.
+// Group joins a group, whose members exchange ordered messages, requests and answers.
 //
-// Errors: ErrInvalidConfig for a name that is not accepted and for OnlySends with SharesState,
-// ErrConflict if this cluster has joined the group, ErrBusy if the names are too long, ErrClosed.
+// The name has 1 to 64 letters, digits and "._:/@-". The names of all groups of a node can take up
+// to 200 bytes, each with 6 more.
+//
+// Note: The options are [SharesState] and [OnlySends]. Both together give ErrInvalidConfig.
+//
+// Errors: ErrInvalidConfig for a name that is not accepted; ErrConflict if this node is in the
+// group already; ErrBusy if the names are too long; ErrClosed.
 func (c *Cluster) Group(name string, options ...GroupOption) (*Group, error) {
 	var chosen groupOptions
 	for _, option := range options {
@@ -122,10 +126,12 @@ func (g *Group) Members() ([]*Node, error) {
 	return takeNodes(members), nil
 }
 
-// Ready waits until the group has minMembers members, including this node. If it shares state and
-// has other members, Ready also waits until this program has merged the state of one.
+// Ready waits until the group has minMembers members, including this node.
 //
-// Errors: ErrTimeout, ErrClosed, the context's error.
+// If the group shares state and has other members, the call also waits until this program has
+// merged the state of one.
+//
+// Errors: ErrTimeout, with the number of members in the message; ErrClosed, the context's error.
 func (g *Group) Ready(ctx context.Context, minMembers int) error {
 	if minMembers < 0 {
 		return badArgument("minMembers", fmt.Sprintf("= %d is negative", minMembers))
@@ -135,8 +141,12 @@ func (g *Group) Ready(ctx context.Context, minMembers int) error {
 	})
 }
 
-// Settled is Ready without a number: it waits until the cluster is settled (see Cluster.Settled) and,
-// if the group shares state and has other members, until this program has merged the state of one.
+// Settled waits until the other members are found, or it is clear that there are none.
+//
+// Use it instead of [Group.Ready] if the number of members is not known. If the group shares state
+// and has other members, the call also waits until this program has merged the state of one. A
+// message that is published afterwards reaches the members that were running when this node
+// started.
 //
 // Errors: ErrTimeout, ErrClosed, the context's error.
 func (g *Group) Settled(ctx context.Context) error {
@@ -148,15 +158,17 @@ func (g *Group) wait(ctx context.Context, name string, call func() error) error 
 	return err
 }
 
-// Publish sends a message to all other members. It returns when the program of each member has room
-// for the message, or the member is gone. The receipt names both. Publish copies the payload.
+// Publish sends up to 64 MiB to all other members, in order, and returns a receipt.
 //
-// If ctx has a deadline, Publish waits until then for every member. Otherwise, the receipt also names as
-// missing a member whose program has not read for 0.1 s. In both cases, the message still waits for that
-// member.
+// The call ends when the program of each member has room for the message, or the member is gone. It
+// waits only 0.1 s for a member whose program does not read: the receipt names that member as
+// missing, and the message still waits for it.
 //
-// Errors: ErrPayloadTooLarge, or ErrBusy if 64 MiB wait for a member: nothing was sent. ErrClosed.
-// The context's error if it is cancelled: the message is delivered nevertheless.
+// Note: If ctx has a deadline, Publish waits until then for every member. If ctx is cancelled, the
+// message is delivered nevertheless. Publish copies the payload.
+//
+// Errors: ErrPayloadTooLarge; ErrBusy if 64 MiB wait for a member; ErrClosed, the context's error.
+// Nothing was sent in these cases.
 func (g *Group) Publish(ctx context.Context, payload []byte) (*Receipt, error) {
 	copied, limit := append([]byte(nil), payload...), millis(remaining(ctx, forever))
 	return await(ctx, "publish", func() (*Receipt, error) {
@@ -176,19 +188,26 @@ func (g *Group) Publish(ctx context.Context, payload []byte) (*Receipt, error) {
 	}, func(*Receipt) {})
 }
 
-// Post sends a message to all other members and returns at once.
+// Post sends a message as [Group.Publish] does, without waiting.
 //
-// Errors: those of Publish.
+// Errors: the same as [Group.Publish].
 func (g *Group) Post(payload []byte) error {
 	return g.call(seafoamGroupPost, uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)))
 }
 
-// Send sends a message to one member, given by its name or address. It returns when the member's
-// program has room for the message, or has not read for 0.1 s; the message still waits for it. If ctx has
-// a deadline, Send waits until then for room. Send copies the payload.
+// Send sends up to 64 MiB to one member, in order.
 //
-// Errors: ErrUnknownNode if the node is not a member of the group, ErrTimeout if it has died or left
-// before or has no room before the deadline, and those of Publish.
+// The call ends when the member's program has room for the message. It waits only 0.1 s for a
+// program that does not read, and the message still waits for it.
+//
+// The argument node is a name or an address.
+//
+// Note: If ctx has a deadline, Send waits until then for room, and fails with ErrTimeout if there
+// is none. Send copies the payload.
+//
+// Errors: ErrUnknownNode if the node is not a member of the group; ErrTimeout if the member has
+// died or left; ErrNotAvailable if the member only sends; ErrPayloadTooLarge; ErrBusy if 64 MiB
+// wait for the member; ErrClosed, the context's error.
 func (g *Group) Send(ctx context.Context, node string, payload []byte) error {
 	copied, name, err := g.message(node, payload)
 	if err != nil {
@@ -214,10 +233,14 @@ func (g *Group) message(node string, payload []byte) (copied, name []byte, err e
 	return append([]byte(nil), payload...), append([]byte(node), 0), nil
 }
 
-// Request sends a request to one member, given by its name or address, and returns its answer.
+// Request sends a request to one member and returns its answer.
 //
-// Errors: ErrTimeout if the member has died, has left or did not answer before the deadline of ctx,
-// ErrNotAvailable if its program refused to answer, and those of Send.
+// The argument node is a name or an address.
+//
+// Note: The timeout is the deadline of ctx.
+//
+// Errors: ErrTimeout if the member has died, has left or did not answer in time; ErrNotAvailable if
+// its program refused to answer; those of [Group.Send].
 func (g *Group) Request(ctx context.Context, node string, payload []byte) ([]byte, error) {
 	copied, name, err := g.message(node, payload)
 	if err != nil {
@@ -239,9 +262,12 @@ func (g *Group) Request(ctx context.Context, node string, payload []byte) ([]byt
 	}, func([]byte) {})
 }
 
-// Ask sends a request to all other members and returns an iterator over their answers, as they
-// arrive. The answer of a member that dies, leaves, refuses, or does not answer before the deadline
-// of ctx has an Error. Without a deadline, Ask waits for 5 s.
+// Ask sends a request to all other members, and returns the answers as they arrive.
+//
+// There is one AnswerEvent for each member. The answer of a member that dies, leaves, refuses, or
+// does not answer in time has an error.
+//
+// Note: The timeout is the deadline of ctx, or 5 s.
 //
 // Errors: ErrPayloadTooLarge, ErrBusy, ErrClosed.
 func (g *Group) Ask(ctx context.Context, payload []byte) (iter.Seq[*AnswerEvent], error) {
@@ -267,21 +293,28 @@ func (g *Group) Ask(ctx context.Context, payload []byte) (iter.Seq[*AnswerEvent]
 	}, nil
 }
 
-// Reply answers the RequestEvent or StateEvent with this ID. It does nothing if the program has
-// replied, or if the other member is gone. With the ID of a WorkEvent and no payload, it confirms that
-// this program has stopped to work on the removed keys of ShareExclusively.
+// Reply replies to a request or to an exchange of state.
 //
-// Errors: ErrPayloadTooLarge, ErrBusy if 64 MiB of answers wait for that member, ErrClosed.
+// The id is that of the RequestEvent or the StateEvent. The call does nothing if the program has
+// replied already, or if the other member is gone.
+//
+// With the id of a WorkEvent and an empty payload, it confirms that this program has stopped
+// working on the removed keys of [Group.ShareExclusively].
+//
+// Errors: ErrPayloadTooLarge; ErrBusy if 64 MiB of answers wait for that member; ErrClosed.
 func (g *Group) Reply(id uint64, payload []byte) error {
 	return g.call(seafoamGroupReply, uintptr(id), uintptr(unsafe.Pointer(unsafe.SliceData(payload))),
 		uintptr(len(payload)))
 }
 
-// Refuse refuses to answer a request. The member that sent it gets ErrNotAvailable with this reason.
+// Refuse refuses a request, an exchange of state, or work.
 //
-// With the ID of a StateEvent, it reports that this program could not merge or return a state: the
-// exchange has failed, and is repeated later. With that of a WorkEvent, it gives the keys of
-// this program to other members.
+// The sender of a request gets ErrNotAvailable with the reason. An exchange of state is repeated
+// later.
+//
+// With the id of a WorkEvent, another event removes all keys of this program, and other members get
+// them. The program takes part again after a pause of 5 s, which doubles with each further failure,
+// up to a minute.
 //
 // Errors: ErrClosed.
 func (g *Group) Refuse(id uint64, reason string) error {
@@ -292,8 +325,11 @@ func (g *Group) Refuse(id uint64, reason string) error {
 	return g.call(seafoamGroupRefuse, uintptr(id), uintptr(unsafe.Pointer(unsafe.SliceData(text))))
 }
 
-// CountFailure counts an event that this program could not handle, for the statistic GroupFailures.
-// Serve does this for each function that fails.
+// CountFailure counts an event that this program could not handle.
+//
+// The count is the statistic Stats.GroupFailures.
+//
+// Note: [Group.Serve] does this for each function that fails.
 func (g *Group) CountFailure() {
 	if g.uses.acquire() {
 		defer g.release()
@@ -301,29 +337,38 @@ func (g *Group) CountFailure() {
 	}
 }
 
-// Share shares keys with the other members that call it with the same keys, such as feeds to poll. A
-// WorkEvent reports which keys this program works on from now on, and which no longer.
+// Share divides keys to work on among the members that list them.
 //
-// Each member gets a number of keys in proportion to its weight, 1 to 100. After a cut of the
-// network, both sides work on all keys, so the work must do no harm if it is done twice. A new list
-// replaces the earlier one. An empty one ends the work of this program.
+// A WorkEvent reports the keys that this program gains and loses. Each member gets a number of keys
+// in proportion to its weight, 1 to 100. The first keys come after a second, in which the node
+// finds the other members. When a member joins or leaves, only its own keys move. During a network
+// partition, both sides work on all keys, so the work must do no harm if it is done twice.
 //
-// Errors: ErrInvalidConfig for a key or a weight that is not accepted, ErrClosed.
+// A new list replaces the earlier one. An empty one ends the work of this program.
+//
+// Errors: ErrInvalidConfig for more than 100,000 keys, for a weight that is not accepted, or for a
+// key that is empty or has more than one line or 1024 bytes; ErrClosed.
 func (g *Group) Share(keys []string, weight uint8) error {
 	return g.shareWith(seafoamGroupShare, keys, weight)
 }
 
-// ShareExclusively shares keys so that one member at most works on each, also while the network is
-// cut. The leader of the cluster assigns them, so this needs lighthouses, except on one Linux machine.
+// ShareExclusively divides keys so that at most one member works on each, even in a partition.
 //
-// A WorkEvent reports changes. Other members get the removed keys when the function Work of Serve
-// returns. If you read events yourself, call Reply(event.ID, nil) when the program has stopped. A
-// member that is lost loses its keys after 7 s (with the default leader_lease_millis). Send the result
-// of Token with each write, so that the store can refuse late ones. When the program leaves, a last
-// WorkEvent removes all of its keys.
+// The leader of the cluster assigns the keys, so this needs voters, except on one Linux machine.
+//
+// A WorkEvent reports changes. Other members get the removed keys when this program confirms with
+// [Group.Reply] that it has stopped working on them. A member that is lost loses its keys after 7 s
+// (with the default leader_lease_millis). Send the result of [Group.Token] with each write, so that
+// the store can refuse late ones.
+//
+// A new list replaces the earlier one. An empty one ends the work of this program. When the program
+// leaves, a last event removes all of its keys. Release the group or leave the cluster only after
+// the work has stopped.
+//
+// Note: [Group.Serve] confirms when its function Work has returned.
 //
 // Errors: ErrNotAvailable if no node can lead, or if each datacenter has a leader of its own;
-// ErrConflict if this program shares keys with Share; those of Share.
+// ErrConflict if this program has called [Group.Share] in the group; those of [Group.Share].
 func (g *Group) ShareExclusively(keys []string, weight uint8) error {
 	return g.shareWith(seafoamGroupShareExclusively, keys, weight)
 }
@@ -338,15 +383,23 @@ func (g *Group) shareWith(share *function, keys []string, weight uint8) error {
 		uintptr(weight))
 }
 
-// Token returns the fencing token to send with writes about a key of exclusive work, or 0 if this program
-// must not work on the key at this moment. Each later worker of the key has a higher token. Tokens are
-// below 2^53, so a float64 holds them exactly.
+// Token returns the fencing token to send with writes about a key of exclusive work.
+//
+// Each later worker of the key has a higher token. Tokens are below 2^53, so JSON, JavaScript and
+// the scripts of Redis keep them exact.
+//
+// The result is 0, without an error, if this program must not work on the key at this moment.
 //
 // Errors: ErrClosed.
 func (g *Group) Token(key string) (uint64, error) { return g.numberOf(seafoamGroupToken, key) }
 
-// Fence returns a fencing token of 63 bits, for stores that already have such numbers. Otherwise it is
-// like Token, whose result is this number divided by 2048, rounded down. Do not mix the two in one store.
+// Fence returns a fencing token of 63 bits, for stores that already have such numbers.
+//
+// The result of [Group.Token] is this number divided by 2048, rounded down, so a store must not mix
+// the two. To switch a store, stop all workers, divide its numbers by 2048, and start workers that
+// use tokens.
+//
+// The result is 0, without an error, if this program must not work on the key at this moment.
 //
 // Errors: ErrClosed.
 func (g *Group) Fence(key string) (uint64, error) { return g.numberOf(seafoamGroupFence, key) }
@@ -361,9 +414,13 @@ func (g *Group) numberOf(f *function, key string) (uint64, error) {
 	return *number, err
 }
 
-// Leave leaves the group. The other members learn this at once. The events end some tenths of a second
-// later, after those that have arrived, and Serve returns when it has handled them and answered the
-// requests. Leave can be called more than once.
+// Leave leaves the group, without waiting.
+//
+// Other members stop sending to this one. What they have sent before still arrives, and the events
+// end some tenths of a second later. The program can answer the requests that it has received for
+// another 10 s at most. [Cluster.Leave] waits for all of this. The call can be repeated.
+//
+// Note: [Group.Serve] returns when it has handled the last events and answered the requests.
 func (g *Group) Leave() {
 	if g.uses.acquire() {
 		defer g.release()

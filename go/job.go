@@ -19,14 +19,25 @@ type Job struct {
 	name    string
 }
 
-// Job returns the job with this name: 1 to 64 letters, digits and ._:/@-. The call itself changes
-// nothing. For any other name, the methods of the job fail with ErrInvalidConfig.
+// Job returns a job: a named leadership, independent of all others.
+//
+// The name has 1 to 64 letters, digits and "._:/@-". At most one node leads each job. The call
+// itself changes nothing: a node can get a job only while its program waits for it.
+//
+// Note: For any other name, IsLeader is false, and the other calls of the job fail with
+// ErrInvalidConfig.
 func (c *Cluster) Job(name string) *Job { return &Job{cluster: c, name: name} }
 
 // Name returns the name of the job.
 func (j *Job) Name() string { return j.name }
 
-// Leadership returns an iterator over this node's tenures of the job, as Cluster.Leadership does:
+// Leadership returns this node's tenures of the job, one by one.
+//
+// The node asks for the job while the program waits for a tenure. Another node can begin as soon as
+// the tenure ends, so the work must have stopped by then. The terms of different jobs are not
+// comparable. Otherwise the call works like [Cluster.Leadership].
+//
+// Note: If ctx is cancelled, the wait ends within 100 ms.
 //
 //	for tenure, err := range cluster.Job("mailer").Leadership(ctx) {
 //		if err != nil {
@@ -35,17 +46,13 @@ func (j *Job) Name() string { return j.name }
 //		sendMails(tenure.Context(), tenure.Term)
 //	}
 //
-// The node asks for the job while the iterator waits. Another node can begin as soon as the loop
-// continues or ends, so the work must have stopped by then. If ctx is cancelled, the wait ends within
-// 100 ms.
-//
-// The iterator can end with one error and a nil tenure: ErrInvalidConfig for a name that is not
-// accepted; ErrNotValid, at once, if the cluster can never elect a leader; ErrBusy if this node has too
-// many jobs, or if 1024 calls wait for this one.
+// Errors: ErrNotValid, at once, if the cluster can never elect a leader; ErrBusy if this node has
+// too many jobs, or if 1024 calls wait for this one.
 func (j *Job) Leadership(ctx context.Context) iter.Seq2[*Tenure, error] { return tenures(ctx, j) }
 
-// IsLeader reports whether this node leads the job at this instant. Each call reads the clock. IsLeader
-// returns false for a name that is not accepted, and after Close.
+// IsLeader reports whether this node leads the job at this instant.
+//
+// Each call reads the clock. The result is false if the cluster is not running.
 func (j *Job) IsLeader() bool {
 	name, err := terminated("job", j.name)
 	if err != nil || !j.cluster.uses.acquire() {
@@ -55,10 +62,12 @@ func (j *Job) IsLeader() bool {
 	return isTrue(seafoamClusterJobIsLeader.callWithMemory(j.cluster.raw, uintptr(unsafe.Pointer(name))))
 }
 
-// Lease returns this node's permit for the job at this instant.
+// Lease returns this node's permit for the job at this instant, with its term.
 //
-// Errors: ErrNotFound if this node does not lead the job, ErrInvalidConfig for a name that is not
-// accepted, ErrClosed.
+// The quality of the term is always "clock_floor", because a permit does not say whether the voters
+// have disks. The terms are as reliable as those of the cluster's leaders.
+//
+// Errors: ErrNotFound if this node does not lead the job; ErrClosed.
 func (j *Job) Lease() (*Lease, error) {
 	var lease Lease
 	var quality int32

@@ -29,18 +29,22 @@ type JoinFailure struct {
 	Message string
 }
 
-// Join contacts addresses at once, and waits until each has answered or failed. Without a deadline in
-// ctx, it waits for up to 5 s. The result contains the members that answered, and for each of the
-// other addresses the reason.
+// Join contacts addresses once, and returns the members that answered and the failures.
 //
-// An address is written as for AddNode. A host name counts as reached as soon as one of its addresses
-// answers. The address of this node itself is left out. An address that did not answer is not
-// contacted again: use AddNode or WithInitialHosts for nodes that may start later.
+// The call waits until each address has answered or failed, or until the timeout. An address is
+// written as for [Cluster.AddNode]. A host name counts as reached as soon as one of its addresses
+// answers. The address of this node is left out, so all nodes can have the same list.
 //
-// Errors: ErrNotAvailable if there are failures and no member answered. The message contains the
-// reason for each address, and Join returns the result as well. ErrInvalidAddress if a text is not an
-// address, ErrInvalidConfig for more than LimitInitialHosts addresses, ErrBusy if other calls are
-// contacting too many: nobody was contacted. ErrClosed; the context's error if ctx is cancelled.
+// An address that did not answer is listed with the reason, and is not contacted again. Use
+// [Cluster.AddNode] or initial_hosts for nodes that may start later.
+//
+// Note: The timeout is the deadline of ctx, or 5 s. If there are failures and no member answered,
+// Join returns the result together with ErrNotAvailable, whose message has the reason for each
+// address.
+//
+// Errors: ErrInvalidAddress if a text is not an address; ErrInvalidConfig for more than 256
+// addresses; ErrBusy if other calls are contacting too many; ErrClosed, the context's error. No
+// address was contacted in these cases.
 func (c *Cluster) Join(ctx context.Context, addresses ...string) (*Joined, error) {
 	timeout := millis(remaining(ctx, joinTimeout))
 	join := func() (*Joined, error) {

@@ -6,8 +6,9 @@ import (
 	"unsafe"
 )
 
-// GenerateKey creates a key for the configuration key keys or a keys_file: 32 random bytes in
-// base64. Give the same key to all nodes.
+// GenerateKey creates an encryption key: 32 random bytes in base64.
+//
+// Give the same key to all nodes, as keys or in a keys_file.
 //
 // Errors: ErrInternal if the system provides no random bytes.
 func GenerateKey() (string, error) {
@@ -46,22 +47,25 @@ type MemberKeys struct {
 // key on every node, then Rotate on one node, then Retire with the old key on every node.
 type Keyring struct{ cluster *Cluster }
 
-// Keyring returns the keys that encrypt this cluster's traffic.
+// Keyring returns the keys that encrypt the traffic of this cluster.
 func (c *Cluster) Keyring() Keyring { return Keyring{c} }
 
-// List returns the keys of this node, or an empty list if the cluster is not encrypted. The node
-// encrypts with the first key.
+// List returns the keys of this node, of which the first one encrypts.
+//
+// The list is empty if the cluster is not encrypted.
 //
 // Errors: ErrClosed.
 func (k Keyring) List() ([]KeyInfo, error) {
 	return k.keys(seafoamClusterKeyringList)
 }
 
-// Install adds a key (32 bytes in base64) for decryption and returns its id. The node does not
-// encrypt with it yet. Installing a key again is not an error.
+// Install adds a key for decryption, 32 bytes in base64, and returns its id.
 //
-// Errors: ErrBadKey if the key is malformed, if another key has its id, if the keyring is full, or
-// if the cluster was started without keys; ErrClosed. The keyring is unchanged.
+// The node does not encrypt with the key until [Keyring.Use] or [Keyring.Rotate] is called.
+// Installing a key again is not an error.
+//
+// Errors: ErrBadKey if the key is malformed, another key has its id, the keyring is full, or the
+// cluster was started without keys; ErrClosed. The keyring is unchanged.
 func (k Keyring) Install(key string) (string, error) {
 	var id uintptr
 	err := k.cluster.callWithText(seafoamClusterKeyringInstall, "key", key, uintptr(unsafe.Pointer(&id)))
@@ -71,25 +75,26 @@ func (k Keyring) Install(key string) (string, error) {
 	return takeText(id), nil
 }
 
-// Use makes this node, and no other, encrypt with an installed key, given by its id.
+// Use makes this node, and no other, encrypt with an installed key.
 //
-// Errors: ErrBadKey if the key is not installed, ErrClosed.
+// Errors: ErrBadKey if no installed key has this id; ErrClosed.
 func (k Keyring) Use(keyID string) error {
 	return k.cluster.callWithText(seafoamClusterKeyringUse, "key_id", keyID)
 }
 
-// Retire removes an installed key, given by its id, on this node only. The node then drops packets
-// that are encrypted with it.
+// Retire removes an installed key from this node only.
 //
-// Errors: ErrBadKey if the key is not installed or if the node encrypts with it, ErrClosed.
+// The node then drops packets that are encrypted with it.
+//
+// Errors: ErrBadKey if no installed key has this id, or if the node encrypts with it; ErrClosed.
 func (k Keyring) Retire(keyID string) error {
 	return k.cluster.callWithText(seafoamClusterKeyringRetire, "key_id", keyID)
 }
 
-// Reload reads keys_file again, replaces all keys with those in the file, and returns them.
+// Reload replaces all keys with those in keys_file, and returns them.
 //
-// Errors: ErrInvalidConfig if keys_file is not set or cannot be read, ErrBadKey, ErrKeyRequired if
-// the file has no key, ErrClosed. The keyring is unchanged.
+// Errors: ErrInvalidConfig if keys_file is not set or cannot be read; ErrBadKey for a malformed
+// key; ErrKeyRequired if the file has no key; ErrClosed. The keyring is unchanged.
 func (k Keyring) Reload() ([]KeyInfo, error) {
 	return k.keys(seafoamClusterKeyringReload)
 }
@@ -99,10 +104,13 @@ const (
 	rotateTimeout = 30 * time.Second
 )
 
-// Report asks every member which keys it has. It waits for answers until the context's deadline, or
-// for 5 s if there is none. The result also lists members that did not answer in time.
+// Report asks every member which keys it has.
 //
-// Errors: ErrBusy if too many such calls are waiting, ErrClosed, the context's error.
+// The result also lists the members that did not answer in time.
+//
+// Note: Report waits for answers until the deadline of ctx, or for 5 s.
+//
+// Errors: ErrBusy if too many such calls are waiting; ErrClosed, the context's error.
 func (k Keyring) Report(ctx context.Context) ([]MemberKeys, error) {
 	timeout := uintptr(millis(remaining(ctx, reportTimeout)))
 	return k.members(ctx, "keyring report", func(report *uintptr) error {
@@ -110,14 +118,17 @@ func (k Keyring) Report(ctx context.Context) ([]MemberKeys, error) {
 	})
 }
 
-// Rotate makes the whole cluster encrypt with an installed key, given by its id. It waits until
-// every healthy member has the key, then tells all members to use it, and returns their answers. It
-// waits until the context's deadline, or for 30 s if there is none. Rotate can be called again at
-// any time.
+// Rotate makes the whole cluster encrypt with an installed key.
 //
-// Errors: ErrTimeout if a healthy member lacks the key or did not answer: the message names it.
-// Nothing changes as long as a healthy member lacks the key. ErrBadKey if the key is not installed
-// on this node, ErrBusy, ErrClosed, the context's error.
+// The call waits until every healthy member has the key, tells all members to use it, and returns
+// their answers. Nothing changes as long as a healthy member lacks the key. The call can be
+// repeated at any time.
+//
+// Note: Rotate waits until the deadline of ctx, or for 30 s.
+//
+// Errors: ErrTimeout if a healthy member lacks the key or did not answer, with its name in the
+// message; ErrBadKey if the key is not installed on this node; ErrBusy if too many such calls are
+// waiting; ErrClosed, the context's error.
 func (k Keyring) Rotate(ctx context.Context, keyID string) ([]MemberKeys, error) {
 	timeout := uintptr(millis(remaining(ctx, rotateTimeout)))
 	return k.members(ctx, "keyring rotate", func(report *uintptr) error {

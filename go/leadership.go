@@ -15,41 +15,44 @@ type Lease struct {
 	TermQuality TermQuality
 }
 
-// Validity describes whether this side of a partition has a quorum of the lighthouses (the voters),
+// Validity describes whether this side of a partition has a quorum of the voters,
 // and which ones are missing.
 type Validity struct {
 	// State is the state of the quorum.
 	State ValidityState
-	// Basis is the origin of the list of lighthouses.
+	// Basis is the origin of the list of voters.
 	Basis ValidityBasis
-	// Seen contains the names of the lighthouses that this side includes.
+	// Seen contains the names of the voters that this side includes.
 	Seen []string
-	// Needed is the number of lighthouses that form a quorum.
+	// Needed is the number of voters that form a quorum.
 	Needed uint32
-	// Missing contains the names of the lighthouses that are missing.
+	// Missing contains the names of the voters that are missing.
 	Missing []string
 }
 
 // Leader returns the leader that was last announced.
 //
-// The answer can be out of date. To make sure that only one node acts, check IsLeader on the leader
-// itself, and send the term of its lease with every write so that the store can reject older terms.
+// The answer can be out of date. To make sure that only one node acts, check [Cluster.IsLeader] on
+// the leader itself, and send the term of its lease with each write, so that the store can reject
+// lower terms.
 //
-// Errors: ErrNotFound if there is none, ErrClosed.
+// Errors: ErrNotFound if no leader is known; ErrClosed.
 func (c *Cluster) Leader() (*Node, error) {
 	var leader uintptr
 	err := c.call(seafoamClusterLeader, uintptr(unsafe.Pointer(&leader)))
 	return orNotFound(takeNode(leader), err, "nobody leads")
 }
 
-// IsLeader reports whether this node leads at this instant. Each call reads the clock. The
-// goroutine can still be paused right after the call, so send the term of the lease with each
-// write. IsLeader returns false after Close.
+// IsLeader reports whether this node leads at this instant.
+//
+// Each call reads the clock, but the program can be paused right after it. To be safe from former
+// leaders, send the term of the [Cluster.Lease] with each write. The result is false if the cluster
+// is not running.
 func (c *Cluster) IsLeader() bool { return c.is(seafoamClusterIsLeader, false) }
 
-// Lease returns this node's lease at this instant.
+// Lease returns the lease of this node at this instant, with its term.
 //
-// Errors: ErrNotFound if this node does not lead, ErrClosed.
+// Errors: ErrNotFound if this node does not lead; ErrClosed.
 func (c *Cluster) Lease() (*Lease, error) {
 	var lease struct {
 		term, remaining uint64
@@ -64,28 +67,33 @@ func (c *Cluster) Lease() (*Lease, error) {
 	return &Lease{lease.term, lease.remaining, TermQuality(lease.quality)}, nil
 }
 
-// Resign gives up the lead. This node does not lead from the moment of the call. Resign returns
-// when a majority of the lighthouses has confirmed it, so that another node can be elected at once.
+// Resign gives up the lead.
+//
+// This node does not lead from the moment of the call. The call ends when a majority of the voters
+// has confirmed it, so that another node can be elected at once.
 //
 // Errors: ErrNotLeader, ErrClosed, the context's error.
 func (c *Cluster) Resign(ctx context.Context) error {
 	return c.wait(ctx, "resign", func() error { return c.call(seafoamClusterResign) })
 }
 
-// TransferLeadership hands the lead over to another node, given by name or address, and returns
-// when that node leads.
+// TransferLeadership hands the lead over to another node, and waits until that node leads.
 //
-// Errors: ErrNotLeader, ErrUnknownNode, or ErrInvalidConfig if the node is not alive or not
-// eligible: nothing has changed. ErrTimeout if the node did not become the leader within 3 s: this
-// node no longer leads either, and a new election follows. ErrClosed, the context's error.
+// The argument node is a name or an address.
+//
+// Errors: ErrNotLeader, ErrUnknownNode; ErrInvalidConfig if the node is not alive or not eligible;
+// ErrTimeout if the node did not become the leader within 3 s; ErrClosed, the context's error.
+// After a timeout, this node no longer leads either, and a new election follows.
 func (c *Cluster) TransferLeadership(ctx context.Context, node string) error {
 	return c.wait(ctx, "transfer_leadership", func() error {
 		return c.callWithText(seafoamClusterTransferLeadership, "node", node)
 	})
 }
 
-// Validity returns the state of the quorum: which lighthouses this side of a partition includes,
-// and how many are needed. A ValidityEvent reports changes.
+// Validity returns the state of the quorum: which voters are present, missing and needed.
+//
+// The state is that of this node's side of a network partition. A ValidityEvent reports each
+// change.
 //
 // Errors: ErrClosed.
 func (c *Cluster) Validity() (*Validity, error) {
@@ -103,9 +111,12 @@ func (c *Cluster) Validity() (*Validity, error) {
 	}, nil
 }
 
-// IsValid reports whether this side of a partition has a quorum of the lighthouses at this instant.
-// Each call reads the clock. IsValid returns false after Close.
+// IsValid reports whether this node's side of a partition has a quorum at this instant.
+//
+// Each call reads the clock, so the answer is correct even after the process was paused. Without
+// voters (lighthouses), it can only be true if validity_rule is a number. It is false if the
+// cluster is not running.
 //
 // This is the view of one node. It does not prevent two nodes from acting at the same time: use the
-// leader's lease and its term for that.
+// leader's [Cluster.Lease] and its term for that.
 func (c *Cluster) IsValid() bool { return c.is(seafoamClusterIsValid, false) }

@@ -23,14 +23,15 @@ func errInLogger() error {
 	return &Error{Code: ErrBusy, Message: "a logger cannot replace itself while it is called; nothing was changed"}
 }
 
-// SetLogger sets the function that receives the log lines of the process. Nil restores the default,
-// standard error.
+// SetLogger sets the function that receives the log lines of the process.
 //
-// A goroutine of the package calls the logger with one line at a time. If the logger is too slow,
-// lines are dropped and counted (Stats.LogLinesLost). SetLogger waits for a running call of the old
-// logger. No call of the old logger starts afterwards.
+// It also receives the lines of clusters that have no logger of their own. Passing nil restores the
+// default.
 //
-// Errors: ErrBusy if a logger calls it, because SetLogger would wait for that call.
+// Note: The default writes to standard error. A goroutine of the package calls the logger with one
+// line at a time. If the logger is too slow, lines are dropped and counted (Stats.LogLinesLost).
+// SetLogger waits for a running call of the old logger, which is not called again. It fails with
+// ErrBusy if a logger calls it.
 func SetLogger(logger func(level LogLevel, text string)) error {
 	if err := load(); err != nil {
 		return err
@@ -60,15 +61,17 @@ func WithLogger(logger *slog.Logger) Option {
 	return Option{subscribe: func(c *Cluster) (func(), error) { return func() {}, c.SetLogger(logger) }}
 }
 
-// SetLogger sends the log lines of this cluster to a structured logger instead of the logger of the
-// process, with the attributes cluster and node. Nil returns them to that one. To receive the lines of
-// the start as well, pass WithLogger to Start.
+// SetLogger sets what receives the log lines of this cluster.
 //
-// A goroutine of its own calls the logger. If the logger is too slow, it delays nothing, and lines are
-// dropped and counted (Stats.LogLinesLost). SetLogLevel selects the lines that the library creates, for
-// the whole process. The levels are those of SetSlog.
+// With nil, the lines go to the logger of the process again. If the logger is too slow, lines are
+// dropped and counted in Stats.LogLinesLost. [SetLogLevel] sets the threshold, for the whole
+// process.
 //
-// Errors: ErrBusy if a logger calls it, ErrClosed.
+// Note: The records have the attributes cluster and node, and the levels of [SetSlog]. A goroutine
+// of its own calls the logger. To receive the lines of the start as well, pass [WithLogger] to
+// Start. SetLogger fails with ErrBusy if a logger calls it.
+//
+// Errors: ErrClosed.
 func (c *Cluster) SetLogger(logger *slog.Logger) error {
 	if inLogger() {
 		return errInLogger()

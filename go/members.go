@@ -9,8 +9,10 @@ import (
 
 // LocalNode returns this node.
 //
-// Errors: ErrClosed. The result is then the last state of the node, so its name and address stay
-// readable.
+// Note: After Close, the result is the last state of the node together with the error, so its name
+// and address stay readable.
+//
+// Errors: ErrClosed.
 func (c *Cluster) LocalNode() (*Node, error) {
 	var node uintptr
 	if err := c.call(seafoamClusterLocalNode, uintptr(unsafe.Pointer(&node))); err != nil {
@@ -21,65 +23,13 @@ func (c *Cluster) LocalNode() (*Node, error) {
 	return local, nil
 }
 
-// AllNodes returns every node in the table, sorted by name. A node that has left stays in the table
-// for 60 s. A dead node stays until it is removed (forget_dead_after_seconds).
-//
-// Errors: ErrClosed.
-func (c *Cluster) AllNodes() ([]*Node, error) {
-	var nodes uintptr
-	err := c.call(seafoamClusterAllNodes, uintptr(unsafe.Pointer(&nodes)))
-	return takeNodes(nodes), err
-}
-
-// HealthyNodes returns the nodes that are alive or suspected, including this node, sorted by name.
-//
-// Errors: ErrClosed.
-func (c *Cluster) HealthyNodes() ([]*Node, error) {
-	var nodes uintptr
-	err := c.call(seafoamClusterHealthyNodes, uintptr(unsafe.Pointer(&nodes)))
-	return takeNodes(nodes), err
-}
-
 // Node returns the node with this name or address.
 //
-// Errors: ErrNotFound if the table does not contain it, ErrClosed.
+// Errors: ErrNotFound if the table does not contain it; ErrClosed.
 func (c *Cluster) Node(name string) (*Node, error) {
-	node, err := c.nodeOf(seafoamClusterNode, "name", name)
-	return orNotFound(node, err, "the table contains no such node")
-}
-
-// AddNode adds a node by its address: "host", "host:port" or "[v6]:port". Without a port, the
-// listen_port of this node is used, or 9999 if that is 0.
-//
-// AddNode returns at once. Until the node answers, its status is StatusUnknown and its address
-// serves as its name. A NodeEvent reports its answer.
-//
-// Errors: ErrInvalidAddress, ErrBusy if the table is full, ErrClosed.
-func (c *Cluster) AddNode(address string) (*Node, error) {
-	return c.nodeOf(seafoamClusterAddNode, "address", address)
-}
-
-// RemoveNode removes a node, given by name or address, from the table of this node only, and
-// returns it. The node returns to the table if it sends a packet.
-//
-// Errors: ErrUnknownNode, ErrInvalidAddress for the local node, ErrClosed.
-func (c *Cluster) RemoveNode(node string) (*Node, error) {
-	return c.nodeOf(seafoamClusterRemoveNode, "node", node)
-}
-
-// Forget removes a node that is dead or has left, given by name or address, from the tables of all
-// members, and returns it.
-//
-// Errors: ErrUnknownNode, ErrInvalidConfig if the node is healthy, ErrClosed.
-func (c *Cluster) Forget(node string) (*Node, error) {
-	return c.nodeOf(seafoamClusterForget, "node", node)
-}
-
-// nodeOf calls a C function that takes a text and gives a node.
-func (c *Cluster) nodeOf(f *function, argument, text string) (*Node, error) {
 	var node uintptr
-	err := c.callWithText(f, argument, text, uintptr(unsafe.Pointer(&node)))
-	return takeNode(node), err
+	err := c.callWithText(seafoamClusterNode, "name", name, uintptr(unsafe.Pointer(&node)))
+	return orNotFound(takeNode(node), err, "the table contains no such node")
 }
 
 // callWithText calls a C function whose argument after the handle is a text. The name of the argument
@@ -95,12 +45,14 @@ func (c *Cluster) callWithText(f *function, name, text string, arguments ...uint
 	return c.call(f, append([]uintptr{uintptr(unsafe.Pointer(copied))}, arguments...)...)
 }
 
-// PingNode pings a node and returns the round-trip time. The argument node is the name or address
-// of a member, or the address of a node that is not a member. PingNode waits up to 2 s for an
-// answer.
+// PingNode pings a node and returns the round-trip time.
 //
-// Errors: ErrTimeout; ErrUnknownNode if node is neither a member nor an address; ErrResolveFailed;
-// ErrBusy; ErrClosed; the context's error.
+// The node can be a member, or the address of a node that is not a member.
+//
+// The argument node is a name or an address.
+//
+// Errors: ErrTimeout after 2 s without an answer; ErrUnknownNode if node is neither a member nor an
+// address; ErrResolveFailed, ErrBusy, ErrClosed, the context's error.
 func (c *Cluster) PingNode(ctx context.Context, node string) (time.Duration, error) {
 	ping := func() (time.Duration, error) {
 		var millis float64
@@ -126,28 +78,23 @@ func ClaimDatacenter(value uint8) Claim {
 	return func(_, datacenter *int32) { *datacenter = int32(value) }
 }
 
-// UpdateNodeStatus reports the status of another member, given by name or address, to the cluster.
+// UpdateNodeStatus reports the status of another member to the cluster.
+//
 // StatusDead and StatusSuspected start a suspicion, which the member can refute. StatusAlive starts
 // a probe.
 //
-// Pass no claims: the call rejects them, because only the member itself can change its rank and
-// datacenter.
+// The argument node is a name or an address.
 //
-// Errors: ErrUnknownNode; ErrInvalidConfig for the local node, for any other status, or if there
-// are claims; ErrClosed.
+// Note: Pass no claims. They give ErrInvalidConfig, because only the member itself can change its
+// rank and datacenter.
+//
+// Errors: ErrUnknownNode; ErrInvalidConfig for the local node, or for any other status; ErrClosed.
 func (c *Cluster) UpdateNodeStatus(node string, status NodeStatus, claims ...Claim) error {
 	rank, datacenter := int32(-1), int32(-1)
 	for _, claim := range claims {
 		claim(&rank, &datacenter)
 	}
 	return c.callWithText(seafoamClusterUpdateNodeStatus, "node", node, uintptr(status), uintptr(rank), uintptr(datacenter))
-}
-
-// TouchNode sets the local timestamp of a node, given by name or address, to the current time.
-//
-// Errors: ErrUnknownNode, ErrClosed.
-func (c *Cluster) TouchNode(node string) error {
-	return c.callWithText(seafoamClusterTouchNode, "node", node)
 }
 
 // Why explains why a node is suspected or dead, from the point of view of this node.
@@ -192,8 +139,9 @@ type Why struct {
 	StuckGroups []string
 }
 
-// Why explains why a node, given by name or address, is suspected or dead, from the point of view
-// of this node.
+// Why explains why this node regards another one as suspected or dead.
+//
+// The argument node is a name or an address.
 //
 // Errors: ErrUnknownNode, ErrClosed.
 func (c *Cluster) Why(node string) (*Why, error) {

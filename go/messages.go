@@ -8,15 +8,22 @@ import (
 	"unsafe"
 )
 
-// Broadcast sends a payload to every other healthy member and returns the label of the broadcast:
-// "ip:port:index", unique until this node restarts.
+// Broadcast sends a short payload to every other healthy member, and returns its label.
 //
-// Each member receives the broadcast at most once. This node does not receive it, and neither do
-// members that join later. Broadcasts can arrive out of order. Broadcast copies the payload and
-// never waits for the network.
+// The label is "ip:port:index", and is unique until this node restarts. The call does not wait for
+// the network.
 //
-// Errors: ErrPayloadTooLarge if the payload exceeds max_broadcast_bytes, ErrBusy if the queue is
-// full, ErrClosed. Nothing was sent.
+// Each member receives the broadcast at most once, as a BroadcastEvent. Members that join later do
+// not receive it. Broadcasts can arrive out of order; the index in the event shows the order in
+// which they were sent.
+//
+// Broadcasts are meant for short notices, up to about a hundred per second. For longer or more
+// frequent payloads, use [Cluster.Send] or [Cluster.Group].
+//
+// Note: Broadcast copies the payload.
+//
+// Errors: ErrPayloadTooLarge if the payload exceeds max_broadcast_bytes (256 by default, 1024 at
+// most); ErrBusy if the queue is full; ErrClosed. Nothing was sent.
 func (c *Cluster) Broadcast(payload []byte) (label string, err error) {
 	var made uintptr
 	err = c.call(seafoamClusterBroadcast, uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)),
@@ -42,14 +49,18 @@ type Receipt struct {
 // IsComplete reports whether every member confirmed the broadcast.
 func (r *Receipt) IsComplete() bool { return len(r.Missing) == 0 }
 
-// BroadcastWithReceipt sends a broadcast and waits until every member has confirmed it, has died or
-// has left, or until the timeout or the deadline of ctx. The receipt lists the members that
-// confirmed it and those that did not. Only members that are healthy at the time of the call count.
+// BroadcastWithReceipt sends a broadcast, and returns which members confirmed it and which did not.
 //
-// Errors: ErrPayloadTooLarge if the payload exceeds max_broadcast_bytes, ErrBusy if the queue is
-// full or 64 receipts are pending, ErrInvalidConfig if the timeout is negative: nothing was sent.
-// ErrClosed. The context's error if ctx is cancelled: the broadcast continues. Missing
-// confirmations are not an error.
+// The call waits until every member has confirmed the broadcast, has died or has left, or until the
+// timeout. Only members that are healthy at the time of the call count. The node sends the payload
+// again, directly, to members that have not confirmed it. A missing confirmation is not an error,
+// and the member may have received the broadcast nevertheless.
+//
+// Note: The deadline of ctx also ends the wait. If ctx is cancelled, the broadcast continues. A
+// negative timeout gives ErrInvalidConfig.
+//
+// Errors: ErrPayloadTooLarge if the payload exceeds max_broadcast_bytes; ErrBusy if the queue is
+// full or 64 receipts are pending; ErrClosed, the context's error. Nothing was sent.
 func (c *Cluster) BroadcastWithReceipt(ctx context.Context, payload []byte, timeout time.Duration) (*Receipt, error) {
 	if timeout < 0 {
 		return nil, badArgument("timeout", fmt.Sprintf("= %v is negative", timeout))
@@ -82,18 +93,22 @@ func takeReceipt(raw uintptr) *Receipt {
 	return receipt
 }
 
-// Send sends a payload of at most LimitMessageBytes to one node, which receives it at most once, as
-// a MessageEvent. The argument node is the name or address of a member, or the address of a node
-// that is not a member yet.
+// Send sends up to 64 KiB to one node, and waits for its acknowledgement.
 //
-// Send returns when the node has acknowledged the message. The message is repeated for 5 s, or
-// until the node is dead or has left. Messages can arrive out of order. If the receiving program
-// reads too slowly, its event queue can still drop the message and report a LaggedEvent. Send
-// copies the payload.
+// The node can be a member, or the address of a node that is not a member yet. It receives the
+// payload at most once, as a MessageEvent.
 //
-// Errors: ErrPayloadTooLarge; ErrUnknownNode; ErrResolveFailed; ErrBusy if too many messages are
+// The message is repeated for 5 s, or until the node is dead or has left. Messages can arrive out
+// of order. If the receiving program reads too slowly, its queue can still drop the message and
+// report a LaggedEvent.
+//
+// The argument node is a name or an address.
+//
+// Note: Send copies the payload.
+//
+// Errors: ErrPayloadTooLarge, ErrUnknownNode, ErrResolveFailed; ErrBusy if too many messages are
 // waiting; ErrTimeout if the message was not acknowledged, although the node may have received it;
-// ErrClosed; the context's error.
+// ErrClosed, the context's error.
 func (c *Cluster) Send(ctx context.Context, node string, payload []byte) error {
 	// The call can continue after this function has returned, when the caller may change its bytes.
 	copied := append([]byte(nil), payload...)
@@ -128,13 +143,12 @@ func newPairs(tags map[string]string) (*pairs, error) {
 
 func (p *pairs) unpin() { p.pinner.Unpin() }
 
-// SetTags replaces the tags of this node. All members see them, including those that join later,
-// and receive a NodeEvent.
+// SetTags replaces the tags of this node, which all members see.
 //
-// Tags can take up to LimitTagsBytes in the form k=v,k=v. A key must not be empty or contain an
-// equals sign or a comma. A value must not contain a comma.
+// Members receive a NodeEvent. Tags can take up to 512 bytes in the form "k=v,k=v". A name must not
+// be empty or contain "=" or a comma. A value must not contain a comma.
 //
-// Errors: ErrInvalidConfig if the tags are not accepted, ErrClosed. The tags are unchanged.
+// Errors: ErrInvalidConfig if the tags are not accepted; ErrClosed. The tags are unchanged.
 func (c *Cluster) SetTags(tags map[string]string) error {
 	pairs, err := newPairs(tags)
 	if err != nil {
@@ -145,45 +159,14 @@ func (c *Cluster) SetTags(tags map[string]string) error {
 		uintptr(unsafe.Pointer(unsafe.SliceData(pairs.values))), uintptr(len(tags)))
 }
 
-// SetTag sets one tag of this node and leaves the others as they are. Several packages of a program
-// can each have their own tags in this way.
+// Owner returns the healthy member that owns a key, by rendezvous hashing.
 //
-// Errors: ErrInvalidConfig if the tag is not accepted, or if all tags together are too long, see
-// SetTags; ErrClosed. The tags are unchanged.
-func (c *Cluster) SetTag(name, value string) error {
-	copied, err := terminated("value", value)
-	if err != nil {
-		return err
-	}
-	defer runtime.KeepAlive(copied)
-	return c.callWithText(seafoamClusterSetTag, "name", name, uintptr(unsafe.Pointer(copied)))
-}
-
-// RemoveTag removes one tag of this node. It does nothing if the node has no tag with this name.
+// Nodes that see the same members get the same owner, in every language. Only members that have all
+// of the given tags are considered.
 //
-// Errors: ErrInvalidConfig if no tag can have this name, ErrClosed.
-func (c *Cluster) RemoveTag(name string) error {
-	return c.callWithText(seafoamClusterRemoveTag, "name", name)
-}
-
-// SetMeta sets the metadata of this node: up to LimitMetaBytes, such as JSON or a protobuf message.
-// Other members read it unchanged from Node.Meta, and receive a NodeEvent. An empty slice removes it.
-// With the option WithMeta, no member ever sees this node without metadata.
+// Note: The key can contain any bytes. If tags is nil, all members are considered.
 //
-// Metadata travels with the tags, so long tags leave less room for it: both together can take about
-// 800 bytes. Bytes that are not UTF-8 take a third more than their length.
-//
-// Errors: ErrPayloadTooLarge, ErrClosed. The metadata is unchanged.
-func (c *Cluster) SetMeta(meta []byte) error {
-	return c.call(seafoamClusterSetMeta, uintptr(unsafe.Pointer(unsafe.SliceData(meta))), uintptr(len(meta)))
-}
-
-// Owner returns the healthy member that owns a key, by rendezvous hashing. Nodes that see the same
-// members return the same owner, in every language. The key can contain any bytes.
-//
-// Only members that have all of the tags are considered; nil selects all members.
-//
-// Errors: ErrNotFound if there is no such member, ErrClosed.
+// Errors: ErrNotFound if there is no such member; ErrClosed.
 func (c *Cluster) Owner(key string, tags map[string]string) (*Node, error) {
 	pairs, err := newPairs(tags)
 	if err != nil {
@@ -197,8 +180,10 @@ func (c *Cluster) Owner(key string, tags map[string]string) (*Node, error) {
 	return orNotFound(takeNode(owner), err, "no healthy member has these tags")
 }
 
-// Owners returns the first count owners of a key, in order of preference, or fewer if there are not
-// enough members. Owner returns the first one and describes the arguments.
+// Owners returns the first count owners of a key, in order of preference.
+//
+// The list is shorter if there are not enough members. [Cluster.Owner] returns its first entry, and
+// considers the tags in the same way.
 //
 // Errors: ErrClosed.
 func (c *Cluster) Owners(key string, count int, tags map[string]string) ([]*Node, error) {

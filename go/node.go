@@ -22,7 +22,7 @@ type Node struct {
 	Status NodeStatus
 	// Rank is the role of the node.
 	Rank NodeRank
-	// IsLighthouse reports whether the node is a lighthouse (voter). It stays true while the node
+	// IsLighthouse reports whether the node is a voter. It stays true while the node
 	// leads.
 	IsLighthouse bool
 	// Datacenter is the datacenter of the node, or DatacenterNone.

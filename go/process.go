@@ -8,8 +8,9 @@ import (
 	"unsafe"
 )
 
-// Version returns the version of the engine's library, "major.minor.patch". It returns an empty string
-// if the library cannot be loaded: Start reports the reason.
+// Version returns the version of the library, as "major.minor.patch".
+//
+// Note: The result is empty if the library cannot be loaded. [Start] reports the reason.
 func Version() string {
 	if load() != nil {
 		return ""
@@ -25,12 +26,15 @@ func NowMillis() uint64 {
 	return uint64(seafoamNowMillis.call())
 }
 
-// LocalIP returns this machine's address: that of its default route, or else global before private
-// before link-local, IPv6 before IPv4. It returns the zero Addr, without an error, if the machine
-// has only loopback addresses.
+// LocalIP returns the address of this machine.
 //
-// Errors: ErrInvalidAddress if the system does not list its addresses and there is no default
-// route.
+// It is the address of the default route. Without such a route, global addresses come before
+// private ones and those before link-local ones, and IPv6 comes before IPv4.
+//
+// The result is the zero value, without an error, if the machine has only loopback addresses.
+//
+// Errors: ErrInvalidAddress if there is no default route and the system does not list its
+// addresses.
 func LocalIP() (netip.Addr, error) {
 	if err := load(); err != nil {
 		return netip.Addr{}, err
@@ -46,7 +50,9 @@ func LocalIP() (netip.Addr, error) {
 	return address, nil
 }
 
-// Log writes a line to the log of the library. It never waits for the logger.
+// Log writes a line of the program to the log of seafoam.
+//
+// The call does not wait for the logger.
 //
 // Errors: ErrInvalidConfig if the level does not exist or the text is not accepted.
 func Log(level LogLevel, text string) error {
@@ -60,7 +66,7 @@ func Log(level LogLevel, text string) error {
 	return seafoamLog.try(uintptr(level), uintptr(unsafe.Pointer(line)))
 }
 
-// GetLogLevel returns the log threshold of the process. (The name LogLevel belongs to the type.)
+// GetLogLevel returns the threshold of the log.
 func GetLogLevel() LogLevel {
 	if load() != nil {
 		return LevelInfo
@@ -68,9 +74,11 @@ func GetLogLevel() LogLevel {
 	return LogLevel(int32(seafoamLogLevel.call()))
 }
 
-// SetLogLevel sets the log threshold of the process. The library does not create lines below it.
+// SetLogLevel sets the threshold of the log for the whole process.
 //
-// Errors: ErrInvalidConfig if the level does not exist. The threshold is unchanged.
+// Lines below it are not created.
+//
+// Errors: ErrInvalidConfig if the level does not exist.
 func SetLogLevel(level LogLevel) error {
 	if err := load(); err != nil {
 		return err

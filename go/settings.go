@@ -139,10 +139,11 @@ type ConfigKey struct {
 // ConfigKeys returns a description of every configuration key.
 func ConfigKeys() []ConfigKey { return slices.Clone(configKeys) }
 
-// Get returns the current value of a configuration key as text. For keys, the text describes the
-// encryption keys without revealing them.
+// Get returns the current value of a configuration key.
 //
-// Errors: ErrInvalidConfig if there is no such key, ErrClosed.
+// The value of keys describes the encryption keys without revealing them.
+//
+// Errors: ErrInvalidConfig if there is no such key; ErrClosed.
 func (c *Cluster) Get(key string) (string, error) {
 	var value uintptr
 	if err := c.callWithText(seafoamClusterGet, "key", key, uintptr(unsafe.Pointer(&value))); err != nil {
@@ -151,8 +152,7 @@ func (c *Cluster) Get(key string) (string, error) {
 	return takeText(value), nil
 }
 
-// Set changes a configuration key to the value with this text. Keys that are fixed at start cannot
-// be changed.
+// Set changes a configuration key that is not fixed at start.
 //
 // Errors: ErrInvalidConfig if the key is unknown or fixed at start, or if the value is not
 // accepted; ErrClosed. The configuration is unchanged.
@@ -192,6 +192,9 @@ func (s *Stats) All() iter.Seq2[StatsRow, uint64] {
 }
 
 // Stats returns the counters and gauges of this node.
+//
+// Counters start at 0 when the cluster starts. Gauges have their current value. "/metrics" of the
+// admin endpoint describes each one.
 //
 // Errors: ErrClosed.
 func (c *Cluster) Stats() (*Stats, error) {

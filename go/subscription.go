@@ -89,12 +89,18 @@ type waiter interface {
 	close()
 }
 
-// Subscribe opens a subscription to the events that follow. The first subscription to broadcasts or
-// messages also receives those that arrived earlier, within the limits that docs/events.md
-// describes. To receive every event, pass WithSubscription to Start.
+// Subscribe opens a subscription to the events that follow.
 //
-// Errors: ErrInvalidConfig if the capacity is out of range, ErrBusy if too many subscriptions are
-// open, ErrInternal if the process has no file descriptor left, ErrClosed.
+// Every subscription also receives each LaggedEvent and the ClosedEvent.
+//
+// The first subscription to broadcasts or messages also receives those that arrived earlier, until
+// 60 s after the start. To receive every event, subscribe before the start.
+//
+// Note: [WithSubscription] subscribes before the start. Subscribe fails with ErrInternal if the
+// process has no file descriptor left.
+//
+// Errors: ErrInvalidConfig if the capacity is not 1 to 1,048,576; ErrBusy if 1024 subscriptions are
+// open; ErrClosed.
 func (c *Cluster) Subscribe(options ...EventOption) (*Subscription, error) {
 	var chosen eventOptions
 	for _, option := range options {

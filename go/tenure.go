@@ -50,7 +50,7 @@ func (t *Tenure) IsHeld() bool {
 }
 
 // Resign ends this tenure, but no later one, so that another node can begin at once. For the lead of
-// the cluster, it returns when a majority of the lighthouses has confirmed it. It does nothing if the
+// the cluster, it returns when a majority of the voters has confirmed it. It does nothing if the
 // tenure has already ended or the cluster is closed.
 //
 // Errors: the context's error.
@@ -60,8 +60,18 @@ func (t *Tenure) Resign(ctx context.Context) error { return t.role.stepDown(ctx,
 // resigns.
 func (t *Tenure) Keep() { t.kept = true }
 
-// Leadership returns an iterator over the tenures of this node, one after the other. If the node
-// leads already, the current tenure is the first:
+// Leadership returns the tenures of this node, the periods in which it leads, one by one.
+//
+// If the node leads already, the current tenure is the first. Nodes whose programs wait for a
+// tenure are preferred in elections. Each tenure has a higher term than all before it. To be safe
+// from former leaders, send the term with each write, and let the store reject lower terms.
+//
+// Note: The context of the tenure ends when the node loses the lead, and the work must then stop.
+// When the loop continues or ends, the node gives up the lead, unless [Tenure.Keep] was called. The
+// loop then waits until a majority of the voters has confirmed that, for the length of a lease at
+// most.
+//
+// The iterator ends when ctx is done or the cluster is closed, or with one error and a nil tenure:
 //
 //	for tenure, err := range cluster.Leadership(ctx) {
 //		if err != nil {
@@ -70,13 +80,8 @@ func (t *Tenure) Keep() { t.kept = true }
 //		work(tenure.Context(), tenure.Term)
 //	}
 //
-// The context of the tenure ends when the node loses the lead, and the work must then stop. When
-// the loop continues or ends, the node gives up the lead, unless Keep was called. The loop then
-// waits until a majority of the lighthouses has confirmed that, for the length of a lease at most.
-//
-// The iterator ends when ctx is done or the cluster is closed. It can also end with one error and a
-// nil tenure: ErrNotValid, at once, if this node can never lead, because it lacks lighthouses
-// or fallback is set; ErrBusy if 1024 calls are waiting.
+// Errors: ErrNotValid, at once, if this node can never lead, because it lacks voters or fallback is
+// set; ErrBusy if 1024 calls are waiting.
 func (c *Cluster) Leadership(ctx context.Context) iter.Seq2[*Tenure, error] { return tenures(ctx, c) }
 
 func tenures(ctx context.Context, of role) iter.Seq2[*Tenure, error] {

@@ -191,7 +191,7 @@ enum {
 };
 
 /**
- * State of the quorum of the lighthouses (voters). Later versions may add values.
+ * State of the quorum of the voters. Later versions may add values.
  * `seafoam_validity_state_name` returns the name.
  */
 typedef int32_t seafoam_state;
@@ -207,7 +207,7 @@ enum {
 };
 
 /**
- * Origin of the list of lighthouses. Later versions may add values.
+ * Origin of the list of voters. Later versions may add values.
  * `seafoam_validity_basis_name` returns the name.
  */
 typedef int32_t seafoam_basis;
@@ -761,7 +761,7 @@ typedef struct seafoam_receipt seafoam_receipt;
 typedef struct seafoam_stats seafoam_stats;
 
 /**
- * Whether this side of a partition has a quorum of the lighthouses, and which ones are missing. It
+ * Whether this side of a partition has a quorum of the voters, and which ones are missing. It
  * never changes and can be read from any thread.
  */
 typedef struct seafoam_validity seafoam_validity;
@@ -901,7 +901,7 @@ typedef struct {
    */
   uint32_t node;
   /**
-   * Broadcast: index. Leader: term. Validity: number of lighthouses that form a quorum. Merged:
+   * Broadcast: index. Leader: term. Validity: number of voters that form a quorum. Merged:
    * number of members. Datacenter: number. Lagged: number of missed events. Closed: code of the
    * error, or 0.
    */
@@ -918,12 +918,12 @@ typedef struct {
   /**
    * Status: source. Broadcast: label. An empty label consists of `ip` and `port` of the origin
    * and the index, as in `1.2.3.4:9999:7` or `[2001:db8::1]:9999:7`. Conflict: other address.
-   * Closed: message of the error. Validity: names of the included lighthouses, separated by
+   * Closed: message of the error. Validity: names of the included voters, separated by
    * `\n`.
    */
   seafoam_flat_bytes text;
   /**
-   * Broadcast and message: payload. Validity: names of the missing lighthouses, separated by
+   * Broadcast and message: payload. Validity: names of the missing voters, separated by
    * `\n`.
    */
   seafoam_flat_bytes bytes;
@@ -952,7 +952,7 @@ typedef struct {
   uint16_t emit_counter;
   uint8_t datacenter;
   /**
-   * 1 if the node is a lighthouse, otherwise 0.
+   * 1 if the node is a voter, otherwise 0.
    */
   uint8_t is_lighthouse;
   /**
@@ -975,8 +975,9 @@ extern "C" {
 #endif // __cplusplus
 
 /**
- * Returns the version of the loaded library, `major.minor.patch`. `SEAFOAM_VERSION` is the version
- * of the header.
+ * Returns the version of the library, as `major.minor.patch`.
+ *
+ * Note: This is the loaded library. `SEAFOAM_VERSION` is the version of the header.
  *
  * Ownership: static, never freed.
  * Threads: any.
@@ -1003,20 +1004,25 @@ int seafoam_version_number(void);
 seafoam_code seafoam_set_language(const char *language, seafoam_error **error);
 
 /**
- * Returns the wall-clock time in milliseconds since the epoch.
+ * Returns the wall clock in milliseconds since the epoch.
  *
  * Threads: any.
  */
 uint64_t seafoam_now_millis(void);
 
 /**
- * Gets the address of this machine: that of its default route, or else global before private
- * before link-local, IPv6 before IPv4. `*ip` is NULL if the machine has only loopback addresses.
+ * Gets the address of this machine.
+ *
+ * It is the address of the default route. Without such a route, global addresses come before
+ * private ones and those before link-local ones, and IPv6 comes before IPv4.
+ *
+ * The call succeeds and `*ip` is NULL if the machine has only loopback addresses.
  *
  * Ownership: free `*ip` with `seafoam_string_free`.
  * Threads: any.
- * Errors: `SEAFOAM_INVALID_ADDRESS` if the system does not list its addresses and there is no
- * default route, `SEAFOAM_INVALID_CONFIG` if `ip` is NULL.
+ *
+ * Errors: `SEAFOAM_INVALID_ADDRESS` if there is no default route and the system does not list its
+ * addresses.
  */
 seafoam_code seafoam_local_ip(char **ip, seafoam_error **error);
 
@@ -1203,17 +1209,19 @@ seafoam_code seafoam_config_ignore_environment(seafoam_config *config, seafoam_e
 void seafoam_config_free(seafoam_config *config);
 
 /**
- * Starts a node: binds its sockets, starts to probe other members, and joins the cluster in the
- * background. Returns when the node is running. An unreachable seed is not an error: the node
- * keeps trying to reach it. Use `seafoam_cluster_ready` to wait for other members.
+ * Starts a node, which listens at once and joins the cluster in the background.
  *
- * `config` can be NULL. All values then come from the environment variables or are defaults.
+ * An unreachable seed is not an error: the node keeps trying to reach it. Use
+ * `seafoam_cluster_ready` to wait for other members.
+ *
+ * Note: `config` can be NULL. All values then come from the environment or are defaults.
  *
  * Ownership: free `*cluster` with `seafoam_cluster_free`. The caller keeps `config`.
  * Threads: any.
+ *
  * Errors: `SEAFOAM_INVALID_CONFIG`, `SEAFOAM_KEY_REQUIRED`, `SEAFOAM_ADDRESS_IN_USE`,
- * `SEAFOAM_INVALID_ADDRESS`, or `SEAFOAM_RESOLVE_FAILED` if `advertise_address` cannot be
- * resolved. `*cluster` is then NULL, and nothing is left running.
+ * `SEAFOAM_INVALID_ADDRESS`; `SEAFOAM_RESOLVE_FAILED` if `advertise_address` cannot be resolved.
+ * Nothing is left running.
  */
 seafoam_code seafoam_cluster_start(const seafoam_config *config,
                                    seafoam_cluster **cluster,
@@ -1247,14 +1255,17 @@ seafoam_code seafoam_cluster_prepare(const seafoam_config *config,
 seafoam_code seafoam_cluster_start_prepared(const seafoam_cluster *cluster, seafoam_error **error);
 
 /**
- * Waits until the cluster has `min_members` healthy members, including this node. If `valid` is
- * true, also waits until `seafoam_cluster_is_valid` returns true.
+ * Waits until the cluster has `min_members` healthy members, including this node.
+ *
+ * With `valid`, the call also waits until this node has a quorum (see `seafoam_cluster_is_valid`).
+ *
+ * A negative `timeout_millis` waits without limit.
  *
  * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
- * Errors: `SEAFOAM_TIMEOUT` after `timeout_millis` (a negative value waits without limit): the
- * message contains the number of members, the missing lighthouses, and what is known of each seed.
- * `SEAFOAM_NOT_VALID`, at once, if the configuration does not allow the cluster to become valid.
- * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ *
+ * Errors: `SEAFOAM_TIMEOUT`, with the number of members, the missing voters and the state of each
+ * seed in the message; `SEAFOAM_NOT_VALID`, at once, if `valid` is set and the configuration does
+ * not allow a quorum; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_ready(const seafoam_cluster *cluster,
                                    size_t min_members,
@@ -1263,52 +1274,68 @@ seafoam_code seafoam_cluster_ready(const seafoam_cluster *cluster,
                                    seafoam_error **error);
 
 /**
- * Waits until this node has found the other members, or until it is clear that there are none. Use
- * this instead of `seafoam_cluster_ready` if the number of members is not known.
+ * Waits until the other members are found, or it is clear that there are none.
+ *
+ * Use it instead of `seafoam_cluster_ready` if the number of members is not known. The wait ends
+ * when each seed has answered or refused, which usually takes milliseconds. A silent seed delays
+ * it until 1 s after the start, or 3 s if no member is found. With multicast, it lasts one
+ * `heartbeat_millis` and 0.1 s, unless the node finds an older member.
+ *
+ * A negative `timeout_millis` waits without limit.
  *
  * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
- * Errors: `SEAFOAM_TIMEOUT` after `timeout_millis` (a negative value waits without limit),
- * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ *
+ * Errors: `SEAFOAM_TIMEOUT` if that takes too long; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_settled(const seafoam_cluster *cluster,
                                      int64_t timeout_millis,
                                      seafoam_error **error);
 
 /**
- * Announces to the other members that this node leaves. They report it as `SEAFOAM_STATUS_LEFT`
- * and not as dead.
+ * Announces that this node leaves, so that members do not report it as dead.
  *
- * Returns when enough members have acknowledged the announcement, or if no other member is
- * reachable. Functions that read the state of the cluster work until `seafoam_cluster_close`. This
- * function can be called more than once.
+ * The node first leaves its groups, and delivers what it has sent there as far as the timeout
+ * allows. The call ends when enough members have acknowledged the announcement, or if no other
+ * member is reachable. It can be repeated. Calls that only read work until
+ * `seafoam_cluster_close`.
+ *
+ * A negative `timeout_millis` waits without limit.
  *
  * Threads: any.
- * Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged the announcement within
- * `timeout_millis`. The node no longer takes part in the cluster in this case either.
- * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ *
+ * Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged in time: the node has left
+ * nevertheless; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_leave(const seafoam_cluster *cluster,
                                    int64_t timeout_millis,
                                    seafoam_error **error);
 
 /**
- * Stops the node and releases its sockets, timers and threads. Without a previous
- * `seafoam_cluster_leave`, the other members regard the node as crashed.
+ * Stops the node and releases its sockets, timers and threads.
  *
- * This takes much less than a second, or up to two seconds if the disk of `state_dir` does not
- * respond. Afterwards, every function returns `SEAFOAM_CLOSED` for this cluster, subscriptions end
- * with `SEAFOAM_EVENT_CLOSED`, and no callback starts. This function can be called more than once.
+ * Without an earlier `seafoam_cluster_leave`, the other members report the node as
+ * `SEAFOAM_STATUS_DEAD`. A leave that is in progress has another 500 ms to reach them.
+ *
+ * Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not respond.
+ * Waiting and later calls fail with `SEAFOAM_CLOSED`, and subscriptions end with a
+ * `SEAFOAM_EVENT_CLOSED` event. Callbacks have up to 1 s to handle the waiting events, and are not
+ * called afterwards. The call can be repeated, and a callback can make it.
+ *
+ * Note: The call does not wait for a callback that makes it.
  *
  * Ownership: the handle must still be freed with `seafoam_cluster_free`.
  * Threads: any. Waits up to 1 s for a running callback, unless that callback makes this call.
+ *
  * Errors: `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_close(const seafoam_cluster *cluster, seafoam_error **error);
 
 /**
- * Returns whether the cluster was closed, by `seafoam_cluster_close` or by itself. Returns false
- * for a cluster that was prepared and not started yet, and true for NULL and in a forked child
- * process.
+ * Returns whether the program has closed the cluster, or it has closed itself.
+ *
+ * In a forked child process, the cluster of the parent counts as closed.
+ *
+ * Note: The result is true for NULL, and false for a cluster that was not started yet.
  *
  * Threads: any.
  */
@@ -1326,19 +1353,25 @@ bool seafoam_cluster_is_closed(const seafoam_cluster *cluster);
 void seafoam_cluster_free(seafoam_cluster *cluster);
 
 /**
- * Contacts addresses at once, and waits until each has answered or failed, or for `timeout_millis`
- * (a negative value waits without limit). `*joined` then has the members that answered, and for
- * each of the other addresses the reason.
+ * Contacts addresses once, and returns the members that answered and the failures.
  *
- * `addresses` is an array of `count` strings, written as for `seafoam_cluster_add_node`. It can be
- * NULL if `count` is 0. A host name counts as reached as soon as one of its addresses answers. The
- * address of this node itself is left out. An address that did not answer is not contacted again.
+ * The call waits until each address has answered or failed, or until the timeout. An address is
+ * written as for `seafoam_cluster_add_node`. A host name counts as reached as soon as one of its
+ * addresses answers. The address of this node is left out, so all nodes can have the same list.
+ *
+ * An address that did not answer is listed with the reason, and is not contacted again. Use
+ * `seafoam_cluster_add_node` or `initial_hosts` for nodes that may start later.
+ *
+ * A negative `timeout_millis` waits without limit.
+ *
+ * Note: `addresses` is an array of `count` strings. It can be NULL if `count` is 0.
  *
  * Ownership: the strings are copied. Free `*joined` with `seafoam_joined_free`.
  * Threads: any.
- * Errors: `SEAFOAM_INVALID_ADDRESS` if a string is not an address, `SEAFOAM_INVALID_CONFIG` for more
- * than `SEAFOAM_LIMIT_INITIAL_HOSTS` addresses, `SEAFOAM_BUSY` if other calls are contacting too
- * many: nobody was contacted. `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. Missing answers are not an error.
+ *
+ * Errors: `SEAFOAM_INVALID_ADDRESS` if a text is not an address; `SEAFOAM_INVALID_CONFIG` for more
+ * than 256 addresses; `SEAFOAM_BUSY` if other calls are contacting too many; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`. No address was contacted in these cases.
  */
 seafoam_code seafoam_cluster_join(const seafoam_cluster *cluster,
                                   const char *const *addresses,
@@ -1404,15 +1437,17 @@ const char *seafoam_joined_failure_message(const seafoam_joined *joined, size_t 
 void seafoam_joined_free(seafoam_joined *joined);
 
 /**
- * Gets the leader that was last announced. If there is none, `*leader` is NULL and the function
- * returns `SEAFOAM_OK`.
+ * Gets the leader that was last announced.
  *
  * The answer can be out of date. To make sure that only one node acts, check
- * `seafoam_cluster_is_leader` on the leader itself, and send the term of its lease with every
- * write so that the store can reject older terms.
+ * `seafoam_cluster_is_leader` on the leader itself, and send the term of its lease with each
+ * write, so that the store can reject lower terms.
+ *
+ * The call succeeds and `*leader` is NULL if no leader is known.
  *
  * Ownership: free `*leader` with `seafoam_node_free`.
  * Threads: any.
+ *
  * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_leader(const seafoam_cluster *cluster,
@@ -1420,24 +1455,30 @@ seafoam_code seafoam_cluster_leader(const seafoam_cluster *cluster,
                                     seafoam_error **error);
 
 /**
- * Returns whether this node leads at this instant. Each call reads the clock. Returns false for
- * NULL, after `seafoam_cluster_close`, and in a forked child process.
+ * Returns whether this node leads at this instant.
  *
- * The thread can still be paused right after the call. To make sure that two nodes never act at
- * the same time, send the term of the lease with each write.
+ * Each call reads the clock, but the program can be paused right after it. To be safe from former
+ * leaders, send the term of the `seafoam_cluster_lease` with each write. The result is false if
+ * the cluster is not running.
+ *
+ * Note: The result is false for NULL.
  *
  * Threads: any.
  */
 bool seafoam_cluster_is_leader(const seafoam_cluster *cluster);
 
 /**
- * Gets this node's lease at this instant. `*held` is true if this node leads. `*term` is then the
- * fencing token, `*remaining_millis` the remaining time of the lease, and `*quality`
- * (`SEAFOAM_TERM_...`) tells how reliably the term is higher than all earlier ones. If this node
- * does not lead, the three values are 0, 0 and -1.
+ * Gets the lease of this node at this instant, with its term.
+ *
+ * The call succeeds and `*held` is false if this node does not lead.
+ *
+ * Note: If this node leads, `*term` is the fencing token, `*remaining_millis` the remaining time
+ * of the lease, and `*quality` (`SEAFOAM_TERM_...`) tells how reliably the term is higher than all
+ * earlier ones. Otherwise the three values are 0, 0 and -1.
  *
  * Ownership: `term`, `remaining_millis` and `quality` can be NULL.
  * Threads: any.
+ *
  * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_lease(const seafoam_cluster *cluster,
@@ -1448,35 +1489,42 @@ seafoam_code seafoam_cluster_lease(const seafoam_cluster *cluster,
                                    seafoam_error **error);
 
 /**
- * Gives up the lead. This node does not lead from the moment of the call.
+ * Gives up the lead.
  *
- * Returns when a majority of the lighthouses has confirmed it, so that another node can be elected
- * at once.
+ * This node does not lead from the moment of the call. The call ends when a majority of the voters
+ * has confirmed it, so that another node can be elected at once.
  *
  * Threads: any.
+ *
  * Errors: `SEAFOAM_NOT_LEADER`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_resign(const seafoam_cluster *cluster, seafoam_error **error);
 
 /**
- * Hands the lead over to another node, given by name or address. Returns when that node leads.
+ * Hands the lead over to another node, and waits until that node leads.
+ *
+ * The argument `node` is a name or an address.
  *
  * Threads: any.
- * Errors: `SEAFOAM_NOT_LEADER`, `SEAFOAM_UNKNOWN_NODE`, or `SEAFOAM_INVALID_CONFIG` if the node is
- * not alive or not eligible: nothing has changed. `SEAFOAM_TIMEOUT` if the node did not become the
- * leader within 3 s: this node no longer leads either, and a new election follows.
- * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ *
+ * Errors: `SEAFOAM_NOT_LEADER`, `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_CONFIG` if the node is
+ * not alive or not eligible; `SEAFOAM_TIMEOUT` if the node did not become the leader within 3 s;
+ * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. After a timeout, this node no longer leads either, and a new
+ * election follows.
  */
 seafoam_code seafoam_cluster_transfer_leadership(const seafoam_cluster *cluster,
                                                  const char *node,
                                                  seafoam_error **error);
 
 /**
- * Gets the state of the quorum: which lighthouses this side of a partition includes, and how many
- * are needed. A lighthouse is a voter.
+ * Gets the state of the quorum: which voters are present, missing and needed.
+ *
+ * The state is that of this node's side of a network partition. A `SEAFOAM_EVENT_VALIDITY` event
+ * reports each change.
  *
  * Ownership: free `*validity` with `seafoam_validity_free`.
  * Threads: any.
+ *
  * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_validity(const seafoam_cluster *cluster,
@@ -1484,12 +1532,16 @@ seafoam_code seafoam_cluster_validity(const seafoam_cluster *cluster,
                                       seafoam_error **error);
 
 /**
- * Returns whether this side of a partition has a quorum of the lighthouses at this instant. Each
- * call reads the clock. Returns false for NULL, after `seafoam_cluster_close`, and in a forked
- * child process.
+ * Returns whether this node's side of a partition has a quorum at this instant.
+ *
+ * Each call reads the clock, so the answer is correct even after the process was paused. Without
+ * voters (`lighthouses`), it can only be true if `validity_rule` is a number. It is false if the
+ * cluster is not running.
  *
  * This is the view of one node. It does not prevent two nodes from acting at the same time: use
- * the lease of the leader and its term for that.
+ * the leader's `seafoam_cluster_lease` and its term for that.
+ *
+ * Note: The result is false for NULL.
  *
  * Threads: any.
  */
@@ -1503,28 +1555,28 @@ bool seafoam_cluster_is_valid(const seafoam_cluster *cluster);
 seafoam_state seafoam_validity_state(const seafoam_validity *validity);
 
 /**
- * Returns the origin of the list of lighthouses (`SEAFOAM_BASIS_...`), or -1 for NULL.
+ * Returns the origin of the list of voters (`SEAFOAM_BASIS_...`), or -1 for NULL.
  *
  * Threads: any.
  */
 seafoam_basis seafoam_validity_basis(const seafoam_validity *validity);
 
 /**
- * Returns the number of lighthouses that form a quorum, or 0 for NULL.
+ * Returns the number of voters that form a quorum, or 0 for NULL.
  *
  * Threads: any.
  */
 uint32_t seafoam_validity_needed(const seafoam_validity *validity);
 
 /**
- * Returns the number of lighthouses that this side of a partition includes, or 0 for NULL.
+ * Returns the number of voters that this side of a partition includes, or 0 for NULL.
  *
  * Threads: any.
  */
 size_t seafoam_validity_seen_length(const seafoam_validity *validity);
 
 /**
- * Returns the name of an included lighthouse by its index, which starts at 0. Returns NULL after
+ * Returns the name of an included voter by its index, which starts at 0. Returns NULL after
  * the last one.
  *
  * Ownership: borrowed, valid as long as `validity`.
@@ -1533,14 +1585,14 @@ size_t seafoam_validity_seen_length(const seafoam_validity *validity);
 const char *seafoam_validity_seen(const seafoam_validity *validity, size_t index);
 
 /**
- * Returns the number of missing lighthouses, or 0 for NULL.
+ * Returns the number of missing voters, or 0 for NULL.
  *
  * Threads: any.
  */
 size_t seafoam_validity_missing_length(const seafoam_validity *validity);
 
 /**
- * Returns the name of a missing lighthouse by its index, which starts at 0. Returns NULL after the
+ * Returns the name of a missing voter by its index, which starts at 0. Returns NULL after the
  * last one.
  *
  * Ownership: borrowed, valid as long as `validity`.
@@ -1561,6 +1613,7 @@ void seafoam_validity_free(seafoam_validity *validity);
  *
  * Ownership: the node is a snapshot. Free `*node` with `seafoam_node_free`.
  * Threads: any.
+ *
  * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_local_node(const seafoam_cluster *cluster,
@@ -1570,11 +1623,12 @@ seafoam_code seafoam_cluster_local_node(const seafoam_cluster *cluster,
 /**
  * Gets every node in the table, sorted by name.
  *
- * Nodes that have left stay in the table for 60 s. Dead nodes stay until they are removed
- * (`forget_dead_after_seconds`).
+ * A node that has left stays in the table for 60 s. A dead node stays for
+ * `forget_dead_after_seconds`, or forever if that is 0.
  *
  * Ownership: free `*nodes` with `seafoam_nodes_free`.
  * Threads: any. Does not wait for the network.
+ *
  * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_all_nodes(const seafoam_cluster *cluster,
@@ -1582,10 +1636,11 @@ seafoam_code seafoam_cluster_all_nodes(const seafoam_cluster *cluster,
                                        seafoam_error **error);
 
 /**
- * Gets the nodes that are alive or suspected, including this node, sorted by name.
+ * Gets the alive and suspected nodes, including this one, sorted by name.
  *
  * Ownership: free `*nodes` with `seafoam_nodes_free`.
  * Threads: any. Does not wait for the network.
+ *
  * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_healthy_nodes(const seafoam_cluster *cluster,
@@ -1593,11 +1648,13 @@ seafoam_code seafoam_cluster_healthy_nodes(const seafoam_cluster *cluster,
                                            seafoam_error **error);
 
 /**
- * Gets the node with this name or address. If the table does not contain it, `*node` is NULL and
- * the function returns `SEAFOAM_OK`.
+ * Gets the node with this name or address.
+ *
+ * The call succeeds and `*node` is NULL if the table does not contain it.
  *
  * Ownership: free `*node` with `seafoam_node_free`.
  * Threads: any. Does not wait for the network.
+ *
  * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_node(const seafoam_cluster *cluster,
@@ -1606,15 +1663,19 @@ seafoam_code seafoam_cluster_node(const seafoam_cluster *cluster,
                                   seafoam_error **error);
 
 /**
- * Adds a node by its address: `host`, `host:port` or `[v6]:port`.
+ * Adds a node by its address, and contacts it until it answers.
  *
- * Returns at once. Until the node answers, its status is `SEAFOAM_STATUS_UNKNOWN` and its address
- * serves as its name. A `SEAFOAM_EVENT_NODE` event reports its answer. Without a port, the
- * `listen_port` of this node is used, or 9999 if that is 0.
+ * The address is `host`, `host:port` or `[v6]:port`. The default port is the `listen_port` of this
+ * node, or 9999 if that is 0.
+ *
+ * The call returns the node at once. Until the node answers, its status is
+ * `SEAFOAM_STATUS_UNKNOWN` and its address serves as its name. A `SEAFOAM_EVENT_NODE` event
+ * reports the answer.
  *
  * Ownership: `node` can be NULL. Otherwise, free `*node` with `seafoam_node_free`.
  * Threads: any.
- * Errors: `SEAFOAM_INVALID_ADDRESS`, `SEAFOAM_BUSY` if the table is full, `SEAFOAM_CLOSED`,
+ *
+ * Errors: `SEAFOAM_INVALID_ADDRESS`; `SEAFOAM_BUSY` if the table is full; `SEAFOAM_CLOSED`,
  * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_add_node(const seafoam_cluster *cluster,
@@ -1623,15 +1684,18 @@ seafoam_code seafoam_cluster_add_node(const seafoam_cluster *cluster,
                                       seafoam_error **error);
 
 /**
- * Removes a node, given by name or address, from the table of this node only.
+ * Removes a node from the table of this node only, and returns it.
  *
  * Gossip about the removed process does not bring it back, but a packet from the process itself
  * does.
  *
+ * The argument `node` is a name or an address.
+ *
  * Ownership: `removed` receives the last snapshot of the node and can be NULL. Otherwise, free
  * `*removed` with `seafoam_node_free`.
  * Threads: any.
- * Errors: `SEAFOAM_UNKNOWN_NODE`, `SEAFOAM_INVALID_ADDRESS` for the local node, `SEAFOAM_CLOSED`,
+ *
+ * Errors: `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_ADDRESS` for the local node; `SEAFOAM_CLOSED`,
  * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_remove_node(const seafoam_cluster *cluster,
@@ -1640,13 +1704,20 @@ seafoam_code seafoam_cluster_remove_node(const seafoam_cluster *cluster,
                                          seafoam_error **error);
 
 /**
- * Removes a dead or left member, given by name or address, from the tables of all members.
+ * Removes a member that is dead or has left from all tables, and returns it.
+ *
+ * Members that are cut off remove it when they return, within 24 hours. Members of version 0.1.0
+ * keep it. Gossip does not bring the member back, but if its process still runs or starts again,
+ * it joins as usual.
+ *
+ * The argument `node` is a name or an address.
  *
  * Ownership: `forgotten` receives the last snapshot of the member and can be NULL. Otherwise, free
  * `*forgotten` with `seafoam_node_free`.
  * Threads: any. Does not wait for the network.
- * Errors: `SEAFOAM_UNKNOWN_NODE`, `SEAFOAM_INVALID_CONFIG` for a member that is alive or
- * suspected, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ *
+ * Errors: `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_CONFIG` if the member is alive or suspected;
+ * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_forget(const seafoam_cluster *cluster,
                                     const char *node,
@@ -1654,13 +1725,19 @@ seafoam_code seafoam_cluster_forget(const seafoam_cluster *cluster,
                                     seafoam_error **error);
 
 /**
- * Pings a node, waits for the answer, and stores the round-trip time in milliseconds in `*millis`.
- * `node` is the name or address of a member, or the address of a node that is not a member.
+ * Pings a node and returns the round-trip time.
+ *
+ * The node can be a member, or the address of a node that is not a member.
+ *
+ * The argument `node` is a name or an address. The result is in milliseconds.
+ *
+ * Note: After an error, `*millis` is `SEAFOAM_PING_NO_DATA`.
  *
  * Threads: any.
- * Errors: `SEAFOAM_TIMEOUT`, `SEAFOAM_UNKNOWN_NODE` if `node` is neither a member nor an address,
- * `SEAFOAM_RESOLVE_FAILED`, `SEAFOAM_BUSY`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. `*millis` is then
- * `SEAFOAM_PING_NO_DATA`.
+ *
+ * Errors: `SEAFOAM_TIMEOUT` after 2 s without an answer; `SEAFOAM_UNKNOWN_NODE` if `node` is
+ * neither a member nor an address; `SEAFOAM_RESOLVE_FAILED`, `SEAFOAM_BUSY`, `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_ping_node(const seafoam_cluster *cluster,
                                        const char *node,
@@ -1668,15 +1745,21 @@ seafoam_code seafoam_cluster_ping_node(const seafoam_cluster *cluster,
                                        seafoam_error **error);
 
 /**
- * Reports the status of a member to the cluster. `SEAFOAM_STATUS_DEAD` and
- * `SEAFOAM_STATUS_SUSPECTED` start a suspicion, which the member can refute.
- * `SEAFOAM_STATUS_ALIVE` starts a probe.
+ * Reports the status of another member to the cluster.
  *
- * `rank` and `datacenter` must be -1, because only the member itself can change them.
+ * `SEAFOAM_STATUS_DEAD` and `SEAFOAM_STATUS_SUSPECTED` start a suspicion, which the member can
+ * refute. `SEAFOAM_STATUS_ALIVE` starts a probe. Only the member itself can change its `rank` and
+ * `datacenter`.
+ *
+ * The argument `node` is a name or an address.
+ *
+ * Note: Pass -1 for `rank` and `datacenter`.
  *
  * Threads: any.
- * Errors: `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_CONFIG` for any other status, or if `rank` or
- * `datacenter` is given; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ *
+ * Errors: `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_CONFIG` for the local node, or for any other
+ * status; `SEAFOAM_INVALID_CONFIG` if `rank` or `datacenter` is given; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_update_node_status(const seafoam_cluster *cluster,
                                                 const char *node,
@@ -1686,9 +1769,12 @@ seafoam_code seafoam_cluster_update_node_status(const seafoam_cluster *cluster,
                                                 seafoam_error **error);
 
 /**
- * Sets the local timestamp of a node (`seafoam_node_timestamp_millis`) to the current time.
+ * Sets the local timestamp of a node to the current time.
+ *
+ * The argument `node` is a name or an address.
  *
  * Threads: any.
+ *
  * Errors: `SEAFOAM_UNKNOWN_NODE`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_touch_node(const seafoam_cluster *cluster,
@@ -1696,10 +1782,13 @@ seafoam_code seafoam_cluster_touch_node(const seafoam_cluster *cluster,
                                         seafoam_error **error);
 
 /**
- * Explains why a node is suspected or dead, from the point of view of this node.
+ * Explains why this node regards another one as suspected or dead.
+ *
+ * The argument `node` is a name or an address.
  *
  * Ownership: free `*why` with `seafoam_why_free`.
  * Threads: any.
+ *
  * Errors: `SEAFOAM_UNKNOWN_NODE`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_why(const seafoam_cluster *cluster,
@@ -1708,20 +1797,25 @@ seafoam_code seafoam_cluster_why(const seafoam_cluster *cluster,
                                  seafoam_error **error);
 
 /**
- * Sends a payload to every other healthy member.
+ * Sends a short payload to every other healthy member, and returns its label.
  *
- * Each member receives the broadcast at most once. This node does not receive it, nor do members
- * that join later. Broadcasts can arrive out of order: `seafoam_event_index` shows the order in
- * which they were sent.
+ * The label is `ip:port:index`, and is unique until this node restarts. The call does not wait for
+ * the network.
  *
- * `label` receives the label of the broadcast, `ip:port:index`, which is unique until this node
- * restarts.
+ * Each member receives the broadcast at most once, as a `SEAFOAM_EVENT_BROADCAST` event. Members
+ * that join later do not receive it. Broadcasts can arrive out of order; the index in the event
+ * shows the order in which they were sent.
+ *
+ * Broadcasts are meant for short notices, up to about a hundred per second. For longer or more
+ * frequent payloads, use `seafoam_cluster_send` or `seafoam_cluster_group`.
  *
  * Ownership: the payload is copied. `label` can be NULL. Otherwise, free `*label` with
  * `seafoam_string_free`.
  * Threads: any. Does not wait for the network.
- * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes`, `SEAFOAM_BUSY`
- * if the queue is full, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. Nothing was sent.
+ *
+ * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes` (256 by
+ * default, 1024 at most); `SEAFOAM_BUSY` if the queue is full; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * Nothing was sent.
  */
 seafoam_code seafoam_cluster_broadcast(const seafoam_cluster *cluster,
                                        const void *bytes,
@@ -1744,20 +1838,23 @@ seafoam_code seafoam_cluster_broadcast_text(const seafoam_cluster *cluster,
                                             seafoam_error **error);
 
 /**
- * Sends a payload of at most `SEAFOAM_LIMIT_MESSAGE_BYTES` to one node, which receives it at most
- * once, as a `SEAFOAM_EVENT_MESSAGE` event. `node` is the name or address of a member, or the
- * address of a node that is not a member yet.
+ * Sends up to 64 KiB to one node, and waits for its acknowledgement.
  *
- * Returns when the node has acknowledged the message. The message is repeated for 5 s, or until
- * the node is dead or has left. Messages can arrive out of order. If the receiving program reads
- * too slowly, its event queue can still drop the message and report `SEAFOAM_EVENT_LAGGED`.
+ * The node can be a member, or the address of a node that is not a member yet. It receives the
+ * payload at most once, as a `SEAFOAM_EVENT_MESSAGE` event.
+ *
+ * The message is repeated for 5 s, or until the node is dead or has left. Messages can arrive out
+ * of order. If the receiving program reads too slowly, its queue can still drop the message and
+ * report a `SEAFOAM_EVENT_LAGGED` event.
+ *
+ * The argument `node` is a name or an address.
  *
  * Ownership: the payload is copied.
  * Threads: any.
- * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_UNKNOWN_NODE`, `SEAFOAM_RESOLVE_FAILED`,
- * `SEAFOAM_BUSY` if too many messages are waiting, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
- * `SEAFOAM_TIMEOUT` if the message was not acknowledged: the node may have received it
- * nevertheless.
+ *
+ * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_UNKNOWN_NODE`, `SEAFOAM_RESOLVE_FAILED`;
+ * `SEAFOAM_BUSY` if too many messages are waiting; `SEAFOAM_TIMEOUT` if the message was not
+ * acknowledged, although the node may have received it; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_send(const seafoam_cluster *cluster,
                                   const char *node,
@@ -1766,15 +1863,17 @@ seafoam_code seafoam_cluster_send(const seafoam_cluster *cluster,
                                   seafoam_error **error);
 
 /**
- * Replaces the tags of this node. All members see them.
+ * Replaces the tags of this node, which all members see.
  *
- * `names` and `values` are arrays of `count` strings. Both can be NULL if `count` is 0. Tags can
- * take up to `SEAFOAM_LIMIT_TAGS_BYTES` in the form `k=v,k=v`. A name must not be empty or contain
- * `=` or a comma. A value must not contain a comma.
+ * Members receive a `SEAFOAM_EVENT_NODE` event. Tags can take up to 512 bytes in the form
+ * `k=v,k=v`. A name must not be empty or contain `=` or a comma. A value must not contain a comma.
+ *
+ * Note: `names` and `values` are arrays of `count` strings. Both can be NULL if `count` is 0.
  *
  * Ownership: the strings are copied.
  * Threads: any.
- * Errors: `SEAFOAM_INVALID_CONFIG` if the tags are not accepted, `SEAFOAM_CLOSED`,
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` if the tags are not accepted; `SEAFOAM_CLOSED`,
  * `SEAFOAM_FORKED`. The tags are unchanged.
  */
 seafoam_code seafoam_cluster_set_tags(const seafoam_cluster *cluster,
@@ -1784,11 +1883,13 @@ seafoam_code seafoam_cluster_set_tags(const seafoam_cluster *cluster,
                                       seafoam_error **error);
 
 /**
- * Sets one tag of this node and leaves the others as they are. Several libraries of a program can
- * each have their own tags in this way.
+ * Sets one tag of this node and leaves the others as they are.
+ *
+ * In this way, several libraries of a program can each have their own tags.
  *
  * Ownership: the strings are copied.
  * Threads: any.
+ *
  * Errors: `SEAFOAM_INVALID_CONFIG` if the tag is not accepted, or if all tags together are too
  * long (see `seafoam_cluster_set_tags`); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The tags are
  * unchanged.
@@ -1799,10 +1900,11 @@ seafoam_code seafoam_cluster_set_tag(const seafoam_cluster *cluster,
                                      seafoam_error **error);
 
 /**
- * Removes one tag of this node. Does nothing if the node has no tag with this name.
+ * Removes one tag of this node, if it has one with this name.
  *
  * Threads: any.
- * Errors: `SEAFOAM_INVALID_CONFIG` if no tag can have this name, `SEAFOAM_CLOSED`,
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` if no tag can have this name; `SEAFOAM_CLOSED`,
  * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_remove_tag(const seafoam_cluster *cluster,
@@ -1810,16 +1912,21 @@ seafoam_code seafoam_cluster_remove_tag(const seafoam_cluster *cluster,
                                         seafoam_error **error);
 
 /**
- * Sets the metadata of this node: up to `SEAFOAM_LIMIT_META_BYTES`, such as JSON or a protobuf
- * message. Other members read it unchanged with `seafoam_node_meta`, and receive a
- * `SEAFOAM_EVENT_NODE` event. A length of 0 removes it.
+ * Sets the metadata of this node: up to 512 bytes, which all members see.
  *
- * Metadata travels with the tags, so long tags leave less room for it: both together can take about
- * 800 bytes. Bytes that are not UTF-8 take a third more than their length.
+ * The bytes, such as JSON or a protobuf message, arrive unchanged in the members' snapshots of
+ * this node, with a `SEAFOAM_EVENT_NODE` event. An empty payload removes the metadata. If it is
+ * configured as `meta`, no member ever sees the node without it.
+ *
+ * Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value. Metadata
+ * takes 6 more than its length, and a third more if it is not UTF-8, so the longest leaves 127
+ * bytes for tags. Nodes of version 0.1.0 pass metadata on, and show it as a tag with the name `=`.
  *
  * Ownership: the bytes are copied.
  * Threads: any.
- * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The metadata is unchanged.
+ *
+ * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The metadata is
+ * unchanged.
  */
 seafoam_code seafoam_cluster_set_meta(const seafoam_cluster *cluster,
                                       const void *bytes,
@@ -1827,14 +1934,18 @@ seafoam_code seafoam_cluster_set_meta(const seafoam_cluster *cluster,
                                       seafoam_error **error);
 
 /**
- * Gets the healthy member that owns a key, by rendezvous hashing. Nodes that see the same members
- * get the same owner.
+ * Gets the healthy member that owns a key, by rendezvous hashing.
  *
- * Only members that have all of the `count` tags in `names` and `values` are considered. If there
- * is none, `*owner` is NULL and the function returns `SEAFOAM_OK`.
+ * Nodes that see the same members get the same owner, in every language. Only members that have
+ * all of the given tags are considered.
+ *
+ * The call succeeds and `*owner` is NULL if there is no such member.
+ *
+ * Note: The tags are the `count` strings in `names` and in `values`.
  *
  * Ownership: free `*owner` with `seafoam_node_free`.
  * Threads: any.
+ *
  * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_owner(const seafoam_cluster *cluster,
@@ -1847,11 +1958,14 @@ seafoam_code seafoam_cluster_owner(const seafoam_cluster *cluster,
                                    seafoam_error **error);
 
 /**
- * Gets the first `most` owners of a key, in order of preference, or fewer if there are not enough
- * members. `seafoam_cluster_owner` gets the first one, and describes the other arguments.
+ * Gets the first `most` owners of a key, in order of preference.
+ *
+ * The list is shorter if there are not enough members. `seafoam_cluster_owner` returns its first
+ * entry, and considers the tags in the same way.
  *
  * Ownership: free `*owners` with `seafoam_nodes_free`.
  * Threads: any.
+ *
  * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_owners(const seafoam_cluster *cluster,
@@ -1865,19 +1979,21 @@ seafoam_code seafoam_cluster_owners(const seafoam_cluster *cluster,
                                     seafoam_error **error);
 
 /**
- * Sends a broadcast, as `seafoam_cluster_broadcast` does, and waits until every member has
- * confirmed it, has died or has left, or for `timeout_millis` (a negative value waits without
- * limit).
+ * Sends a broadcast, and returns which members confirmed it and which did not.
  *
- * Only members that are healthy at the time of the call count. The node sends the payload again to
- * members that have not confirmed it. Missing confirmations are not an error: the receipt lists
- * them.
+ * The call waits until every member has confirmed the broadcast, has died or has left, or until
+ * the timeout. Only members that are healthy at the time of the call count. The node sends the
+ * payload again, directly, to members that have not confirmed it. A missing confirmation is not an
+ * error, and the member may have received the broadcast nevertheless.
+ *
+ * A negative `timeout_millis` waits without limit.
  *
  * Ownership: the payload is copied. Free `*receipt` with `seafoam_receipt_free`.
  * Threads: any.
- * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes`, `SEAFOAM_BUSY`
- * if the queue is full or 64 receipts are pending: nothing was sent. `SEAFOAM_CLOSED`,
- * `SEAFOAM_FORKED`.
+ *
+ * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes`; `SEAFOAM_BUSY`
+ * if the queue is full or 64 receipts are pending; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. Nothing was
+ * sent.
  */
 seafoam_code seafoam_cluster_broadcast_with_receipt(const seafoam_cluster *cluster,
                                                     const void *bytes,
@@ -1944,12 +2060,16 @@ bool seafoam_receipt_is_complete(const seafoam_receipt *receipt);
 void seafoam_receipt_free(seafoam_receipt *receipt);
 
 /**
- * Gets the current value of a configuration key (`SEAFOAM_KEY_...`) as a string. For `keys`, the
- * string lists the position, length and id of each key, but not the key itself.
+ * Gets the current value of a configuration key.
+ *
+ * The value of `keys` describes the encryption keys without revealing them.
+ *
+ * Note: The constants `SEAFOAM_KEY_...` are the names of the keys.
  *
  * Ownership: free `*value` with `seafoam_string_free`.
  * Threads: any.
- * Errors: `SEAFOAM_INVALID_CONFIG` if the key does not exist, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` if there is no such key; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_get(const seafoam_cluster *cluster,
                                  const char *key,
@@ -1957,11 +2077,13 @@ seafoam_code seafoam_cluster_get(const seafoam_cluster *cluster,
                                  seafoam_error **error);
 
 /**
- * Changes the value of a configuration key (`SEAFOAM_KEY_...`). Keys that are fixed at start
- * cannot be changed.
+ * Changes a configuration key that is not fixed at start.
+ *
+ * Note: The constants `SEAFOAM_KEY_...` are the names of the keys.
  *
  * Ownership: both strings are copied.
  * Threads: any.
+ *
  * Errors: `SEAFOAM_INVALID_CONFIG` if the key is unknown or fixed at start, or if the value is not
  * accepted; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The configuration is unchanged.
  */
@@ -2023,7 +2145,7 @@ seafoam_code seafoam_cluster_set_min_ping_time_millis(const seafoam_cluster *clu
                                                       seafoam_error **error);
 
 /**
- * Adds one lighthouse (voter) to the list of the whole cluster, or removes one. `value` is the
+ * Adds one voter to the list of the whole cluster, or removes one. `value` is the
  * complete new list, separated by commas as in the configuration.
  *
  * Returns when the change has started. `seafoam_cluster_get` returns the list that is in force.
@@ -2031,7 +2153,7 @@ seafoam_code seafoam_cluster_set_min_ping_time_millis(const seafoam_cluster *clu
  * Ownership: the string is copied.
  * Threads: any.
  * Errors: `SEAFOAM_NOT_LEADER` if this node does not lead, `SEAFOAM_INVALID_CONFIG` if the new
- * list differs by more than one lighthouse or a lighthouse has no `state_dir`, `SEAFOAM_BUSY`
+ * list differs by more than one voter or a voter has no `state_dir`, `SEAFOAM_BUSY`
  * while an earlier change is in progress; those of `seafoam_cluster_set`.
  */
 seafoam_code seafoam_cluster_set_lighthouses(const seafoam_cluster *cluster,
@@ -2070,22 +2192,25 @@ seafoam_code seafoam_cluster_set_log_level(const seafoam_cluster *cluster,
                                            seafoam_error **error);
 
 /**
- * Joins the group with this name: 1 to 64 letters, digits and `._:/@-`. The names of all groups of
- * a node can take up to 200 bytes, each with 6 more.
+ * Joins a group, whose members exchange ordered messages, requests and answers.
  *
- * `events` receives what arrives: `SEAFOAM_EVENT_MESSAGE`, `SEAFOAM_EVENT_REQUEST`,
- * `SEAFOAM_EVENT_WORK`, and `SEAFOAM_EVENT_MEMBER` for each member that joins or leaves,
- * those that are in the group already first. Read them until the closed event: a program that does
- * not read for too long misses messages, and then gets `SEAFOAM_EVENT_LAGGED`.
+ * The name has 1 to 64 letters, digits and `._:/@-`. The names of all groups of a node can take up
+ * to 200 bytes, each with 6 more.
  *
- * If `shares_state` is true, this program exchanges its state with other members that do so: when
- * it joins, after the network was cut, and once a minute. It must reply to each
- * `SEAFOAM_EVENT_STATE`.
+ * With `shares_state`, this program must reply to each `SEAFOAM_EVENT_STATE` event, by which it
+ * exchanges its state with other members: when it joins, after a network partition, and once a
+ * minute.
+ *
+ * Note: `events` receives what arrives: `SEAFOAM_EVENT_MESSAGE`, `SEAFOAM_EVENT_REQUEST`,
+ * `SEAFOAM_EVENT_WORK`, and `SEAFOAM_EVENT_MEMBER` for each member that joins or leaves, beginning
+ * with the present ones. Read them until the closed event: a program that does not read for too
+ * long misses messages, and then gets `SEAFOAM_EVENT_LAGGED`.
  *
  * Ownership: free `*group` with `seafoam_group_free`, and `*events` with `seafoam_events_free`.
  * Threads: any.
- * Errors: `SEAFOAM_INVALID_CONFIG` for a name that is not accepted, `SEAFOAM_CONFLICT` if this
- * cluster has joined the group, `SEAFOAM_BUSY` if the names are too long, `SEAFOAM_CLOSED`,
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` for a name that is not accepted; `SEAFOAM_CONFLICT` if this
+ * node is in the group already; `SEAFOAM_BUSY` if the names are too long; `SEAFOAM_CLOSED`,
  * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_group(const seafoam_cluster *cluster,
@@ -2096,13 +2221,16 @@ seafoam_code seafoam_cluster_group(const seafoam_cluster *cluster,
                                    seafoam_error **error);
 
 /**
- * Joins a group as a member that only sends. The program never has to read: other members send
- * it nothing, nobody waits for it, and it owns no keys.
+ * Joins a group only to send messages and requests.
+ *
+ * The program never has to read: members send it nothing and do not wait for it, and it owns no
+ * keys.
  *
  * Ownership: free `*group` with `seafoam_group_free`. `events` can be NULL. Otherwise it receives
  * `SEAFOAM_EVENT_CLOSED` when the group ends; free `*events` with `seafoam_events_free`.
  * Threads: any.
- * Errors: those of `seafoam_cluster_group`.
+ *
+ * Errors: the same as `seafoam_cluster_group`.
  */
 seafoam_code seafoam_cluster_group_for_sending(const seafoam_cluster *cluster,
                                                const char *name,
@@ -2111,10 +2239,11 @@ seafoam_code seafoam_cluster_group_for_sending(const seafoam_cluster *cluster,
                                                seafoam_error **error);
 
 /**
- * Gets the members of a group, including this node, sorted by name.
+ * Gets the members of the group, including this node, sorted by name.
  *
  * Ownership: free `*members` with `seafoam_nodes_free`.
  * Threads: any.
+ *
  * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_members(const seafoam_group *group,
@@ -2122,11 +2251,17 @@ seafoam_code seafoam_group_members(const seafoam_group *group,
                                    seafoam_error **error);
 
 /**
- * Waits until a group has `min_members` members, including this node. If it shares state and has
- * other members, also waits until this program has merged the state of one.
+ * Waits until the group has `min_members` members, including this node.
+ *
+ * If the group shares state and has other members, the call also waits until this program has
+ * merged the state of one.
+ *
+ * A negative `timeout_millis` waits without limit.
  *
  * Threads: any.
- * Errors: `SEAFOAM_TIMEOUT`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ *
+ * Errors: `SEAFOAM_TIMEOUT`, with the number of members in the message; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_ready(const seafoam_group *group,
                                  size_t min_members,
@@ -2134,11 +2269,17 @@ seafoam_code seafoam_group_ready(const seafoam_group *group,
                                  seafoam_error **error);
 
 /**
- * Waits until this node has found the other members of a group, or until it is clear that there
- * are none. If the group shares state, also waits until this program has merged it. Use this
- * instead of `seafoam_group_ready` if the number of members is not known.
+ * Waits until the other members are found, or it is clear that there are none.
+ *
+ * Use it instead of `seafoam_group_ready` if the number of members is not known. If the group
+ * shares state and has other members, the call also waits until this program has merged the state
+ * of one. A message that is published afterwards reaches the members that were running when this
+ * node started.
+ *
+ * A negative `timeout_millis` waits without limit.
  *
  * Threads: any.
+ *
  * Errors: `SEAFOAM_TIMEOUT`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_settled(const seafoam_group *group,
@@ -2146,12 +2287,15 @@ seafoam_code seafoam_group_settled(const seafoam_group *group,
                                    seafoam_error **error);
 
 /**
- * Gets the member of a group that owns a key, as `seafoam_cluster_owner` does for the cluster.
- * Members that only send own no keys. If no member reads, `*owner` is NULL and the function returns
- * `SEAFOAM_OK`.
+ * Gets the member that owns a key, among those of the group that read.
+ *
+ * The owner is chosen as in `seafoam_cluster_owner`.
+ *
+ * The call succeeds and `*owner` is NULL if no member reads.
  *
  * Ownership: free `*owner` with `seafoam_node_free`.
  * Threads: any.
+ *
  * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_owner(const seafoam_group *group,
@@ -2161,17 +2305,18 @@ seafoam_code seafoam_group_owner(const seafoam_group *group,
                                  seafoam_error **error);
 
 /**
- * Sends a message of at most 64 MiB to all other members. Returns when the program of each member
- * has room for it, or the member is gone. The receipt names both.
+ * Sends up to 64 MiB to all other members, in order, and returns a receipt.
  *
- * Does not wait longer than 0.1 s for a member whose program does not read. The receipt names this
- * member as missing, and the message still waits for it.
+ * The call ends when the program of each member has room for the message, or the member is gone.
+ * It waits only 0.1 s for a member whose program does not read: the receipt names that member as
+ * missing, and the message still waits for it.
  *
  * Ownership: the payload is copied. `receipt` can be NULL. Otherwise, free `*receipt` with
  * `seafoam_receipt_free`.
  * Threads: any.
- * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, or `SEAFOAM_BUSY` if 64 MiB wait for a member: nothing was
- * sent. `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ *
+ * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if 64 MiB wait for a member;
+ * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. Nothing was sent in these cases.
  */
 seafoam_code seafoam_group_publish(const seafoam_group *group,
                                    const void *bytes,
@@ -2196,11 +2341,12 @@ seafoam_code seafoam_group_publish_within(const seafoam_group *group,
                                           seafoam_error **error);
 
 /**
- * Sends a message of at most 64 MiB to all other members and returns at once.
+ * Sends a message as `seafoam_group_publish` does, without waiting.
  *
  * Ownership: the payload is copied.
  * Threads: any.
- * Errors: those of `seafoam_group_publish`.
+ *
+ * Errors: the same as `seafoam_group_publish`.
  */
 seafoam_code seafoam_group_post(const seafoam_group *group,
                                 const void *bytes,
@@ -2208,14 +2354,18 @@ seafoam_code seafoam_group_post(const seafoam_group *group,
                                 seafoam_error **error);
 
 /**
- * Sends a message as `seafoam_group_publish` does, but only to some members, given by name or
- * address. Skips this node, and names that are not those of members.
+ * Sends a message as `seafoam_group_publish` does, but only to some members.
+ *
+ * They are given by name or address. This node and names that are not those of members are
+ * skipped, so an empty list sends nothing.
+ *
+ * Note: More than 16,384 names give `SEAFOAM_INVALID_CONFIG`.
  *
  * Ownership: the `count` strings in `members` and the payload are copied. `members` can be NULL if
  * `count` is 0. `receipt` can be NULL. Otherwise, free `*receipt` with `seafoam_receipt_free`.
  * Threads: any.
- * Errors: `SEAFOAM_INVALID_CONFIG` for more than 16,384 names, and those of
- * `seafoam_group_publish`.
+ *
+ * Errors: the same as `seafoam_group_publish`.
  */
 seafoam_code seafoam_group_publish_to(const seafoam_group *group,
                                       const char *const *members,
@@ -2243,12 +2393,12 @@ seafoam_code seafoam_group_publish_to_within(const seafoam_group *group,
                                              seafoam_error **error);
 
 /**
- * Sends a message to the members with these names, as `seafoam_group_publish_to` does, and returns
- * at once.
+ * Sends a message as `seafoam_group_publish_to` does, without waiting.
  *
  * Ownership: the `count` strings in `members` and the payload are copied.
  * Threads: any.
- * Errors: those of `seafoam_group_publish_to`.
+ *
+ * Errors: the same as `seafoam_group_publish`.
  */
 seafoam_code seafoam_group_post_to(const seafoam_group *group,
                                    const char *const *members,
@@ -2258,14 +2408,20 @@ seafoam_code seafoam_group_post_to(const seafoam_group *group,
                                    seafoam_error **error);
 
 /**
- * Sends a message of at most 64 MiB to one member, given by name or address. Returns when its
- * program has room for the message, or after 0.1 s if the program does not read; the message still
- * waits for it.
+ * Sends up to 64 MiB to one member, in order.
+ *
+ * The call ends when the member's program has room for the message. It waits only 0.1 s for a
+ * program that does not read, and the message still waits for it.
+ *
+ * The argument `node` is a name or an address.
  *
  * Ownership: the payload is copied.
  * Threads: any.
- * Errors: `SEAFOAM_UNKNOWN_NODE` if no member of the group has this name, `SEAFOAM_TIMEOUT` if the
- * member has died or left before, and those of `seafoam_group_publish`.
+ *
+ * Errors: `SEAFOAM_UNKNOWN_NODE` if the node is not a member of the group; `SEAFOAM_TIMEOUT` if
+ * the member has died or left; `SEAFOAM_NOT_AVAILABLE` if the member only sends;
+ * `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if 64 MiB wait for the member; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_send(const seafoam_group *group,
                                 const char *node,
@@ -2290,13 +2446,17 @@ seafoam_code seafoam_group_send_within(const seafoam_group *group,
                                        seafoam_error **error);
 
 /**
- * Sends a request to one member, given by name or address, and waits for its answer: a
- * `SEAFOAM_EVENT_ANSWER`, whose `seafoam_event_bytes` are the payload.
+ * Sends a request to one member and returns its answer.
+ *
+ * The argument `node` is a name or an address. A negative `timeout_millis` waits without limit.
+ *
+ * Note: `*answer` is a `SEAFOAM_EVENT_ANSWER`, whose `seafoam_event_bytes` are the payload.
  *
  * Ownership: the payload is copied. Free `*answer` with `seafoam_event_free`.
  * Threads: any.
- * Errors: `SEAFOAM_TIMEOUT` if the member has died, has left or did not answer in time,
- * `SEAFOAM_NOT_AVAILABLE` if its program refused to answer, and those of `seafoam_group_send`.
+ *
+ * Errors: `SEAFOAM_TIMEOUT` if the member has died, has left or did not answer in time;
+ * `SEAFOAM_NOT_AVAILABLE` if its program refused to answer; those of `seafoam_group_send`.
  */
 seafoam_code seafoam_group_request(const seafoam_group *group,
                                    const char *node,
@@ -2307,13 +2467,19 @@ seafoam_code seafoam_group_request(const seafoam_group *group,
                                    seafoam_error **error);
 
 /**
- * Sends a request to all other members. `answers` receives one `SEAFOAM_EVENT_ANSWER` for each
- * member, as they arrive, and `SEAFOAM_EVENT_CLOSED` at the end. The answer of a member that dies,
- * leaves, refuses, or does not answer in time has a `seafoam_event_error`.
+ * Sends a request to all other members, and returns the answers as they arrive.
+ *
+ * There is one `SEAFOAM_EVENT_ANSWER` event for each member. The answer of a member that dies,
+ * leaves, refuses, or does not answer in time has an error.
+ *
+ * A negative `timeout_millis` waits without limit.
+ *
+ * Note: `*answers` ends with `SEAFOAM_EVENT_CLOSED`. `seafoam_event_error` reads an error.
  *
  * Ownership: the payload is copied. Free `*answers` with `seafoam_events_free`.
  * Threads: any. Does not wait for the answers.
- * Errors: those of `seafoam_group_publish`.
+ *
+ * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_BUSY`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_ask(const seafoam_group *group,
                                const void *bytes,
@@ -2323,15 +2489,20 @@ seafoam_code seafoam_group_ask(const seafoam_group *group,
                                seafoam_error **error);
 
 /**
- * Replies to the request or state event with this `seafoam_event_id`. Does nothing if the program
- * has replied, or if the other member is gone.
+ * Replies to a request or to an exchange of state.
  *
- * With the id of a work event and no bytes, confirms that this program has stopped to work on the
- * removed keys of `seafoam_group_share_exclusively`.
+ * The `id` is that of the `SEAFOAM_EVENT_REQUEST` event or the `SEAFOAM_EVENT_STATE` event. The
+ * call does nothing if the program has replied already, or if the other member is gone.
+ *
+ * With the id of a `SEAFOAM_EVENT_WORK` event and an empty payload, it confirms that this program
+ * has stopped working on the removed keys of `seafoam_group_share_exclusively`.
+ *
+ * Note: `seafoam_event_id` reads the id.
  *
  * Ownership: the payload is copied.
  * Threads: any.
- * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_BUSY` if 64 MiB of answers wait for that member,
+ *
+ * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if 64 MiB of answers wait for that member;
  * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_reply(const seafoam_group *group,
@@ -2341,14 +2512,17 @@ seafoam_code seafoam_group_reply(const seafoam_group *group,
                                  seafoam_error **error);
 
 /**
- * Refuses to answer a request. The member that sent it gets the error `SEAFOAM_NOT_AVAILABLE` with
- * this reason.
+ * Refuses a request, an exchange of state, or work.
  *
- * With the id of a state event, reports that this program could not merge or return a state: the
- * exchange has failed, and is repeated later. With that of a work event, gives the keys of exclusive
- * work to other members.
+ * The sender of a request gets `SEAFOAM_NOT_AVAILABLE` with the reason. An exchange of state is
+ * repeated later.
+ *
+ * With the id of a `SEAFOAM_EVENT_WORK` event, another event removes all keys of this program, and
+ * other members get them. The program takes part again after a pause of 5 s, which doubles with
+ * each further failure, up to a minute.
  *
  * Threads: any.
+ *
  * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_refuse(const seafoam_group *group,
@@ -2357,24 +2531,30 @@ seafoam_code seafoam_group_refuse(const seafoam_group *group,
                                   seafoam_error **error);
 
 /**
- * Counts an event that this program could not handle, for the statistic `group_failures`.
+ * Counts an event that this program could not handle.
+ *
+ * The count is the statistic `group_failures`.
  *
  * Threads: any.
  */
 void seafoam_group_count_failure(const seafoam_group *group);
 
 /**
- * Shares keys with the other members that call this with the same keys, such as feeds to poll. A
- * `SEAFOAM_EVENT_WORK` reports which keys this program works on from now on, and which no longer.
+ * Divides keys to work on among the members that list them.
  *
- * Each member gets a number of keys in proportion to its `weight`, 1 to 100. After a cut of the
- * network, both sides work on all keys, so the work must do no harm if it is done twice. A new
- * list replaces the earlier one. An empty one ends the work of this program.
+ * A `SEAFOAM_EVENT_WORK` event reports the keys that this program gains and loses. Each member
+ * gets a number of keys in proportion to its weight, 1 to 100. The first keys come after a second,
+ * in which the node finds the other members. When a member joins or leaves, only its own keys
+ * move. During a network partition, both sides work on all keys, so the work must do no harm if it
+ * is done twice.
+ *
+ * A new list replaces the earlier one. An empty one ends the work of this program.
  *
  * Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
  * Threads: any.
- * Errors: `SEAFOAM_INVALID_CONFIG` for more than 100,000 keys, for a key that is empty, has more
- * than one line or more than 1024 bytes, or for a weight that is not accepted. `SEAFOAM_CLOSED`,
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` for more than 100,000 keys, for a weight that is not accepted,
+ * or for a key that is empty or has more than one line or 1024 bytes; `SEAFOAM_CLOSED`,
  * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_share(const seafoam_group *group,
@@ -2384,23 +2564,25 @@ seafoam_code seafoam_group_share(const seafoam_group *group,
                                  seafoam_error **error);
 
 /**
- * Shares keys so that one member at most works on each, also while the network is cut. The leader of
- * the cluster assigns them, so this needs lighthouses, except on one Linux machine.
+ * Divides keys so that at most one member works on each, even in a partition.
  *
- * A `SEAFOAM_EVENT_WORK` reports changes. When the program has stopped to work on the removed keys,
- * call `seafoam_group_reply` with the event's `seafoam_event_id` and no bytes; other members get them
- * then. A member that is lost loses its keys after 7 s (with the default `leader_lease_millis`). Send
- * the number of `seafoam_group_fence` with each write, so that the store can refuse late ones.
+ * The leader of the cluster assigns the keys, so this needs voters, except on one Linux machine.
  *
- * A new list replaces the earlier one. An empty one ends the work of this program. When the program
- * leaves, a last event removes all of its keys. Free the group only when the program has stopped to
- * work.
+ * A `SEAFOAM_EVENT_WORK` event reports changes. Other members get the removed keys when this
+ * program confirms with `seafoam_group_reply` that it has stopped working on them. A member that
+ * is lost loses its keys after 7 s (with the default `leader_lease_millis`). Send the result of
+ * `seafoam_group_token` with each write, so that the store can refuse late ones.
+ *
+ * A new list replaces the earlier one. An empty one ends the work of this program. When the
+ * program leaves, a last event removes all of its keys. Release the group or leave the cluster
+ * only after the work has stopped.
  *
  * Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
  * Threads: any.
- * Errors: `SEAFOAM_NOT_AVAILABLE` if no node can lead, or if each datacenter has a leader of its own;
- * `SEAFOAM_CONFLICT` if this program shares keys in the group with `seafoam_group_share`; those of that
- * function.
+ *
+ * Errors: `SEAFOAM_NOT_AVAILABLE` if no node can lead, or if each datacenter has a leader of its
+ * own; `SEAFOAM_CONFLICT` if this program has called `seafoam_group_share` in the group; those of
+ * `seafoam_group_share`.
  */
 seafoam_code seafoam_group_share_exclusively(const seafoam_group *group,
                                              const char *const *keys,
@@ -2409,11 +2591,15 @@ seafoam_code seafoam_group_share_exclusively(const seafoam_group *group,
                                              seafoam_error **error);
 
 /**
- * Gets the fencing token to send with writes about a key of exclusive work, or 0 if this program
- * must not work on the key at this moment. Each later worker of the key has a higher token. Tokens
- * are below 2^53, so a double holds them exactly.
+ * Gets the fencing token to send with writes about a key of exclusive work.
+ *
+ * Each later worker of the key has a higher token. Tokens are below 2^53, so JSON, JavaScript and
+ * the scripts of Redis keep them exact.
+ *
+ * The call succeeds and `*token` is 0 if this program must not work on the key at this moment.
  *
  * Threads: any.
+ *
  * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_token(const seafoam_group *group,
@@ -2422,11 +2608,16 @@ seafoam_code seafoam_group_token(const seafoam_group *group,
                                  seafoam_error **error);
 
 /**
- * Gets a fencing token of 63 bits, for stores that already have such numbers. Otherwise like
- * `seafoam_group_token`, whose result is this number divided by 2048, rounded down. Do not mix the
- * two in one store.
+ * Gets a fencing token of 63 bits, for stores that already have such numbers.
+ *
+ * The result of `seafoam_group_token` is this number divided by 2048, rounded down, so a store
+ * must not mix the two. To switch a store, stop all workers, divide its numbers by 2048, and start
+ * workers that use tokens.
+ *
+ * The call succeeds and `*number` is 0 if this program must not work on the key at this moment.
  *
  * Threads: any.
+ *
  * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_fence(const seafoam_group *group,
@@ -2435,9 +2626,13 @@ seafoam_code seafoam_group_fence(const seafoam_group *group,
                                  seafoam_error **error);
 
 /**
- * Leaves a group. The other members learn this at once. Read the events until
- * `SEAFOAM_EVENT_CLOSED`, some tenths of a second later, and answer the requests that still arrive.
- * Can be called more than once. Does nothing for NULL.
+ * Leaves the group, without waiting.
+ *
+ * Other members stop sending to this one. What they have sent before still arrives, and the events
+ * end some tenths of a second later. The program can answer the requests that it has received for
+ * another 10 s at most. `seafoam_cluster_leave` waits for all of this. The call can be repeated.
+ *
+ * Note: Read the events until `SEAFOAM_EVENT_CLOSED`. The call does nothing for NULL.
  *
  * Ownership: the handle must still be freed with `seafoam_group_free`.
  * Threads: any.
@@ -2453,22 +2648,25 @@ void seafoam_group_leave(const seafoam_group *group);
 void seafoam_group_free(seafoam_group *group);
 
 /**
- * Creates an encryption key: 32 random bytes in base64. Give the same key to all nodes, as `keys`
- * or in a `keys_file`.
+ * Creates an encryption key: 32 random bytes in base64.
+ *
+ * Give the same key to all nodes, as `keys` or in a `keys_file`.
  *
  * Ownership: free `*key` with `seafoam_string_free`.
  * Threads: any.
- * Errors: `SEAFOAM_INTERNAL` if the system provides no random bytes, `SEAFOAM_INVALID_CONFIG` if
- * `key` is NULL.
+ *
+ * Errors: `SEAFOAM_INTERNAL` if the system provides no random bytes.
  */
 seafoam_code seafoam_generate_key(char **key, seafoam_error **error);
 
 /**
- * Gets the encryption keys of this node. The node encrypts with the first one. The list is empty
- * if the cluster is not encrypted.
+ * Gets the keys of this node, of which the first one encrypts.
+ *
+ * The list is empty if the cluster is not encrypted.
  *
  * Ownership: free `*keys` with `seafoam_keys_free`.
  * Threads: any.
+ *
  * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_keyring_list(const seafoam_cluster *cluster,
@@ -2476,19 +2674,22 @@ seafoam_code seafoam_cluster_keyring_list(const seafoam_cluster *cluster,
                                           seafoam_error **error);
 
 /**
- * Adds a key (32 bytes in base64) for decryption. The node does not encrypt with it yet.
- * Installing a key again is not an error.
+ * Adds a key for decryption, 32 bytes in base64, and returns its id.
  *
- * To replace the key of a cluster, install the new key on every node, call
+ * The node does not encrypt with the key until `seafoam_cluster_keyring_use` or
+ * `seafoam_cluster_keyring_rotate` is called. Installing a key again is not an error.
+ *
+ * Note: To replace the key of a cluster, install the new key on every node, call
  * `seafoam_cluster_keyring_rotate` on one node, and call `seafoam_cluster_keyring_retire` with the
  * old key on every node. Keys are never sent over the network.
  *
  * Ownership: the string is copied. `key_id` receives the id of the key and can be NULL. Otherwise,
  * free `*key_id` with `seafoam_string_free`.
  * Threads: any.
- * Errors: `SEAFOAM_BAD_KEY` if the key is malformed, if another key has its id, if the keyring is
- * full, or if the cluster was started without keys; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The
- * keyring is unchanged.
+ *
+ * Errors: `SEAFOAM_BAD_KEY` if the key is malformed, another key has its id, the keyring is full,
+ * or the cluster was started without keys; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The keyring is
+ * unchanged.
  */
 seafoam_code seafoam_cluster_keyring_install(const seafoam_cluster *cluster,
                                              const char *key,
@@ -2496,23 +2697,26 @@ seafoam_code seafoam_cluster_keyring_install(const seafoam_cluster *cluster,
                                              seafoam_error **error);
 
 /**
- * Encrypts with an installed key, given by its id, from now on. This affects only this node.
+ * Makes this node, and no other, encrypt with an installed key.
  *
  * Ownership: the string is copied.
  * Threads: any.
- * Errors: `SEAFOAM_BAD_KEY` if the key is not installed, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ *
+ * Errors: `SEAFOAM_BAD_KEY` if no installed key has this id; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_keyring_use(const seafoam_cluster *cluster,
                                          const char *key_id,
                                          seafoam_error **error);
 
 /**
- * Removes an installed key, given by its id, from this node only. The node then drops packets that
- * are encrypted with it.
+ * Removes an installed key from this node only.
+ *
+ * The node then drops packets that are encrypted with it.
  *
  * Ownership: the string is copied.
  * Threads: any.
- * Errors: `SEAFOAM_BAD_KEY` if the key is not installed or if the node encrypts with it,
+ *
+ * Errors: `SEAFOAM_BAD_KEY` if no installed key has this id, or if the node encrypts with it;
  * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_keyring_retire(const seafoam_cluster *cluster,
@@ -2520,26 +2724,30 @@ seafoam_code seafoam_cluster_keyring_retire(const seafoam_cluster *cluster,
                                             seafoam_error **error);
 
 /**
- * Reads `keys_file` again and replaces all keys with those in the file. `keys` receives the new
- * list.
+ * Replaces all keys with those in `keys_file`, and returns them.
  *
  * Ownership: `keys` can be NULL. Otherwise, free `*keys` with `seafoam_keys_free`.
  * Threads: any.
- * Errors: `SEAFOAM_INVALID_CONFIG` if `keys_file` is not set or cannot be read, `SEAFOAM_BAD_KEY`,
- * `SEAFOAM_KEY_REQUIRED` if the file has no key, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The keyring
- * is unchanged.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` if `keys_file` is not set or cannot be read; `SEAFOAM_BAD_KEY`
+ * for a malformed key; `SEAFOAM_KEY_REQUIRED` if the file has no key; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`. The keyring is unchanged.
  */
 seafoam_code seafoam_cluster_keyring_reload(const seafoam_cluster *cluster,
                                             seafoam_keys **keys,
                                             seafoam_error **error);
 
 /**
- * Asks every member which keys it has. Waits until all have answered, or for `timeout_millis`. The
- * report also lists members that did not answer in time.
+ * Asks every member which keys it has.
+ *
+ * The result also lists the members that did not answer in time.
+ *
+ * A negative `timeout_millis` waits without limit.
  *
  * Ownership: free `*report` with `seafoam_key_report_free`.
  * Threads: any.
- * Errors: `SEAFOAM_BUSY` if too many such calls are waiting, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ *
+ * Errors: `SEAFOAM_BUSY` if too many such calls are waiting; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_keyring_report(const seafoam_cluster *cluster,
                                             int64_t timeout_millis,
@@ -2547,18 +2755,21 @@ seafoam_code seafoam_cluster_keyring_report(const seafoam_cluster *cluster,
                                             seafoam_error **error);
 
 /**
- * Makes the whole cluster encrypt with an installed key, given by its id.
+ * Makes the whole cluster encrypt with an installed key.
  *
- * Waits until every healthy member has the key, then tells all members to use it. `report`
- * receives their answers. This function can be called again at any time.
+ * The call waits until every healthy member has the key, tells all members to use it, and returns
+ * their answers. Nothing changes as long as a healthy member lacks the key. The call can be
+ * repeated at any time.
+ *
+ * A negative `timeout_millis` waits without limit.
  *
  * Ownership: the string is copied. `report` can be NULL. Otherwise, free `*report` with
  * `seafoam_key_report_free`.
  * Threads: any.
- * Errors: `SEAFOAM_TIMEOUT` if a healthy member lacks the key or did not answer within
- * `timeout_millis`: the message names it. Nothing changes as long as a healthy member lacks the
- * key. `SEAFOAM_BAD_KEY` if the key is not installed on this node, `SEAFOAM_BUSY`,
- * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ *
+ * Errors: `SEAFOAM_TIMEOUT` if a healthy member lacks the key or did not answer, with its name in
+ * the message; `SEAFOAM_BAD_KEY` if the key is not installed on this node; `SEAFOAM_BUSY` if too
+ * many such calls are waiting; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_keyring_rotate(const seafoam_cluster *cluster,
                                             const char *key_id,
@@ -2692,7 +2903,7 @@ bool seafoam_node_is_healthy(const seafoam_node *node);
 seafoam_rank seafoam_node_rank(const seafoam_node *node);
 
 /**
- * Returns whether a node is a lighthouse (voter), also while it leads. Returns false for NULL.
+ * Returns whether a node is a voter, also while it leads. Returns false for NULL.
  *
  * Threads: any.
  */
@@ -3246,21 +3457,24 @@ void seafoam_event_free(seafoam_event *event);
 /**
  * Opens a subscription to the events that follow.
  *
- * `kinds` is a set of event kinds: combine `SEAFOAM_EVENT_BIT(SEAFOAM_EVENT_...)` with `|`, or
- * pass 0 for all kinds. Lagged and closed events are always included. `capacity` is the number of
- * events that can wait in the queue, or 0 for the value of `event_capacity`. If `initial` is true,
- * the subscription starts with the current members (as status events from
- * `SEAFOAM_STATUS_UNKNOWN`), the leader and the validity. No event is missing or repeated between
- * these and the following events.
+ * `kinds` selects the kinds of events, by default all. Every subscription also receives each
+ * `SEAFOAM_EVENT_LAGGED` event and the `SEAFOAM_EVENT_CLOSED` event. `capacity` is the number of
+ * events that can wait, by default `event_capacity`. With `initial`, the subscription begins with
+ * the present members (as changes from `SEAFOAM_STATUS_UNKNOWN`), the leader and the quorum, and
+ * continues without a gap.
  *
- * Broadcasts and messages that arrive before the first subscription to their kind wait for it,
- * until 60 s after the start and within the limits of a subscription. To receive every event,
- * subscribe between `seafoam_cluster_prepare` and `seafoam_cluster_start_prepared`.
+ * The first subscription to broadcasts or messages also receives those that arrived earlier, until
+ * 60 s after the start. To receive every event, subscribe before the start.
+ *
+ * Note: For `kinds`, combine `SEAFOAM_EVENT_BIT(SEAFOAM_EVENT_...)` with `|`. 0 selects the
+ * default of `kinds` or `capacity`. `seafoam_cluster_prepare` gives a cluster that has not started
+ * yet.
  *
  * Ownership: free `*events` with `seafoam_events_free`.
  * Threads: any.
- * Errors: `SEAFOAM_INVALID_CONFIG` if the capacity is out of range, `SEAFOAM_BUSY` if too many
- * subscriptions are open, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` if the capacity is not 1 to 1,048,576; `SEAFOAM_BUSY` if 1024
+ * subscriptions are open; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_events(const seafoam_cluster *cluster,
                                     uint32_t kinds,
@@ -3362,18 +3576,22 @@ seafoam_code seafoam_events_next_flat(seafoam_events *events,
                                       seafoam_error **error);
 
 /**
- * Calls `function` with the node and its new status each time that the status of a node changes.
+ * Calls a function at each change of a node's status.
  *
- * All callbacks of a cluster run one after the other on the same thread. They can call any
- * function of this library. A process that a callback starts inherits the signal mask of the
- * thread that installed the first callback of the cluster.
+ * The function gets the node and its new status. Otherwise it is treated as in
+ * `seafoam_cluster_on_event`.
+ *
+ * Note: All callbacks of a cluster run one after the other on the same thread. A process that a
+ * callback starts inherits the signal mask of the thread that installed the first callback of the
+ * cluster. If `function` is NULL, the call fails with `SEAFOAM_INVALID_CONFIG`.
  *
  * Ownership: `drop` is called exactly once with `user_data`, after the last call of `function`,
  * and even if this call fails. `drop` can be NULL. If `callback` is NULL, the function stays
  * installed until the cluster closes. Otherwise, remove it with `seafoam_callback_remove`.
  * Threads: any.
- * Errors: `SEAFOAM_INVALID_CONFIG` if `function` is NULL, `SEAFOAM_BUSY` if too many callbacks are
- * installed, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ *
+ * Errors: `SEAFOAM_BUSY` if too many subscriptions and callbacks are open; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_on_status(const seafoam_cluster *cluster,
                                        seafoam_status_function function,
@@ -3383,12 +3601,17 @@ seafoam_code seafoam_cluster_on_status(const seafoam_cluster *cluster,
                                        seafoam_error **error);
 
 /**
- * Calls `function` with the sender and the payload of each broadcast from another member.
+ * Calls a function for each broadcast of another member.
  *
- * Thread, ownership of `user_data` and `callback`, and errors are those of
- * `seafoam_cluster_on_status`.
+ * The function gets the sender and the payload. Otherwise it is treated as in
+ * `seafoam_cluster_on_event`.
+ *
+ * Note: Thread and ownership are those of `seafoam_cluster_on_status`.
  *
  * Threads: any.
+ *
+ * Errors: `SEAFOAM_BUSY` if too many subscriptions and callbacks are open; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_on_broadcast(const seafoam_cluster *cluster,
                                           seafoam_broadcast_function function,
@@ -3398,12 +3621,18 @@ seafoam_code seafoam_cluster_on_broadcast(const seafoam_cluster *cluster,
                                           seafoam_error **error);
 
 /**
- * Calls `function` with each event of `kinds`, a set as in `seafoam_cluster_events`.
+ * Calls a function for each event of the selected kinds.
  *
- * Thread, ownership of `user_data` and `callback`, and errors are those of
+ * The function gets one event at a time, and can make any call of the cluster. Use the result of
+ * this call to remove it.
+ *
+ * Note: `kinds` is a set as in `seafoam_cluster_events`. Thread and ownership are those of
  * `seafoam_cluster_on_status`.
  *
  * Threads: any.
+ *
+ * Errors: `SEAFOAM_BUSY` if too many subscriptions and callbacks are open; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_on_event(const seafoam_cluster *cluster,
                                       uint32_t kinds,
@@ -3425,20 +3654,27 @@ seafoam_code seafoam_cluster_on_event(const seafoam_cluster *cluster,
 void seafoam_callback_remove(seafoam_callback *callback);
 
 /**
- * Claims a name of 1 to 1024 bytes. `*won` is true for the first caller in the cluster, and false
- * for all others while the claim is remembered. Two calls in one process are two callers.
+ * Claims a name, which only the first caller in the cluster wins.
  *
- * `remember_millis` is the time for which the name stays claimed if this call wins: 1 s to 3650
- * days, or 0 for the default of 35 days. The name also stays claimed if the winner crashes.
+ * The name has 1 to 1024 bytes. The result is true for the winner, and false for all other callers
+ * while the claim is remembered, by default for 35 days. `remember_millis` sets that time, 1 s to
+ * 3650 days, if this call wins. Two calls in one process are two callers.
  *
- * With lighthouses, a majority of them decides. Without them, the healthy members decide, and each
+ * With voters, a majority of them decides. Without voters, the healthy members decide, and each
  * side of a network partition can have a winner.
  *
+ * The name stays claimed if the winner crashes. A call that is abandoned can still win, although
+ * no caller gets true.
+ *
+ * A negative `timeout_millis` waits without limit.
+ *
+ * Note: A `remember_millis` of 0 selects the default.
+ *
  * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
- * Errors: `SEAFOAM_TIMEOUT` after `timeout_millis` (a negative value waits without limit),
- * `SEAFOAM_INVALID_CONFIG` for a name or a time that is not accepted, `SEAFOAM_BUSY` if too many
- * claims are remembered or undecided, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. A call that fails has
- * not won, and can be repeated.
+ *
+ * Errors: `SEAFOAM_TIMEOUT`; `SEAFOAM_INVALID_CONFIG` for a name or a time that is not accepted;
+ * `SEAFOAM_BUSY` if too many claims are remembered or undecided; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`. In these cases the call has not won, and can be repeated.
  */
 seafoam_code seafoam_cluster_claim(const seafoam_cluster *cluster,
                                    const char *name,
@@ -3521,21 +3757,31 @@ seafoam_code seafoam_cluster_job_on_leadership(const seafoam_cluster *cluster,
                                                seafoam_error **error);
 
 /**
- * Returns whether this node leads a job at this instant. Each call reads the clock. Returns false
- * for NULL, for a name that is not accepted, after `seafoam_cluster_close`, and in a forked child
- * process.
+ * Returns whether this node leads the job at this instant.
+ *
+ * Each call reads the clock. The result is false if the cluster is not running.
+ *
+ * Note: The result is false for NULL, and for a name that is not accepted.
  *
  * Threads: any.
  */
 bool seafoam_cluster_job_is_leader(const seafoam_cluster *cluster, const char *job);
 
 /**
- * Gets this node's permit for a job at this instant. Otherwise like `seafoam_cluster_lease`.
+ * Gets this node's permit for the job at this instant, with its term.
+ *
+ * The quality of the term is always `clock_floor`, because a permit does not say whether the
+ * voters have disks. The terms are as reliable as those of the cluster's leaders.
+ *
+ * The call succeeds and `*held` is false if this node does not lead the job.
+ *
+ * Note: The results are those of `seafoam_cluster_lease`. A name that is not accepted gives
+ * `SEAFOAM_INVALID_CONFIG`.
  *
  * Ownership: `term`, `remaining_millis` and `quality` can be NULL.
  * Threads: any.
- * Errors: `SEAFOAM_INVALID_CONFIG` for a name that is not accepted, `SEAFOAM_CLOSED`,
- * `SEAFOAM_FORKED`.
+ *
+ * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_job_lease(const seafoam_cluster *cluster,
                                        const char *job,
@@ -3560,7 +3806,7 @@ seafoam_code seafoam_cluster_job_lease(const seafoam_cluster *cluster,
  * Ownership: `remaining_millis` and `quality` can be NULL.
  * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
  * Errors: `SEAFOAM_TIMEOUT` after `timeout_millis` (a negative value waits without limit).
- * `SEAFOAM_NOT_VALID`, at once, if this node can never lead, because it lacks lighthouses or
+ * `SEAFOAM_NOT_VALID`, at once, if this node can never lead, because it lacks voters or
  * `fallback` is set. `SEAFOAM_BUSY` if 1024 calls are waiting, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_leadership(const seafoam_cluster *cluster,
@@ -3591,7 +3837,7 @@ seafoam_code seafoam_cluster_leadership_lost(const seafoam_cluster *cluster,
 /**
  * Gives up the lead, as `seafoam_cluster_resign` does, but only if this node leads in `term`.
  *
- * Returns when a majority of the lighthouses has confirmed it. Returns `SEAFOAM_OK` at once if
+ * Returns when a majority of the voters has confirmed it. Returns `SEAFOAM_OK` at once if
  * that tenure has ended.
  *
  * Threads: any.
@@ -3627,11 +3873,14 @@ seafoam_code seafoam_cluster_on_leadership(const seafoam_cluster *cluster,
                                            seafoam_error **error);
 
 /**
- * Gets the counters and gauges of this node. Counters start at 0 when the cluster starts. Gauges
- * have their current value.
+ * Gets the counters and gauges of this node.
+ *
+ * Counters start at 0 when the cluster starts. Gauges have their current value. `/metrics` of the
+ * admin endpoint describes each one.
  *
  * Ownership: free `*stats` with `seafoam_stats_free`.
  * Threads: any.
+ *
  * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_stats(const seafoam_cluster *cluster,
@@ -3698,16 +3947,19 @@ uint64_t seafoam_stats_value(const seafoam_stats *stats, size_t index);
 void seafoam_stats_free(seafoam_stats *stats);
 
 /**
- * Sets the logger of the whole process. NULL restores the default, which writes to standard error.
+ * Sets the function that receives the log lines of the process.
  *
- * Waits for a running call of the old logger, which is not called again. Its `drop` has run when
- * this function returns. The thread of the logger blocks signals, and a process that the logger
- * starts inherits this.
+ * It also receives the lines of clusters that have no logger of their own. Passing NULL restores
+ * the default.
+ *
+ * Note: The default writes to standard error. The call waits for a running call of the old logger,
+ * which is not called again, and whose `drop` has run on return. It has no errors except
+ * `SEAFOAM_BUSY` if a logger makes it. The thread of the logger blocks signals, and a process that
+ * the logger starts inherits this.
  *
  * Ownership: `drop` is called exactly once with `user_data`, when the logger will not be called
  * again, and even if this call fails. `drop` can be NULL.
  * Threads: any, but not from inside the logger.
- * Errors: `SEAFOAM_BUSY` if the logger calls this function.
  */
 seafoam_code seafoam_set_logger(seafoam_logger logger,
                                 void *user_data,
@@ -3715,19 +3967,22 @@ seafoam_code seafoam_set_logger(seafoam_logger logger,
                                 seafoam_error **error);
 
 /**
- * Sets the logger of one cluster, which then receives the lines of this cluster instead of the
- * logger of the process. NULL returns them to that one. Set it between `seafoam_cluster_prepare` and
- * `seafoam_cluster_start_prepared` to receive the lines of the start as well.
+ * Sets what receives the log lines of this cluster.
  *
- * A slow logger delays neither the cluster nor other loggers. Lines that it has no time for are
- * dropped, and counted in `log_lines_lost`. Waits for a running call of the old logger, which is not
- * called again.
+ * With NULL, the lines go to the logger of the process again. If the logger is too slow, lines are
+ * dropped and counted in `log_lines_lost`. `seafoam_set_log_level` sets the threshold, for the
+ * whole process.
+ *
+ * Note: Set the logger between `seafoam_cluster_prepare` and `seafoam_cluster_start_prepared` to
+ * receive the lines of the start as well. The call waits for a running call of the old logger,
+ * which is not called again. It fails with `SEAFOAM_BUSY` if a logger makes it.
  *
  * Ownership: `drop` is called exactly once with `user_data`, when the logger will not be called
  * again: after another one was set, soon after the cluster has closed, or if this call fails. `drop`
  * can be NULL.
  * Threads: any, but not from inside a logger.
- * Errors: `SEAFOAM_BUSY` if a logger calls this function, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ *
+ * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_set_logger(const seafoam_cluster *cluster,
                                         seafoam_cluster_logger logger,
@@ -3736,28 +3991,36 @@ seafoam_code seafoam_cluster_set_logger(const seafoam_cluster *cluster,
                                         seafoam_error **error);
 
 /**
- * Sets the threshold of the log (`SEAFOAM_LOG_...`) for the whole process. Lines below it are not
- * created.
+ * Sets the threshold of the log for the whole process.
+ *
+ * Lines below it are not created.
+ *
+ * Note: `level` is one of `SEAFOAM_LOG_...`.
  *
  * Threads: any.
- * Errors: `SEAFOAM_INVALID_CONFIG` if the number is not a level. The threshold is unchanged.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` if the level does not exist.
  */
 seafoam_code seafoam_set_log_level(int level, seafoam_error **error);
 
 /**
- * Returns the threshold of the log (`SEAFOAM_LOG_...`).
+ * Returns the threshold of the log.
+ *
+ * Note: The result is one of `SEAFOAM_LOG_...`.
  *
  * Threads: any.
  */
 seafoam_level seafoam_log_level(void);
 
 /**
- * Writes a line of the program to the log of the library.
+ * Writes a line of the program to the log of seafoam.
+ *
+ * The call does not wait for the logger.
  *
  * Ownership: the string is copied.
  * Threads: any, also from inside the logger. Does not wait for the logger.
- * Errors: `SEAFOAM_INVALID_CONFIG` if the number is not a level, or if the string is NULL or not
- * UTF-8.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` if the level does not exist or the text is not accepted.
  */
 seafoam_code seafoam_log(int level, const char *line, seafoam_error **error);
 

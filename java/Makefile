@@ -1,7 +1,7 @@
 # make jar        target/java/seafoam.jar, with the library of this machine
 # make check      all tests; ARGS='--select-class seafoam.GroupTest' chooses some
 # make lint       the format, and the Javadoc
-# make fmt        rewrites the sources in the format; make generate, the generated ones
+# make fmt        rewrites the sources in the format
 # make bench      how events reach Java, and what 1,000 clusters leave behind; ARGS=events for the first
 # LIBRARY_DIR=folder takes a library that was built elsewhere. JAVA_HOME chooses among several JDKs.
 
@@ -25,7 +25,7 @@ SYSTEM := $(if $(filter Darwin,$(shell uname -s)),macos,linux)
 PLATFORM := $(SYSTEM)-$(if $(filter x86_64,$(shell uname -m)),x64,arm64)$(if $(shell ldd /bin/sh 2>/dev/null | grep musl),-musl)
 LIBRARY := libseafoam.$(if $(filter macos,$(SYSTEM)),dylib,so)
 
-.PHONY: jar classes javadoc check lint fmt generate bench tools library
+.PHONY: jar classes javadoc check lint fmt bench tools library
 
 jar: $(OUT)/seafoam.jar
 classes: $(OUT)/classes/module-info.class
@@ -67,9 +67,6 @@ lint: tools javadoc
 
 fmt: tools
 	@$(FORMAT) --replace $(WRITTEN)
-
-generate:
-	@python3 generate.py
 
 # A library of its own, into which events can be published without a network.
 BENCH_LIBRARY ?= $(TARGET)/c-bench/release/$(LIBRARY)

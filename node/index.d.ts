@@ -52,25 +52,53 @@ export declare class SeafoamError extends Error {
  */
 export declare function shared(config?: StartConfig): Promise<Cluster>
 
-/** Returns this machine's address, or null if it has only loopback addresses. */
+/**
+ * Returns the address of this machine.
+ *
+ * It is the address of the default route. Without such a route, global addresses come before
+ * private ones and those before link-local ones, and IPv6 comes before IPv4.
+ *
+ * Returns null if the machine has only loopback addresses.
+ *
+ * @throws {SeafoamError} `invalid_address` if there is no default route and the system does not
+ * list its addresses.
+ */
 export declare function localIp(): string | null
 /**
- * Returns a new key for `keys` or a `keysFile`: 32 random bytes in base64.
+ * Creates an encryption key: 32 random bytes in base64.
+ *
+ * Give the same key to all nodes, as `keys` or in a `keysFile`.
  *
  * @throws {SeafoamError} `internal` if the system provides no random bytes.
  */
 export declare function generateKey(): string
 /** Returns the wall clock in milliseconds since the epoch. */
 export declare function nowMillis(): number
-/** Writes a line to seafoam's log. */
+/**
+ * Writes a line of the program to the log of seafoam.
+ *
+ * The call does not wait for the logger.
+ *
+ * @throws {SeafoamError} `invalid_config` if the level does not exist or the text is not accepted.
+ */
 export declare function log(level: LogLevelWord | number, text: string): void
 /** Returns the threshold of the log. */
 export declare function logLevel(): LogLevelWord
-/** Sets the threshold of the log for the whole process. Lines below it are not created. */
+/**
+ * Sets the threshold of the log for the whole process.
+ *
+ * Lines below it are not created.
+ *
+ * @throws {SeafoamError} `invalid_config` if the level does not exist.
+ */
 export declare function setLogLevel(level: LogLevelWord | number): void
 /**
- * Sets the function that receives log lines, on this thread. It applies to the whole process: the last
- * thread that sets one receives the lines. Null restores standard error. If more than 1024 lines wait,
- * further lines are lost.
+ * Sets the function that receives the log lines of the process.
+ *
+ * It also receives the lines of clusters that have no logger of their own. Passing null restores
+ * the default.
+ *
+ * Note: The default writes to standard error. The logger is called on this thread, and the last
+ * thread that sets one receives the lines. If more than 1024 lines wait, further lines are lost.
  */
 export declare function setLogger(logger: ((level: LogLevelWord, text: string) => void) | null): void

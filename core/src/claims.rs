@@ -9,8 +9,21 @@ use crate::shared::calls::Call;
 
 /// **Once for each name**
 impl Cluster {
-    /// Claims a name. Returns true to the first caller in the cluster, and false to all others for
-    /// 35 days. Two calls in one process are two callers.
+    /// Claims a name, which only the first caller in the cluster wins.
+    ///
+    /// The name has 1 to 1024 bytes. The result is true for the winner, and false for all other
+    /// callers while the claim is remembered, by default for 35 days. Two calls in one process are
+    /// two callers.
+    ///
+    /// With voters, a majority of them decides. Without voters, the healthy members decide, and
+    /// each side of a network partition can have a winner.
+    ///
+    /// The name stays claimed if the winner crashes. A call that is abandoned can still win,
+    /// although no caller gets true.
+    ///
+    /// Note: The call waits for up to 30 s. [`claim_with`](Self::claim_with) takes other times.
+    ///
+    /// Example:
     ///
     /// ```no_run
     /// # fn send_invoices() {}
@@ -23,16 +36,10 @@ impl Cluster {
     /// # }
     /// ```
     ///
-    /// With `lighthouses`, a majority of them decides. Without them, the healthy members decide,
-    /// and each side of a network partition can have a winner.
-    ///
-    /// The work is done at most once: if the winner crashes, or drops the [`Pending`], the name
-    /// stays claimed.
-    ///
     /// # Errors
-    /// `invalid_config` unless the name has 1 to 1024 bytes; `busy` if too many claims are
-    /// remembered or undecided; `timeout` after 30 s without a decision. A call that fails has not
-    /// won, and can be repeated.
+    /// `timeout`; `invalid_config` for a name or a time that is not accepted; `busy` if too many
+    /// claims are remembered or undecided; `closed`, `forked`. In these cases the call has not won,
+    /// and can be repeated.
     pub fn claim(&self, name: &str) -> Pending<bool> {
         self.claim_with(name, None, None)
     }

@@ -40,70 +40,76 @@ pub struct Cluster {
 
 /// **Start and end**
 impl Cluster {
-    /// Waits until the cluster has `min_members` healthy members, including this node. If `valid`
-    /// is true, also waits until [`is_valid`](Self::is_valid) returns true.
+    /// Waits until the cluster has `min_members` healthy members, including this node.
+    ///
+    /// With `valid`, the call also waits until this node has a quorum (see
+    /// [`is_valid`](Self::is_valid)).
+    ///
+    /// Note: [`settled`](Self::settled) waits without a number.
     ///
     /// # Errors
-    /// `timeout`: the message contains the number of members, the missing lighthouses, and what is
-    /// known of each seed.
-    /// `not_valid`, at once, if the configuration does not allow the cluster to become valid.
+    /// `timeout`, with the number of members, the missing voters and the state of each seed in the
+    /// message; `not_valid`, at once, if `valid` is set and the configuration does not allow a
+    /// quorum; `closed`, `forked`.
     pub fn ready(&self, min_members: usize, valid: bool, timeout: Duration) -> Pending<()> {
         self.shared.ready(Wanted { min_members, valid, ..Wanted::ANY }, timeout)
     }
 
-    /// Waits until this node has found the other members, or until it is clear that there are none.
-    /// Use it instead of [`ready`](Self::ready) if the number of members is not known.
+    /// Waits until the other members are found, or it is clear that there are none.
     ///
-    /// It completes when each seed has answered or refused, which usually takes milliseconds. It waits
-    /// for a silent seed until 1 s after the start, or 3 s if no member is found. With multicast, it
-    /// waits for one `heartbeat_millis` and 0.1 s, unless it finds an older member.
+    /// Use it instead of [`ready`](Self::ready) if the number of members is not known. The wait
+    /// ends when each seed has answered or refused, which usually takes milliseconds. A silent seed
+    /// delays it until 1 s after the start, or 3 s if no member is found. With multicast, it lasts
+    /// one `heartbeat_millis` and 0.1 s, unless the node finds an older member.
     ///
     /// # Errors
-    /// `timeout`, if `timeout` is shorter than that.
+    /// `timeout` if that takes too long; `closed`, `forked`.
     pub fn settled(&self, timeout: Duration) -> Pending<()> {
         self.shared.ready(Wanted { settled: true, ..Wanted::ANY }, timeout)
     }
 
-    /// Announces to the other members that this node leaves. They report it as LEFT and not as
-    /// DEAD.
+    /// Announces that this node leaves, so that members do not report it as dead.
     ///
-    /// Completes when enough members have acknowledged the announcement, or if no other member is
-    /// reachable. Methods that read the state of the cluster work until [`close`](Self::close).
-    /// This method can be called more than once.
+    /// The node first leaves its groups, and delivers what it has sent there as far as the timeout
+    /// allows. The call ends when enough members have acknowledged the announcement, or if no other
+    /// member is reachable. It can be repeated. Calls that only read work until
+    /// [`close`](Self::close).
     ///
     /// # Errors
-    /// `timeout` if too few members acknowledged the announcement in time. The node no longer
-    /// takes part in the cluster in this case either.
+    /// `timeout` if too few members acknowledged in time: the node has left nevertheless; `closed`,
+    /// `forked`.
     pub fn leave(&self, timeout: Duration) -> Pending<()> {
         self.shared.leave(timeout)
     }
 
     /// Stops the node and releases its sockets, timers and threads.
     ///
-    /// This takes much less than a second, or up to two seconds if the disk of `state_dir` does
-    /// not respond. If a [`leave`](Self::leave) is in progress, it has another 500 ms to reach
-    /// other members. Subscriptions end with [`Event::Closed`](crate::Event::Closed), and pending
-    /// calls fail with `closed`.
+    /// Without an earlier [`leave`](Self::leave), the other members report the node as
+    /// [`Dead`](crate::NodeStatus::Dead). A leave that is in progress has another 500 ms to reach
+    /// them.
     ///
-    /// This method can be called more than once and from any thread. If a callback calls it, it
-    /// does not wait for that callback.
+    /// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not
+    /// respond. Waiting and later calls fail with `closed`, and subscriptions end with a
+    /// [`Closed`](crate::Event::Closed) event. Callbacks have up to 1 s to handle the waiting
+    /// events, and are not called afterwards. The call can be repeated, and a callback can make it.
     ///
     /// # Errors
-    /// `forked` in a forked child process.
+    /// `forked`.
     pub fn close(&self) -> Pending<()> {
         self.shared.close()
     }
 
-    /// Sets the logger of this cluster. `None` returns its lines to the logger of the process
-    /// ([`set_logger`](crate::set_logger)). [`Prepared::set_logger`](crate::Prepared::set_logger) also receives the lines of the
-    /// start.
+    /// Sets what receives the log lines of this cluster.
     ///
-    /// The logger runs on a thread of its own. If it is too slow, lines are dropped and counted
-    /// (`log_lines_lost`). The cluster drops it after the last line. The threshold is that of the
-    /// process ([`set_log_level`](crate::set_log_level)).
+    /// With `None`, the lines go to the logger of the process again. If the logger is too slow,
+    /// lines are dropped and counted in `log_lines_lost`. [`set_log_level`](crate::set_log_level)
+    /// sets the threshold, for the whole process.
     ///
-    /// Waits for a running call of the old logger, which is not called again afterwards. A logger
-    /// must not call this method.
+    /// Note: The logger runs on a thread of its own, and is dropped after the last line.
+    /// [`Prepared::set_logger`](crate::Prepared::set_logger) also receives the lines of the start.
+    ///
+    /// This method waits for a running call of the old logger, which is not called again. A logger
+    /// must not call it.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -120,8 +126,9 @@ impl Cluster {
         self.shared.check().map(|()| self.shared.log.read())
     }
 
-    /// Returns whether the cluster was closed, by [`close`](Self::close) or by itself. Also
-    /// returns true in a forked child process.
+    /// Returns whether the program has closed the cluster, or it has closed itself.
+    ///
+    /// In a forked child process, the cluster of the parent counts as closed.
     #[must_use]
     pub fn is_closed(&self) -> bool {
         self.shared.check().is_err()
@@ -166,8 +173,8 @@ impl Cluster {
 
     /// Returns every node in the table, sorted by name.
     ///
-    /// The table contains nodes that have LEFT for 60 s, and DEAD nodes until they are removed
-    /// (`forget_dead_after_seconds`).
+    /// A node that has left stays in the table for 60 s. A dead node stays for
+    /// `forget_dead_after_seconds`, or forever if that is 0.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -176,7 +183,7 @@ impl Cluster {
         Ok(self.shared.view.read().all(self.shared.now()))
     }
 
-    /// Returns the nodes that are ALIVE or SUSPECTED, including this node, sorted by name.
+    /// Returns the alive and suspected nodes, including this one, sorted by name.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -185,7 +192,9 @@ impl Cluster {
         Ok(self.shared.view.read().healthy(self.shared.now()))
     }
 
-    /// Returns the node with this name or address, or `None` if the table does not contain it.
+    /// Returns the node with this name or address.
+    ///
+    /// Returns `None` if the table does not contain it.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -194,31 +203,35 @@ impl Cluster {
         Ok(self.shared.view.read().find(name_or_address, self.shared.now()))
     }
 
-    /// Adds a node by its address: `host`, `host:port` or `[v6]:port`.
+    /// Adds a node by its address, and contacts it until it answers.
     ///
-    /// Returns at once. Until the node answers, it is UNKNOWN and its address serves as its name.
-    /// The event [`Node`](crate::Event::Node) reports its answer. Without a port, the
-    /// `listen_port` of this node is used, or 9999 if that is 0.
+    /// The address is `host`, `host:port` or `[v6]:port`. The default port is the `listen_port` of
+    /// this node, or 9999 if that is 0.
+    ///
+    /// The call returns the node at once. Until the node answers, its status is
+    /// [`Unknown`](crate::NodeStatus::Unknown) and its address serves as its name. A
+    /// [`Node`](crate::Event::Node) event reports the answer.
     ///
     /// # Errors
-    /// `invalid_address`; `busy` if the table is full.
+    /// `invalid_address`; `busy` if the table is full; `closed`, `forked`.
     pub fn add_node(&self, address: &str) -> Result<Arc<Node>> {
         self.shared.add_node(address)
     }
 
-    /// Contacts these addresses at once and returns the members that answered. For each of the
-    /// others, the result contains the reason: no node listens there, the program there is no member
-    /// of this cluster, the name does not resolve, or no answer arrived within `timeout`.
+    /// Contacts addresses once, and returns the members that answered and the failures.
     ///
-    /// An address is written as for [`add_node`](Self::add_node). A host name counts as reached as
-    /// soon as one of its addresses answers. The address of this node itself is left out. An address
-    /// that did not answer is not contacted again: use [`add_node`](Self::add_node) or
-    /// `initial_hosts` for nodes that may start later.
+    /// The call waits until each address has answered or failed, or until the timeout. An address
+    /// is written as for [`add_node`](Self::add_node). A host name counts as reached as soon as one
+    /// of its addresses answers. The address of this node is left out, so all nodes can have the
+    /// same list.
+    ///
+    /// An address that did not answer is listed with the reason, and is not contacted again. Use
+    /// [`add_node`](Self::add_node) or `initial_hosts` for nodes that may start later.
     ///
     /// # Errors
-    /// `invalid_address` if a text is not an address, `invalid_config` for more than 256 addresses,
-    /// `busy` if other calls are contacting too many: nobody was contacted. Missing answers are not
-    /// an error.
+    /// `invalid_address` if a text is not an address; `invalid_config` for more than 256 addresses;
+    /// `busy` if other calls are contacting too many; `closed`, `forked`. No address was contacted
+    /// in these cases.
     pub fn join(&self, addresses: &[impl AsRef<str>], timeout: Duration) -> Pending<Joined> {
         self.shared.join(addresses, timeout)
     }
@@ -228,22 +241,26 @@ impl Cluster {
     /// Gossip about the removed process does not bring it back, but a packet from the process
     /// itself does.
     ///
+    /// The argument `node` is a name or an address.
+    ///
     /// # Errors
-    /// `unknown_node`; `invalid_address` for the local node.
+    /// `unknown_node`; `invalid_address` for the local node; `closed`, `forked`.
     pub fn remove_node(&self, node: &str) -> Result<Arc<Node>> {
         self.shared
             .with_engine(|engine, now| engine.remove_node(now, node))
             .map(|it| self.unlist(it))
     }
 
-    /// Removes a DEAD or LEFT member from the tables of all members, and returns it.
+    /// Removes a member that is dead or has left from all tables, and returns it.
     ///
-    /// Members that are cut off remove it when they return, within 24 hours. Members of version 0.1.0
-    /// keep it. Gossip does not bring the member back, but if its process still runs or starts again,
-    /// it joins as usual.
+    /// Members that are cut off remove it when they return, within 24 hours. Members of version
+    /// 0.1.0 keep it. Gossip does not bring the member back, but if its process still runs or
+    /// starts again, it joins as usual.
+    ///
+    /// The argument `node` is a name or an address.
     ///
     /// # Errors
-    /// `unknown_node`; `invalid_config` if the member is ALIVE or SUSPECTED.
+    /// `unknown_node`; `invalid_config` if the member is alive or suspected; `closed`, `forked`.
     pub fn forget(&self, node: &str) -> Result<Arc<Node>> {
         self.shared.with_engine(|engine, now| engine.forget(now, node)).map(|it| self.unlist(it))
     }
@@ -256,24 +273,30 @@ impl Cluster {
         Arc::new(removed)
     }
 
-    /// Pings a node and returns the round-trip time in milliseconds. `node` is the name or address
-    /// of a member, or the address of a node that is not a member.
+    /// Pings a node and returns the round-trip time.
+    ///
+    /// The node can be a member, or the address of a node that is not a member.
+    ///
+    /// The argument `node` is a name or an address. The result is in milliseconds.
     ///
     /// # Errors
-    /// `timeout`; `unknown_node` if `node` is neither a member nor an address; `resolve_failed`,
-    /// `busy`.
+    /// `timeout` after 2 s without an answer; `unknown_node` if `node` is neither a member nor an
+    /// address; `resolve_failed`, `busy`, `closed`, `forked`.
     pub fn ping_node(&self, node: &str) -> Pending<f64> {
         self.shared.ping_node(node)
     }
 
-    /// Reports the status of a member to the cluster. DEAD and SUSPECTED start a suspicion, which
-    /// the member can refute. ALIVE starts a probe.
+    /// Reports the status of another member to the cluster.
     ///
-    /// `rank` and `datacenter` must be `None`, because only the member itself can change them.
+    /// [`Dead`](crate::NodeStatus::Dead) and [`Suspected`](crate::NodeStatus::Suspected) start a
+    /// suspicion, which the member can refute. [`Alive`](crate::NodeStatus::Alive) starts a probe.
+    /// Only the member itself can change its `rank` and `datacenter`.
+    ///
+    /// The argument `node` is a name or an address.
     ///
     /// # Errors
-    /// `unknown_node`; `invalid_config` for any other status, or if `rank` or `datacenter` is
-    /// given.
+    /// `unknown_node`; `invalid_config` for the local node, or for any other status;
+    /// `invalid_config` if `rank` or `datacenter` is given; `closed`, `forked`.
     pub fn update_node_status(
         &self,
         node: &str,
@@ -292,13 +315,17 @@ impl Cluster {
 
     /// Sets the local timestamp of a node to the current time.
     ///
+    /// The argument `node` is a name or an address.
+    ///
     /// # Errors
-    /// `unknown_node`.
+    /// `unknown_node`, `closed`, `forked`.
     pub fn touch_node(&self, node: &str) -> Result<()> {
         self.shared.with_engine(|engine, now| engine.touch_node(now, node))
     }
 
-    /// Explains why a node is suspected or dead, from the point of view of this node.
+    /// Explains why this node regards another one as suspected or dead.
+    ///
+    /// The argument `node` is a name or an address.
     ///
     /// # Errors
     /// `unknown_node`, `closed`, `forked`.
@@ -306,10 +333,12 @@ impl Cluster {
         self.shared.with_engine(|engine, now| engine.why(now, node))
     }
 
-    /// Returns the healthy member that owns `key`, by rendezvous hashing. Nodes that see the same
-    /// members return the same owner.
+    /// Returns the healthy member that owns a key, by rendezvous hashing.
     ///
-    /// Only members that have all of `tags` are considered. Returns `None` if there is none.
+    /// Nodes that see the same members get the same owner, in every language. Only members that
+    /// have all of the given tags are considered.
+    ///
+    /// Returns `None` if there is no such member.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -317,8 +346,10 @@ impl Cluster {
         Ok(self.owners(key, 1, tags)?.into_iter().next())
     }
 
-    /// Returns the first `count` owners of `key`, in order of preference, or fewer if there are
-    /// not enough members. [`owner`](Self::owner) returns the first one.
+    /// Returns the first `count` owners of a key, in order of preference.
+    ///
+    /// The list is shorter if there are not enough members. [`owner`](Self::owner) returns its
+    /// first entry, and considers the tags in the same way.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -360,35 +391,44 @@ impl Cluster {
 impl Cluster {
     /// Opens a subscription to the events that follow.
     ///
+    /// Every subscription also receives each [`Lagged`](crate::Event::Lagged) event and the
+    /// [`Closed`](crate::Event::Closed) event.
+    ///
     /// The first subscription to broadcasts or messages also receives those that arrived earlier,
-    /// within the limits that `docs/events.md` describes. To receive every event, subscribe before
-    /// the start: see [`prepare`](Self::prepare).
+    /// until 60 s after the start. To receive every event, subscribe before the start.
+    ///
+    /// Note: [`prepare`](Self::prepare) returns a cluster that has not started yet.
     ///
     /// # Errors
-    /// `invalid_config` if the capacity is out of range, `busy` if too many subscriptions are
-    /// open, `closed`, `forked`.
+    /// `invalid_config` if the capacity is not 1 to 1,048,576; `busy` if 1024 subscriptions are
+    /// open; `closed`, `forked`.
     pub fn events(&self, options: EventOptions) -> Result<Events> {
         self.shared.subscribe(&options)
     }
 
-    /// Calls `callback` for each event of these kinds, until the returned handle is dropped.
+    /// Calls a function for each event of the selected kinds.
     ///
-    /// All callbacks of a cluster run one after the other on the same thread. A callback can call
-    /// any method of the cluster. If it panics, the panic is logged and the callback stays
-    /// installed; [`CallbackHandle::take_panic`] returns it.
+    /// The function gets one event at a time, and can make any call of the cluster. Use the result
+    /// of this call to remove it.
+    ///
+    /// Note: All callbacks of a cluster run one after the other on the same thread, each until its
+    /// handle is dropped. If one panics, the panic is logged and the callback stays installed.
+    /// [`CallbackHandle::take_panic`] returns it.
     ///
     /// # Errors
-    /// `busy` if too many callbacks are installed, `closed`, `forked`.
+    /// `busy` if too many subscriptions and callbacks are open; `closed`, `forked`.
     pub fn on_event(&self, kinds: EventKinds, callback: Callback) -> Result<CallbackHandle> {
         self.shared.check()?;
         self.shared.callbacks.add(kinds, callback, |options| self.shared.subscribe(options))
     }
 
-    /// Calls `callback` with the node and its new status each time that the status of a node
-    /// changes.
+    /// Calls a function at each change of a node's status.
+    ///
+    /// The function gets the node and its new status. Otherwise it is treated as in
+    /// [`on_event`](Self::on_event).
     ///
     /// # Errors
-    /// Those of [`on_event`](Self::on_event).
+    /// `busy` if too many subscriptions and callbacks are open; `closed`, `forked`.
     pub fn on_status(
         &self,
         callback: impl FnMut(&Arc<Node>, NodeStatus) + Send + 'static,
@@ -397,10 +437,13 @@ impl Cluster {
         self.on_event(kinds, call)
     }
 
-    /// Calls `callback` with the sender and the payload of each broadcast.
+    /// Calls a function for each broadcast of another member.
+    ///
+    /// The function gets the sender and the payload. Otherwise it is treated as in
+    /// [`on_event`](Self::on_event).
     ///
     /// # Errors
-    /// Those of [`on_event`](Self::on_event).
+    /// `busy` if too many subscriptions and callbacks are open; `closed`, `forked`.
     pub fn on_broadcast(
         &self,
         callback: impl FnMut(&Arc<Node>, &[u8]) + Send + 'static,
@@ -442,45 +485,54 @@ impl Cluster {
 /// # }
 /// ```
 impl Cluster {
-    /// Sends a payload to every other healthy member and returns the label of the broadcast
-    /// (`ip:port:index`, unique until this node restarts).
+    /// Sends a short payload to every other healthy member, and returns its label.
     ///
-    /// Each member receives the broadcast at most once. Members that join later do not receive it.
-    /// Broadcasts can arrive out of order; the index in the event shows the order in which they
-    /// were sent.
+    /// The label is `ip:port:index`, and is unique until this node restarts. The call does not wait
+    /// for the network.
+    ///
+    /// Each member receives the broadcast at most once, as a [`Broadcast`](crate::Event::Broadcast)
+    /// event. Members that join later do not receive it. Broadcasts can arrive out of order; the
+    /// index in the event shows the order in which they were sent.
+    ///
+    /// Broadcasts are meant for short notices, up to about a hundred per second. For longer or more
+    /// frequent payloads, use [`send`](Self::send) or [`group`](Self::group).
     ///
     /// # Errors
-    /// `payload_too_large` if the payload exceeds `max_broadcast_bytes`, `busy` if the queue is
-    /// full. Nothing was sent.
+    /// `payload_too_large` if the payload exceeds `max_broadcast_bytes` (256 by default, 1024 at
+    /// most); `busy` if the queue is full; `closed`, `forked`. Nothing was sent.
     pub fn broadcast(&self, bytes: &[u8]) -> Result<String> {
         self.shared.broadcast(bytes)
     }
 
-    /// Sends a broadcast and waits until every member has confirmed it, has died or has left, or
-    /// until the timeout. The receipt lists the members that confirmed it and those that did not.
+    /// Sends a broadcast, and returns which members confirmed it and which did not.
     ///
-    /// Only members that are healthy at the time of the call count. The node sends the payload
-    /// again, directly, to members that have not confirmed it.
+    /// The call waits until every member has confirmed the broadcast, has died or has left, or
+    /// until the timeout. Only members that are healthy at the time of the call count. The node
+    /// sends the payload again, directly, to members that have not confirmed it. A missing
+    /// confirmation is not an error, and the member may have received the broadcast nevertheless.
     ///
     /// # Errors
-    /// Those of [`broadcast`](Self::broadcast); `busy` if 64 receipts are pending. Missing
-    /// confirmations are not an error.
+    /// `payload_too_large` if the payload exceeds `max_broadcast_bytes`; `busy` if the queue is
+    /// full or 64 receipts are pending; `closed`, `forked`. Nothing was sent.
     pub fn broadcast_with_receipt(&self, bytes: &[u8], timeout: Duration) -> Pending<Receipt> {
         self.shared.broadcast_with_receipt(bytes, timeout)
     }
 
-    /// Sends a payload of at most 64 KiB to one node, which receives it at most once, as
-    /// [`Event::Message`](crate::Event::Message). `node` is the name or address of a member, or
-    /// the address of a node that is not a member yet.
+    /// Sends up to 64 KiB to one node, and waits for its acknowledgement.
     ///
-    /// Completes when the node has acknowledged the message. The message is repeated for 5 s, or
-    /// until the node is dead or has left. Messages can arrive out of order. If the receiving
-    /// program reads too slowly, its event queue can still drop the message and report `lagged`.
+    /// The node can be a member, or the address of a node that is not a member yet. It receives the
+    /// payload at most once, as a [`Message`](crate::Event::Message) event.
+    ///
+    /// The message is repeated for 5 s, or until the node is dead or has left. Messages can arrive
+    /// out of order. If the receiving program reads too slowly, its queue can still drop the
+    /// message and report a [`Lagged`](crate::Event::Lagged) event.
+    ///
+    /// The argument `node` is a name or an address.
     ///
     /// # Errors
-    /// `payload_too_large`; `busy` if too many messages are waiting; `unknown_node`,
-    /// `resolve_failed`; `timeout` if the message was not acknowledged. The node may have received
-    /// it nevertheless.
+    /// `payload_too_large`, `unknown_node`, `resolve_failed`; `busy` if too many messages are
+    /// waiting; `timeout` if the message was not acknowledged, although the node may have received
+    /// it; `closed`, `forked`.
     pub fn send(&self, node: &str, bytes: &[u8]) -> Pending<()> {
         self.shared.send(node, bytes)
     }
@@ -506,14 +558,14 @@ impl Cluster {
 /// # }
 /// ```
 impl Cluster {
-    /// Replaces the tags of this node. All members see them, including those that join later. They
-    /// receive the event [`Node`](crate::Event::Node).
+    /// Replaces the tags of this node, which all members see.
     ///
-    /// Tags can take up to 512 bytes in the form `k=v,k=v`. A key must not be empty or contain `=`
-    /// or a comma. A value must not contain a comma.
+    /// Members receive a [`Node`](crate::Event::Node) event. Tags can take up to 512 bytes in the
+    /// form `k=v,k=v`. A name must not be empty or contain `=` or a comma. A value must not contain
+    /// a comma.
     ///
     /// # Errors
-    /// `invalid_config` if the tags are not accepted. The tags are unchanged.
+    /// `invalid_config` if the tags are not accepted; `closed`, `forked`. The tags are unchanged.
     pub fn set_tags(&self, tags: &BTreeMap<String, String>) -> Result<()> {
         self.shared.check()?;
         // A program may pass the tags of a `Node` back. Their entry with the metadata is no tag.
@@ -522,33 +574,38 @@ impl Cluster {
         self.set("tags", &crate::api::rules::tags_text(&own)?)
     }
 
-    /// Sets one tag of this node and leaves the others as they are. Several libraries of a program
-    /// can each have their own tags in this way.
+    /// Sets one tag of this node and leaves the others as they are.
+    ///
+    /// In this way, several libraries of a program can each have their own tags.
     ///
     /// # Errors
     /// `invalid_config` if the tag is not accepted, or if all tags together are too long (see
-    /// [`set_tags`](Self::set_tags)). The tags are unchanged.
+    /// [`set_tags`](Self::set_tags)); `closed`, `forked`. The tags are unchanged.
     pub fn set_tag(&self, name: &str, value: &str) -> Result<()> {
         self.shared.change_tags([(name, Some(value))]).map(drop)
     }
 
-    /// Removes one tag of this node. Does nothing if the node has no tag with this name.
+    /// Removes one tag of this node, if it has one with this name.
     ///
     /// # Errors
-    /// `invalid_config` if no tag can have this name.
+    /// `invalid_config` if no tag can have this name; `closed`, `forked`.
     pub fn remove_tag(&self, name: &str) -> Result<()> {
         self.shared.change_tags([(name, None)]).map(drop)
     }
 
-    /// Sets the metadata of this node: up to 512 bytes, such as JSON or a protobuf message. Other
-    /// members read it unchanged from [`Node::meta`], and receive the event
-    /// [`Node`](crate::Event::Node). An empty slice removes it.
+    /// Sets the metadata of this node: up to 512 bytes, which all members see.
     ///
-    /// Metadata travels with the tags, so long tags leave less room for it: both together can take
-    /// about 800 bytes. Bytes that are not UTF-8 take a third more than their length.
+    /// The bytes, such as JSON or a protobuf message, arrive unchanged in the members' snapshots of
+    /// this node, with a [`Node`](crate::Event::Node) event. An empty payload removes the metadata.
+    /// If it is configured as `meta`, no member ever sees the node without it.
+    ///
+    /// Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value.
+    /// Metadata takes 6 more than its length, and a third more if it is not UTF-8, so the longest
+    /// leaves 127 bytes for tags. Nodes of version 0.1.0 pass metadata on, and show it as a tag
+    /// with the name `=`.
     ///
     /// # Errors
-    /// `payload_too_large`. The metadata is unchanged.
+    /// `payload_too_large`, `closed`, `forked`. The metadata is unchanged.
     pub fn set_meta(&self, bytes: &[u8]) -> Result<()> {
         self.shared.set_meta(bytes)
     }
@@ -556,11 +613,12 @@ impl Cluster {
 
 /// **Quorum**
 ///
-/// A cluster is *valid* if this side of a partition has a quorum of the lighthouses, the voters of
-/// the cluster.
+/// A cluster is *valid* if this side of a partition has a quorum of the voters (`lighthouses`).
 impl Cluster {
-    /// Returns the state of the quorum: which lighthouses this side includes, and how many are
-    /// needed. The event [`Validity`](crate::Event::Validity) reports changes.
+    /// Returns the state of the quorum: which voters are present, missing and needed.
+    ///
+    /// The state is that of this node's side of a network partition. A
+    /// [`Validity`](crate::Event::Validity) event reports each change.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -568,12 +626,11 @@ impl Cluster {
         self.shared.check().map(|()| Arc::clone(&self.shared.view.read().validity))
     }
 
-    /// Returns whether this side of a partition has a quorum at this instant.
+    /// Returns whether this node's side of a partition has a quorum at this instant.
     ///
-    /// Each call reads the clock, so the answer is correct even if the process was paused and the
-    /// evidence has expired meanwhile. If no `lighthouses` are configured, the result can only be
-    /// true if `validity_rule` is a number. Returns false after [`close`](Self::close) and in a
-    /// forked child process.
+    /// Each call reads the clock, so the answer is correct even after the process was paused.
+    /// Without voters (`lighthouses`), it can only be true if `validity_rule` is a number. It is
+    /// false if the cluster is not running.
     ///
     /// This is the view of one node. It does not prevent two nodes from acting at the same time:
     /// use the leader's [`lease`](Self::lease) and its term for that.
@@ -598,11 +655,12 @@ impl Cluster {
 /// # }
 /// ```
 impl Cluster {
-    /// Returns the current value of a configuration key as text. For `keys`, the text describes
-    /// the keys without revealing them.
+    /// Returns the current value of a configuration key.
+    ///
+    /// The value of `keys` describes the encryption keys without revealing them.
     ///
     /// # Errors
-    /// `invalid_config` if there is no such key, `closed`, `forked`.
+    /// `invalid_config` if there is no such key; `closed`, `forked`.
     pub fn get(&self, key: &str) -> Result<String> {
         self.settings()?.get(key)
     }
@@ -615,17 +673,19 @@ impl Cluster {
         self.shared.all_settings()
     }
 
-    /// Changes a configuration key to the value with this text. Keys that are fixed at start
-    /// cannot be changed.
+    /// Changes a configuration key that is not fixed at start.
     ///
     /// # Errors
-    /// `invalid_config` if the key is unknown or fixed at start, or if the value is not accepted. The
-    /// configuration is unchanged.
+    /// `invalid_config` if the key is unknown or fixed at start, or if the value is not accepted;
+    /// `closed`, `forked`. The configuration is unchanged.
     pub fn set(&self, key: &str, value: &str) -> Result<()> {
         self.shared.set(key, value)
     }
 
     /// Returns the counters and gauges of this node.
+    ///
+    /// Counters start at 0 when the cluster starts. Gauges have their current value. `/metrics` of
+    /// the admin endpoint describes each one.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -662,7 +722,7 @@ live_setters! {
     set_multicast_announce_interval_seconds multicast_announce_interval_seconds: u32, "Changes the interval between multicast announcements, in seconds.";
     set_ping_history_frontload_millis ping_history_frontload_millis: u32, "Changes the round-trip time that is assumed before there are measurements, in milliseconds.";
     set_min_ping_time_millis min_ping_time_millis: u32, "Changes the lower bound of the timeout of a ping, in milliseconds.";
-    set_lighthouses lighthouses: Vec<String>, "Adds one lighthouse to the list of the whole cluster, or removes one. Only the leader can do this (see `docs/operations.md`).";
+    set_lighthouses lighthouses: Vec<String>, "Adds one voter to the list of the whole cluster, or removes one. Only the leader can do this (see `docs/operations.md`).";
     set_leader_eligible leader_eligible: bool, "Changes whether this node may become the leader.";
     set_leader_priority leader_priority: u8, "Changes the priority of this node in elections. Candidates with a higher priority campaign first.";
     set_log_level log_level: crate::api::level::LogLevel, "Changes the threshold of the log for the whole process.";
@@ -674,11 +734,15 @@ impl fmt::Debug for Cluster {
     }
 }
 
-/// Returns this machine's address: that of its default route, or else global before private before
-/// link-local, IPv6 before IPv4. Returns `None` if the machine has only loopback addresses.
+/// Returns the address of this machine.
+///
+/// It is the address of the default route. Without such a route, global addresses come before
+/// private ones and those before link-local ones, and IPv6 comes before IPv4.
+///
+/// Returns `None` if the machine has only loopback addresses.
 ///
 /// # Errors
-/// `invalid_address` if the system does not list its addresses and there is no default route.
+/// `invalid_address` if there is no default route and the system does not list its addresses.
 pub fn local_ip() -> Result<Option<std::net::IpAddr>> {
     crate::system::address::local_ip()
 }

@@ -91,12 +91,14 @@ pub struct GroupOptions {
 
 /// **Groups**
 impl Cluster {
-    /// Joins the group with this name: 1 to 64 letters, digits and `._:/@-`. The names of all
-    /// groups of a node can take up to 200 bytes, each with 6 more.
+    /// Joins a group, whose members exchange ordered messages, requests and answers.
+    ///
+    /// The name has 1 to 64 letters, digits and `._:/@-`. The names of all groups of a node can
+    /// take up to 200 bytes, each with 6 more.
     ///
     /// # Errors
-    /// `invalid_config` for a name that is not accepted, `conflict` if this cluster has joined the
-    /// group, `busy` if the names are too long, `closed`, `forked`.
+    /// `invalid_config` for a name that is not accepted; `conflict` if this node is in the group
+    /// already; `busy` if the names are too long; `closed`, `forked`.
     pub fn group(&self, name: &str) -> Result<Group> {
         self.group_with(name, GroupOptions::default())
     }
@@ -109,12 +111,13 @@ impl Cluster {
         self.join_group(name, Some(options))
     }
 
-    /// Joins a group only to send messages and requests, as a short command or a job does. The program
-    /// need not read: other members send it nothing, nobody waits for it, and it owns no keys. Its
-    /// [`events`](Group::events) have only the end.
+    /// Joins a group only to send messages and requests.
+    ///
+    /// The program never has to read: members send it nothing and do not wait for it, and it owns
+    /// no keys.
     ///
     /// # Errors
-    /// Those of [`group`](Self::group).
+    /// The same as [`group`](Self::group).
     pub fn group_for_sending(&self, name: &str) -> Result<Group> {
         self.join_group(name, None)
     }
@@ -153,27 +156,35 @@ impl Group {
         self.shared.with_engine(|engine, _| Ok(engine.group_members(self.id)))
     }
 
-    /// Waits until the group has `min_members` members, including this node. If the group shares
-    /// state and has other members, also waits until this program has merged the state of one.
+    /// Waits until the group has `min_members` members, including this node.
+    ///
+    /// If the group shares state and has other members, the call also waits until this program has
+    /// merged the state of one.
     ///
     /// # Errors
-    /// `timeout`: the message contains the number of members.
+    /// `timeout`, with the number of members in the message; `closed`, `forked`.
     pub fn ready(&self, min_members: usize, timeout: Duration) -> Pending<()> {
         self.shared.ready(Wanted { min_members, group: Some(self.id), ..Wanted::ANY }, timeout)
     }
 
-    /// Waits as [`Cluster::settled`] does. If the group shares state and has other members, also waits
-    /// until this program has merged the state of one. A message that is published after that reaches
-    /// the members that were running when this node started.
+    /// Waits until the other members are found, or it is clear that there are none.
+    ///
+    /// Use it instead of [`ready`](Self::ready) if the number of members is not known. If the group
+    /// shares state and has other members, the call also waits until this program has merged the
+    /// state of one. A message that is published afterwards reaches the members that were running
+    /// when this node started.
     ///
     /// # Errors
-    /// `timeout`.
+    /// `timeout`, `closed`, `forked`.
     pub fn settled(&self, timeout: Duration) -> Pending<()> {
         self.shared.ready(Wanted { settled: true, group: Some(self.id), ..Wanted::ANY }, timeout)
     }
 
-    /// Returns the member that owns `key`, as [`Cluster::owner`] does, but chooses only among the
-    /// members of this group that read. Returns `None` if there is none.
+    /// Returns the member that owns a key, among those of the group that read.
+    ///
+    /// The owner is chosen as in [`Cluster::owner`].
+    ///
+    /// Returns `None` if no member reads.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -195,13 +206,15 @@ impl Group {
         AnyEvents::Group(Arc::clone(&self.events))
     }
 
-    /// Sends a message to all other members. Completes when the program of each member has room for
-    /// it. The receipt names as missing the members that are gone, and those whose programs have had no
-    /// room for 0.1 s. These can still get the message.
+    /// Sends up to 64 MiB to all other members, in order, and returns a receipt.
+    ///
+    /// The call ends when the program of each member has room for the message, or the member is
+    /// gone. It waits only 0.1 s for a member whose program does not read: the receipt names that
+    /// member as missing, and the message still waits for it.
     ///
     /// # Errors
-    /// `payload_too_large`; `busy` if 64 MiB wait for a member that reads, and many calls wait for it:
-    /// nothing was sent. `closed`, `forked`.
+    /// `payload_too_large`; `busy` if 64 MiB wait for a member; `closed`, `forked`. Nothing was
+    /// sent in these cases.
     pub fn publish(&self, bytes: &[u8]) -> Pending<Receipt> {
         self.publish_all(&[bytes.into()], None)
     }
@@ -216,21 +229,22 @@ impl Group {
         self.publish_all(&[bytes.into()], Some(timeout))
     }
 
-    /// Sends a message to all other members and returns at once.
+    /// Sends a message as [`publish`](Self::publish) does, without waiting.
     ///
     /// # Errors
-    /// Those of `publish`.
+    /// The same as [`publish`](Self::publish).
     pub fn post(&self, bytes: &[u8]) -> Result<()> {
         let messages = [bytes.into()];
         self.shared.with_engine(|engine, now| engine.post_to_group(now, self.id, &messages))
     }
 
-    /// Sends a message to some members, given by name or address. It skips this node, and names that
-    /// are no members of the group. Completes as [`publish`](Self::publish) does, or with a `timeout`
-    /// as [`publish_within`](Self::publish_within) does.
+    /// Sends a message as [`publish`](Self::publish) does, but only to some members.
+    ///
+    /// They are given by name or address. This node and names that are not those of members are
+    /// skipped, so an empty list sends nothing.
     ///
     /// # Errors
-    /// Those of `publish`.
+    /// The same as [`publish`](Self::publish).
     pub fn publish_to(
         &self,
         members: &[impl AsRef<str>],
@@ -243,10 +257,10 @@ impl Group {
         })
     }
 
-    /// Sends a message to some members, as [`publish_to`](Self::publish_to) does, and returns at once.
+    /// Sends a message as [`publish_to`](Self::publish_to) does, without waiting.
     ///
     /// # Errors
-    /// Those of [`publish`](Self::publish).
+    /// The same as [`publish`](Self::publish).
     pub fn post_to(&self, members: &[impl AsRef<str>], bytes: &[u8]) -> Result<()> {
         let (names, messages) = (names(members), [bytes.into()]);
         let to = (self.id, &*names);
@@ -265,12 +279,17 @@ impl Group {
         publish(&self.shared, self.id, messages, timeout)
     }
 
-    /// Sends a message to one member, given by name or address. Completes when its program has room
-    /// for the message, or when the message waits for it here.
+    /// Sends up to 64 MiB to one member, in order.
+    ///
+    /// The call ends when the member's program has room for the message. It waits only 0.1 s for a
+    /// program that does not read, and the message still waits for it.
+    ///
+    /// The argument `node` is a name or an address.
     ///
     /// # Errors
-    /// `unknown_node` if no member of the group has this name; `timeout` if the member has died or
-    /// left before; `not_available` if it only sends; `payload_too_large`, `busy`, `closed`, `forked`.
+    /// `unknown_node` if the node is not a member of the group; `timeout` if the member has died or
+    /// left; `not_available` if the member only sends; `payload_too_large`; `busy` if 64 MiB wait
+    /// for the member; `closed`, `forked`.
     pub fn send(&self, node: &str, bytes: &[u8]) -> Pending<()> {
         self.send_with(node, bytes, None)
     }
@@ -292,7 +311,9 @@ impl Group {
         })
     }
 
-    /// Sends a request to one member, given by name or address, and returns its answer.
+    /// Sends a request to one member and returns its answer.
+    ///
+    /// The argument `node` is a name or an address.
     ///
     /// # Errors
     /// `timeout` if the member has died, has left or did not answer in time; `not_available` if its
@@ -304,10 +325,10 @@ impl Group {
         })
     }
 
-    /// Sends a request to all other members. The returned events are one [`GroupEvent::Answer`] for each
-    /// member, as they arrive, and [`GroupEvent::Closed`] at the end.
+    /// Sends a request to all other members, and returns the answers as they arrive.
     ///
-    /// The answer of a member that dies, leaves, refuses, or does not answer in time has an error.
+    /// There is one [`Answer`](crate::GroupEvent::Answer) event for each member. The answer of a
+    /// member that dies, leaves, refuses, or does not answer in time has an error.
     ///
     /// # Errors
     /// `payload_too_large`, `busy`, `closed`, `forked`.
@@ -326,11 +347,15 @@ impl Group {
         ask(&self.shared, (self.id, node), bytes, timeout)
     }
 
-    /// Replies to the [`GroupEvent::Request`] or [`GroupEvent::State`] with this `id`. Does nothing if the
-    /// program has replied, or if the other member is gone.
+    /// Replies to a request or to an exchange of state.
     ///
-    /// With the `id` of a [`GroupEvent::Work`] and no bytes, confirms that this program has stopped to
-    /// work on the removed keys of [exclusive work](Self::share_exclusively).
+    /// The `id` is that of the [`Request`](crate::GroupEvent::Request) event or the
+    /// [`State`](crate::GroupEvent::State) event. The call does nothing if the program has replied
+    /// already, or if the other member is gone.
+    ///
+    /// With the id of a [`Work`](crate::GroupEvent::Work) event and an empty payload, it confirms
+    /// that this program has stopped working on the removed keys of
+    /// [`share_exclusively`](Self::share_exclusively).
     ///
     /// # Errors
     /// `payload_too_large`; `busy` if 64 MiB of answers wait for that member; `closed`, `forked`.
@@ -339,12 +364,14 @@ impl Group {
         self.shared.with_engine(|engine, now| engine.reply(now, id, Ok(answer)))
     }
 
-    /// Refuses to answer a request. The member that sent it gets the error `not_available` with
-    /// this reason.
+    /// Refuses a request, an exchange of state, or work.
     ///
-    /// With the `id` of a [`GroupEvent::Work`], says that this program could not do its work. Another
-    /// event takes all of its keys away, and other members get them. It takes part again after a pause of
-    /// 5 s, which doubles with each further failure, up to a minute.
+    /// The sender of a request gets `not_available` with the reason. An exchange of state is
+    /// repeated later.
+    ///
+    /// With the id of a [`Work`](crate::GroupEvent::Work) event, another event removes all keys of
+    /// this program, and other members get them. The program takes part again after a pause of 5 s,
+    /// which doubles with each further failure, up to a minute.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -352,7 +379,9 @@ impl Group {
         self.shared.with_engine(|engine, now| engine.reply(now, id, Err(reason)))
     }
 
-    /// Counts an event that the program could not handle, for [`Stats`](crate::Stats).
+    /// Counts an event that this program could not handle.
+    ///
+    /// The count is the statistic `group_failures`.
     pub fn count_failure(&self) {
         let _ = self.shared.with_engine(|engine, _| {
             engine.count_group_failure();
@@ -360,19 +389,19 @@ impl Group {
         }); // this fails only if the cluster is closed
     }
 
-    /// Shares keys with the other members that list them, such as feeds to poll.
-    /// [`GroupEvent::Work`] reports which keys this program works on from now on, and which no longer.
+    /// Divides keys to work on among the members that list them.
     ///
-    /// Each member gets a number of keys in proportion to its `weight`, 1 to 100. The first keys
-    /// come after a second, in which the node finds the other members. When a member joins or
-    /// leaves, only its own keys move. After a cut of the network, both sides work on all keys, so
+    /// A [`Work`](crate::GroupEvent::Work) event reports the keys that this program gains and
+    /// loses. Each member gets a number of keys in proportion to its weight, 1 to 100. The first
+    /// keys come after a second, in which the node finds the other members. When a member joins or
+    /// leaves, only its own keys move. During a network partition, both sides work on all keys, so
     /// the work must do no harm if it is done twice.
     ///
     /// A new list replaces the earlier one. An empty one ends the work of this program.
     ///
     /// # Errors
-    /// `invalid_config` if there are more than 100,000 keys, for a key that is empty, has more than
-    /// one line or more than 1024 bytes, or for a weight that is not accepted. `closed`, `forked`.
+    /// `invalid_config` for more than 100,000 keys, for a weight that is not accepted, or for a key
+    /// that is empty or has more than one line or 1024 bytes; `closed`, `forked`.
     pub fn share<Key: AsRef<str>>(
         &self,
         keys: impl IntoIterator<Item = Key>,
@@ -382,20 +411,25 @@ impl Group {
         self.shared.with_engine(|engine, now| engine.share_work(now, self.id, keys, weight))
     }
 
-    /// Shares keys so that one member at most works on each, also while the network is cut. The leader
-    /// of the cluster assigns them, so this needs lighthouses, except on one Linux machine.
+    /// Divides keys so that at most one member works on each, even in a partition.
     ///
-    /// [`GroupEvent::Work`] reports changes. When the program has stopped to work on the removed keys, call
-    /// [`reply`](Self::reply) with the event's `id` and no bytes; other members get them then. A member
-    /// that is lost loses its keys after 7 s (with the default `leader_lease_millis`). Send the
-    /// [`token`](Self::token) with each write, so that the store can refuse late ones.
+    /// The leader of the cluster assigns the keys, so this needs voters, except on one Linux
+    /// machine.
     ///
-    /// A new list replaces the earlier one. An empty one ends the work of this program. Leave the group
-    /// or the cluster only when the program has stopped to work.
+    /// A [`Work`](crate::GroupEvent::Work) event reports changes. Other members get the removed
+    /// keys when this program confirms with [`reply`](Self::reply) that it has stopped working on
+    /// them. A member that is lost loses its keys after 7 s (with the default
+    /// `leader_lease_millis`). Send the result of [`token`](Self::token) with each write, so that
+    /// the store can refuse late ones.
+    ///
+    /// A new list replaces the earlier one. An empty one ends the work of this program. When the
+    /// program leaves, a last event removes all of its keys. Release the group or leave the cluster
+    /// only after the work has stopped.
     ///
     /// # Errors
-    /// `not_available` if no node can lead, or if each datacenter has a leader of its own; `conflict` if
-    /// this program [`share`](Self::share)s keys in the group; those of `share`.
+    /// `not_available` if no node can lead, or if each datacenter has a leader of its own;
+    /// `conflict` if this program has called [`share`](Self::share) in the group; those of
+    /// [`share`](Self::share).
     pub fn share_exclusively<Key: AsRef<str>>(
         &self,
         keys: impl IntoIterator<Item = Key>,
@@ -406,8 +440,13 @@ impl Group {
             .with_engine(|engine, now| engine.share_work_exclusively(now, self.id, keys, weight))
     }
 
-    /// Returns the number to send with writes about a key of exclusive work, or `None` if this program
-    /// must not work on the key at this moment. Each later worker of the key has a higher number.
+    /// Returns a fencing token of 63 bits, for stores that already have such numbers.
+    ///
+    /// The result of [`token`](Self::token) is this number divided by 2048, rounded down, so a
+    /// store must not mix the two. To switch a store, stop all workers, divide its numbers by 2048,
+    /// and start workers that use tokens.
+    ///
+    /// Returns `None` if this program must not work on the key at this moment.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -418,11 +457,12 @@ impl Group {
         })
     }
 
-    /// Returns the fencing token for writes about a key of exclusive work, or `None` if this process must
-    /// not work on it at this moment. Each later worker of the key has a higher token.
+    /// Returns the fencing token to send with writes about a key of exclusive work.
     ///
-    /// Tokens are below 2^53, so they survive JSON, JavaScript and the scripts of Redis. They are the
-    /// numbers of [`fence`](Self::fence) divided by 2048; a store must not mix the two.
+    /// Each later worker of the key has a higher token. Tokens are below 2^53, so JSON, JavaScript
+    /// and the scripts of Redis keep them exact.
+    ///
+    /// Returns `None` if this program must not work on the key at this moment.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -430,12 +470,12 @@ impl Group {
         Ok(self.fence(key)?.map(seafoam_proto::assignment::token_of))
     }
 
-    /// Leaves the group and returns at once. Can be called more than once.
+    /// Leaves the group, without waiting.
     ///
-    /// Other members stop to send to this one. What they have sent before that still arrives as
-    /// [`events`](Self::events), which end some tenths of a second later. After that, the program can
-    /// still answer the requests that it has received, for 10 s at most.
-    /// [`Cluster::leave`] waits for all of this.
+    /// Other members stop sending to this one. What they have sent before still arrives, and the
+    /// events end some tenths of a second later. The program can answer the requests that it has
+    /// received for another 10 s at most. [`Cluster::leave`] waits for all of this. The call can be
+    /// repeated.
     pub fn leave(&self) {
         let _ = self.shared.with_engine(|engine, now| {
             engine.leave_group(now, self.id);

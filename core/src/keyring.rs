@@ -10,8 +10,9 @@ use crate::shared::calls::Call;
 use seafoam_proto::secure::{Key, KeyId, KeyList};
 use seafoam_proto::{Engine, Goal};
 
-/// Creates a key for the configuration key `keys` or a `keys_file`: 32 random bytes in base64. Give
-/// the same key to all nodes.
+/// Creates an encryption key: 32 random bytes in base64.
+///
+/// Give the same key to all nodes, as `keys` or in a `keys_file`.
 ///
 /// # Errors
 /// `internal` if the system provides no random bytes.
@@ -51,7 +52,7 @@ pub struct Keyring {
 /// # }
 /// ```
 impl Cluster {
-    /// Returns the keys that encrypt this cluster's traffic.
+    /// Returns the keys that encrypt the traffic of this cluster.
     #[must_use]
     pub fn keyring(&self) -> Keyring {
         Keyring { cluster: self.clone() }
@@ -59,8 +60,9 @@ impl Cluster {
 }
 
 impl Keyring {
-    /// Returns the keys of this node, or an empty list if the cluster is not encrypted. The node
-    /// encrypts with the first key.
+    /// Returns the keys of this node, of which the first one encrypts.
+    ///
+    /// The list is empty if the cluster is not encrypted.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -68,12 +70,14 @@ impl Keyring {
         self.cluster.shared.with_engine(|engine, _| Ok(engine.keys()))
     }
 
-    /// Adds a key (32 bytes in base64) for decryption and returns its id. The node does not encrypt
-    /// with it yet. Installing a key again is not an error.
+    /// Adds a key for decryption, 32 bytes in base64, and returns its id.
+    ///
+    /// The node does not encrypt with the key until [`use_key`](Self::use_key) or
+    /// [`rotate`](Self::rotate) is called. Installing a key again is not an error.
     ///
     /// # Errors
-    /// `bad_key` if the key is malformed, if another key has its id, if the keyring is full, or if
-    /// the cluster was started without keys; `closed`, `forked`. The keyring is unchanged.
+    /// `bad_key` if the key is malformed, another key has its id, the keyring is full, or the
+    /// cluster was started without keys; `closed`, `forked`. The keyring is unchanged.
     pub fn install(&self, key: &str) -> Result<String> {
         let key = Key::parse(key)?;
         let id = key.id();
@@ -81,30 +85,32 @@ impl Keyring {
         Ok(id.to_string())
     }
 
-    /// Encrypts with an installed key from now on, on this node only.
+    /// Makes this node, and no other, encrypt with an installed key.
     ///
     /// # Errors
-    /// `bad_key` if the key is not installed; `closed`, `forked`.
+    /// `bad_key` if no installed key has this id; `closed`, `forked`.
     pub fn use_key(&self, key_id: &str) -> Result<()> {
         let id = KeyId::parse(key_id)?;
         self.change(|engine| engine.use_key(id))
     }
 
-    /// Removes an installed key, on this node only. The node then drops packets that are encrypted
-    /// with it.
+    /// Removes an installed key from this node only.
+    ///
+    /// The node then drops packets that are encrypted with it.
     ///
     /// # Errors
-    /// `bad_key` if the key is not installed or if the node encrypts with it; `closed`, `forked`.
+    /// `bad_key` if no installed key has this id, or if the node encrypts with it; `closed`,
+    /// `forked`.
     pub fn retire(&self, key_id: &str) -> Result<()> {
         let id = KeyId::parse(key_id)?;
         self.change(|engine| engine.retire_key(id))
     }
 
-    /// Reads `keys_file` again, replaces all keys with those in the file, and returns them.
+    /// Replaces all keys with those in `keys_file`, and returns them.
     ///
     /// # Errors
-    /// `invalid_config` if `keys_file` is not set or cannot be read, `bad_key`, `key_required` if
-    /// the file has no key; `closed`, `forked`. The keyring is unchanged.
+    /// `invalid_config` if `keys_file` is not set or cannot be read; `bad_key` for a malformed key;
+    /// `key_required` if the file has no key; `closed`, `forked`. The keyring is unchanged.
     pub fn reload(&self) -> Result<Vec<KeyInfo>> {
         let Some(path) = self.cluster.settings()?.keys_file else {
             return Err(Error::new(
@@ -117,8 +123,9 @@ impl Keyring {
         self.list()
     }
 
-    /// Asks every member which keys it has. The result also lists members that did not answer in
-    /// time.
+    /// Asks every member which keys it has.
+    ///
+    /// The result also lists the members that did not answer in time.
     ///
     /// # Errors
     /// `busy` if too many such calls are waiting; `closed`, `forked`.
@@ -126,14 +133,16 @@ impl Keyring {
         self.survey(Ok(Goal::Report), timeout)
     }
 
-    /// Makes the whole cluster encrypt with an installed key. Waits until every healthy member has
-    /// the key, then tells all members to use it, and returns their answers. This method can be
-    /// called again at any time.
+    /// Makes the whole cluster encrypt with an installed key.
+    ///
+    /// The call waits until every healthy member has the key, tells all members to use it, and
+    /// returns their answers. Nothing changes as long as a healthy member lacks the key. The call
+    /// can be repeated at any time.
     ///
     /// # Errors
-    /// `timeout` if a healthy member lacks the key or did not answer: the message names it. Nothing
-    /// changes as long as a healthy member lacks the key. `bad_key` if the key is not installed on
-    /// this node; `busy`, `closed`, `forked`.
+    /// `timeout` if a healthy member lacks the key or did not answer, with its name in the message;
+    /// `bad_key` if the key is not installed on this node; `busy` if too many such calls are
+    /// waiting; `closed`, `forked`.
     pub fn rotate(&self, key_id: &str, timeout: Duration) -> Pending<Vec<MemberKeys>> {
         self.survey(KeyId::parse(key_id).map(Goal::Rotate), timeout)
     }

@@ -39,14 +39,14 @@ pub struct Prepared {
 
 /// **Start**
 impl Cluster {
-    /// Starts a node: binds its sockets, starts to probe other members, and joins the cluster in
-    /// the background.
+    /// Starts a node, which listens at once and joins the cluster in the background.
     ///
-    /// An unreachable seed is not an error. The node keeps trying to reach it.
+    /// An unreachable seed is not an error: the node keeps trying to reach it. Use
+    /// [`ready`](Self::ready) to wait for other members.
     ///
     /// # Errors
-    /// `invalid_config`, `key_required`, `address_in_use`, `invalid_address`, or
-    /// `resolve_failed` if `advertise_address` cannot be resolved. Nothing is left running.
+    /// `invalid_config`, `key_required`, `address_in_use`, `invalid_address`; `resolve_failed` if
+    /// `advertise_address` cannot be resolved. Nothing is left running.
     pub fn start(config: Config) -> Pending<Self> {
         Self::prepare(config).start()
     }

@@ -1,4 +1,4 @@
-# For run.sh of the tests in C: generated headers are current, and compile with strict warnings.
+# For run.sh of the tests in C: the headers compile with strict warnings.
 # shellcheck shell=bash disable=SC2154
 
 compiles() { # compiler, standard, header
@@ -22,10 +22,6 @@ compilations() {
   for part in ../../include/seafoam/*.hpp; do echo "${CXX:-c++} c++17 seafoam/${part##*/}"; done
 }
 
-python3 generate.py --check >"$out/generate.log"
-status=$?
-[[ $status -eq 0 ]] || cat "$out/generate.log"
-count "generated headers" $status
 export -f compiles
 verdicts=$(compilations | xargs -P "$(nproc)" -L 1 bash -c 'compiles "$@"' _)
 while read -r case; do

@@ -9,16 +9,19 @@ from __future__ import annotations
 
 import json
 import re
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from generate import ENUMERATIONS, WORD_KEYS
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tools"))
+
+from codegen.tree import VOCABULARIES, WORD_KEYS
 
 INCLUDE = Path(__file__).resolve().parents[2] / "include"
 MANIFEST: dict[str, Any] = json.loads((INCLUDE / "seafoam-api.json").read_text(encoding="utf-8"))
 
-ENUMS = {kind: table for table, kind, _, _ in ENUMERATIONS}
+ENUMS = {kind: table for table, kind, _ in VOCABULARIES}
 # Types by the shapes of the manifest. As arguments: an expression of what a user would pass.
 ARGUMENTS = {
     "Config": "any<const Config&>()",

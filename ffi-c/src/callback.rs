@@ -53,18 +53,22 @@ pub(crate) fn installed(handle: Installed, out: Option<Out<*mut seafoam_callback
     }
 }
 
-/// Calls `function` with the node and its new status each time that the status of a node changes.
+/// Calls a function at each change of a node's status.
 ///
-/// All callbacks of a cluster run one after the other on the same thread. They can call any
-/// function of this library. A process that a callback starts inherits the signal mask of the
-/// thread that installed the first callback of the cluster.
+/// The function gets the node and its new status. Otherwise it is treated as in
+/// `seafoam_cluster_on_event`.
+///
+/// Note: All callbacks of a cluster run one after the other on the same thread. A process that a
+/// callback starts inherits the signal mask of the thread that installed the first callback of the
+/// cluster. If `function` is NULL, the call fails with `SEAFOAM_INVALID_CONFIG`.
 ///
 /// Ownership: `drop` is called exactly once with `user_data`, after the last call of `function`,
 /// and even if this call fails. `drop` can be NULL. If `callback` is NULL, the function stays
 /// installed until the cluster closes. Otherwise, remove it with `seafoam_callback_remove`.
 /// Threads: any.
-/// Errors: `SEAFOAM_INVALID_CONFIG` if `function` is NULL, `SEAFOAM_BUSY` if too many callbacks are
-/// installed, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+///
+/// Errors: `SEAFOAM_BUSY` if too many subscriptions and callbacks are open; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_on_status(
     cluster: *const seafoam_cluster,
@@ -90,12 +94,17 @@ pub unsafe extern "C" fn seafoam_cluster_on_status(
     })
 }
 
-/// Calls `function` with the sender and the payload of each broadcast from another member.
+/// Calls a function for each broadcast of another member.
 ///
-/// Thread, ownership of `user_data` and `callback`, and errors are those of
-/// `seafoam_cluster_on_status`.
+/// The function gets the sender and the payload. Otherwise it is treated as in
+/// `seafoam_cluster_on_event`.
+///
+/// Note: Thread and ownership are those of `seafoam_cluster_on_status`.
 ///
 /// Threads: any.
+///
+/// Errors: `SEAFOAM_BUSY` if too many subscriptions and callbacks are open; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_on_broadcast(
     cluster: *const seafoam_cluster,
@@ -122,12 +131,18 @@ pub unsafe extern "C" fn seafoam_cluster_on_broadcast(
     })
 }
 
-/// Calls `function` with each event of `kinds`, a set as in `seafoam_cluster_events`.
+/// Calls a function for each event of the selected kinds.
 ///
-/// Thread, ownership of `user_data` and `callback`, and errors are those of
+/// The function gets one event at a time, and can make any call of the cluster. Use the result of
+/// this call to remove it.
+///
+/// Note: `kinds` is a set as in `seafoam_cluster_events`. Thread and ownership are those of
 /// `seafoam_cluster_on_status`.
 ///
 /// Threads: any.
+///
+/// Errors: `SEAFOAM_BUSY` if too many subscriptions and callbacks are open; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_on_event(
     cluster: *const seafoam_cluster,

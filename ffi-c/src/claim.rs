@@ -7,20 +7,27 @@ use crate::abi::{fallible, handle, out, text, timeout};
 use crate::cluster::seafoam_cluster;
 use crate::error::{seafoam_code, seafoam_error};
 
-/// Claims a name of 1 to 1024 bytes. `*won` is true for the first caller in the cluster, and false
-/// for all others while the claim is remembered. Two calls in one process are two callers.
+/// Claims a name, which only the first caller in the cluster wins.
 ///
-/// `remember_millis` is the time for which the name stays claimed if this call wins: 1 s to 3650
-/// days, or 0 for the default of 35 days. The name also stays claimed if the winner crashes.
+/// The name has 1 to 1024 bytes. The result is true for the winner, and false for all other callers
+/// while the claim is remembered, by default for 35 days. `remember_millis` sets that time, 1 s to
+/// 3650 days, if this call wins. Two calls in one process are two callers.
 ///
-/// With lighthouses, a majority of them decides. Without them, the healthy members decide, and each
+/// With voters, a majority of them decides. Without voters, the healthy members decide, and each
 /// side of a network partition can have a winner.
 ///
+/// The name stays claimed if the winner crashes. A call that is abandoned can still win, although
+/// no caller gets true.
+///
+/// A negative `timeout_millis` waits without limit.
+///
+/// Note: A `remember_millis` of 0 selects the default.
+///
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
-/// Errors: `SEAFOAM_TIMEOUT` after `timeout_millis` (a negative value waits without limit),
-/// `SEAFOAM_INVALID_CONFIG` for a name or a time that is not accepted, `SEAFOAM_BUSY` if too many
-/// claims are remembered or undecided, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. A call that fails has
-/// not won, and can be repeated.
+///
+/// Errors: `SEAFOAM_TIMEOUT`; `SEAFOAM_INVALID_CONFIG` for a name or a time that is not accepted;
+/// `SEAFOAM_BUSY` if too many claims are remembered or undecided; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`. In these cases the call has not won, and can be repeated.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_claim(
     cluster: *const seafoam_cluster,

@@ -82,17 +82,19 @@ impl seafoam_cluster {
     }
 }
 
-/// Starts a node: binds its sockets, starts to probe other members, and joins the cluster in the
-/// background. Returns when the node is running. An unreachable seed is not an error: the node
-/// keeps trying to reach it. Use `seafoam_cluster_ready` to wait for other members.
+/// Starts a node, which listens at once and joins the cluster in the background.
 ///
-/// `config` can be NULL. All values then come from the environment variables or are defaults.
+/// An unreachable seed is not an error: the node keeps trying to reach it. Use
+/// `seafoam_cluster_ready` to wait for other members.
+///
+/// Note: `config` can be NULL. All values then come from the environment or are defaults.
 ///
 /// Ownership: free `*cluster` with `seafoam_cluster_free`. The caller keeps `config`.
 /// Threads: any.
+///
 /// Errors: `SEAFOAM_INVALID_CONFIG`, `SEAFOAM_KEY_REQUIRED`, `SEAFOAM_ADDRESS_IN_USE`,
-/// `SEAFOAM_INVALID_ADDRESS`, or `SEAFOAM_RESOLVE_FAILED` if `advertise_address` cannot be
-/// resolved. `*cluster` is then NULL, and nothing is left running.
+/// `SEAFOAM_INVALID_ADDRESS`; `SEAFOAM_RESOLVE_FAILED` if `advertise_address` cannot be resolved.
+/// Nothing is left running.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_start(
     config: *const seafoam_config,
@@ -146,14 +148,17 @@ pub unsafe extern "C" fn seafoam_cluster_start_prepared(
     fallible!(error, { handle!(cluster).start() })
 }
 
-/// Waits until the cluster has `min_members` healthy members, including this node. If `valid` is
-/// true, also waits until `seafoam_cluster_is_valid` returns true.
+/// Waits until the cluster has `min_members` healthy members, including this node.
+///
+/// With `valid`, the call also waits until this node has a quorum (see `seafoam_cluster_is_valid`).
+///
+/// A negative `timeout_millis` waits without limit.
 ///
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
-/// Errors: `SEAFOAM_TIMEOUT` after `timeout_millis` (a negative value waits without limit): the
-/// message contains the number of members, the missing lighthouses, and what is known of each seed.
-/// `SEAFOAM_NOT_VALID`, at once, if the configuration does not allow the cluster to become valid.
-/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+///
+/// Errors: `SEAFOAM_TIMEOUT`, with the number of members, the missing voters and the state of each
+/// seed in the message; `SEAFOAM_NOT_VALID`, at once, if `valid` is set and the configuration does
+/// not allow a quorum; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_ready(
     cluster: *const seafoam_cluster,
@@ -168,12 +173,18 @@ pub unsafe extern "C" fn seafoam_cluster_ready(
     })
 }
 
-/// Waits until this node has found the other members, or until it is clear that there are none. Use
-/// this instead of `seafoam_cluster_ready` if the number of members is not known.
+/// Waits until the other members are found, or it is clear that there are none.
+///
+/// Use it instead of `seafoam_cluster_ready` if the number of members is not known. The wait ends
+/// when each seed has answered or refused, which usually takes milliseconds. A silent seed delays
+/// it until 1 s after the start, or 3 s if no member is found. With multicast, it lasts one
+/// `heartbeat_millis` and 0.1 s, unless the node finds an older member.
+///
+/// A negative `timeout_millis` waits without limit.
 ///
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
-/// Errors: `SEAFOAM_TIMEOUT` after `timeout_millis` (a negative value waits without limit),
-/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+///
+/// Errors: `SEAFOAM_TIMEOUT` if that takes too long; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_settled(
     cluster: *const seafoam_cluster,
@@ -183,17 +194,19 @@ pub unsafe extern "C" fn seafoam_cluster_settled(
     fallible!(error, { handle!(cluster).running()?.settled(timeout(timeout_millis)).wait() })
 }
 
-/// Announces to the other members that this node leaves. They report it as `SEAFOAM_STATUS_LEFT`
-/// and not as dead.
+/// Announces that this node leaves, so that members do not report it as dead.
 ///
-/// Returns when enough members have acknowledged the announcement, or if no other member is
-/// reachable. Functions that read the state of the cluster work until `seafoam_cluster_close`. This
-/// function can be called more than once.
+/// The node first leaves its groups, and delivers what it has sent there as far as the timeout
+/// allows. The call ends when enough members have acknowledged the announcement, or if no other
+/// member is reachable. It can be repeated. Calls that only read work until
+/// `seafoam_cluster_close`.
+///
+/// A negative `timeout_millis` waits without limit.
 ///
 /// Threads: any.
-/// Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged the announcement within
-/// `timeout_millis`. The node no longer takes part in the cluster in this case either.
-/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+///
+/// Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged in time: the node has left
+/// nevertheless; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_leave(
     cluster: *const seafoam_cluster,
@@ -206,15 +219,21 @@ pub unsafe extern "C" fn seafoam_cluster_leave(
     })
 }
 
-/// Stops the node and releases its sockets, timers and threads. Without a previous
-/// `seafoam_cluster_leave`, the other members regard the node as crashed.
+/// Stops the node and releases its sockets, timers and threads.
 ///
-/// This takes much less than a second, or up to two seconds if the disk of `state_dir` does not
-/// respond. Afterwards, every function returns `SEAFOAM_CLOSED` for this cluster, subscriptions end
-/// with `SEAFOAM_EVENT_CLOSED`, and no callback starts. This function can be called more than once.
+/// Without an earlier `seafoam_cluster_leave`, the other members report the node as
+/// `SEAFOAM_STATUS_DEAD`. A leave that is in progress has another 500 ms to reach them.
+///
+/// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not respond.
+/// Waiting and later calls fail with `SEAFOAM_CLOSED`, and subscriptions end with a
+/// `SEAFOAM_EVENT_CLOSED` event. Callbacks have up to 1 s to handle the waiting events, and are not
+/// called afterwards. The call can be repeated, and a callback can make it.
+///
+/// Note: The call does not wait for a callback that makes it.
 ///
 /// Ownership: the handle must still be freed with `seafoam_cluster_free`.
 /// Threads: any. Waits up to 1 s for a running callback, unless that callback makes this call.
+///
 /// Errors: `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_close(
@@ -224,9 +243,11 @@ pub unsafe extern "C" fn seafoam_cluster_close(
     fallible!(error, { handle!(cluster).running()?.close().wait() })
 }
 
-/// Returns whether the cluster was closed, by `seafoam_cluster_close` or by itself. Returns false
-/// for a cluster that was prepared and not started yet, and true for NULL and in a forked child
-/// process.
+/// Returns whether the program has closed the cluster, or it has closed itself.
+///
+/// In a forked child process, the cluster of the parent counts as closed.
+///
+/// Note: The result is true for NULL, and false for a cluster that was not started yet.
 ///
 /// Threads: any.
 #[unsafe(no_mangle)]

@@ -162,21 +162,24 @@ impl seafoam_events {
 
 /// Opens a subscription to the events that follow.
 ///
-/// `kinds` is a set of event kinds: combine `SEAFOAM_EVENT_BIT(SEAFOAM_EVENT_...)` with `|`, or
-/// pass 0 for all kinds. Lagged and closed events are always included. `capacity` is the number of
-/// events that can wait in the queue, or 0 for the value of `event_capacity`. If `initial` is true,
-/// the subscription starts with the current members (as status events from
-/// `SEAFOAM_STATUS_UNKNOWN`), the leader and the validity. No event is missing or repeated between
-/// these and the following events.
+/// `kinds` selects the kinds of events, by default all. Every subscription also receives each
+/// `SEAFOAM_EVENT_LAGGED` event and the `SEAFOAM_EVENT_CLOSED` event. `capacity` is the number of
+/// events that can wait, by default `event_capacity`. With `initial`, the subscription begins with
+/// the present members (as changes from `SEAFOAM_STATUS_UNKNOWN`), the leader and the quorum, and
+/// continues without a gap.
 ///
-/// Broadcasts and messages that arrive before the first subscription to their kind wait for it,
-/// until 60 s after the start and within the limits of a subscription. To receive every event,
-/// subscribe between `seafoam_cluster_prepare` and `seafoam_cluster_start_prepared`.
+/// The first subscription to broadcasts or messages also receives those that arrived earlier, until
+/// 60 s after the start. To receive every event, subscribe before the start.
+///
+/// Note: For `kinds`, combine `SEAFOAM_EVENT_BIT(SEAFOAM_EVENT_...)` with `|`. 0 selects the
+/// default of `kinds` or `capacity`. `seafoam_cluster_prepare` gives a cluster that has not started
+/// yet.
 ///
 /// Ownership: free `*events` with `seafoam_events_free`.
 /// Threads: any.
-/// Errors: `SEAFOAM_INVALID_CONFIG` if the capacity is out of range, `SEAFOAM_BUSY` if too many
-/// subscriptions are open, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` if the capacity is not 1 to 1,048,576; `SEAFOAM_BUSY` if 1024
+/// subscriptions are open; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_events(
     cluster: *const seafoam_cluster,

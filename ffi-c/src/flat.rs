@@ -67,7 +67,7 @@ pub struct seafoam_flat_event {
     pub kind: i32,
     /// Index of the node, origin, sender or leader among the nodes of the batch.
     pub node: u32,
-    /// Broadcast: index. Leader: term. Validity: number of lighthouses that form a quorum. Merged:
+    /// Broadcast: index. Leader: term. Validity: number of voters that form a quorum. Merged:
     /// number of members. Datacenter: number. Lagged: number of missed events. Closed: code of the
     /// error, or 0.
     pub number: u64,
@@ -78,10 +78,10 @@ pub struct seafoam_flat_event {
     pub previous: i32,
     /// Status: source. Broadcast: label. An empty label consists of `ip` and `port` of the origin
     /// and the index, as in `1.2.3.4:9999:7` or `[2001:db8::1]:9999:7`. Conflict: other address.
-    /// Closed: message of the error. Validity: names of the included lighthouses, separated by
+    /// Closed: message of the error. Validity: names of the included voters, separated by
     /// `\n`.
     pub text: seafoam_flat_bytes,
-    /// Broadcast and message: payload. Validity: names of the missing lighthouses, separated by
+    /// Broadcast and message: payload. Validity: names of the missing voters, separated by
     /// `\n`.
     pub bytes: seafoam_flat_bytes,
 }
@@ -106,7 +106,7 @@ pub struct seafoam_flat_node {
     pub port: u16,
     pub emit_counter: u16,
     pub datacenter: u8,
-    /// 1 if the node is a lighthouse, otherwise 0.
+    /// 1 if the node is a voter, otherwise 0.
     pub is_lighthouse: u8,
     /// Length of the address in `ip`: 4 or 16 bytes, or 0 if the address is not known yet.
     pub ip_length: u8,
@@ -125,7 +125,7 @@ const _: () = assert!(
         && size_of::<seafoam_flat_event>() == batch::EVENT_BYTES
         && size_of::<seafoam_flat_node>() == batch::NODE_BYTES
 );
-// This covers a payload, a node with its tags, and two lists with the names of all lighthouses,
+// This covers a payload, a node with its tags, and two lists with the names of all voters,
 // with a large margin.
 const _: () = assert!(
     SEAFOAM_FLAT_ANY_EVENT_BYTES

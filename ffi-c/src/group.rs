@@ -34,22 +34,25 @@ fn give_receipt(out: Option<Out<*mut seafoam_receipt>>, receipt: Pending<Receipt
     Ok(())
 }
 
-/// Joins the group with this name: 1 to 64 letters, digits and `._:/@-`. The names of all groups of
-/// a node can take up to 200 bytes, each with 6 more.
+/// Joins a group, whose members exchange ordered messages, requests and answers.
 ///
-/// `events` receives what arrives: `SEAFOAM_EVENT_MESSAGE`, `SEAFOAM_EVENT_REQUEST`,
-/// `SEAFOAM_EVENT_WORK`, and `SEAFOAM_EVENT_MEMBER` for each member that joins or leaves,
-/// those that are in the group already first. Read them until the closed event: a program that does
-/// not read for too long misses messages, and then gets `SEAFOAM_EVENT_LAGGED`.
+/// The name has 1 to 64 letters, digits and `._:/@-`. The names of all groups of a node can take up
+/// to 200 bytes, each with 6 more.
 ///
-/// If `shares_state` is true, this program exchanges its state with other members that do so: when
-/// it joins, after the network was cut, and once a minute. It must reply to each
-/// `SEAFOAM_EVENT_STATE`.
+/// With `shares_state`, this program must reply to each `SEAFOAM_EVENT_STATE` event, by which it
+/// exchanges its state with other members: when it joins, after a network partition, and once a
+/// minute.
+///
+/// Note: `events` receives what arrives: `SEAFOAM_EVENT_MESSAGE`, `SEAFOAM_EVENT_REQUEST`,
+/// `SEAFOAM_EVENT_WORK`, and `SEAFOAM_EVENT_MEMBER` for each member that joins or leaves, beginning
+/// with the present ones. Read them until the closed event: a program that does not read for too
+/// long misses messages, and then gets `SEAFOAM_EVENT_LAGGED`.
 ///
 /// Ownership: free `*group` with `seafoam_group_free`, and `*events` with `seafoam_events_free`.
 /// Threads: any.
-/// Errors: `SEAFOAM_INVALID_CONFIG` for a name that is not accepted, `SEAFOAM_CONFLICT` if this
-/// cluster has joined the group, `SEAFOAM_BUSY` if the names are too long, `SEAFOAM_CLOSED`,
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` for a name that is not accepted; `SEAFOAM_CONFLICT` if this
+/// node is in the group already; `SEAFOAM_BUSY` if the names are too long; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_group(
@@ -71,13 +74,16 @@ pub unsafe extern "C" fn seafoam_cluster_group(
     })
 }
 
-/// Joins a group as a member that only sends. The program never has to read: other members send
-/// it nothing, nobody waits for it, and it owns no keys.
+/// Joins a group only to send messages and requests.
+///
+/// The program never has to read: members send it nothing and do not wait for it, and it owns no
+/// keys.
 ///
 /// Ownership: free `*group` with `seafoam_group_free`. `events` can be NULL. Otherwise it receives
 /// `SEAFOAM_EVENT_CLOSED` when the group ends; free `*events` with `seafoam_events_free`.
 /// Threads: any.
-/// Errors: those of `seafoam_cluster_group`.
+///
+/// Errors: the same as `seafoam_cluster_group`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_group_for_sending(
     cluster: *const seafoam_cluster,
@@ -98,10 +104,11 @@ pub unsafe extern "C" fn seafoam_cluster_group_for_sending(
     })
 }
 
-/// Gets the members of a group, including this node, sorted by name.
+/// Gets the members of the group, including this node, sorted by name.
 ///
 /// Ownership: free `*members` with `seafoam_nodes_free`.
 /// Threads: any.
+///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_members(
@@ -116,11 +123,17 @@ pub unsafe extern "C" fn seafoam_group_members(
     })
 }
 
-/// Waits until a group has `min_members` members, including this node. If it shares state and has
-/// other members, also waits until this program has merged the state of one.
+/// Waits until the group has `min_members` members, including this node.
+///
+/// If the group shares state and has other members, the call also waits until this program has
+/// merged the state of one.
+///
+/// A negative `timeout_millis` waits without limit.
 ///
 /// Threads: any.
-/// Errors: `SEAFOAM_TIMEOUT`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+///
+/// Errors: `SEAFOAM_TIMEOUT`, with the number of members in the message; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_ready(
     group: *const seafoam_group,
@@ -131,11 +144,17 @@ pub unsafe extern "C" fn seafoam_group_ready(
     fallible!(error, { handle!(group).group.ready(min_members, timeout(timeout_millis)).wait() })
 }
 
-/// Waits until this node has found the other members of a group, or until it is clear that there
-/// are none. If the group shares state, also waits until this program has merged it. Use this
-/// instead of `seafoam_group_ready` if the number of members is not known.
+/// Waits until the other members are found, or it is clear that there are none.
+///
+/// Use it instead of `seafoam_group_ready` if the number of members is not known. If the group
+/// shares state and has other members, the call also waits until this program has merged the state
+/// of one. A message that is published afterwards reaches the members that were running when this
+/// node started.
+///
+/// A negative `timeout_millis` waits without limit.
 ///
 /// Threads: any.
+///
 /// Errors: `SEAFOAM_TIMEOUT`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_settled(
@@ -146,12 +165,15 @@ pub unsafe extern "C" fn seafoam_group_settled(
     fallible!(error, { handle!(group).group.settled(timeout(timeout_millis)).wait() })
 }
 
-/// Gets the member of a group that owns a key, as `seafoam_cluster_owner` does for the cluster.
-/// Members that only send own no keys. If no member reads, `*owner` is NULL and the function returns
-/// `SEAFOAM_OK`.
+/// Gets the member that owns a key, among those of the group that read.
+///
+/// The owner is chosen as in `seafoam_cluster_owner`.
+///
+/// The call succeeds and `*owner` is NULL if no member reads.
 ///
 /// Ownership: free `*owner` with `seafoam_node_free`.
 /// Threads: any.
+///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_owner(
@@ -170,17 +192,18 @@ pub unsafe extern "C" fn seafoam_group_owner(
     })
 }
 
-/// Sends a message of at most 64 MiB to all other members. Returns when the program of each member
-/// has room for it, or the member is gone. The receipt names both.
+/// Sends up to 64 MiB to all other members, in order, and returns a receipt.
 ///
-/// Does not wait longer than 0.1 s for a member whose program does not read. The receipt names this
-/// member as missing, and the message still waits for it.
+/// The call ends when the program of each member has room for the message, or the member is gone.
+/// It waits only 0.1 s for a member whose program does not read: the receipt names that member as
+/// missing, and the message still waits for it.
 ///
 /// Ownership: the payload is copied. `receipt` can be NULL. Otherwise, free `*receipt` with
 /// `seafoam_receipt_free`.
 /// Threads: any.
-/// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, or `SEAFOAM_BUSY` if 64 MiB wait for a member: nothing was
-/// sent. `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+///
+/// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if 64 MiB wait for a member;
+/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. Nothing was sent in these cases.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_publish(
     group: *const seafoam_group,
@@ -218,11 +241,12 @@ pub unsafe extern "C" fn seafoam_group_publish_within(
     })
 }
 
-/// Sends a message of at most 64 MiB to all other members and returns at once.
+/// Sends a message as `seafoam_group_publish` does, without waiting.
 ///
 /// Ownership: the payload is copied.
 /// Threads: any.
-/// Errors: those of `seafoam_group_publish`.
+///
+/// Errors: the same as `seafoam_group_publish`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_post(
     group: *const seafoam_group,
@@ -233,14 +257,18 @@ pub unsafe extern "C" fn seafoam_group_post(
     fallible!(error, { handle!(group).group.post(bytes!(bytes, length)) })
 }
 
-/// Sends a message as `seafoam_group_publish` does, but only to some members, given by name or
-/// address. Skips this node, and names that are not those of members.
+/// Sends a message as `seafoam_group_publish` does, but only to some members.
+///
+/// They are given by name or address. This node and names that are not those of members are
+/// skipped, so an empty list sends nothing.
+///
+/// Note: More than 16,384 names give `SEAFOAM_INVALID_CONFIG`.
 ///
 /// Ownership: the `count` strings in `members` and the payload are copied. `members` can be NULL if
 /// `count` is 0. `receipt` can be NULL. Otherwise, free `*receipt` with `seafoam_receipt_free`.
 /// Threads: any.
-/// Errors: `SEAFOAM_INVALID_CONFIG` for more than 16,384 names, and those of
-/// `seafoam_group_publish`.
+///
+/// Errors: the same as `seafoam_group_publish`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_publish_to(
     group: *const seafoam_group,
@@ -283,12 +311,12 @@ pub unsafe extern "C" fn seafoam_group_publish_to_within(
     })
 }
 
-/// Sends a message to the members with these names, as `seafoam_group_publish_to` does, and returns
-/// at once.
+/// Sends a message as `seafoam_group_publish_to` does, without waiting.
 ///
 /// Ownership: the `count` strings in `members` and the payload are copied.
 /// Threads: any.
-/// Errors: those of `seafoam_group_publish_to`.
+///
+/// Errors: the same as `seafoam_group_publish`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_post_to(
     group: *const seafoam_group,
@@ -304,14 +332,20 @@ pub unsafe extern "C" fn seafoam_group_post_to(
     })
 }
 
-/// Sends a message of at most 64 MiB to one member, given by name or address. Returns when its
-/// program has room for the message, or after 0.1 s if the program does not read; the message still
-/// waits for it.
+/// Sends up to 64 MiB to one member, in order.
+///
+/// The call ends when the member's program has room for the message. It waits only 0.1 s for a
+/// program that does not read, and the message still waits for it.
+///
+/// The argument `node` is a name or an address.
 ///
 /// Ownership: the payload is copied.
 /// Threads: any.
-/// Errors: `SEAFOAM_UNKNOWN_NODE` if no member of the group has this name, `SEAFOAM_TIMEOUT` if the
-/// member has died or left before, and those of `seafoam_group_publish`.
+///
+/// Errors: `SEAFOAM_UNKNOWN_NODE` if the node is not a member of the group; `SEAFOAM_TIMEOUT` if
+/// the member has died or left; `SEAFOAM_NOT_AVAILABLE` if the member only sends;
+/// `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if 64 MiB wait for the member; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_send(
     group: *const seafoam_group,
@@ -345,13 +379,17 @@ pub unsafe extern "C" fn seafoam_group_send_within(
     })
 }
 
-/// Sends a request to one member, given by name or address, and waits for its answer: a
-/// `SEAFOAM_EVENT_ANSWER`, whose `seafoam_event_bytes` are the payload.
+/// Sends a request to one member and returns its answer.
+///
+/// The argument `node` is a name or an address. A negative `timeout_millis` waits without limit.
+///
+/// Note: `*answer` is a `SEAFOAM_EVENT_ANSWER`, whose `seafoam_event_bytes` are the payload.
 ///
 /// Ownership: the payload is copied. Free `*answer` with `seafoam_event_free`.
 /// Threads: any.
-/// Errors: `SEAFOAM_TIMEOUT` if the member has died, has left or did not answer in time,
-/// `SEAFOAM_NOT_AVAILABLE` if its program refused to answer, and those of `seafoam_group_send`.
+///
+/// Errors: `SEAFOAM_TIMEOUT` if the member has died, has left or did not answer in time;
+/// `SEAFOAM_NOT_AVAILABLE` if its program refused to answer; those of `seafoam_group_send`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_request(
     group: *const seafoam_group,
@@ -381,13 +419,19 @@ pub unsafe extern "C" fn seafoam_group_request(
     })
 }
 
-/// Sends a request to all other members. `answers` receives one `SEAFOAM_EVENT_ANSWER` for each
-/// member, as they arrive, and `SEAFOAM_EVENT_CLOSED` at the end. The answer of a member that dies,
-/// leaves, refuses, or does not answer in time has a `seafoam_event_error`.
+/// Sends a request to all other members, and returns the answers as they arrive.
+///
+/// There is one `SEAFOAM_EVENT_ANSWER` event for each member. The answer of a member that dies,
+/// leaves, refuses, or does not answer in time has an error.
+///
+/// A negative `timeout_millis` waits without limit.
+///
+/// Note: `*answers` ends with `SEAFOAM_EVENT_CLOSED`. `seafoam_event_error` reads an error.
 ///
 /// Ownership: the payload is copied. Free `*answers` with `seafoam_events_free`.
 /// Threads: any. Does not wait for the answers.
-/// Errors: those of `seafoam_group_publish`.
+///
+/// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_BUSY`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_ask(
     group: *const seafoam_group,
@@ -405,15 +449,20 @@ pub unsafe extern "C" fn seafoam_group_ask(
     })
 }
 
-/// Replies to the request or state event with this `seafoam_event_id`. Does nothing if the program
-/// has replied, or if the other member is gone.
+/// Replies to a request or to an exchange of state.
 ///
-/// With the id of a work event and no bytes, confirms that this program has stopped to work on the
-/// removed keys of `seafoam_group_share_exclusively`.
+/// The `id` is that of the `SEAFOAM_EVENT_REQUEST` event or the `SEAFOAM_EVENT_STATE` event. The
+/// call does nothing if the program has replied already, or if the other member is gone.
+///
+/// With the id of a `SEAFOAM_EVENT_WORK` event and an empty payload, it confirms that this program
+/// has stopped working on the removed keys of `seafoam_group_share_exclusively`.
+///
+/// Note: `seafoam_event_id` reads the id.
 ///
 /// Ownership: the payload is copied.
 /// Threads: any.
-/// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_BUSY` if 64 MiB of answers wait for that member,
+///
+/// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if 64 MiB of answers wait for that member;
 /// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_reply(
@@ -426,14 +475,17 @@ pub unsafe extern "C" fn seafoam_group_reply(
     fallible!(error, { handle!(group).group.reply(id, bytes!(bytes, length)) })
 }
 
-/// Refuses to answer a request. The member that sent it gets the error `SEAFOAM_NOT_AVAILABLE` with
-/// this reason.
+/// Refuses a request, an exchange of state, or work.
 ///
-/// With the id of a state event, reports that this program could not merge or return a state: the
-/// exchange has failed, and is repeated later. With that of a work event, gives the keys of exclusive
-/// work to other members.
+/// The sender of a request gets `SEAFOAM_NOT_AVAILABLE` with the reason. An exchange of state is
+/// repeated later.
+///
+/// With the id of a `SEAFOAM_EVENT_WORK` event, another event removes all keys of this program, and
+/// other members get them. The program takes part again after a pause of 5 s, which doubles with
+/// each further failure, up to a minute.
 ///
 /// Threads: any.
+///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_refuse(
@@ -445,7 +497,9 @@ pub unsafe extern "C" fn seafoam_group_refuse(
     fallible!(error, { handle!(group).group.refuse(id, text!(reason)) })
 }
 
-/// Counts an event that this program could not handle, for the statistic `group_failures`.
+/// Counts an event that this program could not handle.
+///
+/// The count is the statistic `group_failures`.
 ///
 /// Threads: any.
 #[unsafe(no_mangle)]
@@ -457,17 +511,21 @@ pub unsafe extern "C" fn seafoam_group_count_failure(group: *const seafoam_group
     });
 }
 
-/// Shares keys with the other members that call this with the same keys, such as feeds to poll. A
-/// `SEAFOAM_EVENT_WORK` reports which keys this program works on from now on, and which no longer.
+/// Divides keys to work on among the members that list them.
 ///
-/// Each member gets a number of keys in proportion to its `weight`, 1 to 100. After a cut of the
-/// network, both sides work on all keys, so the work must do no harm if it is done twice. A new
-/// list replaces the earlier one. An empty one ends the work of this program.
+/// A `SEAFOAM_EVENT_WORK` event reports the keys that this program gains and loses. Each member
+/// gets a number of keys in proportion to its weight, 1 to 100. The first keys come after a second,
+/// in which the node finds the other members. When a member joins or leaves, only its own keys
+/// move. During a network partition, both sides work on all keys, so the work must do no harm if it
+/// is done twice.
+///
+/// A new list replaces the earlier one. An empty one ends the work of this program.
 ///
 /// Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
 /// Threads: any.
-/// Errors: `SEAFOAM_INVALID_CONFIG` for more than 100,000 keys, for a key that is empty, has more
-/// than one line or more than 1024 bytes, or for a weight that is not accepted. `SEAFOAM_CLOSED`,
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` for more than 100,000 keys, for a weight that is not accepted,
+/// or for a key that is empty or has more than one line or 1024 bytes; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_share(
@@ -483,23 +541,25 @@ pub unsafe extern "C" fn seafoam_group_share(
     })
 }
 
-/// Shares keys so that one member at most works on each, also while the network is cut. The leader of
-/// the cluster assigns them, so this needs lighthouses, except on one Linux machine.
+/// Divides keys so that at most one member works on each, even in a partition.
 ///
-/// A `SEAFOAM_EVENT_WORK` reports changes. When the program has stopped to work on the removed keys,
-/// call `seafoam_group_reply` with the event's `seafoam_event_id` and no bytes; other members get them
-/// then. A member that is lost loses its keys after 7 s (with the default `leader_lease_millis`). Send
-/// the number of `seafoam_group_fence` with each write, so that the store can refuse late ones.
+/// The leader of the cluster assigns the keys, so this needs voters, except on one Linux machine.
 ///
-/// A new list replaces the earlier one. An empty one ends the work of this program. When the program
-/// leaves, a last event removes all of its keys. Free the group only when the program has stopped to
-/// work.
+/// A `SEAFOAM_EVENT_WORK` event reports changes. Other members get the removed keys when this
+/// program confirms with `seafoam_group_reply` that it has stopped working on them. A member that
+/// is lost loses its keys after 7 s (with the default `leader_lease_millis`). Send the result of
+/// `seafoam_group_token` with each write, so that the store can refuse late ones.
+///
+/// A new list replaces the earlier one. An empty one ends the work of this program. When the
+/// program leaves, a last event removes all of its keys. Release the group or leave the cluster
+/// only after the work has stopped.
 ///
 /// Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
 /// Threads: any.
-/// Errors: `SEAFOAM_NOT_AVAILABLE` if no node can lead, or if each datacenter has a leader of its own;
-/// `SEAFOAM_CONFLICT` if this program shares keys in the group with `seafoam_group_share`; those of that
-/// function.
+///
+/// Errors: `SEAFOAM_NOT_AVAILABLE` if no node can lead, or if each datacenter has a leader of its
+/// own; `SEAFOAM_CONFLICT` if this program has called `seafoam_group_share` in the group; those of
+/// `seafoam_group_share`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_share_exclusively(
     group: *const seafoam_group,
@@ -514,11 +574,15 @@ pub unsafe extern "C" fn seafoam_group_share_exclusively(
     })
 }
 
-/// Gets the fencing token to send with writes about a key of exclusive work, or 0 if this program
-/// must not work on the key at this moment. Each later worker of the key has a higher token. Tokens
-/// are below 2^53, so a double holds them exactly.
+/// Gets the fencing token to send with writes about a key of exclusive work.
+///
+/// Each later worker of the key has a higher token. Tokens are below 2^53, so JSON, JavaScript and
+/// the scripts of Redis keep them exact.
+///
+/// The call succeeds and `*token` is 0 if this program must not work on the key at this moment.
 ///
 /// Threads: any.
+///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_token(
@@ -534,11 +598,16 @@ pub unsafe extern "C" fn seafoam_group_token(
     })
 }
 
-/// Gets a fencing token of 63 bits, for stores that already have such numbers. Otherwise like
-/// `seafoam_group_token`, whose result is this number divided by 2048, rounded down. Do not mix the
-/// two in one store.
+/// Gets a fencing token of 63 bits, for stores that already have such numbers.
+///
+/// The result of `seafoam_group_token` is this number divided by 2048, rounded down, so a store
+/// must not mix the two. To switch a store, stop all workers, divide its numbers by 2048, and start
+/// workers that use tokens.
+///
+/// The call succeeds and `*number` is 0 if this program must not work on the key at this moment.
 ///
 /// Threads: any.
+///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_fence(
@@ -554,9 +623,13 @@ pub unsafe extern "C" fn seafoam_group_fence(
     })
 }
 
-/// Leaves a group. The other members learn this at once. Read the events until
-/// `SEAFOAM_EVENT_CLOSED`, some tenths of a second later, and answer the requests that still arrive.
-/// Can be called more than once. Does nothing for NULL.
+/// Leaves the group, without waiting.
+///
+/// Other members stop sending to this one. What they have sent before still arrives, and the events
+/// end some tenths of a second later. The program can answer the requests that it has received for
+/// another 10 s at most. `seafoam_cluster_leave` waits for all of this. The call can be repeated.
+///
+/// Note: Read the events until `SEAFOAM_EVENT_CLOSED`. The call does nothing for NULL.
 ///
 /// Ownership: the handle must still be freed with `seafoam_group_free`.
 /// Threads: any.

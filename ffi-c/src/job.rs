@@ -122,9 +122,11 @@ pub unsafe extern "C" fn seafoam_cluster_job_on_leadership(
     })
 }
 
-/// Returns whether this node leads a job at this instant. Each call reads the clock. Returns false
-/// for NULL, for a name that is not accepted, after `seafoam_cluster_close`, and in a forked child
-/// process.
+/// Returns whether this node leads the job at this instant.
+///
+/// Each call reads the clock. The result is false if the cluster is not running.
+///
+/// Note: The result is false for NULL, and for a name that is not accepted.
 ///
 /// Threads: any.
 #[unsafe(no_mangle)]
@@ -138,12 +140,20 @@ pub unsafe extern "C" fn seafoam_cluster_job_is_leader(
     })
 }
 
-/// Gets this node's permit for a job at this instant. Otherwise like `seafoam_cluster_lease`.
+/// Gets this node's permit for the job at this instant, with its term.
+///
+/// The quality of the term is always `clock_floor`, because a permit does not say whether the
+/// voters have disks. The terms are as reliable as those of the cluster's leaders.
+///
+/// The call succeeds and `*held` is false if this node does not lead the job.
+///
+/// Note: The results are those of `seafoam_cluster_lease`. A name that is not accepted gives
+/// `SEAFOAM_INVALID_CONFIG`.
 ///
 /// Ownership: `term`, `remaining_millis` and `quality` can be NULL.
 /// Threads: any.
-/// Errors: `SEAFOAM_INVALID_CONFIG` for a name that is not accepted, `SEAFOAM_CLOSED`,
-/// `SEAFOAM_FORKED`.
+///
+/// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_job_lease(
     cluster: *const seafoam_cluster,

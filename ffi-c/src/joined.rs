@@ -43,19 +43,25 @@ impl seafoam_joined {
     }
 }
 
-/// Contacts addresses at once, and waits until each has answered or failed, or for `timeout_millis`
-/// (a negative value waits without limit). `*joined` then has the members that answered, and for
-/// each of the other addresses the reason.
+/// Contacts addresses once, and returns the members that answered and the failures.
 ///
-/// `addresses` is an array of `count` strings, written as for `seafoam_cluster_add_node`. It can be
-/// NULL if `count` is 0. A host name counts as reached as soon as one of its addresses answers. The
-/// address of this node itself is left out. An address that did not answer is not contacted again.
+/// The call waits until each address has answered or failed, or until the timeout. An address is
+/// written as for `seafoam_cluster_add_node`. A host name counts as reached as soon as one of its
+/// addresses answers. The address of this node is left out, so all nodes can have the same list.
+///
+/// An address that did not answer is listed with the reason, and is not contacted again. Use
+/// `seafoam_cluster_add_node` or `initial_hosts` for nodes that may start later.
+///
+/// A negative `timeout_millis` waits without limit.
+///
+/// Note: `addresses` is an array of `count` strings. It can be NULL if `count` is 0.
 ///
 /// Ownership: the strings are copied. Free `*joined` with `seafoam_joined_free`.
 /// Threads: any.
-/// Errors: `SEAFOAM_INVALID_ADDRESS` if a string is not an address, `SEAFOAM_INVALID_CONFIG` for more
-/// than `SEAFOAM_LIMIT_INITIAL_HOSTS` addresses, `SEAFOAM_BUSY` if other calls are contacting too
-/// many: nobody was contacted. `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. Missing answers are not an error.
+///
+/// Errors: `SEAFOAM_INVALID_ADDRESS` if a text is not an address; `SEAFOAM_INVALID_CONFIG` for more
+/// than 256 addresses; `SEAFOAM_BUSY` if other calls are contacting too many; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`. No address was contacted in these cases.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_join(
     cluster: *const seafoam_cluster,

@@ -43,13 +43,14 @@ impl seafoam_key_report {
     }
 }
 
-/// Creates an encryption key: 32 random bytes in base64. Give the same key to all nodes, as `keys`
-/// or in a `keys_file`.
+/// Creates an encryption key: 32 random bytes in base64.
+///
+/// Give the same key to all nodes, as `keys` or in a `keys_file`.
 ///
 /// Ownership: free `*key` with `seafoam_string_free`.
 /// Threads: any.
-/// Errors: `SEAFOAM_INTERNAL` if the system provides no random bytes, `SEAFOAM_INVALID_CONFIG` if
-/// `key` is NULL.
+///
+/// Errors: `SEAFOAM_INTERNAL` if the system provides no random bytes.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_generate_key(
     key: *mut *mut c_char,
@@ -62,11 +63,13 @@ pub unsafe extern "C" fn seafoam_generate_key(
     })
 }
 
-/// Gets the encryption keys of this node. The node encrypts with the first one. The list is empty
-/// if the cluster is not encrypted.
+/// Gets the keys of this node, of which the first one encrypts.
+///
+/// The list is empty if the cluster is not encrypted.
 ///
 /// Ownership: free `*keys` with `seafoam_keys_free`.
 /// Threads: any.
+///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_keyring_list(
@@ -82,19 +85,22 @@ pub unsafe extern "C" fn seafoam_cluster_keyring_list(
     })
 }
 
-/// Adds a key (32 bytes in base64) for decryption. The node does not encrypt with it yet.
-/// Installing a key again is not an error.
+/// Adds a key for decryption, 32 bytes in base64, and returns its id.
 ///
-/// To replace the key of a cluster, install the new key on every node, call
+/// The node does not encrypt with the key until `seafoam_cluster_keyring_use` or
+/// `seafoam_cluster_keyring_rotate` is called. Installing a key again is not an error.
+///
+/// Note: To replace the key of a cluster, install the new key on every node, call
 /// `seafoam_cluster_keyring_rotate` on one node, and call `seafoam_cluster_keyring_retire` with the
 /// old key on every node. Keys are never sent over the network.
 ///
 /// Ownership: the string is copied. `key_id` receives the id of the key and can be NULL. Otherwise,
 /// free `*key_id` with `seafoam_string_free`.
 /// Threads: any.
-/// Errors: `SEAFOAM_BAD_KEY` if the key is malformed, if another key has its id, if the keyring is
-/// full, or if the cluster was started without keys; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The
-/// keyring is unchanged.
+///
+/// Errors: `SEAFOAM_BAD_KEY` if the key is malformed, another key has its id, the keyring is full,
+/// or the cluster was started without keys; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The keyring is
+/// unchanged.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_keyring_install(
     cluster: *const seafoam_cluster,
@@ -113,11 +119,12 @@ pub unsafe extern "C" fn seafoam_cluster_keyring_install(
     })
 }
 
-/// Encrypts with an installed key, given by its id, from now on. This affects only this node.
+/// Makes this node, and no other, encrypt with an installed key.
 ///
 /// Ownership: the string is copied.
 /// Threads: any.
-/// Errors: `SEAFOAM_BAD_KEY` if the key is not installed, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+///
+/// Errors: `SEAFOAM_BAD_KEY` if no installed key has this id; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_keyring_use(
     cluster: *const seafoam_cluster,
@@ -130,12 +137,14 @@ pub unsafe extern "C" fn seafoam_cluster_keyring_use(
     })
 }
 
-/// Removes an installed key, given by its id, from this node only. The node then drops packets that
-/// are encrypted with it.
+/// Removes an installed key from this node only.
+///
+/// The node then drops packets that are encrypted with it.
 ///
 /// Ownership: the string is copied.
 /// Threads: any.
-/// Errors: `SEAFOAM_BAD_KEY` if the key is not installed or if the node encrypts with it,
+///
+/// Errors: `SEAFOAM_BAD_KEY` if no installed key has this id, or if the node encrypts with it;
 /// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_keyring_retire(
@@ -149,14 +158,14 @@ pub unsafe extern "C" fn seafoam_cluster_keyring_retire(
     })
 }
 
-/// Reads `keys_file` again and replaces all keys with those in the file. `keys` receives the new
-/// list.
+/// Replaces all keys with those in `keys_file`, and returns them.
 ///
 /// Ownership: `keys` can be NULL. Otherwise, free `*keys` with `seafoam_keys_free`.
 /// Threads: any.
-/// Errors: `SEAFOAM_INVALID_CONFIG` if `keys_file` is not set or cannot be read, `SEAFOAM_BAD_KEY`,
-/// `SEAFOAM_KEY_REQUIRED` if the file has no key, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The keyring
-/// is unchanged.
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` if `keys_file` is not set or cannot be read; `SEAFOAM_BAD_KEY`
+/// for a malformed key; `SEAFOAM_KEY_REQUIRED` if the file has no key; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`. The keyring is unchanged.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_keyring_reload(
     cluster: *const seafoam_cluster,
@@ -174,12 +183,16 @@ pub unsafe extern "C" fn seafoam_cluster_keyring_reload(
     })
 }
 
-/// Asks every member which keys it has. Waits until all have answered, or for `timeout_millis`. The
-/// report also lists members that did not answer in time.
+/// Asks every member which keys it has.
+///
+/// The result also lists the members that did not answer in time.
+///
+/// A negative `timeout_millis` waits without limit.
 ///
 /// Ownership: free `*report` with `seafoam_key_report_free`.
 /// Threads: any.
-/// Errors: `SEAFOAM_BUSY` if too many such calls are waiting, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+///
+/// Errors: `SEAFOAM_BUSY` if too many such calls are waiting; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_keyring_report(
     cluster: *const seafoam_cluster,
@@ -196,18 +209,21 @@ pub unsafe extern "C" fn seafoam_cluster_keyring_report(
     })
 }
 
-/// Makes the whole cluster encrypt with an installed key, given by its id.
+/// Makes the whole cluster encrypt with an installed key.
 ///
-/// Waits until every healthy member has the key, then tells all members to use it. `report`
-/// receives their answers. This function can be called again at any time.
+/// The call waits until every healthy member has the key, tells all members to use it, and returns
+/// their answers. Nothing changes as long as a healthy member lacks the key. The call can be
+/// repeated at any time.
+///
+/// A negative `timeout_millis` waits without limit.
 ///
 /// Ownership: the string is copied. `report` can be NULL. Otherwise, free `*report` with
 /// `seafoam_key_report_free`.
 /// Threads: any.
-/// Errors: `SEAFOAM_TIMEOUT` if a healthy member lacks the key or did not answer within
-/// `timeout_millis`: the message names it. Nothing changes as long as a healthy member lacks the
-/// key. `SEAFOAM_BAD_KEY` if the key is not installed on this node, `SEAFOAM_BUSY`,
-/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+///
+/// Errors: `SEAFOAM_TIMEOUT` if a healthy member lacks the key or did not answer, with its name in
+/// the message; `SEAFOAM_BAD_KEY` if the key is not installed on this node; `SEAFOAM_BUSY` if too
+/// many such calls are waiting; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_keyring_rotate(
     cluster: *const seafoam_cluster,

@@ -13,7 +13,7 @@ use crate::error::{seafoam_code, seafoam_error};
 use crate::node::seafoam_node;
 use crate::words::{seafoam_basis, seafoam_quality, seafoam_state};
 
-/// Whether this side of a partition has a quorum of the lighthouses, and which ones are missing. It
+/// Whether this side of a partition has a quorum of the voters, and which ones are missing. It
 /// never changes and can be read from any thread.
 pub struct seafoam_validity {
     validity: Arc<Validity>,
@@ -28,15 +28,17 @@ impl seafoam_validity {
     }
 }
 
-/// Gets the leader that was last announced. If there is none, `*leader` is NULL and the function
-/// returns `SEAFOAM_OK`.
+/// Gets the leader that was last announced.
 ///
 /// The answer can be out of date. To make sure that only one node acts, check
-/// `seafoam_cluster_is_leader` on the leader itself, and send the term of its lease with every
-/// write so that the store can reject older terms.
+/// `seafoam_cluster_is_leader` on the leader itself, and send the term of its lease with each
+/// write, so that the store can reject lower terms.
+///
+/// The call succeeds and `*leader` is NULL if no leader is known.
 ///
 /// Ownership: free `*leader` with `seafoam_node_free`.
 /// Threads: any.
+///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_leader(
@@ -53,11 +55,13 @@ pub unsafe extern "C" fn seafoam_cluster_leader(
     })
 }
 
-/// Returns whether this node leads at this instant. Each call reads the clock. Returns false for
-/// NULL, after `seafoam_cluster_close`, and in a forked child process.
+/// Returns whether this node leads at this instant.
 ///
-/// The thread can still be paused right after the call. To make sure that two nodes never act at
-/// the same time, send the term of the lease with each write.
+/// Each call reads the clock, but the program can be paused right after it. To be safe from former
+/// leaders, send the term of the `seafoam_cluster_lease` with each write. The result is false if
+/// the cluster is not running.
+///
+/// Note: The result is false for NULL.
 ///
 /// Threads: any.
 #[unsafe(no_mangle)]
@@ -67,13 +71,17 @@ pub unsafe extern "C" fn seafoam_cluster_is_leader(cluster: *const seafoam_clust
     })
 }
 
-/// Gets this node's lease at this instant. `*held` is true if this node leads. `*term` is then the
-/// fencing token, `*remaining_millis` the remaining time of the lease, and `*quality`
-/// (`SEAFOAM_TERM_...`) tells how reliably the term is higher than all earlier ones. If this node
-/// does not lead, the three values are 0, 0 and -1.
+/// Gets the lease of this node at this instant, with its term.
+///
+/// The call succeeds and `*held` is false if this node does not lead.
+///
+/// Note: If this node leads, `*term` is the fencing token, `*remaining_millis` the remaining time
+/// of the lease, and `*quality` (`SEAFOAM_TERM_...`) tells how reliably the term is higher than all
+/// earlier ones. Otherwise the three values are 0, 0 and -1.
 ///
 /// Ownership: `term`, `remaining_millis` and `quality` can be NULL.
 /// Threads: any.
+///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_lease(
@@ -99,12 +107,13 @@ pub unsafe extern "C" fn seafoam_cluster_lease(
     })
 }
 
-/// Gives up the lead. This node does not lead from the moment of the call.
+/// Gives up the lead.
 ///
-/// Returns when a majority of the lighthouses has confirmed it, so that another node can be elected
-/// at once.
+/// This node does not lead from the moment of the call. The call ends when a majority of the voters
+/// has confirmed it, so that another node can be elected at once.
 ///
 /// Threads: any.
+///
 /// Errors: `SEAFOAM_NOT_LEADER`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_resign(
@@ -114,13 +123,16 @@ pub unsafe extern "C" fn seafoam_cluster_resign(
     fallible!(error, { handle!(cluster).running()?.resign().wait() })
 }
 
-/// Hands the lead over to another node, given by name or address. Returns when that node leads.
+/// Hands the lead over to another node, and waits until that node leads.
+///
+/// The argument `node` is a name or an address.
 ///
 /// Threads: any.
-/// Errors: `SEAFOAM_NOT_LEADER`, `SEAFOAM_UNKNOWN_NODE`, or `SEAFOAM_INVALID_CONFIG` if the node is
-/// not alive or not eligible: nothing has changed. `SEAFOAM_TIMEOUT` if the node did not become the
-/// leader within 3 s: this node no longer leads either, and a new election follows.
-/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+///
+/// Errors: `SEAFOAM_NOT_LEADER`, `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_CONFIG` if the node is
+/// not alive or not eligible; `SEAFOAM_TIMEOUT` if the node did not become the leader within 3 s;
+/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. After a timeout, this node no longer leads either, and a new
+/// election follows.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_transfer_leadership(
     cluster: *const seafoam_cluster,
@@ -133,11 +145,14 @@ pub unsafe extern "C" fn seafoam_cluster_transfer_leadership(
     })
 }
 
-/// Gets the state of the quorum: which lighthouses this side of a partition includes, and how many
-/// are needed. A lighthouse is a voter.
+/// Gets the state of the quorum: which voters are present, missing and needed.
+///
+/// The state is that of this node's side of a network partition. A `SEAFOAM_EVENT_VALIDITY` event
+/// reports each change.
 ///
 /// Ownership: free `*validity` with `seafoam_validity_free`.
 /// Threads: any.
+///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_validity(
@@ -153,12 +168,16 @@ pub unsafe extern "C" fn seafoam_cluster_validity(
     })
 }
 
-/// Returns whether this side of a partition has a quorum of the lighthouses at this instant. Each
-/// call reads the clock. Returns false for NULL, after `seafoam_cluster_close`, and in a forked
-/// child process.
+/// Returns whether this node's side of a partition has a quorum at this instant.
+///
+/// Each call reads the clock, so the answer is correct even after the process was paused. Without
+/// voters (`lighthouses`), it can only be true if `validity_rule` is a number. It is false if the
+/// cluster is not running.
 ///
 /// This is the view of one node. It does not prevent two nodes from acting at the same time: use
-/// the lease of the leader and its term for that.
+/// the leader's `seafoam_cluster_lease` and its term for that.
+///
+/// Note: The result is false for NULL.
 ///
 /// Threads: any.
 #[unsafe(no_mangle)]
@@ -178,7 +197,7 @@ pub unsafe extern "C" fn seafoam_validity_state(
     plain!({ maybe_handle!(validity).map_or(-1, |handle| handle.validity.state.number().into()) })
 }
 
-/// Returns the origin of the list of lighthouses (`SEAFOAM_BASIS_...`), or -1 for NULL.
+/// Returns the origin of the list of voters (`SEAFOAM_BASIS_...`), or -1 for NULL.
 ///
 /// Threads: any.
 #[unsafe(no_mangle)]
@@ -188,7 +207,7 @@ pub unsafe extern "C" fn seafoam_validity_basis(
     plain!({ maybe_handle!(validity).map_or(-1, |handle| handle.validity.basis.number().into()) })
 }
 
-/// Returns the number of lighthouses that form a quorum, or 0 for NULL.
+/// Returns the number of voters that form a quorum, or 0 for NULL.
 ///
 /// Threads: any.
 #[unsafe(no_mangle)]
@@ -196,7 +215,7 @@ pub unsafe extern "C" fn seafoam_validity_needed(validity: *const seafoam_validi
     plain!({ maybe_handle!(validity).map_or(0, |handle| handle.validity.needed) })
 }
 
-/// Returns the number of lighthouses that this side of a partition includes, or 0 for NULL.
+/// Returns the number of voters that this side of a partition includes, or 0 for NULL.
 ///
 /// Threads: any.
 #[unsafe(no_mangle)]
@@ -204,7 +223,7 @@ pub unsafe extern "C" fn seafoam_validity_seen_length(validity: *const seafoam_v
     plain!({ maybe_handle!(validity).map_or(0, |handle| handle.seen.len()) })
 }
 
-/// Returns the name of an included lighthouse by its index, which starts at 0. Returns NULL after
+/// Returns the name of an included voter by its index, which starts at 0. Returns NULL after
 /// the last one.
 ///
 /// Ownership: borrowed, valid as long as `validity`.
@@ -217,7 +236,7 @@ pub unsafe extern "C" fn seafoam_validity_seen(
     plain!({ text_at(maybe_handle!(validity).map(|handle| &*handle.seen), index) })
 }
 
-/// Returns the number of missing lighthouses, or 0 for NULL.
+/// Returns the number of missing voters, or 0 for NULL.
 ///
 /// Threads: any.
 #[unsafe(no_mangle)]
@@ -227,7 +246,7 @@ pub unsafe extern "C" fn seafoam_validity_missing_length(
     plain!({ maybe_handle!(validity).map_or(0, |handle| handle.missing.len()) })
 }
 
-/// Returns the name of a missing lighthouse by its index, which starts at 0. Returns NULL after the
+/// Returns the name of a missing voter by its index, which starts at 0. Returns NULL after the
 /// last one.
 ///
 /// Ownership: borrowed, valid as long as `validity`.

@@ -46,16 +46,19 @@ fn check_thread() -> Result<()> {
     Ok(())
 }
 
-/// Sets the logger of the whole process. NULL restores the default, which writes to standard error.
+/// Sets the function that receives the log lines of the process.
 ///
-/// Waits for a running call of the old logger, which is not called again. Its `drop` has run when
-/// this function returns. The thread of the logger blocks signals, and a process that the logger
-/// starts inherits this.
+/// It also receives the lines of clusters that have no logger of their own. Passing NULL restores
+/// the default.
+///
+/// Note: The default writes to standard error. The call waits for a running call of the old logger,
+/// which is not called again, and whose `drop` has run on return. It has no errors except
+/// `SEAFOAM_BUSY` if a logger makes it. The thread of the logger blocks signals, and a process that
+/// the logger starts inherits this.
 ///
 /// Ownership: `drop` is called exactly once with `user_data`, when the logger will not be called
 /// again, and even if this call fails. `drop` can be NULL.
 /// Threads: any, but not from inside the logger.
-/// Errors: `SEAFOAM_BUSY` if the logger calls this function.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_set_logger(
     logger: seafoam_logger,
@@ -80,19 +83,22 @@ pub unsafe extern "C" fn seafoam_set_logger(
     })
 }
 
-/// Sets the logger of one cluster, which then receives the lines of this cluster instead of the
-/// logger of the process. NULL returns them to that one. Set it between `seafoam_cluster_prepare` and
-/// `seafoam_cluster_start_prepared` to receive the lines of the start as well.
+/// Sets what receives the log lines of this cluster.
 ///
-/// A slow logger delays neither the cluster nor other loggers. Lines that it has no time for are
-/// dropped, and counted in `log_lines_lost`. Waits for a running call of the old logger, which is not
-/// called again.
+/// With NULL, the lines go to the logger of the process again. If the logger is too slow, lines are
+/// dropped and counted in `log_lines_lost`. `seafoam_set_log_level` sets the threshold, for the
+/// whole process.
+///
+/// Note: Set the logger between `seafoam_cluster_prepare` and `seafoam_cluster_start_prepared` to
+/// receive the lines of the start as well. The call waits for a running call of the old logger,
+/// which is not called again. It fails with `SEAFOAM_BUSY` if a logger makes it.
 ///
 /// Ownership: `drop` is called exactly once with `user_data`, when the logger will not be called
 /// again: after another one was set, soon after the cluster has closed, or if this call fails. `drop`
 /// can be NULL.
 /// Threads: any, but not from inside a logger.
-/// Errors: `SEAFOAM_BUSY` if a logger calls this function, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+///
+/// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_set_logger(
     cluster: *const seafoam_cluster,
@@ -122,11 +128,15 @@ pub unsafe extern "C" fn seafoam_cluster_set_logger(
     })
 }
 
-/// Sets the threshold of the log (`SEAFOAM_LOG_...`) for the whole process. Lines below it are not
-/// created.
+/// Sets the threshold of the log for the whole process.
+///
+/// Lines below it are not created.
+///
+/// Note: `level` is one of `SEAFOAM_LOG_...`.
 ///
 /// Threads: any.
-/// Errors: `SEAFOAM_INVALID_CONFIG` if the number is not a level. The threshold is unchanged.
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` if the level does not exist.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_set_log_level(
     level: c_int,
@@ -139,7 +149,9 @@ pub unsafe extern "C" fn seafoam_set_log_level(
     })
 }
 
-/// Returns the threshold of the log (`SEAFOAM_LOG_...`).
+/// Returns the threshold of the log.
+///
+/// Note: The result is one of `SEAFOAM_LOG_...`.
 ///
 /// Threads: any.
 #[unsafe(no_mangle)]
@@ -147,12 +159,14 @@ pub extern "C" fn seafoam_log_level() -> seafoam_level {
     plain!({ seafoam_core::log_level().number().into() })
 }
 
-/// Writes a line of the program to the log of the library.
+/// Writes a line of the program to the log of seafoam.
+///
+/// The call does not wait for the logger.
 ///
 /// Ownership: the string is copied.
 /// Threads: any, also from inside the logger. Does not wait for the logger.
-/// Errors: `SEAFOAM_INVALID_CONFIG` if the number is not a level, or if the string is NULL or not
-/// UTF-8.
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` if the level does not exist or the text is not accepted.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_log(
     level: c_int,

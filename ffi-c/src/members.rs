@@ -14,6 +14,7 @@ use crate::why::seafoam_why;
 ///
 /// Ownership: the node is a snapshot. Free `*node` with `seafoam_node_free`.
 /// Threads: any.
+///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_local_node(
@@ -30,11 +31,12 @@ pub unsafe extern "C" fn seafoam_cluster_local_node(
 
 /// Gets every node in the table, sorted by name.
 ///
-/// Nodes that have left stay in the table for 60 s. Dead nodes stay until they are removed
-/// (`forget_dead_after_seconds`).
+/// A node that has left stays in the table for 60 s. A dead node stays for
+/// `forget_dead_after_seconds`, or forever if that is 0.
 ///
 /// Ownership: free `*nodes` with `seafoam_nodes_free`.
 /// Threads: any. Does not wait for the network.
+///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_all_nodes(
@@ -49,10 +51,11 @@ pub unsafe extern "C" fn seafoam_cluster_all_nodes(
     })
 }
 
-/// Gets the nodes that are alive or suspected, including this node, sorted by name.
+/// Gets the alive and suspected nodes, including this one, sorted by name.
 ///
 /// Ownership: free `*nodes` with `seafoam_nodes_free`.
 /// Threads: any. Does not wait for the network.
+///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_healthy_nodes(
@@ -67,11 +70,13 @@ pub unsafe extern "C" fn seafoam_cluster_healthy_nodes(
     })
 }
 
-/// Gets the node with this name or address. If the table does not contain it, `*node` is NULL and
-/// the function returns `SEAFOAM_OK`.
+/// Gets the node with this name or address.
+///
+/// The call succeeds and `*node` is NULL if the table does not contain it.
 ///
 /// Ownership: free `*node` with `seafoam_node_free`.
 /// Threads: any. Does not wait for the network.
+///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_node(
@@ -90,15 +95,19 @@ pub unsafe extern "C" fn seafoam_cluster_node(
     })
 }
 
-/// Adds a node by its address: `host`, `host:port` or `[v6]:port`.
+/// Adds a node by its address, and contacts it until it answers.
 ///
-/// Returns at once. Until the node answers, its status is `SEAFOAM_STATUS_UNKNOWN` and its address
-/// serves as its name. A `SEAFOAM_EVENT_NODE` event reports its answer. Without a port, the
-/// `listen_port` of this node is used, or 9999 if that is 0.
+/// The address is `host`, `host:port` or `[v6]:port`. The default port is the `listen_port` of this
+/// node, or 9999 if that is 0.
+///
+/// The call returns the node at once. Until the node answers, its status is
+/// `SEAFOAM_STATUS_UNKNOWN` and its address serves as its name. A `SEAFOAM_EVENT_NODE` event
+/// reports the answer.
 ///
 /// Ownership: `node` can be NULL. Otherwise, free `*node` with `seafoam_node_free`.
 /// Threads: any.
-/// Errors: `SEAFOAM_INVALID_ADDRESS`, `SEAFOAM_BUSY` if the table is full, `SEAFOAM_CLOSED`,
+///
+/// Errors: `SEAFOAM_INVALID_ADDRESS`; `SEAFOAM_BUSY` if the table is full; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_add_node(
@@ -118,15 +127,18 @@ pub unsafe extern "C" fn seafoam_cluster_add_node(
     })
 }
 
-/// Removes a node, given by name or address, from the table of this node only.
+/// Removes a node from the table of this node only, and returns it.
 ///
 /// Gossip about the removed process does not bring it back, but a packet from the process itself
 /// does.
 ///
+/// The argument `node` is a name or an address.
+///
 /// Ownership: `removed` receives the last snapshot of the node and can be NULL. Otherwise, free
 /// `*removed` with `seafoam_node_free`.
 /// Threads: any.
-/// Errors: `SEAFOAM_UNKNOWN_NODE`, `SEAFOAM_INVALID_ADDRESS` for the local node, `SEAFOAM_CLOSED`,
+///
+/// Errors: `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_ADDRESS` for the local node; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_remove_node(
@@ -146,13 +158,20 @@ pub unsafe extern "C" fn seafoam_cluster_remove_node(
     })
 }
 
-/// Removes a dead or left member, given by name or address, from the tables of all members.
+/// Removes a member that is dead or has left from all tables, and returns it.
+///
+/// Members that are cut off remove it when they return, within 24 hours. Members of version 0.1.0
+/// keep it. Gossip does not bring the member back, but if its process still runs or starts again,
+/// it joins as usual.
+///
+/// The argument `node` is a name or an address.
 ///
 /// Ownership: `forgotten` receives the last snapshot of the member and can be NULL. Otherwise, free
 /// `*forgotten` with `seafoam_node_free`.
 /// Threads: any. Does not wait for the network.
-/// Errors: `SEAFOAM_UNKNOWN_NODE`, `SEAFOAM_INVALID_CONFIG` for a member that is alive or
-/// suspected, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+///
+/// Errors: `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_CONFIG` if the member is alive or suspected;
+/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_forget(
     cluster: *const seafoam_cluster,
@@ -170,13 +189,19 @@ pub unsafe extern "C" fn seafoam_cluster_forget(
     })
 }
 
-/// Pings a node, waits for the answer, and stores the round-trip time in milliseconds in `*millis`.
-/// `node` is the name or address of a member, or the address of a node that is not a member.
+/// Pings a node and returns the round-trip time.
+///
+/// The node can be a member, or the address of a node that is not a member.
+///
+/// The argument `node` is a name or an address. The result is in milliseconds.
+///
+/// Note: After an error, `*millis` is `SEAFOAM_PING_NO_DATA`.
 ///
 /// Threads: any.
-/// Errors: `SEAFOAM_TIMEOUT`, `SEAFOAM_UNKNOWN_NODE` if `node` is neither a member nor an address,
-/// `SEAFOAM_RESOLVE_FAILED`, `SEAFOAM_BUSY`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. `*millis` is then
-/// `SEAFOAM_PING_NO_DATA`.
+///
+/// Errors: `SEAFOAM_TIMEOUT` after 2 s without an answer; `SEAFOAM_UNKNOWN_NODE` if `node` is
+/// neither a member nor an address; `SEAFOAM_RESOLVE_FAILED`, `SEAFOAM_BUSY`, `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_ping_node(
     cluster: *const seafoam_cluster,
@@ -195,15 +220,21 @@ pub unsafe extern "C" fn seafoam_cluster_ping_node(
     })
 }
 
-/// Reports the status of a member to the cluster. `SEAFOAM_STATUS_DEAD` and
-/// `SEAFOAM_STATUS_SUSPECTED` start a suspicion, which the member can refute.
-/// `SEAFOAM_STATUS_ALIVE` starts a probe.
+/// Reports the status of another member to the cluster.
 ///
-/// `rank` and `datacenter` must be -1, because only the member itself can change them.
+/// `SEAFOAM_STATUS_DEAD` and `SEAFOAM_STATUS_SUSPECTED` start a suspicion, which the member can
+/// refute. `SEAFOAM_STATUS_ALIVE` starts a probe. Only the member itself can change its `rank` and
+/// `datacenter`.
+///
+/// The argument `node` is a name or an address.
+///
+/// Note: Pass -1 for `rank` and `datacenter`.
 ///
 /// Threads: any.
-/// Errors: `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_CONFIG` for any other status, or if `rank` or
-/// `datacenter` is given; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+///
+/// Errors: `SEAFOAM_UNKNOWN_NODE`; `SEAFOAM_INVALID_CONFIG` for the local node, or for any other
+/// status; `SEAFOAM_INVALID_CONFIG` if `rank` or `datacenter` is given; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_update_node_status(
     cluster: *const seafoam_cluster,
@@ -231,9 +262,12 @@ pub unsafe extern "C" fn seafoam_cluster_update_node_status(
     })
 }
 
-/// Sets the local timestamp of a node (`seafoam_node_timestamp_millis`) to the current time.
+/// Sets the local timestamp of a node to the current time.
+///
+/// The argument `node` is a name or an address.
 ///
 /// Threads: any.
+///
 /// Errors: `SEAFOAM_UNKNOWN_NODE`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_touch_node(
@@ -247,10 +281,13 @@ pub unsafe extern "C" fn seafoam_cluster_touch_node(
     })
 }
 
-/// Explains why a node is suspected or dead, from the point of view of this node.
+/// Explains why this node regards another one as suspected or dead.
+///
+/// The argument `node` is a name or an address.
 ///
 /// Ownership: free `*why` with `seafoam_why_free`.
 /// Threads: any.
+///
 /// Errors: `SEAFOAM_UNKNOWN_NODE`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_why(

@@ -7,20 +7,25 @@ use crate::cluster::seafoam_cluster;
 use crate::error::{seafoam_code, seafoam_error};
 use crate::node::{seafoam_node, seafoam_nodes};
 
-/// Sends a payload to every other healthy member.
+/// Sends a short payload to every other healthy member, and returns its label.
 ///
-/// Each member receives the broadcast at most once. This node does not receive it, nor do members
-/// that join later. Broadcasts can arrive out of order: `seafoam_event_index` shows the order in
-/// which they were sent.
+/// The label is `ip:port:index`, and is unique until this node restarts. The call does not wait for
+/// the network.
 ///
-/// `label` receives the label of the broadcast, `ip:port:index`, which is unique until this node
-/// restarts.
+/// Each member receives the broadcast at most once, as a `SEAFOAM_EVENT_BROADCAST` event. Members
+/// that join later do not receive it. Broadcasts can arrive out of order; the index in the event
+/// shows the order in which they were sent.
+///
+/// Broadcasts are meant for short notices, up to about a hundred per second. For longer or more
+/// frequent payloads, use `seafoam_cluster_send` or `seafoam_cluster_group`.
 ///
 /// Ownership: the payload is copied. `label` can be NULL. Otherwise, free `*label` with
 /// `seafoam_string_free`.
 /// Threads: any. Does not wait for the network.
-/// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes`, `SEAFOAM_BUSY`
-/// if the queue is full, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. Nothing was sent.
+///
+/// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes` (256 by
+/// default, 1024 at most); `SEAFOAM_BUSY` if the queue is full; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// Nothing was sent.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_broadcast(
     cluster: *const seafoam_cluster,
@@ -65,20 +70,23 @@ pub unsafe extern "C" fn seafoam_cluster_broadcast_text(
     })
 }
 
-/// Sends a payload of at most `SEAFOAM_LIMIT_MESSAGE_BYTES` to one node, which receives it at most
-/// once, as a `SEAFOAM_EVENT_MESSAGE` event. `node` is the name or address of a member, or the
-/// address of a node that is not a member yet.
+/// Sends up to 64 KiB to one node, and waits for its acknowledgement.
 ///
-/// Returns when the node has acknowledged the message. The message is repeated for 5 s, or until
-/// the node is dead or has left. Messages can arrive out of order. If the receiving program reads
-/// too slowly, its event queue can still drop the message and report `SEAFOAM_EVENT_LAGGED`.
+/// The node can be a member, or the address of a node that is not a member yet. It receives the
+/// payload at most once, as a `SEAFOAM_EVENT_MESSAGE` event.
+///
+/// The message is repeated for 5 s, or until the node is dead or has left. Messages can arrive out
+/// of order. If the receiving program reads too slowly, its queue can still drop the message and
+/// report a `SEAFOAM_EVENT_LAGGED` event.
+///
+/// The argument `node` is a name or an address.
 ///
 /// Ownership: the payload is copied.
 /// Threads: any.
-/// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_UNKNOWN_NODE`, `SEAFOAM_RESOLVE_FAILED`,
-/// `SEAFOAM_BUSY` if too many messages are waiting, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-/// `SEAFOAM_TIMEOUT` if the message was not acknowledged: the node may have received it
-/// nevertheless.
+///
+/// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_UNKNOWN_NODE`, `SEAFOAM_RESOLVE_FAILED`;
+/// `SEAFOAM_BUSY` if too many messages are waiting; `SEAFOAM_TIMEOUT` if the message was not
+/// acknowledged, although the node may have received it; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_send(
     cluster: *const seafoam_cluster,
@@ -93,15 +101,17 @@ pub unsafe extern "C" fn seafoam_cluster_send(
     })
 }
 
-/// Replaces the tags of this node. All members see them.
+/// Replaces the tags of this node, which all members see.
 ///
-/// `names` and `values` are arrays of `count` strings. Both can be NULL if `count` is 0. Tags can
-/// take up to `SEAFOAM_LIMIT_TAGS_BYTES` in the form `k=v,k=v`. A name must not be empty or contain
-/// `=` or a comma. A value must not contain a comma.
+/// Members receive a `SEAFOAM_EVENT_NODE` event. Tags can take up to 512 bytes in the form
+/// `k=v,k=v`. A name must not be empty or contain `=` or a comma. A value must not contain a comma.
+///
+/// Note: `names` and `values` are arrays of `count` strings. Both can be NULL if `count` is 0.
 ///
 /// Ownership: the strings are copied.
 /// Threads: any.
-/// Errors: `SEAFOAM_INVALID_CONFIG` if the tags are not accepted, `SEAFOAM_CLOSED`,
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` if the tags are not accepted; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`. The tags are unchanged.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_set_tags(
@@ -117,11 +127,13 @@ pub unsafe extern "C" fn seafoam_cluster_set_tags(
     })
 }
 
-/// Sets one tag of this node and leaves the others as they are. Several libraries of a program can
-/// each have their own tags in this way.
+/// Sets one tag of this node and leaves the others as they are.
+///
+/// In this way, several libraries of a program can each have their own tags.
 ///
 /// Ownership: the strings are copied.
 /// Threads: any.
+///
 /// Errors: `SEAFOAM_INVALID_CONFIG` if the tag is not accepted, or if all tags together are too
 /// long (see `seafoam_cluster_set_tags`); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The tags are
 /// unchanged.
@@ -138,10 +150,11 @@ pub unsafe extern "C" fn seafoam_cluster_set_tag(
     })
 }
 
-/// Removes one tag of this node. Does nothing if the node has no tag with this name.
+/// Removes one tag of this node, if it has one with this name.
 ///
 /// Threads: any.
-/// Errors: `SEAFOAM_INVALID_CONFIG` if no tag can have this name, `SEAFOAM_CLOSED`,
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` if no tag can have this name; `SEAFOAM_CLOSED`,
 /// `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_remove_tag(
@@ -155,16 +168,21 @@ pub unsafe extern "C" fn seafoam_cluster_remove_tag(
     })
 }
 
-/// Sets the metadata of this node: up to `SEAFOAM_LIMIT_META_BYTES`, such as JSON or a protobuf
-/// message. Other members read it unchanged with `seafoam_node_meta`, and receive a
-/// `SEAFOAM_EVENT_NODE` event. A length of 0 removes it.
+/// Sets the metadata of this node: up to 512 bytes, which all members see.
 ///
-/// Metadata travels with the tags, so long tags leave less room for it: both together can take about
-/// 800 bytes. Bytes that are not UTF-8 take a third more than their length.
+/// The bytes, such as JSON or a protobuf message, arrive unchanged in the members' snapshots of
+/// this node, with a `SEAFOAM_EVENT_NODE` event. An empty payload removes the metadata. If it is
+/// configured as `meta`, no member ever sees the node without it.
+///
+/// Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value. Metadata
+/// takes 6 more than its length, and a third more if it is not UTF-8, so the longest leaves 127
+/// bytes for tags. Nodes of version 0.1.0 pass metadata on, and show it as a tag with the name `=`.
 ///
 /// Ownership: the bytes are copied.
 /// Threads: any.
-/// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The metadata is unchanged.
+///
+/// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The metadata is
+/// unchanged.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_set_meta(
     cluster: *const seafoam_cluster,
@@ -178,14 +196,18 @@ pub unsafe extern "C" fn seafoam_cluster_set_meta(
     })
 }
 
-/// Gets the healthy member that owns a key, by rendezvous hashing. Nodes that see the same members
-/// get the same owner.
+/// Gets the healthy member that owns a key, by rendezvous hashing.
 ///
-/// Only members that have all of the `count` tags in `names` and `values` are considered. If there
-/// is none, `*owner` is NULL and the function returns `SEAFOAM_OK`.
+/// Nodes that see the same members get the same owner, in every language. Only members that have
+/// all of the given tags are considered.
+///
+/// The call succeeds and `*owner` is NULL if there is no such member.
+///
+/// Note: The tags are the `count` strings in `names` and in `values`.
 ///
 /// Ownership: free `*owner` with `seafoam_node_free`.
 /// Threads: any.
+///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_owner(
@@ -209,11 +231,14 @@ pub unsafe extern "C" fn seafoam_cluster_owner(
     })
 }
 
-/// Gets the first `most` owners of a key, in order of preference, or fewer if there are not enough
-/// members. `seafoam_cluster_owner` gets the first one, and describes the other arguments.
+/// Gets the first `most` owners of a key, in order of preference.
+///
+/// The list is shorter if there are not enough members. `seafoam_cluster_owner` returns its first
+/// entry, and considers the tags in the same way.
 ///
 /// Ownership: free `*owners` with `seafoam_nodes_free`.
 /// Threads: any.
+///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_owners(

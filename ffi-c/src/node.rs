@@ -159,7 +159,7 @@ pub unsafe extern "C" fn seafoam_node_rank(node: *const seafoam_node) -> seafoam
     plain!({ maybe_handle!(node).map_or(-1, |node| node.node.rank.number().into()) })
 }
 
-/// Returns whether a node is a lighthouse (voter), also while it leads. Returns false for NULL.
+/// Returns whether a node is a voter, also while it leads. Returns false for NULL.
 ///
 /// Threads: any.
 #[unsafe(no_mangle)]

@@ -30,19 +30,21 @@ impl seafoam_receipt {
     }
 }
 
-/// Sends a broadcast, as `seafoam_cluster_broadcast` does, and waits until every member has
-/// confirmed it, has died or has left, or for `timeout_millis` (a negative value waits without
-/// limit).
+/// Sends a broadcast, and returns which members confirmed it and which did not.
 ///
-/// Only members that are healthy at the time of the call count. The node sends the payload again to
-/// members that have not confirmed it. Missing confirmations are not an error: the receipt lists
-/// them.
+/// The call waits until every member has confirmed the broadcast, has died or has left, or until
+/// the timeout. Only members that are healthy at the time of the call count. The node sends the
+/// payload again, directly, to members that have not confirmed it. A missing confirmation is not an
+/// error, and the member may have received the broadcast nevertheless.
+///
+/// A negative `timeout_millis` waits without limit.
 ///
 /// Ownership: the payload is copied. Free `*receipt` with `seafoam_receipt_free`.
 /// Threads: any.
-/// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes`, `SEAFOAM_BUSY`
-/// if the queue is full or 64 receipts are pending: nothing was sent. `SEAFOAM_CLOSED`,
-/// `SEAFOAM_FORKED`.
+///
+/// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes`; `SEAFOAM_BUSY`
+/// if the queue is full or 64 receipts are pending; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. Nothing was
+/// sent.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_broadcast_with_receipt(
     cluster: *const seafoam_cluster,

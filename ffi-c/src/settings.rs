@@ -8,12 +8,16 @@ use crate::abi::{Out, fallible, handle, out, text, value_of};
 use crate::cluster::seafoam_cluster;
 use crate::error::{seafoam_code, seafoam_error};
 
-/// Gets the current value of a configuration key (`SEAFOAM_KEY_...`) as a string. For `keys`, the
-/// string lists the position, length and id of each key, but not the key itself.
+/// Gets the current value of a configuration key.
+///
+/// The value of `keys` describes the encryption keys without revealing them.
+///
+/// Note: The constants `SEAFOAM_KEY_...` are the names of the keys.
 ///
 /// Ownership: free `*value` with `seafoam_string_free`.
 /// Threads: any.
-/// Errors: `SEAFOAM_INVALID_CONFIG` if the key does not exist, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` if there is no such key; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_get(
     cluster: *const seafoam_cluster,
@@ -29,11 +33,13 @@ pub unsafe extern "C" fn seafoam_cluster_get(
     })
 }
 
-/// Changes the value of a configuration key (`SEAFOAM_KEY_...`). Keys that are fixed at start
-/// cannot be changed.
+/// Changes a configuration key that is not fixed at start.
+///
+/// Note: The constants `SEAFOAM_KEY_...` are the names of the keys.
 ///
 /// Ownership: both strings are copied.
 /// Threads: any.
+///
 /// Errors: `SEAFOAM_INVALID_CONFIG` if the key is unknown or fixed at start, or if the value is not
 /// accepted; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The configuration is unchanged.
 #[unsafe(no_mangle)]
@@ -116,7 +122,7 @@ pub unsafe extern "C" fn seafoam_cluster_set_min_ping_time_millis(
     fallible!(error, { handle!(cluster).running()?.set_min_ping_time_millis(value) })
 }
 
-/// Adds one lighthouse (voter) to the list of the whole cluster, or removes one. `value` is the
+/// Adds one voter to the list of the whole cluster, or removes one. `value` is the
 /// complete new list, separated by commas as in the configuration.
 ///
 /// Returns when the change has started. `seafoam_cluster_get` returns the list that is in force.
@@ -124,7 +130,7 @@ pub unsafe extern "C" fn seafoam_cluster_set_min_ping_time_millis(
 /// Ownership: the string is copied.
 /// Threads: any.
 /// Errors: `SEAFOAM_NOT_LEADER` if this node does not lead, `SEAFOAM_INVALID_CONFIG` if the new
-/// list differs by more than one lighthouse or a lighthouse has no `state_dir`, `SEAFOAM_BUSY`
+/// list differs by more than one voter or a voter has no `state_dir`, `SEAFOAM_BUSY`
 /// while an earlier change is in progress; those of `seafoam_cluster_set`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_set_lighthouses(

@@ -15,11 +15,14 @@ pub struct seafoam_stats {
     values: Vec<u64>,
 }
 
-/// Gets the counters and gauges of this node. Counters start at 0 when the cluster starts. Gauges
-/// have their current value.
+/// Gets the counters and gauges of this node.
+///
+/// Counters start at 0 when the cluster starts. Gauges have their current value. `/metrics` of the
+/// admin endpoint describes each one.
 ///
 /// Ownership: free `*stats` with `seafoam_stats_free`.
 /// Threads: any.
+///
 /// Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_stats(

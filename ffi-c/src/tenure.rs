@@ -41,7 +41,7 @@ pub type seafoam_lost_function = Option<unsafe extern "C" fn(user_data: *mut c_v
 /// Ownership: `remaining_millis` and `quality` can be NULL.
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 /// Errors: `SEAFOAM_TIMEOUT` after `timeout_millis` (a negative value waits without limit).
-/// `SEAFOAM_NOT_VALID`, at once, if this node can never lead, because it lacks lighthouses or
+/// `SEAFOAM_NOT_VALID`, at once, if this node can never lead, because it lacks voters or
 /// `fallback` is set. `SEAFOAM_BUSY` if 1024 calls are waiting, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_leadership(
@@ -90,7 +90,7 @@ pub unsafe extern "C" fn seafoam_cluster_leadership_lost(
 
 /// Gives up the lead, as `seafoam_cluster_resign` does, but only if this node leads in `term`.
 ///
-/// Returns when a majority of the lighthouses has confirmed it. Returns `SEAFOAM_OK` at once if
+/// Returns when a majority of the voters has confirmed it. Returns `SEAFOAM_OK` at once if
 /// that tenure has ended.
 ///
 /// Threads: any.

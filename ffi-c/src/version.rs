@@ -6,8 +6,9 @@ use std::sync::Once;
 use crate::abi::{Out, fallible, free_text, out, plain, text};
 use crate::error::{seafoam_code, seafoam_error};
 
-/// Returns the version of the loaded library, `major.minor.patch`. `SEAFOAM_VERSION` is the version
-/// of the header.
+/// Returns the version of the library, as `major.minor.patch`.
+///
+/// Note: This is the loaded library. `SEAFOAM_VERSION` is the version of the header.
 ///
 /// Ownership: static, never freed.
 /// Threads: any.
@@ -54,7 +55,7 @@ pub unsafe extern "C" fn seafoam_set_language(
     })
 }
 
-/// Returns the wall-clock time in milliseconds since the epoch.
+/// Returns the wall clock in milliseconds since the epoch.
 ///
 /// Threads: any.
 #[unsafe(no_mangle)]
@@ -62,13 +63,18 @@ pub extern "C" fn seafoam_now_millis() -> u64 {
     plain!({ seafoam_core::now_millis() })
 }
 
-/// Gets the address of this machine: that of its default route, or else global before private
-/// before link-local, IPv6 before IPv4. `*ip` is NULL if the machine has only loopback addresses.
+/// Gets the address of this machine.
+///
+/// It is the address of the default route. Without such a route, global addresses come before
+/// private ones and those before link-local ones, and IPv6 comes before IPv4.
+///
+/// The call succeeds and `*ip` is NULL if the machine has only loopback addresses.
 ///
 /// Ownership: free `*ip` with `seafoam_string_free`.
 /// Threads: any.
-/// Errors: `SEAFOAM_INVALID_ADDRESS` if the system does not list its addresses and there is no
-/// default route, `SEAFOAM_INVALID_CONFIG` if `ip` is NULL.
+///
+/// Errors: `SEAFOAM_INVALID_ADDRESS` if there is no default route and the system does not list its
+/// addresses.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_local_ip(
     ip: *mut *mut c_char,

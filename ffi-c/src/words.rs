@@ -22,7 +22,7 @@ pub type seafoam_kind = i32;
 pub type seafoam_level = i32;
 /// State of the quorum: one of `SEAFOAM_VALIDITY_...`.
 pub type seafoam_state = i32;
-/// Origin of the list of lighthouses: one of `SEAFOAM_BASIS_...`.
+/// Origin of the list of voters: one of `SEAFOAM_BASIS_...`.
 pub type seafoam_basis = i32;
 /// How reliably a term is higher than all earlier ones: one of `SEAFOAM_TERM_...`.
 pub type seafoam_quality = i32;

@@ -33,15 +33,17 @@ public:
   /// node leaves.
   static constexpr Millis scope_leave{1000};
 
-  /// Starts a node: binds its sockets, starts to probe other members, and joins the cluster in the
-  /// background. Returns when the node is running. An unreachable seed is not an error: the node
-  /// keeps trying to reach it. Use `ready` to wait for other members.
-  ///
-  /// Throws `invalid_config`, `key_required`, `address_in_use`, `invalid_address`, or
-  /// `resolve_failed` if `advertise_address` cannot be resolved. Nothing is left running.
+  /// Starts a node, as `start(config)` does.
   explicit Cluster(const Config& config)
       : handle_(detail::obtain<Owned>(with_config<seafoam_cluster_start>, config.raw())) {}
 
+  /// Starts a node, which listens at once and joins the cluster in the background.
+  ///
+  /// An unreachable seed is not an error: the node keeps trying to reach it. Use `ready` to wait
+  /// for other members.
+  ///
+  /// Throws `invalid_config`, `key_required`, `address_in_use`, `invalid_address`; `resolve_failed`
+  /// if `advertise_address` cannot be resolved. Nothing is left running.
   static Cluster start(const Config& config) { return Cluster(config); }
 
   /// Starts a node, as the constructor does. Returns `nullopt` and sets `error` instead of
@@ -83,11 +85,13 @@ public:
     }
   }
 
-  /// Waits until the cluster has `min_members` healthy members, including this node. If `valid` is
-  /// true, also waits until `is_valid` returns true.
+  /// Waits until the cluster has `min_members` healthy members, including this node.
   ///
-  /// Throws `timeout`, with the number of members and the missing lighthouses in the message.
-  /// Throws `not_valid`, at once, if the configuration does not allow the cluster to become valid.
+  /// With `valid`, the call also waits until this node has a quorum (see `is_valid`).
+  ///
+  /// Throws `timeout`, with the number of members, the missing voters and the state of each seed in
+  /// the message; `not_valid`, at once, if `valid` is set and the configuration does not allow a
+  /// quorum.
   void ready(std::uint32_t min_members, bool valid, Millis timeout) const {
     detail::must(seafoam_cluster_ready, raw(), min_members, valid, detail::millis(timeout));
   }
@@ -105,13 +109,13 @@ public:
                            detail::millis(timeout));
   }
 
-  /// Announces to the other members that this node leaves. They report it as `left` and not as
-  /// `dead`.
+  /// Announces that this node leaves, so that members do not report it as dead.
   ///
-  /// Returns when enough members have acknowledged the announcement, or if no other member is
-  /// reachable. Functions that read the state of the cluster work until `close`. This function can
-  /// be called more than once. Throws `timeout` if too few members acknowledged the announcement in
-  /// time. The node no longer takes part in the cluster in this case either.
+  /// The node first leaves its groups, and delivers what it has sent there as far as the timeout
+  /// allows. The call ends when enough members have acknowledged the announcement, or if no other
+  /// member is reachable. It can be repeated. Calls that only read work until `close`.
+  ///
+  /// Throws `timeout` if too few members acknowledged in time: the node has left nevertheless.
   void leave(Millis timeout = Millis(5000)) const {
     detail::must(seafoam_cluster_leave, raw(), detail::millis(timeout));
   }
@@ -120,55 +124,156 @@ public:
     return detail::attempt(error, seafoam_cluster_leave, raw(), detail::millis(timeout));
   }
 
-  /// Stops the node and releases its sockets, timers and threads. Without a previous `leave`, the
-  /// other members regard the node as crashed.
+  /// Stops the node and releases its sockets, timers and threads.
   ///
-  /// This takes much less than a second, or up to two seconds if the disk of `state_dir` does not
-  /// respond. Waits up to 1 s for a running callback, unless that callback makes this call. This
-  /// function can be called more than once.
+  /// Without an earlier `leave`, the other members report the node as `dead`. A leave that is in
+  /// progress has another 500 ms to reach them.
+  ///
+  /// Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not
+  /// respond. Waiting and later calls fail with `closed`, and subscriptions end with a `closed`
+  /// event. Callbacks have up to 1 s to handle the waiting events, and are not called afterwards.
+  /// The call can be repeated, and a callback can make it.
   void close() const { detail::must(seafoam_cluster_close, raw()); }
 
-  /// Returns whether the cluster was closed, by `close` or by itself. Also returns true after a
-  /// move and in a forked child process.
+  /// Returns whether the program has closed the cluster, or it has closed itself.
+  ///
+  /// In a forked child process, the cluster of the parent counts as closed.
+  ///
+  /// Note: The result is also true after a move.
   bool is_closed() const noexcept { return seafoam_cluster_is_closed(raw()); }
+
+  // clang-format off
+  // Wrappers: generated by `make bless`.
+  /// Returns every node in the table, sorted by name.
+  ///
+  /// A node that has left stays in the table for 60 s. A dead node stays for
+  /// `forget_dead_after_seconds`, or forever if that is 0.
+  std::vector<Node> all_nodes() const {
+    return detail::list_of(detail::obtain<detail::OwnedNodes>(
+        seafoam_cluster_all_nodes, raw()));
+  }
+
+  /// Returns the alive and suspected nodes, including this one, sorted by name.
+  std::vector<Node> healthy_nodes() const {
+    return detail::list_of(detail::obtain<detail::OwnedNodes>(
+        seafoam_cluster_healthy_nodes, raw()));
+  }
+
+  /// Adds a node by its address, and contacts it until it answers.
+  ///
+  /// The address is `host`, `host:port` or `[v6]:port`. The default port is the `listen_port` of
+  /// this node, or 9999 if that is 0.
+  ///
+  /// The call returns the node at once. Until the node answers, its status is `unknown` and its
+  /// address serves as its name. A `node` event reports the answer.
+  ///
+  /// Throws `invalid_address`; `busy` if the table is full.
+  Node add_node(std::string_view address) const {
+    const detail::Text address_text("address", address);
+    return Node(detail::obtain<detail::OwnedNode>(
+        seafoam_cluster_add_node, raw(), address_text.c_str()));
+  }
+
+  /// Removes a node from the table of this node only, and returns it.
+  ///
+  /// Gossip about the removed process does not bring it back, but a packet from the process itself
+  /// does.
+  ///
+  /// The argument `node` is a name, an address or a `Node`.
+  ///
+  /// Throws `unknown_node`; `invalid_address` for the local node.
+  Node remove_node(const NodeArgument& node) const {
+    return Node(detail::obtain<detail::OwnedNode>(
+        seafoam_cluster_remove_node, raw(), node.c_str()));
+  }
+
+  /// Removes a member that is dead or has left from all tables, and returns it.
+  ///
+  /// Members that are cut off remove it when they return, within 24 hours. Members of version 0.1.0
+  /// keep it. Gossip does not bring the member back, but if its process still runs or starts again,
+  /// it joins as usual.
+  ///
+  /// The argument `node` is a name, an address or a `Node`.
+  ///
+  /// Throws `unknown_node`; `invalid_config` if the member is alive or suspected.
+  Node forget(const NodeArgument& node) const {
+    return Node(detail::obtain<detail::OwnedNode>(
+        seafoam_cluster_forget, raw(), node.c_str()));
+  }
+
+  /// Sets the local timestamp of a node to the current time.
+  ///
+  /// The argument `node` is a name, an address or a `Node`.
+  ///
+  /// Throws `unknown_node`.
+  void touch_node(const NodeArgument& node) const {
+    detail::must(seafoam_cluster_touch_node, raw(), node.c_str());
+  }
+
+  /// Sets one tag of this node and leaves the others as they are.
+  ///
+  /// In this way, several libraries of a program can each have their own tags.
+  ///
+  /// Throws `invalid_config` if the tag is not accepted, or if all tags together are too long (see
+  /// `set_tags`). The tags are unchanged.
+  void set_tag(std::string_view name, std::string_view value) const {
+    const detail::Text name_text("name", name);
+    const detail::Text value_text("value", value);
+    detail::must(seafoam_cluster_set_tag, raw(), name_text.c_str(), value_text.c_str());
+  }
+
+  /// Removes one tag of this node, if it has one with this name.
+  ///
+  /// Throws `invalid_config` if no tag can have this name.
+  void remove_tag(std::string_view name) const {
+    const detail::Text name_text("name", name);
+    detail::must(seafoam_cluster_remove_tag, raw(), name_text.c_str());
+  }
+
+  /// Sets the metadata of this node: up to 512 bytes, which all members see.
+  ///
+  /// The bytes, such as JSON or a protobuf message, arrive unchanged in the members' snapshots of
+  /// this node, with a `node` event. An empty payload removes the metadata. If it is configured as
+  /// `meta`, no member ever sees the node without it.
+  ///
+  /// Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value.
+  /// Metadata takes 6 more than its length, and a third more if it is not UTF-8, so the longest
+  /// leaves 127 bytes for tags. Nodes of version 0.1.0 pass metadata on, and show it as a tag with
+  /// the name `=`.
+  ///
+  /// Throws `payload_too_large`. The metadata is unchanged.
+  void set_meta(std::string_view bytes) const {
+    detail::must(seafoam_cluster_set_meta, raw(), payload(bytes.data()), bytes.size());
+  }
+
+  // End of wrappers.
+  // clang-format on
 
   /// Returns this node.
   Node local_node() const {
     return Node(detail::obtain<detail::OwnedNode>(seafoam_cluster_local_node, raw()));
   }
-  /// Returns every node in the table, sorted by name. Nodes that have left stay in the table for 60
-  /// s. Dead nodes stay until they are removed (`forget_dead_after_seconds`).
-  std::vector<Node> all_nodes() const {
-    return detail::list_of(detail::obtain<detail::OwnedNodes>(seafoam_cluster_all_nodes, raw()));
-  }
-  /// Returns the nodes that are alive or suspected, including this node, sorted by name.
-  std::vector<Node> healthy_nodes() const {
-    return detail::list_of(
-        detail::obtain<detail::OwnedNodes>(seafoam_cluster_healthy_nodes, raw()));
-  }
-  /// Returns the node with this name or address, or `nullopt` if the table does not contain it.
+  /// Returns the node with this name or address.
+  ///
+  /// Returns `nullopt` if the table does not contain it.
   std::optional<Node> node(std::string_view name) const {
     const detail::Text text("name", name);
     return detail::maybe_node(
         detail::obtain<detail::OwnedNode>(seafoam_cluster_node, raw(), text.c_str()));
   }
 
-  /// Adds a node by its address: `host`, `host:port` or `[v6]:port`.
+  /// Contacts addresses once, and returns the members that answered and the failures.
   ///
-  /// Returns at once. Until the node answers, its status is `unknown` and its address serves as its
-  /// name. Without a port, the `listen_port` of this node is used, or 9999 if that is 0. Throws
-  /// `invalid_address`, and `busy` if the table is full.
-  Node add_node(std::string_view address) const {
-    const detail::Text text("address", address);
-    return Node(detail::obtain<detail::OwnedNode>(seafoam_cluster_add_node, raw(), text.c_str()));
-  }
-  /// Contacts addresses at once, and waits until each has answered or failed, or until the timeout.
-  /// Returns the members that answered, and for each of the other addresses the reason.
+  /// The call waits until each address has answered or failed, or until the timeout. An address is
+  /// written as for `add_node`. A host name counts as reached as soon as one of its addresses
+  /// answers. The address of this node is left out, so all nodes can have the same list.
   ///
-  /// An address is written as for `add_node`. A host name counts as reached as soon as one of its
-  /// addresses answers. The address of this node itself is left out. An address that did not answer
-  /// is not contacted again. Missing answers are not an error. Throws `invalid_address` if a string
-  /// is not an address, `invalid_config` for more than 256 addresses, and `busy`.
+  /// An address that did not answer is listed with the reason, and is not contacted again. Use
+  /// `add_node` or `initial_hosts` for nodes that may start later.
+  ///
+  /// Throws `invalid_address` if a text is not an address; `invalid_config` for more than 256
+  /// addresses; `busy` if other calls are contacting too many. No address was contacted in these
+  /// cases.
   Joined join(const std::vector<std::string>& addresses, Millis timeout = Millis(5000)) const {
     using OwnedJoined = detail::Handle<seafoam_joined, seafoam_joined_free>;
     const detail::TextArray texts("addresses", addresses);
@@ -176,22 +281,14 @@ public:
                                                     texts.size(), detail::millis(timeout));
     return detail::joined_of(joined.get());
   }
-  /// Removes a node from the table of this node only, and returns it.
+  /// Pings a node and returns the round-trip time.
   ///
-  /// Gossip about the removed process does not bring it back, but a packet from the process itself
-  /// does. Throws `unknown_node`, and `invalid_address` for the local node.
-  Node remove_node(const NodeArgument& node) const {
-    return Node(
-        detail::obtain<detail::OwnedNode>(seafoam_cluster_remove_node, raw(), node.c_str()));
-  }
-  /// Removes a dead or left member from the tables of all members, and returns it. Throws
-  /// `unknown_node`, and `invalid_config` for a member that is alive or suspected.
-  Node forget(const NodeArgument& node) const {
-    return Node(detail::obtain<detail::OwnedNode>(seafoam_cluster_forget, raw(), node.c_str()));
-  }
-  /// Pings a node, waits for the answer, and returns the round-trip time in milliseconds. The node
-  /// can be a member, or the address of a node that is not a member. Throws `timeout`,
-  /// `unknown_node`, `resolve_failed`, `busy`.
+  /// The node can be a member, or the address of a node that is not a member.
+  ///
+  /// The argument `node` is a name, an address or a `Node`. The result is in milliseconds.
+  ///
+  /// Throws `timeout` after 2 s without an answer; `unknown_node` if `node` is neither a member nor
+  /// an address; `resolve_failed`, `busy`.
   double ping_node(const NodeArgument& node) const {
     double millis = ping_no_data;
     detail::must(seafoam_cluster_ping_node, raw(), node.c_str(), &millis);
@@ -204,36 +301,46 @@ public:
         detail::attempt(error, seafoam_cluster_ping_node, raw(), node.c_str(), &millis);
     return answered ? std::optional<double>(millis) : std::nullopt;
   }
-  /// Reports the status of a member to the cluster. `dead` and `suspected` start a suspicion, which
-  /// the member can refute. `alive` starts a probe.
+  /// Reports the status of another member to the cluster.
   ///
-  /// Do not pass `rank` or `datacenter`, because only the member itself can change them. Throws
-  /// `unknown_node`; throws `invalid_config` for any other status, or if `rank` or `datacenter` is
-  /// given.
+  /// `dead` and `suspected` start a suspicion, which the member can refute. `alive` starts a probe.
+  /// Only the member itself can change its `rank` and `datacenter`.
+  ///
+  /// The argument `node` is a name, an address or a `Node`.
+  ///
+  /// Throws `unknown_node`; `invalid_config` for the local node, or for any other status;
+  /// `invalid_config` if `rank` or `datacenter` is given.
   void update_node_status(const NodeArgument& node, NodeStatus status,
                           std::optional<NodeRank> rank = std::nullopt,
                           std::optional<std::uint8_t> datacenter = std::nullopt) const {
     detail::must(seafoam_cluster_update_node_status, raw(), node.c_str(), static_cast<int>(status),
                  rank ? static_cast<int>(*rank) : -1, datacenter ? int{*datacenter} : -1);
   }
-  /// Sets the local timestamp of a node to the current time. Throws `unknown_node`.
-  void touch_node(const NodeArgument& node) const {
-    detail::must(seafoam_cluster_touch_node, raw(), node.c_str());
-  }
-  /// Explains why a node is suspected or dead, from the point of view of this node. Throws
-  /// `unknown_node`.
+  /// Explains why this node regards another one as suspected or dead.
+  ///
+  /// The argument `node` is a name, an address or a `Node`.
+  ///
+  /// Throws `unknown_node`.
   Why why(const NodeArgument& node) const {
     using OwnedWhy = detail::Handle<seafoam_why, seafoam_why_free>;
     const auto why = detail::obtain<OwnedWhy>(seafoam_cluster_why, raw(), node.c_str());
     return detail::why_of(why.get());
   }
 
-  /// Sends a payload to every other healthy member and returns the label of the broadcast,
-  /// `ip:port:index`.
+  /// Sends a short payload to every other healthy member, and returns its label.
   ///
-  /// Each member receives the broadcast at most once. Members that join later do not receive it.
-  /// Throws `payload_too_large` if the payload exceeds `max_broadcast_bytes`, and `busy` if the
-  /// queue is full. Nothing was sent.
+  /// The label is `ip:port:index`, and is unique until this node restarts. The call does not wait
+  /// for the network.
+  ///
+  /// Each member receives the broadcast at most once, as a `broadcast` event. Members that join
+  /// later do not receive it. Broadcasts can arrive out of order; the index in the event shows the
+  /// order in which they were sent.
+  ///
+  /// Broadcasts are meant for short notices, up to about a hundred per second. For longer or more
+  /// frequent payloads, use `send` or `group`.
+  ///
+  /// Throws `payload_too_large` if the payload exceeds `max_broadcast_bytes` (256 by default, 1024
+  /// at most); `busy` if the queue is full. Nothing was sent.
   std::string broadcast(std::string_view bytes) const {
     return broadcast(bytes.data(), bytes.size());
   }
@@ -249,12 +356,15 @@ public:
         error, seafoam_cluster_broadcast, raw(), payload(bytes.data()), bytes.size());
     return label == nullptr ? std::nullopt : std::optional<std::string>(label.get());
   }
-  /// Sends a broadcast and waits until every member has confirmed it, has died or has left, or
-  /// until the timeout. Returns a receipt that lists the members that confirmed it and those that
-  /// did not.
+  /// Sends a broadcast, and returns which members confirmed it and which did not.
   ///
-  /// Only members that are healthy at the time of the call count. Missing confirmations are not an
-  /// error. Throws `payload_too_large`, and `busy` if the queue is full or 64 receipts are pending.
+  /// The call waits until every member has confirmed the broadcast, has died or has left, or until
+  /// the timeout. Only members that are healthy at the time of the call count. The node sends the
+  /// payload again, directly, to members that have not confirmed it. A missing confirmation is not
+  /// an error, and the member may have received the broadcast nevertheless.
+  ///
+  /// Throws `payload_too_large` if the payload exceeds `max_broadcast_bytes`; `busy` if the queue
+  /// is full or 64 receipts are pending. Nothing was sent.
   Receipt broadcast_with_receipt(std::string_view bytes, Millis timeout) const {
     using OwnedReceipt = detail::Handle<seafoam_receipt, seafoam_receipt_free>;
     const auto receipt =
@@ -262,26 +372,43 @@ public:
                                      payload(bytes.data()), bytes.size(), detail::millis(timeout));
     return detail::receipt_of(receipt.get());
   }
-  /// Sends a payload of at most 64 KiB to one node, which receives it at most once.
+  /// Sends up to 64 KiB to one node, and waits for its acknowledgement.
   ///
-  /// Returns when the node has acknowledged the message. The message is repeated for 5 s, or until
-  /// the node is dead or has left. Throws `payload_too_large`, `unknown_node`, `resolve_failed`,
-  /// and `busy` if too many messages are waiting. Throws `timeout` if the message was not
-  /// acknowledged: the node may have received it nevertheless.
+  /// The node can be a member, or the address of a node that is not a member yet. It receives the
+  /// payload at most once, as a `message` event.
+  ///
+  /// The message is repeated for 5 s, or until the node is dead or has left. Messages can arrive
+  /// out of order. If the receiving program reads too slowly, its queue can still drop the message
+  /// and report a `lagged` event.
+  ///
+  /// The argument `node` is a name, an address or a `Node`.
+  ///
+  /// Throws `payload_too_large`, `unknown_node`, `resolve_failed`; `busy` if too many messages are
+  /// waiting; `timeout` if the message was not acknowledged, although the node may have received
+  /// it.
   void send(const NodeArgument& node, std::string_view bytes) const {
     detail::must(seafoam_cluster_send, raw(), node.c_str(), payload(bytes.data()), bytes.size());
   }
 
-  /// Returns the leader that was last announced, or `nullopt`. The answer can be out of date. To
-  /// make sure that only one node acts, check `is_leader` on the leader itself, and send the term
-  /// of its lease with every write so that the store can reject older terms.
+  /// Returns the leader that was last announced.
+  ///
+  /// The answer can be out of date. To make sure that only one node acts, check `is_leader` on the
+  /// leader itself, and send the term of its lease with each write, so that the store can reject
+  /// lower terms.
+  ///
+  /// Returns `nullopt` if no leader is known.
   std::optional<Node> leader() const {
     return detail::maybe_node(detail::obtain<detail::OwnedNode>(seafoam_cluster_leader, raw()));
   }
-  /// Returns whether this node leads at this instant. Each call reads the clock. Returns false
-  /// after `close` and in a forked child process.
+  /// Returns whether this node leads at this instant.
+  ///
+  /// Each call reads the clock, but the program can be paused right after it. To be safe from
+  /// former leaders, send the term of the `lease` with each write. The result is false if the
+  /// cluster is not running.
   bool is_leader() const noexcept { return seafoam_cluster_is_leader(raw()); }
-  /// Returns this node's lease at this instant, or `nullopt` if this node does not lead.
+  /// Returns the lease of this node at this instant, with its term.
+  ///
+  /// Returns `nullopt` if this node does not lead.
   std::optional<Lease> lease() const {
     bool held = false;
     Lease lease{};
@@ -291,20 +418,35 @@ public:
     lease.term_quality = static_cast<TermQuality>(quality);
     return held ? std::optional<Lease>(lease) : std::nullopt;
   }
-  /// Gives up the lead. Returns when a majority of the lighthouses has confirmed it. Throws
-  /// `not_leader`.
-  void resign() const { detail::must(seafoam_cluster_resign, raw()); }
-  /// Hands the lead over to another node. Returns when that node leads.
+  /// Gives up the lead.
   ///
-  /// Throws `not_leader`, `unknown_node`, or `invalid_config` if the node is not alive or not
-  /// eligible: nothing has changed. Throws `timeout` if the node did not become the leader within 3
-  /// s: this node no longer leads either, and a new election follows.
+  /// This node does not lead from the moment of the call. The call ends when a majority of the
+  /// voters has confirmed it, so that another node can be elected at once.
+  ///
+  /// Throws `not_leader`.
+  void resign() const { detail::must(seafoam_cluster_resign, raw()); }
+  /// Hands the lead over to another node, and waits until that node leads.
+  ///
+  /// The argument `node` is a name, an address or a `Node`.
+  ///
+  /// Throws `not_leader`, `unknown_node`; `invalid_config` if the node is not alive or not
+  /// eligible; `timeout` if the node did not become the leader within 3 s. After a timeout, this
+  /// node no longer leads either, and a new election follows.
   void transfer_leadership(const NodeArgument& node) const {
     detail::must(seafoam_cluster_transfer_leadership, raw(), node.c_str());
   }
-  /// Returns the tenures of this node, one after the other: `while (auto tenure =
-  /// leadership.next(...))`. If the node leads already, the current tenure is the first. Do not use
-  /// the result after the cluster is destroyed.
+  /// Returns the tenures of this node, the periods in which it leads, one by one.
+  ///
+  /// If the node leads already, the current tenure is the first. Nodes whose programs wait for a
+  /// tenure are preferred in elections. Each tenure has a higher term than all before it. To be
+  /// safe from former leaders, send the term with each write, and let the store reject lower terms.
+  ///
+  /// Note: Do not use the result after the cluster is destroyed.
+  ///
+  /// Example:
+  ///
+  ///     auto leadership = cluster.leadership();
+  ///     while (auto tenure = leadership.next(timeout)) { work(*tenure); }
   Leadership leadership() const noexcept { return Leadership(raw()); }
   /// Calls `elected` when this node becomes the leader, or at once if it already is, and `lost`
   /// with the term when that tenure ends.
@@ -322,18 +464,27 @@ public:
         both ? detail::call_lost : nullptr, static_cast<void*>(owned),
         &detail::drop<detail::LeadershipFunctions>));
   }
-  /// Returns the job with this name: 1 to 64 letters, digits and `._:/@-`. The call itself changes
-  /// nothing. Throws `invalid_config` for a name that is not accepted.
+  /// Returns a job: a named leadership, independent of all others.
+  ///
+  /// The name has 1 to 64 letters, digits and `._:/@-`. At most one node leads each job. The call
+  /// itself changes nothing: a node can get a job only while its program waits for it.
+  ///
+  /// Throws `invalid_config` for a name that is not accepted.
   Job job(std::string_view name) const { return Job(raw(), name); }
-  /// Claims a name of 1 to 1024 bytes. Returns true to the first caller in the cluster, and false
-  /// to all others while the claim is remembered. Two calls in one process are two callers.
+  /// Claims a name, which only the first caller in the cluster wins.
   ///
-  /// `remember` is the time for which the name stays claimed if this call wins: 1 s to 3650 days,
-  /// by default 35 days. The name also stays claimed if the winner crashes. Without lighthouses,
-  /// each side of a network partition can have a winner.
+  /// The name has 1 to 1024 bytes. The result is true for the winner, and false for all other
+  /// callers while the claim is remembered, by default for 35 days. `remember` sets that time, 1 s
+  /// to 3650 days, if this call wins. Two calls in one process are two callers.
   ///
-  /// Throws `timeout`, `invalid_config` for a name or a time that is not accepted, and `busy` if
-  /// too many claims are remembered or undecided. A call that throws has not won, and can be
+  /// With voters, a majority of them decides. Without voters, the healthy members decide, and each
+  /// side of a network partition can have a winner.
+  ///
+  /// The name stays claimed if the winner crashes. A call that is abandoned can still win, although
+  /// no caller gets true.
+  ///
+  /// Throws `timeout`; `invalid_config` for a name or a time that is not accepted; `busy` if too
+  /// many claims are remembered or undecided. In these cases the call has not won, and can be
   /// repeated.
   bool claim(std::string_view name, std::optional<Millis> remember = std::nullopt,
              Millis timeout = Millis(30000)) const {
@@ -348,37 +499,55 @@ public:
                  detail::millis(timeout), &won);
     return won;
   }
-  /// Returns the state of the quorum: which lighthouses (voters) this side of a partition includes,
-  /// and how many are needed.
+  /// Returns the state of the quorum: which voters are present, missing and needed.
+  ///
+  /// The state is that of this node's side of a network partition. A `validity` event reports each
+  /// change.
   Validity validity() const {
     using OwnedValidity = detail::Handle<seafoam_validity, seafoam_validity_free>;
     return detail::validity_of(
         detail::obtain<OwnedValidity>(seafoam_cluster_validity, raw()).get());
   }
-  /// Returns whether this side of a partition has a quorum of the lighthouses at this instant.
-  /// Returns false after `close` and in a forked child process.
+  /// Returns whether this node's side of a partition has a quorum at this instant.
+  ///
+  /// Each call reads the clock, so the answer is correct even after the process was paused. Without
+  /// voters (`lighthouses`), it can only be true if `validity_rule` is a number. It is false if the
+  /// cluster is not running.
+  ///
+  /// This is the view of one node. It does not prevent two nodes from acting at the same time: use
+  /// the leader's `lease` and its term for that.
   bool is_valid() const noexcept { return seafoam_cluster_is_valid(raw()); }
 
   /// Opens a subscription to the events that follow.
   ///
-  /// `kinds` selects the kinds of events. An empty set selects all. Lagged and closed events are
-  /// always included. `capacity` is the number of events that can wait in the queue. The default is
-  /// `event_capacity`. If `initial` is true, the subscription starts with the current members (as
-  /// status events from `unknown`), the leader and the validity. No event is missing or repeated
-  /// between these and the following events. Throws `busy` if too many subscriptions are open.
+  /// `kinds` selects the kinds of events, by default all. Every subscription also receives each
+  /// `lagged` event and the `closed` event. `capacity` is the number of events that can wait, by
+  /// default `event_capacity`. With `initial`, the subscription begins with the present members (as
+  /// changes from `unknown`), the leader and the quorum, and continues without a gap.
+  ///
+  /// The first subscription to broadcasts or messages also receives those that arrived earlier,
+  /// until 60 s after the start. To receive every event, subscribe before the start.
+  ///
+  /// Note: `prepare` returns a cluster that has not started yet.
+  ///
+  /// Throws `invalid_config` if the capacity is not 1 to 1,048,576; `busy` if 1024 subscriptions
+  /// are open.
   Events events(EventKinds kinds = {}, std::optional<std::uint32_t> capacity = std::nullopt,
                 bool initial = false) const {
     return Events(detail::obtain<Events::Owned>(seafoam_cluster_events, raw(), kinds.bits(),
                                                 std::size_t{capacity.value_or(0)}, initial));
   }
 
-  /// Calls a function for each event of these kinds, until the returned handle is destroyed or the
-  /// cluster closes.
+  /// Calls a function for each event of the selected kinds.
   ///
-  /// All callbacks of a cluster run one after the other on the same thread. They can call any
-  /// function of this library. If a callback throws, the exception is logged and the callback stays
-  /// installed. Throws `busy` if too many callbacks are installed, and `invalid_config` for an
-  /// empty function.
+  /// The function gets one event at a time, and can make any call of the cluster. Use the result of
+  /// this call to remove it.
+  ///
+  /// Note: All callbacks of a cluster run one after the other on the same thread, each until its
+  /// handle is destroyed or the cluster closes. If one throws, the exception is logged and the
+  /// function stays installed. An empty function throws `invalid_config`.
+  ///
+  /// Throws `busy` if too many subscriptions and callbacks are open.
   CallbackHandle on_event(EventKinds kinds, EventFunction callback) const {
     EventFunction* owned = detail::handed_over(std::move(callback));
     return CallbackHandle(detail::obtain<CallbackHandle::Owned>(
@@ -386,25 +555,32 @@ public:
         owned == nullptr ? nullptr : detail::call_event, static_cast<void*>(owned),
         &detail::drop<EventFunction>));
   }
-  /// Calls a function with the node and its new status each time that the status of a node changes.
-  /// The conditions are those of `on_event`.
+  /// Calls a function at each change of a node's status.
+  ///
+  /// The function gets the node and its new status. Otherwise it is treated as in `on_event`.
+  ///
+  /// Throws `busy` if too many subscriptions and callbacks are open.
   CallbackHandle on_status(StatusFunction callback) const {
     return install(seafoam_cluster_on_status, detail::call_status, std::move(callback));
   }
-  /// Calls a function with the sender and the payload of each broadcast. The conditions are those
-  /// of `on_event`.
+  /// Calls a function for each broadcast of another member.
+  ///
+  /// The function gets the sender and the payload. Otherwise it is treated as in `on_event`.
+  ///
+  /// Throws `busy` if too many subscriptions and callbacks are open.
   CallbackHandle on_broadcast(BroadcastFunction callback) const {
     return install(seafoam_cluster_on_broadcast, detail::call_broadcast, std::move(callback));
   }
 
-  /// Sets the logger of this cluster, which then receives its lines instead of the logger of the
-  /// process. An empty function returns them to that one. Set it between `prepare` and `start()` to
-  /// receive the lines of the start as well.
+  /// Sets what receives the log lines of this cluster.
   ///
-  /// The logger runs on a thread of the library. If it is slow, it delays nothing, and the lines
-  /// that it has no time for are dropped and counted (`log_lines_lost`). If it throws, the
-  /// exception is written to standard error. Throws `busy` if a logger calls this function, and
-  /// `closed`.
+  /// With an empty function, the lines go to the logger of the process again. If the logger is too
+  /// slow, lines are dropped and counted in `log_lines_lost`. `set_log_level` sets the threshold,
+  /// for the whole process.
+  ///
+  /// Note: Set it between `prepare` and `start()` to receive the lines of the start as well. The
+  /// logger runs on a thread of the library. If it throws, the exception is written to standard
+  /// error. If it calls this function, that throws `busy`.
   void set_logger(ClusterLogger logger) const {
     ClusterLogger* owned = detail::handed_over(std::move(logger));
     detail::must(seafoam_cluster_set_logger, raw(),
@@ -413,19 +589,27 @@ public:
   }
 
   /// Returns the counters and gauges of this node.
+  ///
+  /// Counters start at 0 when the cluster starts. Gauges have their current value. `/metrics` of
+  /// the admin endpoint describes each one.
   Stats stats() const { return Stats(detail::obtain<Stats::Owned>(seafoam_cluster_stats, raw())); }
 
-  /// Returns the healthy member that owns a key, by rendezvous hashing. Nodes that see the same
-  /// members return the same owner. Only members that have all of `tags` are considered. Returns
-  /// `nullopt` if there is none.
+  /// Returns the healthy member that owns a key, by rendezvous hashing.
+  ///
+  /// Nodes that see the same members get the same owner, in every language. Only members that have
+  /// all of the given tags are considered.
+  ///
+  /// Returns `nullopt` if there is no such member.
   std::optional<Node> owner(std::string_view key, const Tags& tags = {}) const {
     const detail::TagArrays pairs(tags);
     return detail::maybe_node(
         detail::obtain<detail::OwnedNode>(seafoam_cluster_owner, raw(), payload(key.data()),
                                           key.size(), pairs.names(), pairs.values(), pairs.size()));
   }
-  /// Returns the first `count` owners of a key, in order of preference, or fewer if there are not
-  /// enough members.
+  /// Returns the first `count` owners of a key, in order of preference.
+  ///
+  /// The list is shorter if there are not enough members. `owner` returns its first entry, and
+  /// considers the tags in the same way.
   std::vector<Node> owners(std::string_view key, std::uint32_t count, const Tags& tags = {}) const {
     const detail::TagArrays pairs(tags);
     return detail::list_of(detail::obtain<detail::OwnedNodes>(
@@ -433,66 +617,58 @@ public:
         pairs.names(), pairs.values(), pairs.size()));
   }
 
-  /// Returns the current value of a configuration key as a string. For `keys`, the string describes
-  /// the keys without revealing them.
+  /// Returns the current value of a configuration key.
+  ///
+  /// The value of `keys` describes the encryption keys without revealing them.
+  ///
+  /// Throws `invalid_config` if there is no such key.
   std::string get(std::string_view key) const {
     const detail::Text text("key", key);
     return detail::obtain<detail::OwnedText>(seafoam_cluster_get, raw(), text.c_str()).get();
   }
-  /// Changes the value of a configuration key. Throws `invalid_config` if the key is unknown or
-  /// fixed at start, or if the value is not accepted. The configuration is unchanged.
+  /// Changes a configuration key that is not fixed at start.
+  ///
+  /// Throws `invalid_config` if the key is unknown or fixed at start, or if the value is not
+  /// accepted. The configuration is unchanged.
   void set(std::string_view key, std::string_view value) const {
     const detail::Text key_text("key", key), value_text("value", value);
     detail::must(seafoam_cluster_set, raw(), key_text.c_str(), value_text.c_str());
   }
-  /// Replaces the tags of this node. All members see them. Throws `invalid_config` if the tags are
-  /// not accepted.
+  /// Replaces the tags of this node, which all members see.
+  ///
+  /// Members receive a `node` event. Tags can take up to 512 bytes in the form `k=v,k=v`. A name
+  /// must not be empty or contain `=` or a comma. A value must not contain a comma.
+  ///
+  /// Throws `invalid_config` if the tags are not accepted. The tags are unchanged.
   void set_tags(const Tags& tags) const {
     const detail::TagArrays pairs(tags);
     detail::must(seafoam_cluster_set_tags, raw(), pairs.names(), pairs.values(), pairs.size());
   }
-  /// Sets one tag of this node and leaves the others as they are. Several libraries of a program
-  /// can each have their own tags in this way. Throws `invalid_config` if the tag is not accepted,
-  /// or if all tags together are too long.
-  void set_tag(std::string_view name, std::string_view value) const {
-    const detail::Text name_text("name", name), value_text("value", value);
-    detail::must(seafoam_cluster_set_tag, raw(), name_text.c_str(), value_text.c_str());
-  }
-  /// Removes one tag of this node. Does nothing if the node has no tag with this name.
-  void remove_tag(std::string_view name) const {
-    const detail::Text text("name", name);
-    detail::must(seafoam_cluster_remove_tag, raw(), text.c_str());
-  }
-  /// Sets the metadata of this node: up to `limits::meta_bytes`, such as JSON or a protobuf
-  /// message. Other members read it unchanged from `Node::meta`, and receive a `node` event. An
-  /// empty string removes it.
-  ///
-  /// Metadata travels with the tags, so long tags leave less room for it: both together can take
-  /// about 800 bytes. Bytes that are not UTF-8 take a third more than their length. Throws
-  /// `payload_too_large`.
-  void set_meta(std::string_view bytes) const {
-    detail::must(seafoam_cluster_set_meta, raw(), payload(bytes.data()), bytes.size());
-  }
 
-  /// Joins the group with this name: 1 to 64 letters, digits and `._:/@-`. The names of all groups
-  /// of a node can take up to 200 bytes, each with 6 more.
+  /// Joins a group, whose members exchange ordered messages, requests and answers.
   ///
-  /// If `shares_state` is true, this program exchanges its state with other members that do so:
-  /// when it joins, after the network was cut, and once a minute. It must reply to each `state`
-  /// event.
+  /// The name has 1 to 64 letters, digits and `._:/@-`. The names of all groups of a node can take
+  /// up to 200 bytes, each with 6 more.
   ///
-  /// Throws `invalid_config` for a name that is not accepted, `conflict` if this cluster has joined
-  /// the group, and `busy` if the names are too long.
+  /// With `shares_state`, this program must reply to each `state` event, by which it exchanges its
+  /// state with other members: when it joins, after a network partition, and once a minute.
+  ///
+  /// Throws `invalid_config` for a name that is not accepted; `conflict` if this node is in the
+  /// group already; `busy` if the names are too long.
   Group group(std::string_view name, bool shares_state = false) const {
     return Group::join(raw(), name, shares_state);
   }
-  /// Joins a group as a member that only sends. The program never has to read: other members send
-  /// it nothing, nobody waits for it, and it owns no keys. Throws what `group` throws.
+  /// Joins a group only to send messages and requests.
+  ///
+  /// The program never has to read: members send it nothing and do not wait for it, and it owns no
+  /// keys.
+  ///
+  /// Throws the same as `group`.
   Group group_for_sending(std::string_view name) const {
     return Group::join_for_sending(raw(), name);
   }
 
-  /// Returns the keyring, which manages the encryption keys of the cluster.
+  /// Returns the keys that encrypt the traffic of this cluster.
   Keyring keyring() const noexcept { return Keyring(raw()); }
 
   /// Returns the handle for functions of the C library, or null after a move.

@@ -45,9 +45,12 @@ public:
     return detail::list_of(detail::obtain<detail::OwnedNodes>(seafoam_group_members, raw()));
   }
 
-  /// Waits until the group has `min_members` members, including this node. If it shares state and
-  /// has other members, also waits until this program has merged the state of one. Throws
-  /// `timeout`.
+  /// Waits until the group has `min_members` members, including this node.
+  ///
+  /// If the group shares state and has other members, the call also waits until this program has
+  /// merged the state of one.
+  ///
+  /// Throws `timeout`, with the number of members in the message.
   void ready(std::uint32_t min_members, Millis timeout) const {
     detail::must(seafoam_group_ready, raw(), std::size_t{min_members}, detail::millis(timeout));
   }
@@ -57,18 +60,24 @@ public:
     detail::must(seafoam_group_settled, raw(), detail::millis(timeout));
   }
 
-  /// Returns the member that owns a key, as `Cluster::owner` does for the cluster. Members that
-  /// only send own no keys. Returns `nullopt` if no member reads.
+  /// Returns the member that owns a key, among those of the group that read.
+  ///
+  /// The owner is chosen as in `Cluster::owner`.
+  ///
+  /// Returns `nullopt` if no member reads.
   std::optional<Node> owner(std::string_view key) const {
     return detail::maybe_node(
         detail::obtain<detail::OwnedNode>(seafoam_group_owner, raw(), payload(key), key.size()));
   }
 
-  /// Sends a message to all other members. Returns when the program of each member has room for it,
-  /// or the member is gone. The receipt names both. It also names as missing a member whose program
-  /// has not read for 0.1 s; the message still waits for it.
+  /// Sends up to 64 MiB to all other members, in order, and returns a receipt.
   ///
-  /// Throws `payload_too_large`, and `busy` if 64 MiB wait for a member: nothing was sent.
+  /// The call ends when the program of each member has room for the message, or the member is gone.
+  /// It waits only 0.1 s for a member whose program does not read: the receipt names that member as
+  /// missing, and the message still waits for it.
+  ///
+  /// Throws `payload_too_large`; `busy` if 64 MiB wait for a member. Nothing was sent in these
+  /// cases.
   Receipt publish(std::string_view bytes) const {
     return receipt(seafoam_group_publish, payload(bytes), bytes.size());
   }
@@ -80,13 +89,19 @@ public:
                    detail::millis(timeout));
   }
 
-  /// Sends a message to all other members and returns at once. Throws what `publish` throws.
+  /// Sends a message as `publish` does, without waiting.
+  ///
+  /// Throws the same as `publish`.
   void post(std::string_view bytes) const {
     detail::must(seafoam_group_post, raw(), payload(bytes), bytes.size());
   }
 
-  /// Sends a message as `publish` does, but only to the members with these names. The name of this
-  /// node, and names that are not those of members, are skipped.
+  /// Sends a message as `publish` does, but only to some members.
+  ///
+  /// They are given by name or address. This node and names that are not those of members are
+  /// skipped, so an empty list sends nothing.
+  ///
+  /// Throws the same as `publish`.
   Receipt publish_to(const std::vector<std::string>& members, std::string_view bytes) const {
     const detail::TextArray names("members", members);
     return receipt(seafoam_group_publish_to, names.data(), names.size(), payload(bytes),
@@ -102,18 +117,25 @@ public:
                    bytes.size(), detail::millis(timeout));
   }
 
-  /// Sends a message to the members with these names, as `publish_to` does, and returns at once.
+  /// Sends a message as `publish_to` does, without waiting.
+  ///
+  /// Throws the same as `publish`.
   void post_to(const std::vector<std::string>& members, std::string_view bytes) const {
     const detail::TextArray names("members", members);
     detail::must(seafoam_group_post_to, raw(), names.data(), names.size(), payload(bytes),
                  bytes.size());
   }
 
-  /// Sends a message to one member. Returns when its program has room for the message, or has not
-  /// read for 0.1 s; the message still waits for it.
+  /// Sends up to 64 MiB to one member, in order.
   ///
-  /// Throws `unknown_node` if the node is not a member of the group, `timeout` if it has died or
-  /// left before, `payload_too_large`, and `busy`.
+  /// The call ends when the member's program has room for the message. It waits only 0.1 s for a
+  /// program that does not read, and the message still waits for it.
+  ///
+  /// The argument `node` is a name, an address or a `Node`.
+  ///
+  /// Throws `unknown_node` if the node is not a member of the group; `timeout` if the member has
+  /// died or left; `not_available` if the member only sends; `payload_too_large`; `busy` if 64 MiB
+  /// wait for the member.
   void send(const NodeArgument& node, std::string_view bytes) const {
     detail::must(seafoam_group_send, raw(), node.c_str(), payload(bytes), bytes.size());
   }
@@ -127,8 +149,10 @@ public:
 
   /// Sends a request to one member and returns its answer.
   ///
-  /// Throws `timeout` if the member has died, has left or did not answer in time, `not_available`
-  /// if its program refused to answer, and what `send` throws.
+  /// The argument `node` is a name, an address or a `Node`.
+  ///
+  /// Throws `timeout` if the member has died, has left or did not answer in time; `not_available`
+  /// if its program refused to answer; those of `send`.
   std::string request(const NodeArgument& node, std::string_view bytes, Millis timeout) const {
     using OwnedEvent = detail::Handle<seafoam_event, seafoam_event_free>;
     const Event answer(detail::obtain<OwnedEvent>(seafoam_group_request, raw(), node.c_str(),
@@ -137,60 +161,91 @@ public:
     return std::string(answer.bytes().value_or(""));
   }
 
-  /// Sends a request to all other members. Returns an `answer` event for each member, as they
-  /// arrive, and a `closed` event at the end. The answer of a member that dies, leaves, refuses, or
-  /// does not answer in time has an `error`.
+  /// Sends a request to all other members, and returns the answers as they arrive.
+  ///
+  /// There is one `answer` event for each member. The answer of a member that dies, leaves,
+  /// refuses, or does not answer in time has an error.
+  ///
+  /// Note: The answers end with a `closed` event.
+  ///
+  /// Throws `payload_too_large`, `busy`.
   Events ask(std::string_view bytes, Millis timeout) const {
     return Events(detail::obtain<Events::Owned>(seafoam_group_ask, raw(), payload(bytes),
                                                 bytes.size(), detail::millis(timeout)));
   }
 
-  /// Replies to the `request` or `state` event with this `id`. Does nothing if the program has
-  /// replied, or if the other member is gone. With the `id` of a `work` event and no bytes,
-  /// confirms that this program has stopped to work on the removed keys of `share_exclusively`.
+  /// Replies to a request or to an exchange of state.
+  ///
+  /// The `id` is that of the `request` event or the `state` event. The call does nothing if the
+  /// program has replied already, or if the other member is gone.
+  ///
+  /// With the id of a `work` event and an empty payload, it confirms that this program has stopped
+  /// working on the removed keys of `share_exclusively`.
+  ///
+  /// Throws `payload_too_large`; `busy` if 64 MiB of answers wait for that member.
   void reply(std::uint64_t id, std::string_view bytes) const {
     detail::must(seafoam_group_reply, raw(), id, payload(bytes), bytes.size());
   }
 
-  /// Refuses to answer a request. The member that sent it gets the error `not_available` with this
-  /// reason. With the `id` of a `state` event, reports that the exchange has failed, so that it is
-  /// repeated later. With that of a `work` event, gives the keys of this program to others.
+  /// Refuses a request, an exchange of state, or work.
+  ///
+  /// The sender of a request gets `not_available` with the reason. An exchange of state is repeated
+  /// later.
+  ///
+  /// With the id of a `work` event, another event removes all keys of this program, and other
+  /// members get them. The program takes part again after a pause of 5 s, which doubles with each
+  /// further failure, up to a minute.
   void refuse(std::uint64_t id, std::string_view reason) const {
     const detail::Text text("reason", reason);
     detail::must(seafoam_group_refuse, raw(), id, text.c_str());
   }
 
-  /// Counts an event that this program could not handle, for the statistic `group_failures`.
+  /// Counts an event that this program could not handle.
+  ///
+  /// The count is the statistic `group_failures`.
   void count_failure() const noexcept { seafoam_group_count_failure(raw()); }
 
-  /// Shares keys with the other members that call this with the same keys, such as feeds to poll. A
-  /// `work` event reports which keys this program works on from now on, and which no longer.
+  /// Divides keys to work on among the members that list them.
   ///
-  /// Each member gets a number of keys in proportion to its `weight`, 1 to 100. After a cut of the
-  /// network, both sides work on all keys, so the work must do no harm if it is done twice. A new
-  /// list replaces the earlier one. An empty one ends the work of this program. Throws
-  /// `invalid_config` for a key or a weight that is not accepted.
+  /// A `work` event reports the keys that this program gains and loses. Each member gets a number
+  /// of keys in proportion to its weight, 1 to 100. The first keys come after a second, in which
+  /// the node finds the other members. When a member joins or leaves, only its own keys move.
+  /// During a network partition, both sides work on all keys, so the work must do no harm if it is
+  /// done twice.
+  ///
+  /// A new list replaces the earlier one. An empty one ends the work of this program.
+  ///
+  /// Throws `invalid_config` for more than 100,000 keys, for a weight that is not accepted, or for
+  /// a key that is empty or has more than one line or 1024 bytes.
   void share(const std::vector<std::string>& keys, std::uint8_t weight = 1) const {
     share_with(seafoam_group_share, keys, weight);
   }
 
-  /// Shares keys so that one member at most works on each, also while the network is cut. The
-  /// leader of the cluster assigns them, so this needs lighthouses, except on one Linux machine.
+  /// Divides keys so that at most one member works on each, even in a partition.
   ///
-  /// A `work` event reports changes. When the program has stopped to work on the removed keys, call
-  /// `reply(*event.id(), "")`; other members get them then. Send the result of `token` with each
-  /// write, so that the store can refuse late ones. When the program leaves, a last `work` event
-  /// removes all of its keys. Destroy the group only when the program has stopped to work.
+  /// The leader of the cluster assigns the keys, so this needs voters, except on one Linux machine.
   ///
-  /// Throws `not_available` if no node can lead, or if each datacenter has a leader of its own,
-  /// `conflict` if this program shares keys with `share`, and what that function throws.
+  /// A `work` event reports changes. Other members get the removed keys when this program confirms
+  /// with `reply` that it has stopped working on them. A member that is lost loses its keys after
+  /// 7 s (with the default `leader_lease_millis`). Send the result of `token` with each write, so
+  /// that the store can refuse late ones.
+  ///
+  /// A new list replaces the earlier one. An empty one ends the work of this program. When the
+  /// program leaves, a last event removes all of its keys. Release the group or leave the cluster
+  /// only after the work has stopped.
+  ///
+  /// Throws `not_available` if no node can lead, or if each datacenter has a leader of its own;
+  /// `conflict` if this program has called `share` in the group; those of `share`.
   void share_exclusively(const std::vector<std::string>& keys, std::uint8_t weight = 1) const {
     share_with(seafoam_group_share_exclusively, keys, weight);
   }
 
-  /// Returns the fencing token to send with writes about a key of exclusive work, or nothing if
-  /// this program must not work on the key at this moment. Each later worker of the key has a
-  /// higher token. Tokens are below 2^53, so a double holds them exactly.
+  /// Returns the fencing token to send with writes about a key of exclusive work.
+  ///
+  /// Each later worker of the key has a higher token. Tokens are below 2^53, so JSON, JavaScript
+  /// and the scripts of Redis keep them exact.
+  ///
+  /// Returns `nullopt` if this program must not work on the key at this moment.
   std::optional<std::uint64_t> token(std::string_view key) const {
     const detail::Text text("key", key);
     std::uint64_t number = 0;
@@ -198,9 +253,13 @@ public:
     return number == 0 ? std::nullopt : std::optional(number);
   }
 
-  /// Returns a fencing token of 63 bits, for stores that already have such numbers. Otherwise like
-  /// `token`, whose result is this number divided by 2048, rounded down. Do not mix the two in one
-  /// store.
+  /// Returns a fencing token of 63 bits, for stores that already have such numbers.
+  ///
+  /// The result of `token` is this number divided by 2048, rounded down, so a store must not mix
+  /// the two. To switch a store, stop all workers, divide its numbers by 2048, and start workers
+  /// that use tokens.
+  ///
+  /// Returns `nullopt` if this program must not work on the key at this moment.
   std::optional<std::uint64_t> fence(std::string_view key) const {
     const detail::Text text("key", key);
     std::uint64_t number = 0;
@@ -208,9 +267,12 @@ public:
     return number == 0 ? std::nullopt : std::optional(number);
   }
 
-  /// Leaves the group. The other members learn this at once. Read the events until the `closed`
-  /// event, some tenths of a second later, and answer the requests that still arrive. Can be called
-  /// more than once.
+  /// Leaves the group, without waiting.
+  ///
+  /// Other members stop sending to this one. What they have sent before still arrives, and the
+  /// events end some tenths of a second later. The program can answer the requests that it has
+  /// received for another 10 s at most. `Cluster::leave` waits for all of this. The call can be
+  /// repeated.
   void leave() const noexcept { seafoam_group_leave(raw()); }
 
   /// Returns the handle for functions of the C library, or null after a move.

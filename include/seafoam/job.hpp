@@ -16,9 +16,11 @@ public:
     static_cast<void>(lease()); // the library checks the name
   }
 
-  /// Returns this node's tenures of the job, one after the other. The node asks for the job while
-  /// `next` waits. End a tenure only when its work has stopped, because another node can begin at
-  /// once.
+  /// Returns this node's tenures of the job, one by one.
+  ///
+  /// The node asks for the job while the program waits for a tenure. Another node can begin as soon
+  /// as the tenure ends, so the work must have stopped by then. The terms of different jobs are not
+  /// comparable. Otherwise the call works like `Cluster::leadership`.
   Leadership leadership() const { return Leadership(detail::Role{cluster_, name_}); }
 
   /// Calls `elected` when this node gets the job, and `lost` with the term when that tenure ends.
@@ -32,12 +34,17 @@ public:
         static_cast<void*>(owned), &detail::drop<detail::LeadershipFunctions>));
   }
 
-  /// Returns whether this node leads the job at this instant. Each call reads the clock. Returns
-  /// false after `Cluster::close` and in a forked child process.
+  /// Returns whether this node leads the job at this instant.
+  ///
+  /// Each call reads the clock. The result is false if the cluster is not running.
   bool is_leader() const noexcept { return seafoam_cluster_job_is_leader(cluster_, name_.c_str()); }
 
-  /// Returns this node's permit for the job at this instant, or `nullopt` if this node does not
-  /// lead the job.
+  /// Returns this node's permit for the job at this instant, with its term.
+  ///
+  /// The quality of the term is always `clock_floor`, because a permit does not say whether the
+  /// voters have disks. The terms are as reliable as those of the cluster's leaders.
+  ///
+  /// Returns `nullopt` if this node does not lead the job.
   std::optional<Lease> lease() const {
     bool held = false;
     Lease lease{};

@@ -66,15 +66,21 @@ class Keyring {
 public:
   explicit Keyring(const seafoam_cluster* cluster) noexcept : cluster_(cluster) {}
 
-  /// Returns the keys of this node, or an empty vector if the cluster is not encrypted. The node
-  /// encrypts with the first key.
+  /// Returns the keys of this node, of which the first one encrypts.
+  ///
+  /// The list is empty if the cluster is not encrypted.
   std::vector<KeyInfo> list() const {
     return detail::key_infos(
         detail::obtain<detail::OwnedKeys>(seafoam_cluster_keyring_list, cluster_).get());
   }
 
-  /// Adds a key (32 bytes in base64) for decryption and returns its id. The node does not encrypt
-  /// with it yet. Throws `bad_key`. The keyring is then unchanged.
+  /// Adds a key for decryption, 32 bytes in base64, and returns its id.
+  ///
+  /// The node does not encrypt with the key until `use` or `rotate` is called. Installing a key
+  /// again is not an error.
+  ///
+  /// Throws `bad_key` if the key is malformed, another key has its id, the keyring is full, or the
+  /// cluster was started without keys. The keyring is unchanged.
   std::string install(std::string_view key) const {
     const detail::Text text("key", key);
     return detail::obtain<detail::OwnedText>(seafoam_cluster_keyring_install, cluster_,
@@ -82,30 +88,38 @@ public:
         .get();
   }
 
-  /// Encrypts with an installed key, given by its id, from now on. This affects only this node.
-  /// Throws `bad_key` if the key is not installed.
+  /// Makes this node, and no other, encrypt with an installed key.
+  ///
+  /// Throws `bad_key` if no installed key has this id.
   void use(std::string_view key_id) const {
     const detail::Text text("key_id", key_id);
     detail::must(seafoam_cluster_keyring_use, cluster_, text.c_str());
   }
 
-  /// Removes an installed key, given by its id, from this node only. Throws `bad_key` if the key is
-  /// not installed or if the node encrypts with it.
+  /// Removes an installed key from this node only.
+  ///
+  /// The node then drops packets that are encrypted with it.
+  ///
+  /// Throws `bad_key` if no installed key has this id, or if the node encrypts with it.
   void retire(std::string_view key_id) const {
     const detail::Text text("key_id", key_id);
     detail::must(seafoam_cluster_keyring_retire, cluster_, text.c_str());
   }
 
-  /// Reads `keys_file` again, replaces all keys with those in the file, and returns them. Throws
-  /// `invalid_config`, `bad_key`, or `key_required` if the file has no key. The keyring is then
-  /// unchanged.
+  /// Replaces all keys with those in `keys_file`, and returns them.
+  ///
+  /// Throws `invalid_config` if `keys_file` is not set or cannot be read; `bad_key` for a malformed
+  /// key; `key_required` if the file has no key. The keyring is unchanged.
   std::vector<KeyInfo> reload() const {
     return detail::key_infos(
         detail::obtain<detail::OwnedKeys>(seafoam_cluster_keyring_reload, cluster_).get());
   }
 
-  /// Asks every member which keys it has. The result also lists members that did not answer in
-  /// time.
+  /// Asks every member which keys it has.
+  ///
+  /// The result also lists the members that did not answer in time.
+  ///
+  /// Throws `busy` if too many such calls are waiting.
   std::vector<MemberKeys> report(Millis timeout = Millis{5000}) const {
     return detail::member_keys(
         detail::obtain<detail::OwnedKeyReport>(seafoam_cluster_keyring_report, cluster_,
@@ -113,11 +127,15 @@ public:
             .get());
   }
 
-  /// Makes the whole cluster encrypt with an installed key, given by its id. Waits until every
-  /// healthy member has the key, then tells all members to use it, and returns their answers.
+  /// Makes the whole cluster encrypt with an installed key.
   ///
-  /// Throws `timeout` if a healthy member lacks the key or did not answer: the message names it.
-  /// Nothing changes as long as a healthy member lacks the key.
+  /// The call waits until every healthy member has the key, tells all members to use it, and
+  /// returns their answers. Nothing changes as long as a healthy member lacks the key. The call can
+  /// be repeated at any time.
+  ///
+  /// Throws `timeout` if a healthy member lacks the key or did not answer, with its name in the
+  /// message; `bad_key` if the key is not installed on this node; `busy` if too many such calls are
+  /// waiting.
   std::vector<MemberKeys> rotate(std::string_view key_id, Millis timeout = Millis{30000}) const {
     const detail::Text text("key_id", key_id);
     return detail::member_keys(

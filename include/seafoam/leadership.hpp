@@ -43,7 +43,7 @@ struct Role {
 } // namespace detail
 
 /// One period of leadership of this node, with one term. The destructor gives up the lead, unless
-/// `keep` was called. For the lead of the cluster, it waits until a majority of the lighthouses
+/// `keep` was called. For the lead of the cluster, it waits until a majority of the voters
 /// (voters) has confirmed that. Do not use a tenure after its cluster is destroyed.
 class [[nodiscard]] Tenure {
 public:
@@ -91,7 +91,7 @@ public:
   }
 
   /// Gives up the lead, but only if this tenure has not ended. For the lead of the cluster, returns
-  /// when a majority of the lighthouses has confirmed it. This function can be called more than
+  /// when a majority of the voters has confirmed it. This function can be called more than
   /// once.
   void resign() {
     const detail::Role role = std::exchange(role_, {});

@@ -54,7 +54,7 @@ public:
   bool is_healthy() const noexcept { return seafoam_node_is_healthy(raw()); }
   /// Returns the role of the node.
   NodeRank rank() const noexcept { return static_cast<NodeRank>(seafoam_node_rank(raw())); }
-  /// Returns whether the node is a lighthouse (voter), also while it leads.
+  /// Returns whether the node is a voter, also while it leads.
   bool is_lighthouse() const noexcept { return seafoam_node_is_lighthouse(raw()); }
   /// Returns the datacenter of the node, or `datacenter_none`.
   std::uint8_t datacenter() const noexcept { return seafoam_node_datacenter(raw()); }
@@ -124,16 +124,16 @@ struct Lease {
   TermQuality term_quality;
 };
 
-/// Whether this side of a partition has a quorum of the lighthouses (voters), and which ones are
+/// Whether this side of a partition has a quorum of the voters, and which ones are
 /// missing.
 struct Validity {
   ValidityState state;
   ValidityBasis basis;
-  /// Names of the lighthouses that this side includes.
+  /// Names of the voters that this side includes.
   std::vector<std::string> seen;
-  /// Number of lighthouses that form a quorum.
+  /// Number of voters that form a quorum.
   std::uint32_t needed;
-  /// Names of the missing lighthouses.
+  /// Names of the missing voters.
   std::vector<std::string> missing;
 };
 

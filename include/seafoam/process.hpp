@@ -6,8 +6,9 @@
 
 namespace seafoam {
 
-/// Returns the version of the loaded library, `major.minor.patch`. `SEAFOAM_VERSION` is the version
-/// of the header.
+/// Returns the version of the library, as `major.minor.patch`.
+///
+/// Note: This is the loaded library. `SEAFOAM_VERSION` is the version of the header.
 inline std::string_view version() noexcept {
   return seafoam_version();
 }
@@ -18,27 +19,39 @@ inline int version_number() noexcept {
   return seafoam_version_number();
 }
 
-/// Returns the wall-clock time in milliseconds since the epoch.
+/// Returns the wall clock in milliseconds since the epoch.
 inline std::uint64_t now_millis() noexcept {
   return seafoam_now_millis();
 }
 
-/// Returns the address of this machine: that of its default route, or else global before private
-/// before link-local, IPv6 before IPv4. Returns `nullopt` if the machine has only loopback
-/// addresses. Throws `invalid_address` if the system does not list its addresses and there is no
-/// default route.
+/// Returns the address of this machine.
+///
+/// It is the address of the default route. Without such a route, global addresses come before
+/// private ones and those before link-local ones, and IPv6 comes before IPv4.
+///
+/// Returns `nullopt` if the machine has only loopback addresses.
+///
+/// Throws `invalid_address` if there is no default route and the system does not list its
+/// addresses.
 inline std::optional<std::string> local_ip() {
   const auto ip = detail::obtain<detail::OwnedText>(seafoam_local_ip);
   return ip == nullptr ? std::nullopt : std::optional<std::string>(ip.get());
 }
 
-/// Creates a key for `keys` or a `keys_file`: 32 random bytes in base64. Give the same key to all
-/// nodes. Throws `internal` if the system provides no random bytes.
+/// Creates an encryption key: 32 random bytes in base64.
+///
+/// Give the same key to all nodes, as `keys` or in a `keys_file`.
+///
+/// Throws `internal` if the system provides no random bytes.
 inline std::string generate_key() {
   return detail::obtain<detail::OwnedText>(seafoam_generate_key).get();
 }
 
-/// Writes a line of the program to the log of the library. Does not wait for the logger.
+/// Writes a line of the program to the log of seafoam.
+///
+/// The call does not wait for the logger.
+///
+/// Throws `invalid_config` if the level does not exist or the text is not accepted.
 inline void log(LogLevel level, std::string_view line) {
   const detail::Text text("line", line);
   detail::must(seafoam_log, static_cast<int>(level), text.c_str());
@@ -49,16 +62,23 @@ inline LogLevel log_level() noexcept {
   return static_cast<LogLevel>(seafoam_log_level());
 }
 
-/// Sets the threshold of the log for the whole process. Lines below it are not created.
+/// Sets the threshold of the log for the whole process.
+///
+/// Lines below it are not created.
+///
+/// Throws `invalid_config` if the level does not exist.
 inline void set_log_level(LogLevel level) {
   detail::must(seafoam_set_log_level, static_cast<int>(level));
 }
 
-/// Sets the logger of the whole process. It is called on a thread of the library, with one line at
-/// a time. An empty function restores the default, which writes to standard error.
+/// Sets the function that receives the log lines of the process.
 ///
-/// Waits for a running call of the old logger, which is not called again. If a logger throws, the
-/// exception is written to standard error. Throws `busy` if the logger calls this function.
+/// It also receives the lines of clusters that have no logger of their own. Passing an empty
+/// function restores the default.
+///
+/// Note: The default writes to standard error, where exceptions of a logger go too. The logger is
+/// called on a thread of the library, with one line at a time. This function waits for a running
+/// call of the old logger, which is not called again, and throws `busy` if a logger calls it.
 inline void set_logger(Logger logger) {
   Logger* owned = detail::handed_over(std::move(logger));
   detail::must(seafoam_set_logger, owned == nullptr ? nullptr : detail::call_logger,

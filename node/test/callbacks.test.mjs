@@ -167,44 +167,32 @@ test('a callback can make any call', async (t) => {
 /** Arguments for the calls that need some. */
 const given = {
   ready: [1],
-  group: ['chat'],
-  claim: ['invoices'],
-  node: ['nobody'],
   addNode: ['127.0.0.1:9'],
   join: [[]],
   removeNode: ['127.0.0.1:9'],
-  forget: ['nobody'],
-  pingNode: ['nobody'],
   updateNodeStatus: ['nobody', 'dead'],
-  touchNode: ['nobody'],
-  broadcast: ['from inside'],
-  broadcastWithReceipt: ['from inside'],
-  transferLeadership: ['nobody'],
   onEvent: [() => {}],
   onStatus: [() => {}],
   onBroadcast: [() => {}],
   setTags: [{}],
-  setTag: ['role', 'cache'],
-  removeTag: ['role'],
-  setMeta: ['x'],
-  send: ['nobody', 'x'],
-  why: ['nobody'],
-  owner: ['key'],
   owners: ['key', 2],
   get: ['listenPort'],
   set: ['heartbeatMillis', 100],
 }
 
+// Other calls get a text for each argument with one of these shapes.
+const TEXTS = ['text', 'bytes or text', 'node argument']
 // A job is an option of other calls here.
 const methods = manifest.cluster_calls.filter((row) => !['start', 'job'].includes(row.name))
-for (const { name, waits } of methods) {
+for (const { name, waits, arguments: shapes } of methods) {
   const call = camel(name)
+  const texts = shapes.filter(({ shape }) => TEXTS.includes(shape)).map(() => 'nobody')
   test(`${call} may be called inside of a callback`, async (t) => {
     const [one] = await cluster(t)
     const outcome = new Promise((resolve) => {
       one.once('broadcast', () => {
         try {
-          const result = one[call](...(given[call] ?? []))
+          const result = one[call](...(given[call] ?? texts))
           resolve(waits ? result.catch((error) => error) : result)
         } catch (error) {
           resolve(error)

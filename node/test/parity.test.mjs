@@ -140,7 +140,8 @@ test('a setter for each key that can be changed', () => {
   const setters = Object.getOwnPropertyNames(seafoam.Cluster.prototype).filter((name) =>
     /^set[A-Z]/.test(name),
   )
-  const expected = ['setLogger', 'setMeta', 'setTag', ...manifest.setters.map((row) => camel(row.name))]
+  const names = [...manifest.setters, ...manifest.cluster_calls].map((row) => row.name)
+  const expected = new Set(names.filter((name) => name.startsWith('set_')).map(camel))
   assert.deepEqual(sorted(setters), sorted(expected))
   for (const { name } of manifest.setters) assert.match(declarations, new RegExp(`^  ${camel(name)}\\(`, 'm'))
 })

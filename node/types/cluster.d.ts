@@ -127,31 +127,36 @@ export declare class Cluster {
   private constructor()
 
   /**
-   * Starts a node: binds its sockets, starts to probe other members, and joins the cluster in the
-   * background. An unreachable seed is not an error. The node keeps trying to reach it.
+   * Starts a node, which listens at once and joins the cluster in the background.
    *
-   * Callbacks in `on` receive every event, including messages that arrive while the node starts.
-   * The first call follows after the promise has resolved.
+   * An unreachable seed is not an error: the node keeps trying to reach it. Use `ready` to wait for
+   * other members.
+   *
+   * Note: Callbacks in `on` receive every event, including messages that arrive while the node
+   * starts. The first call follows after the promise has resolved.
    *
    * ```ts
    * const on = { message: (event) => handle(event.bytes) }
    * const cluster = await Cluster.start({ ...config, on })
    * ```
    *
-   * @throws {SeafoamError} `invalid_config`, `key_required`, `address_in_use`, `invalid_address`,
-   * or `resolve_failed` if `advertiseAddress` cannot be resolved. Nothing is left running.
+   * @throws {SeafoamError} `invalid_config`, `key_required`, `address_in_use`, `invalid_address`;
+   * `resolve_failed` if `advertiseAddress` cannot be resolved. Nothing is left running.
    */
   static start(config?: StartConfig, options?: WaitOptions): Promise<Cluster>
 
   /**
    * Waits until the cluster has `minMembers` healthy members, including this node.
    *
-   * Without `minMembers` and `valid`, waits until the other members are found or it is clear that there
-   * are none: for 3 s after the start at most. This form also resolves at the timeout.
+   * With `valid`, the call also waits until this node has a quorum (see `isValid`).
    *
-   * @throws {SeafoamError} `timeout`: the message contains the number of members, the missing
-   * lighthouses, and what is known of each seed. `not_valid`, at once, if `valid` is set and the configuration does not allow the
-   * cluster to become valid.
+   * Note: Without `minMembers` and `valid`, it waits until the other members are found or it is
+   * clear that there are none, for 3 s after the start at most. This form also resolves at the
+   * timeout.
+   *
+   * @throws {SeafoamError} `timeout`, with the number of members, the missing voters and the state
+   * of each seed in the message; `not_valid`, at once, if `valid` is set and the configuration does
+   * not allow a quorum.
    */
   ready(options?: ReadyOptions): Promise<void>
   /**
@@ -163,27 +168,27 @@ export declare class Cluster {
   ready(minMembers: number, options?: Omit<ReadyOptions, 'minMembers'>): Promise<void>
 
   /**
-   * Announces to the other members that this node leaves. They report it as `left` and not as
-   * `dead`.
+   * Announces that this node leaves, so that members do not report it as dead.
    *
-   * Resolves when enough members have acknowledged the announcement, or if no other member is
-   * reachable. Methods that read the state of the cluster work until `close()`. This method can be
-   * called more than once.
+   * The node first leaves its groups, and delivers what it has sent there as far as the timeout
+   * allows. The call ends when enough members have acknowledged the announcement, or if no other
+   * member is reachable. It can be repeated. Calls that only read work until `close`.
    *
-   * @throws {SeafoamError} `timeout` if too few members acknowledged the announcement in time. The
-   * node no longer takes part in the cluster in this case either.
+   * @throws {SeafoamError} `timeout` if too few members acknowledged in time: the node has left
+   * nevertheless.
    */
   leave(options?: LeaveOptions): Promise<void>
 
   /**
-   * Stops the node and releases its sockets and timers. This takes much less than a second, or up
-   * to two seconds if the disk of `stateDir` does not respond. If a `leave()` is in progress, it
-   * has another 500 ms to reach other members. Without an earlier `leave()`, the other members
-   * regard the node as crashed.
+   * Stops the node and releases its sockets, timers and threads.
    *
-   * Subscriptions end with a `closed` event. Callbacks receive the events that are still waiting,
-   * for 1 s at most, and are not called after the promise has resolved. This method can be called
-   * more than once, and from a callback.
+   * Without an earlier `leave`, the other members report the node as `dead`. A leave that is in
+   * progress has another 500 ms to reach them.
+   *
+   * Closing takes much less than a second, or up to 2 s if the disk of `stateDir` does not respond.
+   * Waiting and later calls fail with `closed`, and subscriptions end with a `closed` event.
+   * Callbacks have up to 1 s to handle the waiting events, and are not called afterwards. The call
+   * can be repeated, and a callback can make it.
    */
   close(): Promise<void>
 
@@ -204,119 +209,205 @@ export declare class Cluster {
    */
   unref(): this
 
-  /** Returns whether the cluster was closed, by `close()` or by itself. */
+  /**
+   * Returns whether the program has closed the cluster, or it has closed itself.
+   *
+   * In a forked child process, the cluster of the parent counts as closed.
+   */
   isClosed(): boolean
 
-  /** Returns this node. */
-  localNode(): Node
+  // Wrappers: generated by `make bless`.
   /**
-   * Returns every node in the table, sorted by name. A node that has left stays in the table for 60
-   * s. A dead node stays until it is removed (`forgetDeadAfterSeconds`).
+   * Returns every node in the table, sorted by name.
+   *
+   * A node that has left stays in the table for 60 s. A dead node stays for
+   * `forgetDeadAfterSeconds`, or forever if that is 0.
    */
   allNodes(): Node[]
-  /** Returns the nodes that are alive or suspected, including this node, sorted by name. */
+
+  /** Returns the alive and suspected nodes, including this one, sorted by name. */
   healthyNodes(): Node[]
-  /** Returns the node with this name or address, or null if the table does not contain it. */
-  node(node: NodeArgument): Node | null
 
   /**
-   * Adds a node by its address: `host`, `host:port` or `[v6]:port`. Without a port, the
-   * `listenPort` of this node is used, or 9999 if that is 0.
+   * Adds a node by its address, and contacts it until it answers.
    *
-   * Returns at once. Until the node answers, its status is `unknown` and its address serves as its
-   * name. The event `node` reports its answer.
+   * The address is `host`, `host:port` or `[v6]:port`. The default port is the `listenPort` of this
+   * node, or 9999 if that is 0.
+   *
+   * The call returns the node at once. Until the node answers, its status is `unknown` and its
+   * address serves as its name. A `node` event reports the answer.
    *
    * @throws {SeafoamError} `invalid_address`; `busy` if the table is full.
    */
   addNode(address: string): Node
+
   /**
-   * Contacts addresses at once. Waits until each has answered or failed, or until the timeout.
-   * Returns the members that answered, and for each of the other addresses the reason.
+   * Removes a node from the table of this node only, and returns it.
    *
-   * An address is written as for `addNode`. A host name counts as reached as soon as one of its
-   * addresses answers. The address of this node itself is left out. Missing answers are not an
-   * error, and those addresses are not contacted again.
+   * Gossip about the removed process does not bring it back, but a packet from the process itself
+   * does.
    *
-   * @throws {SeafoamError} `invalid_address` if a text is not an address, `invalid_config` for more
-   * than 256 addresses, `busy` if other calls are contacting too many. Nobody was contacted.
-   */
-  join(addresses: readonly string[], options?: JoinOptions): Promise<Joined>
-  /**
-   * Removes a node from the table of this node only, and returns it. The node returns to the table
-   * if it sends a packet.
+   * The argument `node` is a name, an address or a `Node`.
    *
    * @throws {SeafoamError} `unknown_node`; `invalid_address` for the local node.
    */
   removeNode(node: NodeArgument): Node
+
   /**
-   * Removes a member that is dead or has left from the tables of all members, and returns it. A member
-   * that still runs joins again.
+   * Removes a member that is dead or has left from all tables, and returns it.
    *
-   * @throws {SeafoamError} `unknown_node`; `invalid_config` if the member is healthy.
+   * Members that are cut off remove it when they return, within 24 hours. Members of version 0.1.0
+   * keep it. Gossip does not bring the member back, but if its process still runs or starts again,
+   * it joins as usual.
+   *
+   * The argument `node` is a name, an address or a `Node`.
+   *
+   * @throws {SeafoamError} `unknown_node`; `invalid_config` if the member is alive or suspected.
    */
   forget(node: NodeArgument): Node
-  /**
-   * Pings a node and returns the round-trip time in milliseconds. The node can be a member, or the
-   * address of a node that is not a member.
-   *
-   * @throws {SeafoamError} `timeout`; `unknown_node` if `node` is neither a member nor an address;
-   * `resolve_failed`, `busy`.
-   */
-  pingNode(node: NodeArgument, options?: WaitOptions): Promise<number>
-  /**
-   * Reports the status of another member to the cluster. `dead` and `suspected` start a suspicion,
-   * which the member can refute. `alive` starts a probe.
-   *
-   * Omit `rank` and `datacenter`: the call rejects them, because only the member itself can change
-   * them.
-   *
-   * @throws {SeafoamError} `unknown_node`; `invalid_config` for the local node, for any other
-   * status, or if `rank` or `datacenter` is given.
-   */
-  updateNodeStatus(
-    node: NodeArgument,
-    status: NodeStatusWord | number,
-    options?: { rank?: NodeRankWord | number | undefined; datacenter?: number | undefined },
-  ): void
+
   /**
    * Sets the local timestamp of a node to the current time.
+   *
+   * The argument `node` is a name, an address or a `Node`.
    *
    * @throws {SeafoamError} `unknown_node`.
    */
   touchNode(node: NodeArgument): void
 
   /**
-   * Sends a payload to every other healthy member and returns the label of the broadcast
-   * (`ip:port:index`, unique until this node restarts). Text is sent as UTF-8.
+   * Sets one tag of this node and leaves the others as they are.
    *
-   * Each member receives the broadcast at most once. Broadcasts can arrive out of order. They are
-   * meant for short notices, such as the key of a cache entry that has changed. A payload can have
-   * up to `maxBroadcastBytes`: 256 bytes by default, 1024 at most. The queue of a node holds 1024
-   * broadcasts, which is enough for about a hundred per second. For longer or more frequent
-   * payloads, call `send` for each of `healthyNodes()`.
+   * In this way, several libraries of a program can each have their own tags.
    *
-   * @throws {SeafoamError} `payload_too_large`; `busy` if the queue is full. Nothing was sent.
+   * @throws {SeafoamError} `invalid_config` if the tag is not accepted, or if all tags together are
+   * too long (see `setTags`). The tags are unchanged.
+   */
+  setTag(name: string, value: string): void
+
+  /**
+   * Removes one tag of this node, if it has one with this name.
+   *
+   * @throws {SeafoamError} `invalid_config` if no tag can have this name.
+   */
+  removeTag(name: string): void
+
+  /**
+   * Sets the metadata of this node: up to 512 bytes, which all members see.
+   *
+   * The bytes, such as JSON or a protobuf message, arrive unchanged in the members' snapshots of
+   * this node, with a `node` event. An empty payload removes the metadata. If it is configured as
+   * `meta`, no member ever sees the node without it.
+   *
+   * Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value.
+   * Metadata takes 6 more than its length, and a third more if it is not UTF-8, so the longest
+   * leaves 127 bytes for tags. Nodes of version 0.1.0 pass metadata on, and show it as a tag with
+   * the name `=`.
+   *
+   * @throws {SeafoamError} `payload_too_large`. The metadata is unchanged.
+   */
+  setMeta(payload: Uint8Array | string): void
+
+  // End of wrappers.
+
+  /** Returns this node. */
+  localNode(): Node
+  /**
+   * Returns the node with this name or address.
+   *
+   * Returns null if the table does not contain it.
+   */
+  node(node: NodeArgument): Node | null
+
+  /**
+   * Contacts addresses once, and returns the members that answered and the failures.
+   *
+   * The call waits until each address has answered or failed, or until the timeout. An address is
+   * written as for `addNode`. A host name counts as reached as soon as one of its addresses
+   * answers. The address of this node is left out, so all nodes can have the same list.
+   *
+   * An address that did not answer is listed with the reason, and is not contacted again. Use
+   * `addNode` or `initialHosts` for nodes that may start later.
+   *
+   * @throws {SeafoamError} `invalid_address` if a text is not an address; `invalid_config` for more
+   * than 256 addresses; `busy` if other calls are contacting too many. No address was contacted in
+   * these cases.
+   */
+  join(addresses: readonly string[], options?: JoinOptions): Promise<Joined>
+  /**
+   * Pings a node and returns the round-trip time.
+   *
+   * The node can be a member, or the address of a node that is not a member.
+   *
+   * The argument `node` is a name, an address or a `Node`. The result is in milliseconds.
+   *
+   * @throws {SeafoamError} `timeout` after 2 s without an answer; `unknown_node` if `node` is
+   * neither a member nor an address; `resolve_failed`, `busy`.
+   */
+  pingNode(node: NodeArgument, options?: WaitOptions): Promise<number>
+  /**
+   * Reports the status of another member to the cluster.
+   *
+   * `dead` and `suspected` start a suspicion, which the member can refute. `alive` starts a probe.
+   * Only the member itself can change its `rank` and `datacenter`.
+   *
+   * The argument `node` is a name, an address or a `Node`.
+   *
+   * @throws {SeafoamError} `unknown_node`; `invalid_config` for the local node, or for any other
+   * status; `invalid_config` if `rank` or `datacenter` is given.
+   */
+  updateNodeStatus(
+    node: NodeArgument,
+    status: NodeStatusWord | number,
+    options?: { rank?: NodeRankWord | number | undefined; datacenter?: number | undefined },
+  ): void
+
+  /**
+   * Sends a short payload to every other healthy member, and returns its label.
+   *
+   * The label is `ip:port:index`, and is unique until this node restarts. The call does not wait
+   * for the network.
+   *
+   * Each member receives the broadcast at most once, as a `broadcast` event. Members that join
+   * later do not receive it. Broadcasts can arrive out of order; the index in the event shows the
+   * order in which they were sent.
+   *
+   * Broadcasts are meant for short notices, up to about a hundred per second. For longer or more
+   * frequent payloads, use `send` or `group`.
+   *
+   * Note: Text is sent as UTF-8.
+   *
+   * @throws {SeafoamError} `payload_too_large` if the payload exceeds `maxBroadcastBytes` (256 by
+   * default, 1024 at most); `busy` if the queue is full. Nothing was sent.
    */
   broadcast(payload: Uint8Array | string): string
   /**
-   * Sends a broadcast and waits until every member has confirmed it, has died or has left, or until
-   * the timeout. The receipt lists the members that confirmed it and those that did not.
+   * Sends a broadcast, and returns which members confirmed it and which did not.
    *
-   * Only members that are healthy at the time of the call count. Missing confirmations are not an
-   * error. A signal ends the wait, but not the broadcast.
+   * The call waits until every member has confirmed the broadcast, has died or has left, or until
+   * the timeout. Only members that are healthy at the time of the call count. The node sends the
+   * payload again, directly, to members that have not confirmed it. A missing confirmation is not
+   * an error, and the member may have received the broadcast nevertheless.
    *
-   * @throws {SeafoamError} `payload_too_large`; `busy` if the queue is full or 64 receipts are
-   * pending. Nothing was sent.
+   * Note: A signal ends the wait, but not the broadcast.
+   *
+   * @throws {SeafoamError} `payload_too_large` if the payload exceeds `maxBroadcastBytes`; `busy`
+   * if the queue is full or 64 receipts are pending. Nothing was sent.
    */
   broadcastWithReceipt(payload: Uint8Array | string, options?: ReceiptOptions): Promise<Receipt>
   /**
-   * Sends a payload of at most 64 KiB to one node, which receives it at most once, as event
-   * `message`. The node can be a member, or the address of a node that is not a member yet. Text is
-   * sent as UTF-8.
+   * Sends up to 64 KiB to one node, and waits for its acknowledgement.
    *
-   * Resolves when the node has acknowledged the message. The message is repeated for 5 s, or until
-   * the node is dead or has left. Messages can arrive out of order. If the receiving program reads
-   * too slowly, its event queue can still drop the message and report `lagged`.
+   * The node can be a member, or the address of a node that is not a member yet. It receives the
+   * payload at most once, as a `message` event.
+   *
+   * The message is repeated for 5 s, or until the node is dead or has left. Messages can arrive out
+   * of order. If the receiving program reads too slowly, its queue can still drop the message and
+   * report a `lagged` event.
+   *
+   * The argument `node` is a name, an address or a `Node`.
+   *
+   * Note: Text is sent as UTF-8.
    *
    * @throws {SeafoamError} `payload_too_large`, `unknown_node`, `resolve_failed`; `busy` if too
    * many messages are waiting; `timeout` if the message was not acknowledged, although the node may
@@ -325,134 +416,172 @@ export declare class Cluster {
   send(node: NodeArgument, payload: Uint8Array | string, options?: WaitOptions): Promise<void>
 
   /**
-   * Returns the leader that was last announced, or null.
+   * Returns the leader that was last announced.
    *
-   * The answer can be out of date. To make sure that only one node acts, check `isLeader()` on the
-   * leader itself, and send the term of its lease with every write so that the store can reject
-   * older terms.
+   * The answer can be out of date. To make sure that only one node acts, check `isLeader` on the
+   * leader itself, and send the term of its lease with each write, so that the store can reject
+   * lower terms.
+   *
+   * Returns null if no leader is known.
    */
   leader(): Node | null
   /**
-   * Returns whether this node leads the cluster, or a job, at this instant. Each call reads the clock.
-   * Returns false after `close()`.
+   * Returns whether this node leads at this instant.
    *
-   * @throws {SeafoamError} `invalid_config` if the name of the job is not accepted.
+   * With `job`, the answer is about the job with that name. Each call reads the clock, but the
+   * program can be paused right after it. To be safe from former leaders, send the term of the
+   * `lease` with each write. The result is false if the cluster is not running.
+   *
+   * @throws {SeafoamError} `invalid_config` if `job` is not an accepted name.
    */
   isLeader(options?: JobOptions): boolean
   /**
-   * Returns this node's lease for the cluster, or for a job, at this instant. Returns null if this node
-   * does not lead it.
+   * Returns the lease of this node at this instant, with its term.
    *
-   * @throws {SeafoamError} `invalid_config` if the name of the job is not accepted.
+   * With `job`, it is the lease for the job with that name.
+   *
+   * Returns null if this node does not lead.
+   *
+   * @throws {SeafoamError} `invalid_config` if `job` is not an accepted name.
    */
   lease(options?: JobOptions): Lease | null
   /**
-   * Gives up the lead. This node does not lead from the moment of the call.
+   * Gives up the lead.
    *
-   * Resolves when a majority of the lighthouses has confirmed it, so that another node can be
-   * elected at once.
+   * This node does not lead from the moment of the call. The call ends when a majority of the
+   * voters has confirmed it, so that another node can be elected at once.
    *
    * @throws {SeafoamError} `not_leader`.
    */
   resign(options?: WaitOptions): Promise<void>
   /**
-   * Hands the lead over to another node. Resolves when that node leads.
+   * Hands the lead over to another node, and waits until that node leads.
    *
-   * @throws {SeafoamError} `not_leader`, `unknown_node`, or `invalid_config` if the node is not
-   * alive or not eligible: nothing has changed. `timeout` if the node did not become the leader
-   * within 3 s: this node no longer leads either, and a new election follows.
+   * The argument `node` is a name, an address or a `Node`.
+   *
+   * @throws {SeafoamError} `not_leader`, `unknown_node`; `invalid_config` if the node is not alive
+   * or not eligible; `timeout` if the node did not become the leader within 3 s. After a timeout,
+   * this node no longer leads either, and a new election follows.
    */
   transferLeadership(node: NodeArgument, options?: WaitOptions): Promise<void>
 
   /**
-   * Returns the tenures of this node, one after the other. If the node leads already, the current
-   * tenure is the first.
+   * Returns the tenures of this node, the periods in which it leads, one by one.
    *
-   * When the loop continues or ends, the node gives up the lead, unless `resign` is false. The loop
-   * ends when the cluster is closed.
+   * If the node leads already, the current tenure is the first. Nodes whose programs wait for a
+   * tenure are preferred in elections. Each tenure has a higher term than all before it. To be safe
+   * from former leaders, send the term with each write, and let the store reject lower terms.
+   *
+   * With `job`, the tenures are those of the job with that name: 1 to 64 letters, digits and
+   * `._:/@-`.
+   *
+   * Note: When the loop continues or ends, the node gives up the lead, unless `resign` is false.
+   * Another node can then begin, so the work must have stopped. The node asks for a job while the
+   * loop waits. The loop ends when the cluster is closed, and throws the reason of an aborted
+   * signal. `not_valid` comes in the first iteration.
    *
    * ```ts
    * for await (const tenure of cluster.leadership()) await work(tenure.term, tenure.signal)
    * ```
    *
-   * With `job`, the tenures are those of that job. The node asks for the job while the loop waits.
-   * Another node can begin as soon as the loop continues or ends, so the work must have stopped by then.
-   *
-   * @throws {SeafoamError} `invalid_config` if the name of the job is not accepted; `not_valid` in the
-   * first iteration if this node can never lead; `busy` if 1024 calls are waiting or this node has too
-   * many jobs. Also throws the reason of an aborted signal.
+   * @throws {SeafoamError} `not_valid`, at once, if this node can never lead, because it lacks
+   * voters or `fallback` is set; `busy` if 1024 calls are waiting; `invalid_config` if `job` is not
+   * an accepted name; `busy` if `job` would give this node too many jobs.
    */
   leadership(options?: LeadershipOptions): AsyncGenerator<Tenure, void, undefined>
 
   /**
-   * Claims a name of 1 to 1024 bytes. Resolves to true for the first caller in the cluster, and to false
-   * for all others while the claim is remembered. Two calls in one process are two callers.
+   * Claims a name, which only the first caller in the cluster wins.
    *
-   * With lighthouses, a majority of them decides. Without them, the healthy members decide, and each side
-   * of a network partition can have a winner.
+   * The name has 1 to 1024 bytes. The result is true for the winner, and false for all other
+   * callers while the claim is remembered, by default for 35 days. `rememberMillis` sets that time,
+   * 1 s to 3650 days, if this call wins. Two calls in one process are two callers.
    *
-   * The name stays claimed if the winner crashes. If the signal is aborted during the call, the claim can
-   * still win, although no caller gets true.
+   * With voters, a majority of them decides. Without voters, the healthy members decide, and each
+   * side of a network partition can have a winner.
    *
-   * @throws {SeafoamError} `timeout`; `invalid_config` for a name or a time that is not accepted; `busy` if
-   * too many claims are remembered or undecided. The call has not won then, and can be repeated.
+   * The name stays claimed if the winner crashes. A call that is abandoned can still win, although
+   * no caller gets true.
+   *
+   * @throws {SeafoamError} `timeout`; `invalid_config` for a name or a time that is not accepted;
+   * `busy` if too many claims are remembered or undecided. In these cases the call has not won, and
+   * can be repeated.
    */
   claim(name: string, options?: ClaimOptions): Promise<boolean>
 
   /**
-   * Joins the group with this name: 1 to 64 letters, digits and `._:/@-`. The names of all groups of
-   * a node can take up to 200 bytes, each with 6 more.
+   * Joins a group, whose members exchange ordered messages, requests and answers.
    *
-   * @throws {SeafoamError} `invalid_config` for a name that is not accepted, `conflict` if this
-   * cluster has joined the group, `busy` if the names are too long.
+   * The name has 1 to 64 letters, digits and `._:/@-`. The names of all groups of a node can take
+   * up to 200 bytes, each with 6 more.
+   *
+   * With `sharesState`, this program must reply to each `state` event, by which it exchanges its
+   * state with other members: when it joins, after a network partition, and once a minute. If
+   * `reads` is false, the program only sends: members send it nothing and do not wait for it, and
+   * it owns no keys.
+   *
+   * @throws {SeafoamError} `invalid_config` for a name that is not accepted; `conflict` if this
+   * node is in the group already; `busy` if the names are too long.
    */
   group(name: string, options?: GroupOptions): Group
 
   /**
-   * Sets what receives the log lines of this cluster, on this thread, instead of the logger of the
-   * process. Null returns them to that one. To receive the lines of the start as well, give the option
-   * `logger` to `Cluster.start`.
+   * Sets what receives the log lines of this cluster.
    *
-   * If the logger is too slow, lines are dropped and counted (`logLinesLost`). `setLogLevel` selects
-   * the lines that are created, for the whole process.
+   * With null, the lines go to the logger of the process again. If the logger is too slow, lines
+   * are dropped and counted in `logLinesLost`. `setLogLevel` sets the threshold, for the whole
+   * process.
    *
-   * @throws {SeafoamError} `closed`.
+   * Note: The logger is called on this thread. To receive the lines of the start as well, give the
+   * option `logger` to `Cluster.start`.
    */
   setLogger(logger: ClusterLogger | null): void
 
-  /** Returns the keys that encrypt this cluster's traffic. */
+  /** Returns the keys that encrypt the traffic of this cluster. */
   keyring(): Keyring
 
   /**
-   * Returns the state of the quorum: which lighthouses this side of a partition includes, and how
-   * many are needed. The event `validity` reports changes.
+   * Returns the state of the quorum: which voters are present, missing and needed.
+   *
+   * The state is that of this node's side of a network partition. A `validity` event reports each
+   * change.
    */
   validity(): Validity
   /**
-   * Returns whether this side of a partition has a quorum of the lighthouses at this instant. Each
-   * call reads the clock. Returns false after `close()`.
+   * Returns whether this node's side of a partition has a quorum at this instant.
+   *
+   * Each call reads the clock, so the answer is correct even after the process was paused. Without
+   * voters (`lighthouses`), it can only be true if `validityRule` is a number. It is false if the
+   * cluster is not running.
    *
    * This is the view of one node. It does not prevent two nodes from acting at the same time: use
-   * the leader's lease and its term for that.
+   * the leader's `lease` and its term for that.
    */
   isValid(): boolean
 
   /**
-   * Opens a subscription to the events that follow this call.
+   * Opens a subscription to the events that follow.
+   *
+   * `kinds` selects the kinds of events, by default all. Every subscription also receives each
+   * `lagged` event and the `closed` event. `capacity` is the number of events that can wait, by
+   * default `eventCapacity`. With `initial`, the subscription begins with the present members (as
+   * changes from `unknown`), the leader and the quorum, and continues without a gap.
    *
    * The first subscription to broadcasts or messages also receives those that arrived earlier,
-   * within the limits that `docs/events.md` describes. To receive every event, pass callbacks to
-   * `Cluster.start`.
+   * until 60 s after the start. To receive every event, subscribe before the start.
    *
-   * @throws {SeafoamError} `invalid_config` if an option is not accepted, `busy` if too many
-   * subscriptions are open, `closed`. Also throws the reason of a signal that is aborted already.
+   * Note: The option `on` of `Cluster.start` subscribes before the start. A signal that is aborted
+   * already throws its reason.
+   *
+   * @throws {SeafoamError} `invalid_config` if the capacity is not 1 to 1,048,576; `busy` if 1024
+   * subscriptions are open.
    */
   events<Type extends EventKindWord = EventKindWord>(options?: EventOptions<Type>): EventStream<Type>
 
   /**
    * Installs a callback for one type of event. It is called on this thread for the events that
    * follow. The first callback for broadcasts or messages also receives those that arrived earlier,
-   * within the limits that `docs/events.md` describes.
+   * within the limits that `docs/api.md` describes.
    *
    * If the callback throws or its promise rejects, the error is logged and the callback stays
    * installed. Callbacks do not keep the process alive, but `ref()` does.
@@ -485,90 +614,95 @@ export declare class Cluster {
   /** Alias of `off`. */
   readonly removeListener: this['off']
   /**
-   * Calls a function with the node and its new status each time that the status of a node changes.
+   * Calls a function at each change of a node's status.
+   *
+   * The function gets the node and its new status. Otherwise it is treated as in `onEvent`.
+   *
+   * @throws {SeafoamError} `busy` if too many subscriptions and callbacks are open.
    */
   onStatus(callback: (node: Node, status: NodeStatusWord, event: StatusEvent) => unknown): CallbackHandle
-  /** Calls a function with the sender and the payload of each broadcast. */
+  /**
+   * Calls a function for each broadcast of another member.
+   *
+   * The function gets the sender and the payload. Otherwise it is treated as in `onEvent`.
+   *
+   * @throws {SeafoamError} `busy` if too many subscriptions and callbacks are open.
+   */
   onBroadcast(callback: (origin: Node, bytes: Buffer, event: BroadcastEvent) => unknown): CallbackHandle
   /**
-   * Calls a function for each event of these kinds, or for all events by default. `lagged` and
-   * `closed` always arrive as well.
+   * Calls a function for each event of the selected kinds.
+   *
+   * The function gets one event at a time, and can make any call of the cluster. Use the result of
+   * this call to remove it.
+   *
+   * Note: Without `kinds`, it gets all events. `lagged` and `closed` always arrive as well. If it
+   * throws, the exception is logged and the function stays installed.
+   *
+   * @throws {SeafoamError} `busy` if too many subscriptions and callbacks are open.
    */
   onEvent<Type extends EventKindWord = EventKindWord>(
     callback: (event: EventOf<Type | 'lagged' | 'closed'>) => unknown,
     options?: { kinds?: Type | Iterable<Type> | undefined },
   ): CallbackHandle
 
-  /** Returns the counters and gauges of this node. */
+  /**
+   * Returns the counters and gauges of this node.
+   *
+   * Counters start at 0 when the cluster starts. Gauges have their current value. `/metrics` of the
+   * admin endpoint describes each one.
+   */
   stats(): Stats
   /**
-   * Explains why a node is suspected or dead, from the point of view of this node.
+   * Explains why this node regards another one as suspected or dead.
+   *
+   * The argument `node` is a name, an address or a `Node`.
    *
    * @throws {SeafoamError} `unknown_node`.
    */
   why(node: NodeArgument): Why
   /**
-   * Returns the healthy member that owns `key`, by rendezvous hashing, or null if there is none.
-   * Nodes that see the same members return the same owner, in every language.
+   * Returns the healthy member that owns a key, by rendezvous hashing.
    *
-   * Only members that have all of `tags` are considered.
+   * Nodes that see the same members get the same owner, in every language. Only members that have
+   * all of the given tags are considered.
+   *
+   * Returns null if there is no such member.
    */
   owner(key: Uint8Array | string, tags?: Record<string, string>): Node | null
   /**
-   * Returns the first `count` owners of `key`, in order of preference, or fewer if there are not
-   * enough members. `owner` returns the first one.
+   * Returns the first `count` owners of a key, in order of preference.
+   *
+   * The list is shorter if there are not enough members. `owner` returns its first entry, and
+   * considers the tags in the same way.
    */
   owners(key: Uint8Array | string, count: number, tags?: Record<string, string>): Node[]
 
   /**
-   * Returns the current value of a configuration key, or null if it is not set. For `keys`, the
-   * value describes the keys without revealing them.
+   * Returns the current value of a configuration key.
+   *
+   * The value of `keys` describes the encryption keys without revealing them.
+   *
+   * Note: The result is null if the key is not set.
    *
    * @throws {SeafoamError} `invalid_config` if there is no such key.
    */
   get<Key extends keyof Settings>(key: Key): Settings[Key] | null
   /**
-   * Changes a configuration key. Keys that are fixed at start cannot be changed.
+   * Changes a configuration key that is not fixed at start.
    *
-   * @throws {SeafoamError} `invalid_config` if the value is not accepted. The configuration is
-   * unchanged.
+   * @throws {SeafoamError} `invalid_config` if the key is unknown or fixed at start, or if the
+   * value is not accepted. The configuration is unchanged.
    */
   set<Key extends LiveKey>(key: Key, value: Settings[Key] | string | number): void
   /**
-   * Replaces the tags of this node. All members see them, including those that join later, and
-   * receive the event `node`.
+   * Replaces the tags of this node, which all members see.
    *
-   * Tags can take up to 512 bytes in the form `k=v,k=v`. A key must not be empty or contain `=` or
-   * a comma. A value must not contain a comma.
+   * Members receive a `node` event. Tags can take up to 512 bytes in the form `k=v,k=v`. A name
+   * must not be empty or contain `=` or a comma. A value must not contain a comma.
    *
    * @throws {SeafoamError} `invalid_config` if the tags are not accepted. The tags are unchanged.
    */
   setTags(tags: Record<string, string>): void
-  /**
-   * Sets one tag of this node and leaves the others as they are. Several libraries of a program can
-   * each have their own tags in this way.
-   *
-   * @throws {SeafoamError} `invalid_config` if the tag is not accepted, or if all tags together are
-   * too long. The tags are unchanged.
-   */
-  setTag(name: string, value: string): void
-  /**
-   * Removes one tag of this node. Does nothing if the node has no tag with this name.
-   *
-   * @throws {SeafoamError} `invalid_config` if no tag can have this name.
-   */
-  removeTag(name: string): void
-  /**
-   * Sets the metadata of this node: up to 512 bytes, such as JSON or a protobuf message. Other
-   * members read it unchanged from `node.meta`, and receive the event `node`. An empty payload
-   * removes it.
-   *
-   * Metadata travels with the tags, so long tags leave less room for it: both together can take
-   * about 800 bytes. Bytes that are not UTF-8 take a third more than their length.
-   *
-   * @throws {SeafoamError} `payload_too_large`. The metadata is unchanged.
-   */
-  setMeta(payload: Uint8Array | string): void
   /** Changes `heartbeatMillis`. Probe interval of the failure detector, in milliseconds. */
   setHeartbeatMillis(value: Settings['heartbeatMillis'] | string): void
   /**

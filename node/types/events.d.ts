@@ -65,7 +65,7 @@ export interface LeaderEvent {
   readonly scope: number | null
 }
 
-/** This side of a partition gained or lost its quorum of the lighthouses. */
+/** This side of a partition gained or lost its quorum of the voters. */
 export interface ValidityEvent extends Validity {
   /** Type of the event. */
   readonly type: 'validity'

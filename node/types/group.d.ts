@@ -94,10 +94,12 @@ export interface Group {
   /** Returns the members of the group, including this node, sorted by name. */
   members(): Node[]
   /**
-   * Waits until the group has `minMembers` members, including this node. If it shares state and has
-   * other members, also waits until this program has merged the state of one.
+   * Waits until the group has `minMembers` members, including this node.
    *
-   * @throws {SeafoamError} `timeout`.
+   * If the group shares state and has other members, the call also waits until this program has
+   * merged the state of one.
+   *
+   * @throws {SeafoamError} `timeout`, with the number of members in the message.
    */
   ready(minMembers: number, options?: GroupWaitOptions): Promise<void>
   /**
@@ -108,47 +110,71 @@ export interface Group {
    * @throws {SeafoamError} `timeout`.
    */
   ready(options?: GroupWaitOptions): Promise<void>
-  /** Returns the owner of a key as `cluster.owner` does, among the members that read. Null if there is none. */
+  /**
+   * Returns the member that owns a key, among those of the group that read.
+   *
+   * The owner is chosen as in `Cluster.owner`.
+   *
+   * Returns null if no member reads.
+   */
   owner(key: string | Uint8Array): Node | null
   /**
-   * Sends a message to all other members. Resolves when the program of each member has room for it,
-   * or the member is gone. The receipt names both. It also names as missing a member whose program has
-   * not read for 0.1 s; the message still waits for it. With `timeoutMillis`, waits that long for every
-   * member. Messages of the same turn of the event loop are sent and confirmed together.
+   * Sends up to 64 MiB to all other members, in order, and returns a receipt.
    *
-   * Aborting the signal does not stop the message.
+   * With `to`, only those members get the message; this node and nodes outside of the group are
+   * skipped.
    *
-   * @throws {SeafoamError} `payload_too_large`, or `busy` if 64 MiB wait for a member: nothing was
-   * sent.
+   * The call ends when the program of each member has room for the message, or the member is gone.
+   * It waits only 0.1 s for a member whose program does not read: the receipt names that member as
+   * missing, and the message still waits for it. With `timeoutMillis`, the call waits that long for
+   * every member.
+   *
+   * Note: Messages of the same turn of the event loop are sent and confirmed together. Aborting the
+   * signal does not stop the message.
+   *
+   * @throws {SeafoamError} `payload_too_large`; `busy` if 64 MiB wait for a member. Nothing was
+   * sent in these cases.
    */
   publish(payload: string | Uint8Array, options?: GroupWaitOptions & RecipientOptions): Promise<Receipt>
   /**
-   * Sends a message to all other members and returns at once.
+   * Sends a message as `publish` does, without waiting.
    *
-   * @throws {SeafoamError} `payload_too_large`, `busy`, as `publish`.
+   * With `to`, only those members get the message.
+   *
+   * @throws {SeafoamError} the same as `publish`.
    */
   post(payload: string | Uint8Array, options?: RecipientOptions): void
   /**
-   * Sends a message to one member. Resolves when its program has room for the message, or has not read for
-   * 0.1 s; the message still waits for it. With `timeoutMillis`, waits that long for room, and rejects with
-   * `timeout` if there is none.
+   * Sends up to 64 MiB to one member, in order.
    *
-   * @throws {SeafoamError} `unknown_node` if the node is not a member of the group, `timeout` if it
-   * has died or left before, `payload_too_large`, `busy`.
+   * The call ends when the member's program has room for the message. It waits only 0.1 s for a
+   * program that does not read, and the message still waits for it. With `timeoutMillis`, the call
+   * waits that long for room.
+   *
+   * The argument `node` is a name, an address or a `Node`.
+   *
+   * @throws {SeafoamError} `unknown_node` if the node is not a member of the group; `timeout` if
+   * the member has died or left; `timeout` if it has no room within `timeoutMillis`, although it
+   * can still get the message; `not_available` if the member only sends; `payload_too_large`;
+   * `busy` if 64 MiB wait for the member.
    */
   send(node: NodeArgument, payload: string | Uint8Array, options?: GroupWaitOptions): Promise<void>
   /**
    * Sends a request to one member and returns its answer.
    *
-   * @throws {SeafoamError} `timeout` if the member has died, has left or did not answer in time,
-   * `not_available` if its program refused to answer, and what `send` throws.
+   * The argument `node` is a name, an address or a `Node`.
+   *
+   * @throws {SeafoamError} `timeout` if the member has died, has left or did not answer in time;
+   * `not_available` if its program refused to answer; those of `send`.
    */
   request(node: NodeArgument, payload: string | Uint8Array, options?: GroupWaitOptions): Promise<Buffer>
   /**
-   * Sends a request to all other members: `for await (const answer of group.ask('load?'))`.
+   * Sends a request to all other members, and returns the answers as they arrive.
    *
-   * Yields one event for each member, as they arrive. The answer of a member that dies, leaves,
-   * refuses, or does not answer in time has an `error`.
+   * There is one `answer` event for each member. The answer of a member that dies, leaves, refuses,
+   * or does not answer in time has an error.
+   *
+   * Example: `for await (const answer of group.ask('load?')) console.log(answer.bytes)`
    *
    * @throws {SeafoamError} `payload_too_large`, `busy`.
    */
@@ -157,63 +183,99 @@ export interface Group {
     options?: { timeoutMillis?: number | undefined },
   ): AsyncGenerator<AnswerEvent, void, undefined>
   /**
-   * Replies to the `request` or `state` event with this `id`. Does nothing if the program has
-   * replied, or if the other member is gone. With the `id` of a `work` event and no bytes, confirms
-   * that this program has stopped to work on the removed keys of `shareExclusively`.
+   * Replies to a request or to an exchange of state.
    *
-   * @throws {SeafoamError} `payload_too_large`, or `busy` if 64 MiB of answers wait for that member.
+   * The `id` is that of the `request` event or the `state` event. The call does nothing if the
+   * program has replied already, or if the other member is gone.
+   *
+   * With the id of a `work` event and an empty payload, it confirms that this program has stopped
+   * working on the removed keys of `shareExclusively`.
+   *
+   * @throws {SeafoamError} `payload_too_large`; `busy` if 64 MiB of answers wait for that member.
    */
   reply(id: number, payload: string | Uint8Array): void
   /**
-   * Refuses to answer a request. The member that sent it gets the error `not_available`. With the `id` of a
-   * `state` event, reports that the exchange has failed, so that it is repeated later. With that of a `work`
-   * event, gives the keys of this program to other members.
+   * Refuses a request, an exchange of state, or work.
+   *
+   * The sender of a request gets `not_available` with the reason. An exchange of state is repeated
+   * later.
+   *
+   * With the id of a `work` event, another event removes all keys of this program, and other
+   * members get them. The program takes part again after a pause of 5 s, which doubles with each
+   * further failure, up to a minute.
    */
   refuse(id: number, reason: string): void
   /**
-   * Counts an event that this program could not handle, for the statistic `groupFailures`. `serve` does this
-   * for each function that fails.
+   * Counts an event that this program could not handle.
+   *
+   * The count is the statistic `groupFailures`.
+   *
+   * Note: `serve` does this for each function that fails.
    */
   countFailure(): void
   /**
-   * Shares keys with the other members that call this with the same keys, such as feeds to poll. A
-   * `work` event reports which keys this program works on from now on, and which no longer.
+   * Divides keys to work on among the members that list them.
    *
-   * Each member gets a number of keys in proportion to its `weight`, 1 to 100. After a cut of the
-   * network, both sides work on all keys, so the work must do no harm if it is done twice. A new
-   * list replaces the earlier one. An empty one ends the work of this program.
+   * A `work` event reports the keys that this program gains and loses. Each member gets a number of
+   * keys in proportion to its weight, 1 to 100. The first keys come after a second, in which the
+   * node finds the other members. When a member joins or leaves, only its own keys move. During a
+   * network partition, both sides work on all keys, so the work must do no harm if it is done
+   * twice.
    *
-   * @throws {SeafoamError} `invalid_config` for a key or a weight that is not accepted.
+   * A new list replaces the earlier one. An empty one ends the work of this program.
+   *
+   * @throws {SeafoamError} `invalid_config` for more than 100,000 keys, for a weight that is not
+   * accepted, or for a key that is empty or has more than one line or 1024 bytes.
    */
   share(keys: Iterable<string>, weight?: number): void
   /**
-   * Shares keys so that one member at most works on each, also while the network is cut. The leader of
-   * the cluster assigns them, so this needs lighthouses, except on one Linux machine.
+   * Divides keys so that at most one member works on each, even in a partition.
    *
-   * A `work` event reports changes. Other members get the removed keys when the function `work` of
-   * `serve` is done. If you read events yourself, call `reply(event.id, '')` when the program has
-   * stopped. A member that is lost loses its keys after 7 s (with the default `leaderLeaseMillis`). Send
-   * the result of `token` with each write, so that the store can refuse late ones. When the program leaves,
-   * a last `work` event removes all of its keys.
+   * The leader of the cluster assigns the keys, so this needs voters, except on one Linux machine.
    *
-   * @throws {SeafoamError} `not_available` if no node can lead, or if each datacenter has a leader of its
-   * own; `conflict` if this program shares keys with `share`; what `share` throws.
+   * A `work` event reports changes. Other members get the removed keys when this program confirms
+   * with `reply` that it has stopped working on them. A member that is lost loses its keys after
+   * 7 s (with the default `leaderLeaseMillis`). Send the result of `token` with each write, so that
+   * the store can refuse late ones.
+   *
+   * A new list replaces the earlier one. An empty one ends the work of this program. When the
+   * program leaves, a last event removes all of its keys. Release the group or leave the cluster
+   * only after the work has stopped.
+   *
+   * Note: `serve` confirms when its function `work` is done.
+   *
+   * @throws {SeafoamError} `not_available` if no node can lead, or if each datacenter has a leader
+   * of its own; `conflict` if this program has called `share` in the group; those of `share`.
    */
   shareExclusively(keys: Iterable<string>, weight?: number): void
   /**
-   * Returns the fencing token to send with writes about a key of exclusive work, or null if this program
-   * must not work on the key now. Each later worker of the key has a higher token. Tokens are safe integers.
+   * Returns the fencing token to send with writes about a key of exclusive work.
+   *
+   * Each later worker of the key has a higher token. Tokens are below 2^53, so JSON, JavaScript and
+   * the scripts of Redis keep them exact.
+   *
+   * Returns null if this program must not work on the key at this moment.
    */
   token(key: string): number | null
   /**
-   * Returns a fencing token of 63 bits, for stores that already have such numbers. Otherwise like `token`,
-   * whose result is this number divided by 2048, rounded down. Do not mix the two in one store.
+   * Returns a fencing token of 63 bits, for stores that already have such numbers.
+   *
+   * The result of `token` is this number divided by 2048, rounded down, so a store must not mix the
+   * two. To switch a store, stop all workers, divide its numbers by 2048, and start workers that
+   * use tokens.
+   *
+   * Returns null if this program must not work on the key at this moment.
    */
   fence(key: string): bigint | null
   /**
-   * Leaves the group. The other members learn this at once. The events end some tenths of a second later,
-   * after those that have arrived, and `serve` resolves when it has handled them and answered the requests.
-   * Can be called more than once.
+   * Leaves the group, without waiting.
+   *
+   * Other members stop sending to this one. What they have sent before still arrives, and the
+   * events end some tenths of a second later. The program can answer the requests that it has
+   * received for another 10 s at most. `Cluster.leave` waits for all of this. The call can be
+   * repeated.
+   *
+   * Note: `serve` resolves when it has handled the last events and answered the requests.
    */
   leave(): void
   /**

@@ -37,52 +37,61 @@ export interface KeyringOptions extends WaitOptions {
  */
 export interface Keyring {
   /**
-   * Returns the keys of this node, or an empty list if the cluster is not encrypted. The node
-   * encrypts with the first key.
+   * Returns the keys of this node, of which the first one encrypts.
+   *
+   * The list is empty if the cluster is not encrypted.
    */
   list(): KeyInfo[]
   /**
-   * Adds a key (32 bytes in base64) for decryption and returns its id. The node does not encrypt
-   * with it yet. Installing a key again is not an error.
+   * Adds a key for decryption, 32 bytes in base64, and returns its id.
    *
-   * @throws {SeafoamError} `bad_key` if the key is malformed, if another key has its id, if the
-   * keyring is full, or if the cluster was started without keys. The keyring is unchanged.
+   * The node does not encrypt with the key until `use` or `rotate` is called. Installing a key
+   * again is not an error.
+   *
+   * @throws {SeafoamError} `bad_key` if the key is malformed, another key has its id, the keyring
+   * is full, or the cluster was started without keys. The keyring is unchanged.
    */
   install(key: string): string
   /**
-   * Makes this node, and no other, encrypt with an installed key, given by its id.
+   * Makes this node, and no other, encrypt with an installed key.
    *
-   * @throws {SeafoamError} `bad_key` if the key is not installed.
+   * @throws {SeafoamError} `bad_key` if no installed key has this id.
    */
   use(keyId: string): void
   /**
-   * Removes an installed key, given by its id, on this node only. The node then drops packets that
-   * are encrypted with it.
+   * Removes an installed key from this node only.
    *
-   * @throws {SeafoamError} `bad_key` if the key is not installed or if the node encrypts with it.
+   * The node then drops packets that are encrypted with it.
+   *
+   * @throws {SeafoamError} `bad_key` if no installed key has this id, or if the node encrypts with
+   * it.
    */
   retire(keyId: string): void
   /**
-   * Reads `keysFile` again, replaces all keys with those in the file, and returns them.
+   * Replaces all keys with those in `keysFile`, and returns them.
    *
-   * @throws {SeafoamError} `invalid_config` if `keysFile` is not set or cannot be read, `bad_key`,
-   * `key_required` if the file has no key. The keyring is unchanged.
+   * @throws {SeafoamError} `invalid_config` if `keysFile` is not set or cannot be read; `bad_key`
+   * for a malformed key; `key_required` if the file has no key. The keyring is unchanged.
    */
   reload(): KeyInfo[]
   /**
-   * Asks every member which keys it has. The result also lists members that did not answer in time.
+   * Asks every member which keys it has.
+   *
+   * The result also lists the members that did not answer in time.
    *
    * @throws {SeafoamError} `busy` if too many such calls are waiting.
    */
   report(options?: KeyringOptions): Promise<MemberKeys[]>
   /**
-   * Makes the whole cluster encrypt with an installed key, given by its id. Waits until every
-   * healthy member has the key, then tells all members to use it, and returns their answers. This
-   * method can be called again at any time.
+   * Makes the whole cluster encrypt with an installed key.
    *
-   * @throws {SeafoamError} `timeout` if a healthy member lacks the key or did not answer: the
-   * message names it. Nothing changes as long as a healthy member lacks the key. `bad_key` if the
-   * key is not installed on this node; `busy`.
+   * The call waits until every healthy member has the key, tells all members to use it, and returns
+   * their answers. Nothing changes as long as a healthy member lacks the key. The call can be
+   * repeated at any time.
+   *
+   * @throws {SeafoamError} `timeout` if a healthy member lacks the key or did not answer, with its
+   * name in the message; `bad_key` if the key is not installed on this node; `busy` if too many
+   * such calls are waiting.
    */
   rotate(keyId: string, options?: KeyringOptions): Promise<MemberKeys[]>
 }

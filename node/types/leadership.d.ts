@@ -48,7 +48,7 @@ export interface Tenure {
    * Ends this tenure, but no later one. Does nothing if the tenure has already ended.
    *
    * Another node can then begin at once. For the lead of the cluster, the promise resolves when a
-   * majority of the lighthouses has confirmed it.
+   * majority of the voters has confirmed it.
    */
   resign(): Promise<void>
 }

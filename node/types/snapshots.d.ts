@@ -27,7 +27,7 @@ export interface Node {
   readonly status: NodeStatusWord
   /** Role of the node. */
   readonly rank: NodeRankWord
-  /** Whether the node is a lighthouse (voter). It stays true while the node leads. */
+  /** Whether the node is a voter. It stays true while the node leads. */
   readonly isLighthouse: boolean
   /** Datacenter of the node, or `DATACENTER_NONE`. */
   readonly datacenter: number
@@ -61,19 +61,19 @@ export interface Node {
 export type NodeArgument = string | Pick<Node, 'name'>
 
 /**
- * Whether this side of a partition has a quorum of the lighthouses (the voters), and which ones are
+ * Whether this side of a partition has a quorum of the voters, and which ones are
  * missing.
  */
 export interface Validity {
   /** State of the quorum. */
   readonly state: ValidityStateWord
-  /** Origin of the list of lighthouses. */
+  /** Origin of the list of voters. */
   readonly basis: ValidityBasisWord
-  /** Names of the lighthouses that this side includes. */
+  /** Names of the voters that this side includes. */
   readonly seen: readonly string[]
-  /** Number of lighthouses that form a quorum. */
+  /** Number of voters that form a quorum. */
   readonly needed: number
-  /** Names of the lighthouses that are missing. */
+  /** Names of the voters that are missing. */
   readonly missing: readonly string[]
 }
 

@@ -159,17 +159,17 @@ events! {{
         scope: Option<u8> = *scope;
     }
 
-    /// This side of a partition gained or lost its quorum of the lighthouses (voters).
+    /// This side of a partition gained or lost its quorum of the voters.
     ValidityEvent as "ValidityEvent", Validity { validity } |py| {
         /// State of the quorum: a `ValidityState`.
         state: Py<PyAny> = member(py, validity.state)?;
-        /// Origin of the list of lighthouses: a `ValidityBasis`.
+        /// Origin of the list of voters: a `ValidityBasis`.
         basis: Py<PyAny> = member(py, validity.basis)?;
-        /// Names of the lighthouses that this side includes.
+        /// Names of the voters that this side includes.
         seen: Vec<String> = texts(&validity.seen);
-        /// Number of lighthouses that form a quorum.
+        /// Number of voters that form a quorum.
         needed: u32 = validity.needed;
-        /// Names of the lighthouses that are missing.
+        /// Names of the voters that are missing.
         missing: Vec<String> = texts(&validity.missing);
     }
 

@@ -38,20 +38,26 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use pyo3::exceptions::PyImportError;
 use pyo3::prelude::*;
 
-/// Return the address of this machine as text, or None if it has only loopback addresses.
+/// Return the address of this machine.
 ///
-/// This is the address of the default route, or else global before private before link-local, IPv6
-/// before IPv4. Raises `invalid_address` if there is no default route and the system does not list
-/// its addresses.
+/// It is the address of the default route. Without such a route, global addresses come before
+/// private ones and those before link-local ones, and IPv6 comes before IPv4.
+///
+/// Returns None if the machine has only loopback addresses.
+///
+/// Raises `invalid_address` if there is no default route and the system does not list its
+/// addresses.
 #[pyfunction]
 fn local_ip(py: Python<'_>) -> PyResult<Option<String>> {
     let ip = py.detach(seafoam::local_ip).map_err(|error| error::raise(py, error))?;
     Ok(ip.map(|ip| ip.to_string()))
 }
 
-/// Create a key for the configuration key `keys` or a `keys_file`: 32 random bytes in base64.
+/// Create an encryption key: 32 random bytes in base64.
 ///
-/// Give the same key to all nodes. Raises `internal` if the system provides no random bytes.
+/// Give the same key to all nodes, as `keys` or in a `keys_file`.
+///
+/// Raises `internal` if the system provides no random bytes.
 #[pyfunction]
 fn generate_key(py: Python<'_>) -> PyResult<String> {
     seafoam::generate_key().map_err(|error| error::raise(py, error))

@@ -83,21 +83,28 @@ impl LogReader {
     }
 }
 
-/// Write a line to the log of seafoam.
+/// Write a line of the program to the log of seafoam.
+///
+/// The call does not wait for the logger.
+///
+/// Raises `invalid_config` if the level does not exist or the text is not accepted.
 #[pyfunction]
 pub(crate) fn log(level: &Bound<'_, PyAny>, text: &str) -> PyResult<()> {
     seafoam::log(value("level", level)?, text);
     Ok(())
 }
 
-/// Return the threshold of the log, which applies to the whole process. Lines below it are not
-/// created.
+/// Return the threshold of the log.
 #[pyfunction]
 pub(crate) fn log_level(py: Python<'_>) -> PyResult<Py<PyAny>> {
     member(py, seafoam::log_level())
 }
 
 /// Set the threshold of the log for the whole process.
+///
+/// Lines below it are not created.
+///
+/// Raises `invalid_config` if the level does not exist.
 #[pyfunction]
 pub(crate) fn set_log_level(level: &Bound<'_, PyAny>) -> PyResult<()> {
     seafoam::set_log_level(value::<LogLevel>("level", level)?);

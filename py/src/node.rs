@@ -30,7 +30,7 @@ record! {
         status: Py<PyAny> = member(py, this.status)?;
         /// Role of the node: a `NodeRank`.
         rank: Py<PyAny> = member(py, this.rank)?;
-        /// Whether the node is a lighthouse (voter), also while it leads.
+        /// Whether the node is a voter, also while it leads.
         is_lighthouse: bool = this.is_lighthouse;
         /// Datacenter of the node, or `DATACENTER_NONE` (255).
         datacenter: u8 = this.datacenter;
@@ -128,19 +128,19 @@ pub(crate) fn node_of_fields(fields: NodeFields<'_>) -> PyResult<Node> {
 }
 
 record! {
-    /// Whether this side of a partition has a quorum of the lighthouses (voters), and which ones
+    /// Whether this side of a partition has a quorum of the voters, and which ones
     /// are missing.
     #[derive(PartialEq)]
     Validity as "Validity", "seafoam" (Arc<seafoam::Validity>) |this, py| {
         /// State of the quorum: a `ValidityState`.
         state: Py<PyAny> = member(py, this.state)?;
-        /// Origin of the list of lighthouses: a `ValidityBasis`.
+        /// Origin of the list of voters: a `ValidityBasis`.
         basis: Py<PyAny> = member(py, this.basis)?;
-        /// Names of the lighthouses that this side includes.
+        /// Names of the voters that this side includes.
         seen: Vec<String> = texts(&this.seen);
-        /// Number of lighthouses that form a quorum.
+        /// Number of voters that form a quorum.
         needed: u32 = this.needed;
-        /// Names of the lighthouses that are missing.
+        /// Names of the voters that are missing.
         missing: Vec<String> = texts(&this.missing);
     }
 }

@@ -60,23 +60,6 @@ def test_each_item_has_a_docstring(name: str) -> None:
     assert len(text) >= SHORTEST, f"{name} has no docstring: {text!r}"
 
 
-# What fails with more than the codes that any call may have (`closed`, `forked`).
-FAIL = (
-    *("ready", "leave", "ping_node", "send", "resign", "transfer_leadership", "add_node"),
-    *("remove_node", "update_node_status", "touch_node", "broadcast", "set_tags", "why", "get"),
-    *("join", "set_tag", "remove_tag", "set_meta", "claim", "forget"),
-    *("set", "events", "on_event", "broadcast_with_receipt"),
-)
-
-
-@pytest.mark.parametrize("call", FAIL)
-@pytest.mark.parametrize("cls", [seafoam.Cluster, blocking.Cluster])
-def test_each_docstring_lists_its_errors(cls: type[object], call: str) -> None:
-    text = text_of(getattr(cls, call))
-    codes = {str(code) for code in seafoam.ErrorCode}
-    assert any(f"`{code}`" in text for code in codes), f"{call} names no error: {text!r}"
-
-
 def test_the_check_finds_items() -> None:
     assert len(ITEMS) > 200
     for name in (

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import inspect
-import subprocess
-import sys
 from enum import IntEnum
 from typing import Any, get_type_hints
 
@@ -12,7 +10,7 @@ import pytest
 import seafoam
 from seafoam import _native, blocking
 from seafoam._options import LiveSetters, Options
-from support import MANIFEST, TREE
+from support import MANIFEST
 
 ENUMERATIONS = {
     "error_codes": seafoam.ErrorCode,
@@ -128,11 +126,9 @@ def test_every_key_is_a_keyword_argument(key: dict[str, Any]) -> None:
 
 
 def test_every_setter() -> None:
-    expected = {row["name"] for row in MANIFEST["setters"]} | {"set_logger", "set_meta", "set_tag"}
-    for cls in CLASSES:
-        assert {name for name in dir(cls) if name.startswith("set_")} == expected
+    calls = {row["name"] for row in CLUSTER_CALLS}
     generated = {name for name in vars(LiveSetters) if name.startswith("set_")}
-    assert generated == expected - {"set_logger", "set_meta", "set_tag", "set_tags"}
+    assert generated == {row["name"] for row in MANIFEST["setters"]} - calls
 
 
 @pytest.mark.parametrize("cls", CLASSES)
@@ -204,11 +200,3 @@ def test_all_exported_names_can_be_loaded() -> None:
 
 def test_annotations_can_be_read() -> None:
     assert get_type_hints(seafoam.SeafoamError)["code"] is seafoam.ErrorCode
-
-
-def test_generated_files_are_current() -> None:
-    script = TREE / "py" / "tools" / "generate.py"
-    done = subprocess.run(
-        [sys.executable, script, "--check"], capture_output=True, text=True, check=False
-    )
-    assert (done.returncode, done.stdout) == (0, ""), f"run {script.name}: {done.stdout}"

@@ -41,6 +41,7 @@ PRIVATE = {
     "go/classic": "private names",
     "go/doc_test.go": "comments",
     "go/export_test.go": "private names, for the tests of tables",
+    "go/internal/gen": "generated files",
     "go/library_test.go": "private names",
     "go/module_test.go": "the packages",
     "go/parity_test.go": "both directions of the manifest",

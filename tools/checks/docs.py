@@ -86,25 +86,28 @@ def _other_keys(api: Row) -> Iterator[tuple[str, ...]]:
     return _keys(key for key in api["config_keys"] if key["name"] not in FIRST_KEYS)
 
 
+def _names(rows: Iterable[Row]) -> str:
+    return ", ".join(_code(row["name"]) for row in rows)
+
+
 def _events(api: Row) -> Iterator[tuple[str, ...]]:
-    yield "kind", "number", "fields", "meaning"
+    yield "kind", "fields", "meaning"
     for row in api["event_kinds"]:
-        fields = ", ".join(f"{_code(field['name'])} {field['shape']}" for field in row["fields"])
-        yield _code(row["name"]), str(row["number"]), fields, row["doc"]
+        yield _code(row["name"]), _names(row["fields"]), row["doc"]
 
 
 def _node(api: Row) -> Iterator[tuple[str, ...]]:
-    yield "field", "shape"
-    for row in api["node_fields"]:
-        yield _code(row["name"]), row["shape"]
+    yield ("fields",)
+    yield (_names(api["node_fields"]),)
 
 
-def _calls(api: Row, key: str = "cluster_calls") -> Iterator[tuple[str, ...]]:
-    yield "call", "returns", "waits", "meaning"
-    for row in api[key]:
-        words = ", ".join(f"{each['name']}: {each['shape']}" for each in row["arguments"])
-        waits = "yes" if row["waits"] else ""
-        yield _code(f"{row['name']}({words})"), row["returns"], waits, row["doc"]
+def _calls(owner: str) -> Table:
+    def table(api: Row) -> Iterator[tuple[str, ...]]:
+        yield owner, "what it does"
+        for row in api[f"{owner}_calls"]:
+            yield _code(row["name"]) + ("†" if row["waits"] else ""), row["doc"]
+
+    return table
 
 
 def _words(key: str) -> Table:
@@ -121,15 +124,12 @@ TABLES: dict[str, Table] = {
     "other-keys": _other_keys,
     "events": _events,
     "node": _node,
-    "calls": _calls,
-    "group-calls": lambda api: _calls(api, "group_calls"),
-    "job-calls": lambda api: _calls(api, "job_calls"),
-    "process-calls": lambda api: _calls(api, "process_calls"),
+    "calls": _calls("cluster"),
+    "group-calls": _calls("group"),
+    "keyring-calls": _calls("keyring"),
+    "process-calls": _calls("process"),
     "errors": _words("error_codes"),
     "statuses": _words("node_statuses"),
-    "ranks": _words("node_ranks"),
-    "profiles": _words("profiles"),
-    "log-levels": _words("log_levels"),
     "join-reasons": _words("join_reasons"),
 }
 

@@ -11,14 +11,13 @@ use crate::pending::{Pending, pending};
 use crate::shared::Shared;
 
 impl Cluster {
-    /// Returns the job with this name. At most one node leads each job, independently of other jobs
-    /// and of the lead of the cluster.
+    /// Returns a job: a named leadership, independent of all others.
     ///
-    /// The call itself changes nothing: a node can get a job only while its program waits for it.
+    /// The name has 1 to 64 letters, digits and `._:/@-`. At most one node leads each job. The call
+    /// itself changes nothing: a node can get a job only while its program waits for it.
     ///
     /// # Errors
-    /// `invalid_config` unless the name has 1 to 64 letters, digits and `._:/@-`; `closed`,
-    /// `forked`.
+    /// `invalid_config` for a name that is not accepted; `closed`, `forked`.
     pub fn job(&self, name: &str) -> Result<Job> {
         self.shared.check()?;
         seafoam_proto::check_job_name(name)?;
@@ -59,7 +58,11 @@ impl Job {
         &self.name
     }
 
-    /// Returns this node's tenures of the job, one after the other.
+    /// Returns this node's tenures of the job, one by one.
+    ///
+    /// The node asks for the job while the program waits for a tenure. Another node can begin as
+    /// soon as the tenure ends, so the work must have stopped by then. The terms of different jobs
+    /// are not comparable. Otherwise the call works like [`Cluster::leadership`].
     #[must_use]
     pub fn leadership(&self) -> Leadership {
         Leadership { cluster: self.cluster.clone(), role: self.role(), after: 0 }
@@ -83,17 +86,20 @@ impl Job {
         shared.leadership_callbacks.add(shared, self.role(), Box::new(elected), Box::new(lost))
     }
 
-    /// Returns whether this node leads the job at this instant. Each call reads the clock. Returns
-    /// false after [`Cluster::close`] and in a forked child process.
+    /// Returns whether this node leads the job at this instant.
+    ///
+    /// Each call reads the clock. The result is false if the cluster is not running.
     #[must_use]
     pub fn is_leader(&self) -> bool {
         self.cluster.shared.job_lease(&self.name).is_some()
     }
 
-    /// Returns this node's permit for the job at this instant, or `None` if it does not lead the job.
+    /// Returns this node's permit for the job at this instant, with its term.
     ///
-    /// Its `term_quality` is always `clock_floor`, because the permit does not say whether the
-    /// lighthouses have disks. The terms are as reliable as those of the cluster's leaders.
+    /// The quality of the term is always `clock_floor`, because a permit does not say whether the
+    /// voters have disks. The terms are as reliable as those of the cluster's leaders.
+    ///
+    /// Returns `None` if this node does not lead the job.
     ///
     /// # Errors
     /// `closed`, `forked`.

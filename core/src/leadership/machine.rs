@@ -7,7 +7,7 @@ use seafoam_os::InheritableSocket;
 use crate::cluster::Cluster;
 
 impl Cluster {
-    /// Returns whether a lock of the kernel decides who leads, because the node has no lighthouses
+    /// Returns whether a lock of the kernel decides who leads, because the node has no voters
     /// and listens on loopback only.
     #[doc(hidden)]
     #[must_use]

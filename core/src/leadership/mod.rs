@@ -49,10 +49,12 @@ use role::Role;
 /// # }
 /// ```
 impl Cluster {
-    /// Returns the tenures of this node, one after the other. If the node leads already, the
-    /// current tenure is the first.
+    /// Returns the tenures of this node, the periods in which it leads, one by one.
     ///
-    /// Nodes whose programs wait for a tenure are preferred in elections.
+    /// If the node leads already, the current tenure is the first. Nodes whose programs wait for a
+    /// tenure are preferred in elections. Each tenure has a higher term than all before it. To be
+    /// safe from former leaders, send the term with each write, and let the store reject lower
+    /// terms.
     #[must_use]
     pub fn leadership(&self) -> Leadership {
         Leadership { cluster: self.clone(), role: Role::Leader, after: 0 }
@@ -80,16 +82,17 @@ impl Cluster {
 
     /// Returns whether this node leads at this instant.
     ///
-    /// Each call reads the clock. The thread can still be paused right after the call. To make sure
-    /// that two nodes never act at the same time, send the term of the lease with each write (see
-    /// `docs/work.md`). Returns false after [`close`](Self::close) and in a forked child
-    /// process.
+    /// Each call reads the clock, but the program can be paused right after it. To be safe from
+    /// former leaders, send the term of the [`lease`](Self::lease) with each write. The result is
+    /// false if the cluster is not running.
     #[must_use]
     pub fn is_leader(&self) -> bool {
         self.shared.lease().is_some()
     }
 
-    /// Returns this node's lease at this instant, or `None` if this node does not lead.
+    /// Returns the lease of this node at this instant, with its term.
+    ///
+    /// Returns `None` if this node does not lead.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -97,11 +100,13 @@ impl Cluster {
         self.shared.check().map(|()| self.shared.lease())
     }
 
-    /// Returns the leader that was last announced, or `None`.
+    /// Returns the leader that was last announced.
     ///
     /// The answer can be out of date. To make sure that only one node acts, check
     /// [`is_leader`](Self::is_leader) on the leader itself, and send the term of its lease with
-    /// every write so that the store can reject older terms.
+    /// each write, so that the store can reject lower terms.
+    ///
+    /// Returns `None` if no leader is known.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -110,24 +115,25 @@ impl Cluster {
         Ok(self.shared.view.read().leader(self.shared.now()))
     }
 
-    /// Gives up the lead. This node does not lead from the moment of the call.
+    /// Gives up the lead.
     ///
-    /// Completes when a majority of the lighthouses has confirmed it, so that another node can be
-    /// elected at once.
+    /// This node does not lead from the moment of the call. The call ends when a majority of the
+    /// voters has confirmed it, so that another node can be elected at once.
     ///
     /// # Errors
-    /// `not_leader`. Nothing has changed.
+    /// `not_leader`, `closed`, `forked`.
     pub fn resign(&self) -> Pending<()> {
         self.shared.end_lease(|engine, now, ticket| engine.resign(now, ticket))
     }
 
-    /// Hands the lead over to another node, given by name or address. Completes when that node
-    /// leads.
+    /// Hands the lead over to another node, and waits until that node leads.
+    ///
+    /// The argument `node` is a name or an address.
     ///
     /// # Errors
-    /// `not_leader`, `unknown_node`, or `invalid_config` if the node is not alive or not eligible:
-    /// nothing has changed. `timeout` if the node did not become the leader within 3 s: this node
-    /// no longer leads either, and a new election follows.
+    /// `not_leader`, `unknown_node`; `invalid_config` if the node is not alive or not eligible;
+    /// `timeout` if the node did not become the leader within 3 s; `closed`, `forked`. After a
+    /// timeout, this node no longer leads either, and a new election follows.
     pub fn transfer_leadership(&self, node: &str) -> Pending<()> {
         self.shared.end_lease(|engine, now, ticket| engine.transfer_leadership(now, node, ticket))
     }
@@ -136,7 +142,7 @@ impl Cluster {
     /// 0 for any term, or the last term to wait for the next tenure.
     ///
     /// # Errors
-    /// `not_valid`, at once, if this node can never lead, because it lacks lighthouses or
+    /// `not_valid`, at once, if this node can never lead, because it lacks voters or
     /// `fallback` is set; `busy` if 1024 calls are waiting; `closed`, `forked`.
     pub fn elected(&self, after_term: u64) -> Pending<Lease> {
         self.shared.elected(after_term)
@@ -347,7 +353,7 @@ impl Tenure {
         .await
     }
 
-    /// Gives up the lead. Completes when a majority of the lighthouses has confirmed it, so that
+    /// Gives up the lead. Completes when a majority of the voters has confirmed it, so that
     /// another node can be elected at once. For a job, it completes at once.
     ///
     /// # Errors

@@ -47,7 +47,9 @@ fn process() -> &'static Arc<Lines> {
     PROCESS.get()
 }
 
-/// Sets the threshold of the log for the whole process. Lines below it are not created.
+/// Sets the threshold of the log for the whole process.
+///
+/// Lines below it are not created.
 pub fn set_log_level(level: LogLevel) {
     THRESHOLD.store(level.number(), Ordering::Relaxed);
 }
@@ -58,11 +60,13 @@ pub fn log_level() -> LogLevel {
     LogLevel::from_number(THRESHOLD.load(Ordering::Relaxed)).unwrap_or(LogLevel::Info)
 }
 
-/// Sets the logger of the whole process. `None` restores the default, which writes to standard
-/// error. Clusters with a logger of their own ([`Cluster::set_logger`](crate::Cluster::set_logger)) do not use this one.
+/// Sets the function that receives the log lines of the process.
 ///
-/// Waits for a running call of the old logger, which is not called again afterwards. A logger must
-/// not call this function.
+/// It also receives the lines of clusters that have no logger of their own. Passing `None` restores
+/// the default.
+///
+/// Note: The default writes to standard error. This function waits for a running call of the old
+/// logger, which is not called again. A logger must not call it.
 pub fn set_logger(logger: Option<Logger>) {
     let adapted =
         |logger: Logger| -> ClusterLogger { Box::new(move |line| logger(line.level, &line.text)) };
@@ -75,7 +79,9 @@ pub fn is_logged(level: LogLevel) -> bool {
     level.number() >= THRESHOLD.load(Ordering::Relaxed) && level != LogLevel::Off
 }
 
-/// Writes a line of the program to seafoam's log.
+/// Writes a line of the program to the log of seafoam.
+///
+/// The call does not wait for the logger.
 pub fn log(level: LogLevel, text: &str) {
     if is_logged(level) {
         let (cluster, node) = Default::default();

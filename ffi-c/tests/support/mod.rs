@@ -75,14 +75,14 @@ pub const WORDS: &[Words] = &[
         "seafoam_state",
         "SEAFOAM_VALIDITY_",
         "seafoam_validity_state_name",
-        "State of the quorum of the lighthouses (voters).",
+        "State of the quorum of the voters.",
     ),
     words(
         "validity_bases",
         "seafoam_basis",
         "SEAFOAM_BASIS_",
         "seafoam_validity_basis_name",
-        "Origin of the list of lighthouses.",
+        "Origin of the list of voters.",
     ),
     words(
         "term_qualities",

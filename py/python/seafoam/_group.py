@@ -39,97 +39,125 @@ class GroupCalls:
         return self._native.members()
 
     def reply(self, id: int, bytes: Payload) -> None:
-        """Reply to the RequestEvent or StateEvent with this `id`.
+        """Reply to a request or to an exchange of state.
 
-        Does nothing if the program has replied, or if the other member is gone. With the `id` of a
-        WorkEvent and no bytes, it confirms that this program has stopped to work on the removed
-        keys of `share_exclusively`.
+        The `id` is that of the RequestEvent or the StateEvent. The call does nothing if the program
+        has replied already, or if the other member is gone.
 
-        Raises `payload_too_large`, and `busy` if 64 MiB of answers wait for that member.
+        With the id of a WorkEvent and an empty payload, it confirms that this program has stopped
+        working on the removed keys of `share_exclusively`.
+
+        Raises `payload_too_large`; `busy` if 64 MiB of answers wait for that member.
         """
         self._native.reply(id, bytes)
 
     def refuse(self, id: int, reason: str) -> None:
-        """Refuse to answer a request. The member that sent it gets `not_available`.
+        """Refuse a request, an exchange of state, or work.
 
-        With the `id` of a StateEvent, it reports that this program could not merge or return a
-        state: the exchange has failed, and is repeated later. With that of a WorkEvent, it gives
-        the keys of this program to other members.
+        The sender of a request gets `not_available` with the reason. An exchange of state is
+        repeated later.
+
+        With the id of a WorkEvent, another event removes all keys of this program, and other
+        members get them. The program takes part again after a pause of 5 s, which doubles with each
+        further failure, up to a minute.
         """
         self._native.refuse(id, reason)
 
     def owner(self, key: Payload) -> Node | None:
-        """Return the member that owns `key`, among the members of the group that read.
+        """Return the member that owns a key, among those of the group that read.
 
-        Nodes that see the same members return the same owner. Returns None if no member reads.
+        The owner is chosen as in `Cluster.owner`.
+
+        Returns None if no member reads.
         """
         return self._native.owner(key)
 
     def post(self, bytes: Payload, *, to: Receivers | None = None) -> None:
-        """Send a message to all other members, or to those in `to`, and return at once.
+        """Send a message as `publish` does, without waiting.
 
-        Raises `payload_too_large` and `busy`, as `publish` does.
+        With `to`, only those members get the message.
+
+        Raises the same as `publish`.
         """
         self._native.post(bytes, to)
 
     def count_failure(self) -> None:
-        """Count an event that this program could not handle, for the statistic `group_failures`.
+        """Count an event that this program could not handle.
 
-        `serve` does this for each function that fails.
+        The count is the statistic `group_failures`.
+
+        Note: `serve` does this for each function that fails.
         """
         self._native.count_failure()
 
     def share(self, keys: Iterable[str], weight: int = 1) -> None:
-        """Share keys with the other members that call this with the same keys.
+        """Divide keys to work on among the members that list them.
 
-        A WorkEvent reports which keys this program works on from now on, and which no longer. Each
-        member gets a number of keys in proportion to its `weight`, 1 to 100. The first keys come
-        after a second, in which the node finds the other members.
+        A WorkEvent reports the keys that this program gains and loses. Each member gets a number of
+        keys in proportion to its weight, 1 to 100. The first keys come after a second, in which the
+        node finds the other members. When a member joins or leaves, only its own keys move. During
+        a network partition, both sides work on all keys, so the work must do no harm if it is done
+        twice.
 
-        After a cut of the network, both sides work on all keys, so the work must do no harm if it
-        is done twice. A new list replaces the earlier one. An empty one ends the work.
+        A new list replaces the earlier one. An empty one ends the work of this program.
 
-        Raises `invalid_config` for a key or a weight that is not accepted.
+        Raises `invalid_config` for more than 100,000 keys, for a weight that is not accepted, or
+        for a key that is empty or has more than one line or 1024 bytes.
         """
         self._native.share(list(keys), weight)
 
     def share_exclusively(self, keys: Iterable[str], weight: int = 1) -> None:
-        """Share keys so that one member at most works on each, also while the network is cut.
+        """Divide keys so that at most one member works on each, even in a partition.
 
-        The leader assigns them, so several machines need lighthouses. A WorkEvent reports
-        changes. Other members get the removed keys when the function `work` of `serve` returns. If
-        you read events yourself, call `reply(event.id, b"")` when the program has stopped.
+        The leader of the cluster assigns the keys, so this needs voters, except on one Linux
+        machine.
 
-        A member that is lost loses its keys after 7 s (with the default `leader_lease_millis`).
-        Send the result of `token` with each write, so that the store can refuse late ones. When
-        the program leaves, a last WorkEvent removes all of its keys.
+        A WorkEvent reports changes. Other members get the removed keys when this program confirms
+        with `reply` that it has stopped working on them. A member that is lost loses its keys after
+        7 s (with the default `leader_lease_millis`). Send the result of `token` with each write, so
+        that the store can refuse late ones.
 
-        Raises `not_available` if no node can lead, or if each datacenter has a leader of its own,
-        `conflict` if this program shares keys with `share`, and what `share` raises.
+        A new list replaces the earlier one. An empty one ends the work of this program. When the
+        program leaves, a last event removes all of its keys. Release the group or leave the cluster
+        only after the work has stopped.
+
+        Note: `serve` confirms when its function `work` has returned.
+
+        Raises `not_available` if no node can lead, or if each datacenter has a leader of its own;
+        `conflict` if this program has called `share` in the group; those of `share`.
         """
         self._native.share_exclusively(list(keys), weight)
 
     def token(self, key: str) -> int | None:
         """Return the fencing token to send with writes about a key of exclusive work.
 
-        Returns None if this program must not work on the key now. Each later worker of the key has
-        a higher token. Tokens are below 2**53, so they stay exact in JSON and in Redis scripts.
+        Each later worker of the key has a higher token. Tokens are below 2^53, so JSON, JavaScript
+        and the scripts of Redis keep them exact.
+
+        Returns None if this program must not work on the key at this moment.
         """
         return self._native.token(key)
 
     def fence(self, key: str) -> int | None:
         """Return a fencing token of 63 bits, for stores that already have such numbers.
 
-        Otherwise like `token`, which equals `fence(key) // 2048`. Do not mix the two in one store.
+        The result of `token` is this number divided by 2048, rounded down, so a store must not mix
+        the two. To switch a store, stop all workers, divide its numbers by 2048, and start workers
+        that use tokens.
+
+        Returns None if this program must not work on the key at this moment.
         """
         return self._native.fence(key)
 
     def leave(self) -> None:
-        """Leave the group. Can be repeated.
+        """Leave the group, without waiting.
 
-        The other members learn this at once. The events end some tenths of a second later, after
-        those that have arrived, and `serve` returns when it has handled them and answered the
-        requests.
+        Other members stop sending to this one. What they have sent before still arrives, and the
+        events end some tenths of a second later. The program can answer the requests that it has
+        received for another 10 s at most. `Cluster.leave` waits for all of this. The call can be
+        repeated.
+
+        Note: `serve` returns when it has handled the last events and answered the requests.
         """
         self._native.leave()
 
@@ -194,58 +222,78 @@ class Group(GroupCalls):
     async def ready(self, min_members: int | None = None, timeout: float | None = 30.0) -> None:
         """Wait until the group has `min_members` members, including this node.
 
-        Without a number, wait until the other members are found, or it is clear that there are
-        none.
+        If the group shares state and has other members, the call also waits until this program has
+        merged the state of one.
 
-        If the group shares state and has other members, also wait until this program has merged the
-        state of one. Raises `timeout`.
+        `timeout` is in seconds; None waits without a limit.
+
+        Note: Without a number, it waits until the other members are found, or it is clear that
+        there are none.
+
+        Raises `timeout`, with the number of members in the message.
         """
         await result(self._ready(min_members, timeout))
 
     async def publish(
         self, bytes: Payload, timeout: float | None = None, *, to: Receivers | None = None
     ) -> Receipt:
-        """Send a message to all other members, or to those in `to`.
+        """Send up to 64 MiB to all other members, in order, and return a receipt.
 
-        `to` has names or nodes. This node and nodes that are not members are skipped.
+        With `to`, only those members get the message; this node and nodes outside of the group are
+        skipped.
 
-        Completes when the program of each member has room for it, or the member is gone. The
-        receipt names both. It also names as missing a member whose program has not read for 0.1 s;
-        the message still waits for it. With `timeout`, wait up to so many seconds for every member.
+        The call ends when the program of each member has room for the message, or the member is
+        gone. It waits only 0.1 s for a member whose program does not read: the receipt names that
+        member as missing, and the message still waits for it. With `timeout`, the call waits that
+        long for every member.
 
-        Cancelling the call does not stop the message. Raises `payload_too_large`, and `busy` if
-        64 MiB wait for a member. Nothing was sent then.
+        Note: `timeout` is in seconds. An abandoned call does not stop the message.
+
+        Raises `payload_too_large`; `busy` if 64 MiB wait for a member. Nothing was sent in these
+        cases.
         """
         receipt: Receipt = await result(self._native.publish(bytes, timeout, to))
         return receipt
 
     async def send(self, node: Node | str, bytes: Payload, timeout: float | None = None) -> None:
-        """Send a message to one member.
+        """Send up to 64 MiB to one member, in order.
 
-        Completes when its program has room for the message, or has not read for 0.1 s; the message
-        still waits for it. With `timeout`, wait up to so many seconds for room, and raise `timeout`
-        if there is none.
+        The call ends when the member's program has room for the message. It waits only 0.1 s for a
+        program that does not read, and the message still waits for it. With `timeout`, the call
+        waits that long for room.
 
-        Raises `unknown_node` if the node is not a member of the group, `timeout` if it has died or
-        left before, `payload_too_large` and `busy`.
+        The argument `node` is a name, an address or a Node.
+
+        Note: `timeout` is in seconds.
+
+        Raises `unknown_node` if the node is not a member of the group; `timeout` if the member has
+        died or left; `timeout` if it has no room within `timeout`, although it can still get the
+        message; `not_available` if the member only sends; `payload_too_large`; `busy` if 64 MiB
+        wait for the member.
         """
         await result(self._native.send(node, bytes, timeout))
 
     async def request(self, node: Node | str, bytes: Payload, timeout: float | None = 5.0) -> bytes:
         """Send a request to one member and return its answer.
 
-        Raises `timeout` if the member has died, has left or did not answer in time, `not_available`
-        if its program refused to answer, and what `send` raises.
+        The argument `node` is a name, an address or a Node. `timeout` is in seconds; None waits
+        without a limit.
+
+        Raises `timeout` if the member has died, has left or did not answer in time; `not_available`
+        if its program refused to answer; those of `send`.
         """
         answer: builtins.bytes = await result(self._native.request(node, bytes, timeout))
         return answer
 
     async def ask(self, bytes: Payload, timeout: float | None = 5.0) -> AsyncIterator[AnswerEvent]:
-        """Send a request to all other members: `async for answer in group.ask(b"load?")`.
+        """Send a request to all other members, and return the answers as they arrive.
 
-        Yields an AnswerEvent for each member, as they arrive. The answer of a member that dies,
-        leaves, refuses, or does not answer in time has an `error`. Raises `payload_too_large` and
-        `busy`.
+        There is one AnswerEvent for each member. The answer of a member that dies, leaves, refuses,
+        or does not answer in time has an error.
+
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises `payload_too_large`, `busy`.
         """
         async for event in Events(self._native.ask(bytes, timeout)):
             if isinstance(event, AnswerEvent):
@@ -342,57 +390,78 @@ class BlockingGroup(GroupCalls):
     def ready(self, min_members: int | None = None, timeout: float | None = 30.0) -> None:
         """Wait until the group has `min_members` members, including this node.
 
-        Without a number, wait until the other members are found, or it is clear that there are
-        none.
+        If the group shares state and has other members, the call also waits until this program has
+        merged the state of one.
 
-        If the group shares state and has other members, also wait until this program has merged the
-        state of one. Raises `timeout`.
+        `timeout` is in seconds; None waits without a limit.
+
+        Note: Without a number, it waits until the other members are found, or it is clear that
+        there are none.
+
+        Raises `timeout`, with the number of members in the message.
         """
         self._ready(min_members, timeout).wait()
 
     def publish(
         self, bytes: Payload, timeout: float | None = None, *, to: Receivers | None = None
     ) -> Receipt:
-        """Send a message to all other members, or to those in `to`.
+        """Send up to 64 MiB to all other members, in order, and return a receipt.
 
-        `to` has names or nodes. This node and nodes that are not members are skipped.
+        With `to`, only those members get the message; this node and nodes outside of the group are
+        skipped.
 
-        Returns when the program of each member has room for it, or the member is gone. The receipt
-        names both. It also names as missing a member whose program has not read for 0.1 s; the
-        message still waits for it. With `timeout`, wait up to so many seconds for every member.
+        The call ends when the program of each member has room for the message, or the member is
+        gone. It waits only 0.1 s for a member whose program does not read: the receipt names that
+        member as missing, and the message still waits for it. With `timeout`, the call waits that
+        long for every member.
 
-        Raises `payload_too_large`, and `busy` if 64 MiB wait for a member. Nothing was sent then.
+        Note: `timeout` is in seconds. An abandoned call does not stop the message.
+
+        Raises `payload_too_large`; `busy` if 64 MiB wait for a member. Nothing was sent in these
+        cases.
         """
         receipt: Receipt = self._native.publish(bytes, timeout, to).wait()
         return receipt
 
     def send(self, node: Node | str, bytes: Payload, timeout: float | None = None) -> None:
-        """Send a message to one member.
+        """Send up to 64 MiB to one member, in order.
 
-        Returns when its program has room for the message, or has not read for 0.1 s; the message
-        still waits for it. With `timeout`, wait up to so many seconds for room, and raise `timeout`
-        if there is none.
+        The call ends when the member's program has room for the message. It waits only 0.1 s for a
+        program that does not read, and the message still waits for it. With `timeout`, the call
+        waits that long for room.
 
-        Raises `unknown_node` if the node is not a member of the group, `timeout` if it has died or
-        left before, `payload_too_large` and `busy`.
+        The argument `node` is a name, an address or a Node.
+
+        Note: `timeout` is in seconds.
+
+        Raises `unknown_node` if the node is not a member of the group; `timeout` if the member has
+        died or left; `timeout` if it has no room within `timeout`, although it can still get the
+        message; `not_available` if the member only sends; `payload_too_large`; `busy` if 64 MiB
+        wait for the member.
         """
         self._native.send(node, bytes, timeout).wait()
 
     def request(self, node: Node | str, bytes: Payload, timeout: float | None = 5.0) -> bytes:
         """Send a request to one member and return its answer.
 
-        Raises `timeout` if the member has died, has left or did not answer in time, `not_available`
-        if its program refused to answer, and what `send` raises.
+        The argument `node` is a name, an address or a Node. `timeout` is in seconds; None waits
+        without a limit.
+
+        Raises `timeout` if the member has died, has left or did not answer in time; `not_available`
+        if its program refused to answer; those of `send`.
         """
         answer: builtins.bytes = self._native.request(node, bytes, timeout).wait()
         return answer
 
     def ask(self, bytes: Payload, timeout: float | None = 5.0) -> Iterator[AnswerEvent]:
-        """Send a request to all other members: `for answer in group.ask(b"load?")`.
+        """Send a request to all other members, and return the answers as they arrive.
 
-        Yields an AnswerEvent for each member, as they arrive. The answer of a member that dies,
-        leaves, refuses, or does not answer in time has an `error`. Raises `payload_too_large` and
-        `busy`.
+        There is one AnswerEvent for each member. The answer of a member that dies, leaves, refuses,
+        or does not answer in time has an error.
+
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises `payload_too_large`, `busy`.
         """
         answers = self._native.ask_blocking(bytes, timeout)
         return (event for event in answers if isinstance(event, AnswerEvent))

@@ -42,43 +42,44 @@ class _Keys:
         self._native = native
 
     def list(self) -> Keys:
-        """Return the keys of this node, or an empty list if the cluster is not encrypted.
+        """Return the keys of this node, of which the first one encrypts.
 
-        The node encrypts with the first key.
+        The list is empty if the cluster is not encrypted.
         """
         return [KeyInfo(*key) for key in self._native.list(False)]
 
     def install(self, key: str) -> str:
-        """Add a key (32 bytes in base64) for decryption, and return its id.
+        """Add a key for decryption, 32 bytes in base64, and return its id.
 
         The node does not encrypt with the key until `use` or `rotate` is called. Installing a key
         again is not an error.
 
         Raises `bad_key` if the key is malformed, another key has its id, the keyring is full, or
-        the cluster was started without keys.
+        the cluster was started without keys. The keyring is unchanged.
         """
         return self._native.install(key)
 
     def use(self, key_id: str) -> None:
-        """Encrypt with an installed key from now on, on this node only.
+        """Make this node, and no other, encrypt with an installed key.
 
-        Raises `bad_key` if the key is not installed.
+        Raises `bad_key` if no installed key has this id.
         """
         self._native.use_key(key_id)
 
     def retire(self, key_id: str) -> None:
-        """Remove an installed key, on this node only.
+        """Remove an installed key from this node only.
 
-        The node then drops packets that are encrypted with this key. Raises `bad_key` if the key is
-        not installed or if the node encrypts with it.
+        The node then drops packets that are encrypted with it.
+
+        Raises `bad_key` if no installed key has this id, or if the node encrypts with it.
         """
         self._native.retire(key_id)
 
     def reload(self) -> Keys:
-        """Read `keys_file` again, replace all keys with those in the file, and return them.
+        """Replace all keys with those in `keys_file`, and return them.
 
-        Raises `invalid_config` if `keys_file` is not set or cannot be read, `bad_key` for a
-        malformed key, and `key_required` if the file has no key. The keys are unchanged then.
+        Raises `invalid_config` if `keys_file` is not set or cannot be read; `bad_key` for a
+        malformed key; `key_required` if the file has no key. The keyring is unchanged.
         """
         return [KeyInfo(*key) for key in self._native.list(True)]
 
@@ -93,20 +94,26 @@ class Keyring(_Keys):
     async def report(self, timeout: float | None = 5.0) -> Members:
         """Ask every member which keys it has.
 
-        The result also lists members that did not answer within `timeout` seconds. Raises `busy` if
-        too many such calls are waiting.
+        The result also lists the members that did not answer in time.
+
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises `busy` if too many such calls are waiting.
         """
         return [MemberKeys(*member) for member in await result(self._native.survey(None, timeout))]
 
     async def rotate(self, key_id: str, timeout: float | None = 30.0) -> Members:
         """Make the whole cluster encrypt with an installed key.
 
-        Waits until every healthy member has the key, then makes all members use it, and returns
-        their answers.
+        The call waits until every healthy member has the key, tells all members to use it, and
+        returns their answers. Nothing changes as long as a healthy member lacks the key. The call
+        can be repeated at any time.
 
-        Raises `timeout` if a healthy member lacks the key or did not answer; the message names it.
-        Nothing changes as long as a healthy member lacks the key. Raises `bad_key` if the key is
-        not installed on this node, and `busy` if too many such calls are waiting.
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises `timeout` if a healthy member lacks the key or did not answer, with its name in the
+        message; `bad_key` if the key is not installed on this node; `busy` if too many such calls
+        are waiting.
         """
         members = await result(self._native.survey(key_id, timeout))
         return [MemberKeys(*member) for member in members]
@@ -122,19 +129,25 @@ class BlockingKeyring(_Keys):
     def report(self, timeout: float | None = 5.0) -> Members:
         """Ask every member which keys it has.
 
-        The result also lists members that did not answer within `timeout` seconds. Raises `busy` if
-        too many such calls are waiting.
+        The result also lists the members that did not answer in time.
+
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises `busy` if too many such calls are waiting.
         """
         return [MemberKeys(*member) for member in self._native.survey(None, timeout).wait()]
 
     def rotate(self, key_id: str, timeout: float | None = 30.0) -> Members:
         """Make the whole cluster encrypt with an installed key.
 
-        Waits until every healthy member has the key, then makes all members use it, and returns
-        their answers.
+        The call waits until every healthy member has the key, tells all members to use it, and
+        returns their answers. Nothing changes as long as a healthy member lacks the key. The call
+        can be repeated at any time.
 
-        Raises `timeout` if a healthy member lacks the key or did not answer; the message names it.
-        Nothing changes as long as a healthy member lacks the key. Raises `bad_key` if the key is
-        not installed on this node, and `busy` if too many such calls are waiting.
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises `timeout` if a healthy member lacks the key or did not answer, with its name in the
+        message; `bad_key` if the key is not installed on this node; `busy` if too many such calls
+        are waiting.
         """
         return [MemberKeys(*member) for member in self._native.survey(key_id, timeout).wait()]

@@ -26,7 +26,7 @@ class Tenure(Standing):
         """Give up the lead if this tenure has not ended. Later tenures are not affected.
 
         Another node can then begin at once. For the lead of the cluster, the call completes when a
-        majority of the lighthouses has confirmed it.
+        majority of the voters has confirmed it.
         """
         await result(self._role._step_down(self.term))
 

@@ -154,18 +154,18 @@ class OwnLogger(ClusterBase):
         return other
 
     def set_logger(self, logger: ClusterLogger | None) -> None:
-        """Send the log of this cluster to `logger`, for example `logging.getLogger("shop")`.
+        """Set what receives the log lines of this cluster.
 
-        None returns it to the logger of the process, `logging.getLogger("seafoam")` by default. The
-        argument `logger` of the constructor has the same effect. Each record has the attributes
-        `cluster` and `node`, the names of both.
+        With None, the lines go to the logger of the process again. If the logger is too slow, lines
+        are dropped and counted in `log_lines_lost`. `set_log_level` sets the threshold, for the
+        whole process.
 
-        The logger is called on a thread of its own. If it is too slow, lines are dropped and
-        counted (`log_lines_lost`). If it raises, the line is lost, the exception is logged, and the
-        logger stays installed. `set_log_level` selects the lines that are created, for the whole
-        process.
+        Note: `logger` is one of `logging`, such as `logging.getLogger("shop")`, or any object with
+        a method `log`; others raise TypeError. The argument `logger` of the constructor has the
+        same effect. Each record has the attributes `cluster` and `node`.
 
-        Raises TypeError if `logger` has no method `log`, and `closed`.
+        The logger is called on a thread of its own. If it raises, the line is lost, the exception
+        is logged, and the logger stays installed.
         """
         owner = self._original or self
         owner._set_own_logger(logger)
@@ -186,12 +186,14 @@ class OwnLogger(ClusterBase):
 
 
 def set_logger(logger: Logger | None) -> None:
-    """Send the log of this process to `logger(level, text)` instead of `logging`.
+    """Set the function that receives the log lines of the process.
 
-    None restores `logging`. The logger is called on a thread of this package. If it raises, the
-    line is lost, the exception is logged, and the logger stays installed.
+    It also receives the lines of clusters that have no logger of their own. Passing None restores
+    the default.
 
-    Raises TypeError if `logger` is not callable.
+    Note: The default is `logging.getLogger("seafoam")`. `logger(level, text)` is called on a thread
+    of this package. If it raises, the line is lost, the exception is logged, and the logger stays
+    installed. A logger that is not callable raises TypeError.
     """
     if logger is not None and not callable(logger):
         raise TypeError(f"a logger is callable as f(level, text), not {type(logger).__name__}")
@@ -201,7 +203,12 @@ def set_logger(logger: Logger | None) -> None:
 
 
 def log(level: LogLevel | int | str, text: str) -> None:
-    """Write a line to the log of seafoam."""
+    """Write a line of the program to the log of seafoam.
+
+    The call does not wait for the logger.
+
+    Raises `invalid_config` if the level does not exist or the text is not accepted.
+    """
     start()
     _native.log(level, text)
 

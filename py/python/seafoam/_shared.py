@@ -119,7 +119,7 @@ def shared(**config: Unpack[Options]) -> Cluster:
     does not wait for other members: `ready()` does.
 
     The keyword arguments are the configuration keys. `listen_port` is 9999-10030 by default,
-    except with lighthouses or a port in `advertise_address`. Later calls can repeat settings or
+    except with voters or a port in `advertise_address`. Later calls can repeat settings or
     leave them out. A forked child gets a new cluster, with the settings of its parent unless it
     gives others.
 

@@ -41,7 +41,7 @@ class Standing:
 
     @property
     def term_quality(self) -> TermQuality:
-        """How reliably the term is higher than all earlier ones if lighthouses lose their state."""
+        """How reliably the term is higher than all earlier ones if voters lose their state."""
         return self._term_quality
 
     def lease(self) -> Lease | None:

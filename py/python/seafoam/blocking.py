@@ -56,13 +56,15 @@ class _Start:
         if instance is not None:
 
             def start() -> C:
-                """Start the node, and join the others in the background.
+                """Start a node, which listens at once and join the cluster in the background.
 
-                An unreachable seed is not an error: the node keeps trying to reach it.
+                An unreachable seed is not an error: the node keeps trying to reach it. Use `ready`
+                to wait for other members.
 
-                Raises `invalid_config`, `key_required`, `address_in_use`, `invalid_address`,
-                `resolve_failed` if `advertise_address` cannot be resolved, and `busy` if the
-                cluster was started before.
+                Note: A second start raises `busy`.
+
+                Raises `invalid_config`, `key_required`, `address_in_use`, `invalid_address`;
+                `resolve_failed` if `advertise_address` cannot be resolved. Nothing is left running.
                 """
                 return _start(instance)
 
@@ -154,14 +156,16 @@ class Cluster(OwnLogger, LiveSetters):
     ) -> None:
         """Wait until the cluster has `min_members` healthy members, including this node.
 
-        Without a number, wait until the other members are found, or it is clear that there are
-        none.
+        With `valid`, the call also waits until this node has a quorum (see `is_valid`).
 
-        With `valid`, also wait until `is_valid()` returns true, that is until this side has a
-        quorum of the lighthouses (voters). `timeout` is in seconds; None waits without a limit.
+        `timeout` is in seconds; None waits without a limit.
 
-        Raises `timeout`, with the number of members and the missing lighthouses in the message.
-        Raises `not_valid` at once if the configuration does not allow the cluster to become valid.
+        Note: Without a number, it waits until the other members are found, or it is clear that
+        there are none.
+
+        Raises `timeout`, with the number of members, the missing voters and the state of each seed
+        in the message; `not_valid`, at once, if `valid` is set and the configuration does not allow
+        a quorum.
         """
         if min_members is not None:
             self._ready(min_members, valid, timeout).wait()
@@ -171,26 +175,28 @@ class Cluster(OwnLogger, LiveSetters):
             validity.wait()
 
     def leave(self, timeout: float | None = 5.0) -> None:
-        """Announce to the other members that this node leaves. They report it as LEFT, not DEAD.
+        """Announce that this node leaves, so that members do not report it as dead.
 
-        Completes when enough members have acknowledged the announcement, or if no other member is
-        reachable. Calls that read the state of the cluster work until `close`.
+        The node first leaves its groups, and delivers what it has sent there as far as the timeout
+        allows. The call ends when enough members have acknowledged the announcement, or if no other
+        member is reachable. It can be repeated. Calls that only read work until `close`.
 
-        Raises `timeout` if too few members acknowledged in time. The node no longer takes part in
-        the cluster in this case either.
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises `timeout` if too few members acknowledged in time: the node has left nevertheless.
         """
         self._leave(timeout).wait()
 
     def close(self) -> None:
         """Stop the node and release its sockets, timers and threads.
 
-        This takes much less than a second, or up to two seconds if the disk of `state_dir` does not
-        respond. Subscriptions end with a ClosedEvent. Callbacks still get the events that are
-        waiting, for at most one second, and no call starts afterwards. If a callback calls this
-        method, it does not wait for callbacks.
+        Without an earlier `leave`, the other members report the node as DEAD. A leave that is in
+        progress has another 500 ms to reach them.
 
-        Without an earlier `leave`, the other members report this node as DEAD. Can be called more
-        than once.
+        Closing takes much less than a second, or up to 2 s if the disk of `state_dir` does not
+        respond. Waiting and later calls fail with `closed`, and subscriptions end with a
+        ClosedEvent. Callbacks have up to 1 s to handle the waiting events, and are not called
+        afterwards. The call can be repeated, and a callback can make it.
         """
         pending = self._close()
         if pending is not None:
@@ -199,29 +205,33 @@ class Cluster(OwnLogger, LiveSetters):
             self._dispatcher.join()
 
     def join(self, addresses: Sequence[str], timeout: float | None = 5.0) -> Joined:
-        """Contact addresses at once, and return who answered and why others did not.
+        """Contact addresses once, and return the members that answered and the failures.
 
-        Waits until each address has answered or failed, or for `timeout` seconds; None waits
-        without a limit. An address is written as for `add_node`. A host name counts as reached as
-        soon as one of its addresses answers. The address of this node itself is left out.
+        The call waits until each address has answered or failed, or until the timeout. An address
+        is written as for `add_node`. A host name counts as reached as soon as one of its addresses
+        answers. The address of this node is left out, so all nodes can have the same list.
 
-        An address that did not answer is listed in `failures`, which is not an error, and is not
-        contacted again.
+        An address that did not answer is listed with the reason, and is not contacted again. Use
+        `add_node` or `initial_hosts` for nodes that may start later.
 
-        Raises `invalid_address` if a text is not an address, `invalid_config` for more than 256
-        addresses, and `busy` if other calls are contacting too many. Nobody was contacted then.
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises `invalid_address` if a text is not an address; `invalid_config` for more than 256
+        addresses; `busy` if other calls are contacting too many. No address was contacted in these
+        cases.
         """
         joined: Joined = self._join(addresses, timeout).wait()
         return joined
 
     def ping_node(self, node: Node | str) -> float:
-        """Ping a node and return the round-trip time in milliseconds.
+        """Ping a node and return the round-trip time.
 
-        `node` is a member (its name, its address or a Node), or the address of a node that is not a
-        member.
+        The node can be a member, or the address of a node that is not a member.
 
-        Raises `timeout` after two seconds, `unknown_node` if `node` is neither a member nor an
-        address, `resolve_failed` and `busy`.
+        The argument `node` is a name, an address or a Node. The result is in milliseconds.
+
+        Raises `timeout` after 2 s without an answer; `unknown_node` if `node` is neither a member
+        nor an address; `resolve_failed`, `busy`.
         """
         millis: float = self._ping_node(node).wait()
         return millis
@@ -237,70 +247,88 @@ class Cluster(OwnLogger, LiveSetters):
     def broadcast(
         self, bytes: Payload, *, receipt: bool = False, timeout: float | None = 5.0
     ) -> str | Receipt:
-        """Send a payload to every other healthy member and return the label of the broadcast.
+        """Send a short payload to every other healthy member, and return its label.
+
+        The label is `ip:port:index`, and is unique until this node restarts. The call does not wait
+        for the network.
 
         Each member receives the broadcast at most once, as a BroadcastEvent. Members that join
-        later do not receive it. Broadcasts can arrive out of order. The label is `ip:port:index`.
+        later do not receive it. Broadcasts can arrive out of order; the index in the event shows
+        the order in which they were sent.
 
-        With `receipt`, the call waits and returns the receipt, as `broadcast_with_receipt` does.
-        `timeout` has no effect without `receipt`.
+        Broadcasts are meant for short notices, up to about a hundred per second. For longer or more
+        frequent payloads, use `send` or `group`.
 
-        Raises `payload_too_large` if the payload exceeds `max_broadcast_bytes`, and `busy` if the
-        queue is full. Nothing was sent then.
+        Note: With `receipt`, the call waits and returns the receipt, as `broadcast_with_receipt`
+        does. `timeout` has no effect without `receipt`.
+
+        Raises `payload_too_large` if the payload exceeds `max_broadcast_bytes` (256 by default,
+        1024 at most); `busy` if the queue is full. Nothing was sent.
         """
         if receipt:
             return self.broadcast_with_receipt(bytes, timeout)
         return super().broadcast(bytes)
 
     def broadcast_with_receipt(self, bytes: Payload, timeout: float | None = 5.0) -> Receipt:
-        """Send a broadcast, and wait until every member has confirmed it, has died or has left.
+        """Send a broadcast, and return which members confirmed it and which did not.
 
-        Only members that are healthy at the time of the call count. The wait ends after `timeout`
-        seconds at the latest; None waits without a limit. The receipt lists the members that
-        confirmed the broadcast and those that did not. Missing confirmations are not an error.
+        The call waits until every member has confirmed the broadcast, has died or has left, or
+        until the timeout. Only members that are healthy at the time of the call count. The node
+        sends the payload again, directly, to members that have not confirmed it. A missing
+        confirmation is not an error, and the member may have received the broadcast nevertheless.
 
-        Raises `payload_too_large` if the payload exceeds `max_broadcast_bytes`, and `busy` if the
-        queue is full or 64 receipts are pending.
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises `payload_too_large` if the payload exceeds `max_broadcast_bytes`; `busy` if the queue
+        is full or 64 receipts are pending. Nothing was sent.
         """
         receipt: Receipt = self._broadcast_with_receipt(bytes, timeout).wait()
         return receipt
 
     def send(self, node: Node | str, bytes: Payload) -> None:
-        """Send a payload of at most 64 KiB to one node, which receives it as a MessageEvent.
+        """Send up to 64 KiB to one node, and wait for its acknowledgement.
 
-        `node` is a member (its name, its address or a Node), or the address of a node that is not a
-        member yet.
+        The node can be a member, or the address of a node that is not a member yet. It receives the
+        payload at most once, as a MessageEvent.
 
-        The node receives the message at most once. The call completes when the node has
-        acknowledged the message. Messages can arrive out of order. If the receiving program reads
-        too slowly, its event queue can still drop the message and report a LaggedEvent.
+        The message is repeated for 5 s, or until the node is dead or has left. Messages can arrive
+        out of order. If the receiving program reads too slowly, its queue can still drop the
+        message and report a LaggedEvent.
 
-        Raises `payload_too_large`, `unknown_node`, `resolve_failed`, `busy` if too many messages
-        are waiting, and `timeout` if the node is dead, has left, or has not acknowledged the
-        message for five seconds. The node may have received it nevertheless.
+        The argument `node` is a name, an address or a Node.
+
+        Raises `payload_too_large`, `unknown_node`, `resolve_failed`; `busy` if too many messages
+        are waiting; `timeout` if the message was not acknowledged, although the node may have
+        received it.
         """
         self._send(node, bytes).wait()
 
     def resign(self) -> None:
-        """Give up the lead. This node does not lead from the moment of the call.
+        """Give up the lead.
 
-        Completes when a majority of the lighthouses (voters) has confirmed it, so that another node
-        can be elected at once. Raises `not_leader`.
+        This node does not lead from the moment of the call. The call ends when a majority of the
+        voters has confirmed it, so that another node can be elected at once.
+
+        Raises `not_leader`.
         """
         self._resign().wait()
 
     def group(self, name: str, shares_state: bool = False, *, reads: bool = True) -> Group:
-        """Join the group with this name: 1 to 64 letters, digits and `._:/@-`.
+        """Join a group, whose members exchange ordered messages, requests and answers.
 
-        With `shares_state`, this program exchanges its state with other members that do so: when it
-        joins, after the network was cut, and once a minute. `Group.serve` then needs the functions
-        `state` and `merge`.
+        The name has 1 to 64 letters, digits and `._:/@-`. The names of all groups of a node can
+        take up to 200 bytes, each with 6 more.
 
-        With `reads=False`, this program only sends. It gets no messages or requests, and no member
-        waits for it.
+        With `shares_state`, this program must reply to each StateEvent, by which it exchanges its
+        state with other members: when it joins, after a network partition, and once a minute. If
+        `reads` is false, the program only sends: members send it nothing and do not wait for it,
+        and it owns no keys.
 
-        Raises `invalid_config` for a name that is not accepted, `conflict` if this cluster has
-        joined the group, and `busy` if the names of all groups take more than 200 bytes.
+        Note: With `shares_state`, `Group.serve` replies, and needs the functions `state` and
+        `merge`.
+
+        Raises `invalid_config` for a name that is not accepted; `conflict` if this node is in the
+        group already; `busy` if the names are too long.
         """
         return Group(name, self._group(name, shares_state, reads))
 
@@ -309,11 +337,13 @@ class Cluster(OwnLogger, LiveSetters):
         return Keyring(self._keyring())
 
     def transfer_leadership(self, node: Node | str) -> None:
-        """Hand the lead over to another node. Completes when that node leads.
+        """Hand the lead over to another node, and wait until that node leads.
 
-        Raises `not_leader`, `unknown_node`, and `invalid_config` if the node is not alive or not
-        eligible. Raises `timeout` if the node did not become the leader within three seconds. In
-        this case, this node no longer leads either, and a new election follows.
+        The argument `node` is a name, an address or a Node.
+
+        Raises `not_leader`, `unknown_node`; `invalid_config` if the node is not alive or not
+        eligible; `timeout` if the node did not become the leader within 3 s. After a timeout, this
+        node no longer leads either, and a new election follows.
         """
         self._transfer_leadership(node).wait()
 
@@ -344,18 +374,23 @@ class Cluster(OwnLogger, LiveSetters):
     def claim(
         self, name: str, *, remember: float | None = None, timeout: float | None = 30.0
     ) -> bool:
-        """Claim a name of 1 to 1024 bytes. Return True to the first caller in the cluster only.
+        """Claim a name, which only the first caller in the cluster wins.
 
-        If this call wins, the name stays claimed for `remember` seconds: 1 s to 3650 days, by
-        default 35 days. Two calls in one process are two callers. `timeout` is in seconds; None
-        waits without a limit.
+        The name has 1 to 1024 bytes. The result is true for the winner, and false for all other
+        callers while the claim is remembered, by default for 35 days. `remember` sets that time,
+        1 s to 3650 days, if this call wins. Two calls in one process are two callers.
 
-        With lighthouses, a majority of them decides. Without them, the healthy members decide, and
-        each side of a network partition can have a winner. The name stays claimed if the winner
-        crashes. A call that is interrupted can still win, although no caller gets True.
+        With voters, a majority of them decides. Without voters, the healthy members decide, and
+        each side of a network partition can have a winner.
 
-        Raises `timeout`, `invalid_config` for a name or a time that is not accepted, and `busy` if
-        too many claims are remembered or undecided. The call has not won then, and can be repeated.
+        The name stays claimed if the winner crashes. A call that is abandoned can still win,
+        although no caller gets true.
+
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises `timeout`; `invalid_config` for a name or a time that is not accepted; `busy` if too
+        many claims are remembered or undecided. In these cases the call has not won, and can be
+        repeated.
         """
         won: bool = self._claim(name, remember, timeout).wait()
         return won
@@ -369,34 +404,35 @@ class Cluster(OwnLogger, LiveSetters):
     ) -> Events:
         """Open a subscription to the events that follow.
 
-        `kinds` selects the kinds of events; LAGGED and CLOSED are always included. `capacity` is
-        the number of events that can wait, by default the configured `event_capacity`. With
-        `initial`, the subscription begins with the present members, as STATUS events from UNKNOWN,
-        the leader and the validity.
+        `kinds` selects the kinds of events, by default all. Every subscription also receives each
+        LaggedEvent and the ClosedEvent. `capacity` is the number of events that can wait, by
+        default `event_capacity`. With `initial`, the subscription begins with the present members
+        (as changes from UNKNOWN), the leader and the quorum, and continues without a gap.
 
-        A subscription that is opened before the start receives every event.
+        The first subscription to broadcasts or messages also receives those that arrived earlier,
+        until 60 s after the start. To receive every event, subscribe before the start.
 
-        An iteration raises `timeout` if no event arrives within `timeout` seconds. None waits
+        Note: An iteration raises `timeout` if no event arrives within `timeout` seconds. None waits
         without a limit.
 
-        Raises `invalid_config` if `capacity` is not in the range 1 to 1048576, and `busy` if 1024
-        subscriptions are open.
+        Raises `invalid_config` if the capacity is not 1 to 1,048,576; `busy` if 1024 subscriptions
+        are open.
         """
         return self._subscribe_blocking(kinds, capacity, initial, timeout)
 
     def on_event(
         self, callback: Callable[[Event], object], kinds: Kinds | None = None
     ) -> CallbackHandle:
-        """Call `callback(event)` for each event of these kinds. All callbacks share one thread.
+        """Call a function for each event of the selected kinds.
 
-        If the cluster has not started, the callback is installed at the start.
+        The function gets one event at a time, and can make any call of the cluster. Use the result
+        of this call to remove it.
 
-        An exception from the callback is logged, or passed to the argument `on_callback_error` of
-        the constructor, and the callback stays installed. Call `remove` on
-        the returned handle to remove it.
+        Note: `callback(event)` runs on a thread that all callbacks share, from the start on. If it
+        raises, the exception is logged or passed to the argument `on_callback_error` of the
+        constructor, and the function stays installed. A coroutine function raises TypeError.
 
-        Raises `busy` if 1024 subscriptions and callbacks are open, and TypeError for a coroutine
-        function.
+        Raises `busy` if too many subscriptions and callbacks are open.
         """
         _callbacks.plain_function(callback)
         handle = CallbackHandle(callback, self._on_callback_error())
@@ -415,16 +451,20 @@ class Cluster(OwnLogger, LiveSetters):
         self._dispatcher.install(subscription, handle)
 
     def on_status(self, callback: Callable[[Node, NodeStatus], object]) -> CallbackHandle:
-        """Call `callback(node, status)` on the callback thread when the status of a node changes.
+        """Call a function at each change of a node's status.
 
-        Otherwise like `on_event`.
+        The function gets the node and its new status. Otherwise it is treated as in `on_event`.
+
+        Raises `busy` if too many subscriptions and callbacks are open.
         """
         return self.on_event(_callbacks.status_call(callback), _callbacks.STATUS)
 
     def on_broadcast(self, callback: Callable[[Node, bytes], object]) -> CallbackHandle:
-        """Call `callback(origin, bytes)` on the callback thread for each broadcast.
+        """Call a function for each broadcast of another member.
 
-        Otherwise like `on_event`.
+        The function gets the sender and the payload. Otherwise it is treated as in `on_event`.
+
+        Raises `busy` if too many subscriptions and callbacks are open.
         """
         return self.on_event(_callbacks.broadcast_call(callback), _callbacks.BROADCAST)
 
@@ -443,7 +483,7 @@ class Tenure(Standing):
         """Give up the lead if this tenure has not ended. Later tenures are not affected.
 
         Another node can then begin at once. For the lead of the cluster, the call completes when a
-        majority of the lighthouses has confirmed it.
+        majority of the voters has confirmed it.
         """
         self._role._step_down(self.term).wait()
 

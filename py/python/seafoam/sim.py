@@ -221,9 +221,9 @@ class Group:
         self._native.share(list(keys), weight)
 
     def share_exclusively(self, keys: Iterable[str], weight: int = 1) -> None:
-        """Share keys so that one member at most works on each. Needs lighthouses.
+        """Share keys so that one member at most works on each. Needs voters.
 
-        Raises `not_available` without lighthouses, `conflict` if this node shares keys with
+        Raises `not_available` without voters, `conflict` if this node shares keys with
         `share`, and what `share` raises.
         """
         self._native.share_exclusively(list(keys), weight)
@@ -379,7 +379,7 @@ class Member:
         return self._native.lease(self.name)
 
     def validity(self) -> Validity:
-        """Return whether this node's side has a quorum, and which lighthouses are missing."""
+        """Return whether this node's side has a quorum, and which voters are missing."""
         return self._native.validity(self.name)
 
     def is_valid(self) -> bool:
@@ -443,9 +443,9 @@ class Member:
         return Claim(self._native, self._native.claim(self.name, name, remember, timeout))
 
     def job(self, name: str) -> Job:
-        """Make this node a candidate for a job. Needs lighthouses.
+        """Make this node a candidate for a job. Needs voters.
 
-        Raises `not_valid` without lighthouses, `invalid_config` for a name that is not accepted,
+        Raises `not_valid` without voters, `invalid_config` for a name that is not accepted,
         and `busy`.
         """
         return Job(self._native, self.name, name)
@@ -618,7 +618,7 @@ class Cluster:
     def settle(self, timeout: float = 60.0) -> None:
         """Advance the clock until all running nodes see each other as ALIVE.
 
-        With lighthouses, also until all running nodes are valid, that is have a quorum. Raises
+        With voters, also until all running nodes are valid, that is have a quorum. Raises
         `SeafoamTimeoutError` after `timeout` seconds of virtual time.
         """
         end, has_time = self.now + timeout, timeout > 0

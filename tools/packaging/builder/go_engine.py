@@ -55,7 +55,7 @@ def _link_object(platform: Platform, folder: Path) -> None:
     """Reduce the static library to one object with the code that the Go package uses."""
     words = [tools.python(), "-m", "ziglang", "ld.lld", "--relocatable", "--gc-sections"]
     words += ["--force-group-allocation", "--discard-locals", "--script", str(_SCRIPT)]
-    used = re.findall(r'declare\("(\w+)"\)', (TREE / "go" / "functions.go").read_text())
+    used = re.findall(r'declare\("(\w+)"\)', (TREE / "go" / "functions_gen.go").read_text())
     words += [f"--undefined={name}" for name in used]
     words += [platform.libraries["static"], "-o", OBJECT]
     command.run(words, cwd=folder, log=command.log_file(f"{platform.name}-go-object"))

@@ -23,7 +23,7 @@ TREE = Path(__file__).resolve().parents[3]
 SOURCE = TREE / "go"
 PATH = "seafoam.internal/seafoam"
 # What needs the rest of the repository, and the files that those for the platforms replace.
-LEFT_OUT = {"flood.go", "internal/gen", "embedded.go", "scratch_none.go"}
+LEFT_OUT = {"flood.go", "embedded.go", "scratch_none.go"}
 # Usual .gitignore files list *.so, *.dll, *.dylib and *.o, which a vendored copy would then lack.
 LIBRARY = "engine.bin"
 OBJECT = "seafoam.o"

@@ -16,7 +16,7 @@ import java.util.function.Consumer;
  * A node and its membership in one cluster. {@link Seafoam#start} returns one, and a process can
  * have any number of them. A node runs until it is closed, even if the program drops this object.
  */
-public final class Cluster extends LiveKeys implements Leadership, AutoCloseable {
+public final class Cluster extends ClusterCalls implements Leadership, AutoCloseable {
   private static final long LEAVE_MILLIS = 5000;
 
   private final Handle handle;
@@ -33,16 +33,39 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
     lead = new Role(handle, null, callbacks, log);
   }
 
+  @Override
+  Handle handle() {
+    return handle;
+  }
+
   // Start and end
 
   /**
-   * Starts a cluster that {@link Seafoam#prepare} returned. If this fails, it can be called again.
+   * Starts a node, which listens at once and joins the cluster in the background.
+   *
+   * <p>An unreachable seed is not an error: the node keeps trying to reach it. Use {@link #ready}
+   * to wait for other members.
+   *
+   * <p>Note: This starts a cluster that {@link Seafoam#prepare} returned. It can be called again
+   * after a failure, and throws {@code BUSY} if the node runs already.
    *
    * @throws SeafoamException {@code INVALID_CONFIG}, {@code KEY_REQUIRED}, {@code ADDRESS_IN_USE},
-   *     {@code INVALID_ADDRESS}, {@code RESOLVE_FAILED}; {@code BUSY} if it runs already
+   *     {@code INVALID_ADDRESS}; {@code RESOLVE_FAILED} if {@code advertise_address} cannot be
+   *     resolved. Nothing is left running.
    */
   public void start() {
     Blocking.runUninterruptibly(() -> C.clusterStartPrepared(handle));
+  }
+
+  /**
+   * Waits until the cluster has {@code minMembers} healthy members, including this node.
+   *
+   * @throws SeafoamException {@code TIMEOUT}, with the number of members, the missing voters and
+   *     the state of each seed in the message.
+   */
+  public void ready(int minMembers, Duration timeout) throws InterruptedException {
+    var millis = Arguments.millis(timeout);
+    Blocking.run(() -> C.clusterReady(handle, minMembers, false, millis));
   }
 
   /** Waits until the other members are found, or it is clear that there are none. */
@@ -65,19 +88,9 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
     return Blocking.runAsync(() -> ready(timeout));
   }
 
-  /** Waits until the cluster has this many healthy members, including this node. */
+  /** Waits as {@link #ready(int, Duration)} does, without a limit. */
   public void ready(int minMembers) throws InterruptedException {
     Blocking.forever(millis -> C.clusterReady(handle, minMembers, false, millis));
-  }
-
-  /**
-   * Waits until the cluster has this many healthy members, including this node.
-   *
-   * @throws SeafoamException {@code TIMEOUT}, with what is known of each seed
-   */
-  public void ready(int minMembers, Duration timeout) throws InterruptedException {
-    var millis = Arguments.millis(timeout);
-    Blocking.run(() -> C.clusterReady(handle, minMembers, false, millis));
   }
 
   /** See {@link #ready(int, Duration)}. */
@@ -88,8 +101,8 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
   /**
    * Waits until the cluster has this many healthy members and {@linkplain #isValid a quorum}.
    *
-   * @throws SeafoamException {@code TIMEOUT}, with the missing lighthouses; {@code NOT_VALID}, at
-   *     once, if the configuration does not allow a quorum
+   * @throws SeafoamException {@code TIMEOUT}, with the missing voters; {@code NOT_VALID}, at once,
+   *     if the configuration does not allow a quorum
    */
   public void readyValid(int minMembers, Duration timeout) throws InterruptedException {
     var millis = Arguments.millis(timeout);
@@ -102,11 +115,14 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
   }
 
   /**
-   * Tells the other members that this node leaves, so that they report it as left and not as dead.
-   * Calls that only read work until {@link #close}.
+   * Announces that this node leaves, so that members do not report it as dead.
    *
-   * @throws SeafoamException {@code TIMEOUT} if too few members acknowledged it. The node has left
-   *     nevertheless
+   * <p>The node first leaves its groups, and delivers what it has sent there as far as the timeout
+   * allows. The call ends when enough members have acknowledged the announcement, or if no other
+   * member is reachable. It can be repeated. Calls that only read work until {@link #close}.
+   *
+   * @throws SeafoamException {@code TIMEOUT} if too few members acknowledged in time: the node has
+   *     left nevertheless.
    */
   public void leave(Duration timeout) throws InterruptedException {
     var millis = Arguments.millis(timeout);
@@ -172,7 +188,11 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
     }
   }
 
-  /** Returns whether the cluster was closed or has closed itself. */
+  /**
+   * Returns whether the program has closed the cluster, or it has closed itself.
+   *
+   * <p>In a forked child process, the cluster of the parent counts as closed.
+   */
   public boolean isClosed() {
     return handle.test(C::clusterIsClosed, true);
   }
@@ -184,27 +204,29 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
     return Results.node(C.clusterLocalNode(handle));
   }
 
-  /** Returns every node in the table, sorted by name. */
-  public List<Node> allNodes() {
-    return Results.nodes(C.clusterAllNodes(handle));
-  }
-
-  /** Returns the nodes that are alive or suspected, including this node, sorted by name. */
-  public List<Node> healthyNodes() {
-    return Results.nodes(C.clusterHealthyNodes(handle));
-  }
-
-  /** Returns the node with this name or address. */
+  /**
+   * Returns the node with this name or address.
+   *
+   * <p>The result is empty if the table does not contain it.
+   */
   public Optional<Node> node(String node) {
     return Results.nodeIfAny(C.clusterNode(handle, node));
   }
 
-  /** Adds a node by its address. Its status is unknown until it answers. */
-  public Node addNode(String address) {
-    return Results.node(C.clusterAddNode(handle, address));
-  }
-
-  /** Contacts addresses at once. Returns the members that answered, and why others did not. */
+  /**
+   * Contacts addresses once, and returns the members that answered and the failures.
+   *
+   * <p>The call waits until each address has answered or failed, or until the timeout. An address
+   * is written as for {@link #addNode}. A host name counts as reached as soon as one of its
+   * addresses answers. The address of this node is left out, so all nodes can have the same list.
+   *
+   * <p>An address that did not answer is listed with the reason, and is not contacted again. Use
+   * {@link #addNode} or {@code initial_hosts} for nodes that may start later.
+   *
+   * @throws SeafoamException {@code INVALID_ADDRESS} if a text is not an address; {@code
+   *     INVALID_CONFIG} for more than 256 addresses; {@code BUSY} if other calls are contacting too
+   *     many. No address was contacted in these cases.
+   */
   public Joined join(List<String> addresses, Duration timeout) throws InterruptedException {
     var copy = List.copyOf(addresses);
     var millis = Arguments.millis(timeout);
@@ -217,20 +239,15 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
     return Blocking.getAsync(() -> join(copy, timeout));
   }
 
-  /** Removes a node from the table of this node only, and returns it. */
-  public Node removeNode(String node) {
-    return Results.node(C.clusterRemoveNode(handle, node));
-  }
-
-  /** Removes a member that is dead or has left from the tables of all members, and returns it. */
-  public Node forget(String node) {
-    return Results.node(C.clusterForget(handle, node));
-  }
-
   /**
    * Pings a node and returns the round-trip time.
    *
-   * @throws SeafoamException {@code TIMEOUT}, {@code UNKNOWN_NODE}, {@code RESOLVE_FAILED}
+   * <p>The node can be a member, or the address of a node that is not a member.
+   *
+   * <p>The argument {@code node} is a name or an address.
+   *
+   * @throws SeafoamException {@code TIMEOUT} after 2 s without an answer; {@code UNKNOWN_NODE} if
+   *     {@code node} is neither a member nor an address; {@code RESOLVE_FAILED}, {@code BUSY}.
    */
   public Duration pingNode(String node) throws InterruptedException {
     return Duration.ofNanos(Math.round(1e6 * Blocking.get(() -> C.clusterPingNode(handle, node))));
@@ -242,24 +259,39 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
   }
 
   /**
-   * Reports the status of a member. Suspected and dead start a suspicion, which the member can
-   * refute. Alive starts a probe.
+   * Reports the status of another member to the cluster.
+   *
+   * <p>{@code DEAD} and {@code SUSPECTED} start a suspicion, which the member can refute. {@code
+   * ALIVE} starts a probe.
+   *
+   * <p>The argument {@code node} is a name or an address.
+   *
+   * @throws SeafoamException {@code UNKNOWN_NODE}; {@code INVALID_CONFIG} for the local node, or
+   *     for any other status.
    */
   public void updateNodeStatus(String node, NodeStatus status) {
     C.clusterUpdateNodeStatus(handle, node, status.number, -1, -1);
   }
 
-  /** Sets the local timestamp of a node to the current time. */
-  public void touchNode(String node) {
-    C.clusterTouchNode(handle, node);
-  }
-
-  /** Explains why a node is suspected or dead, from the point of view of this node. */
+  /**
+   * Explains why this node regards another one as suspected or dead.
+   *
+   * <p>The argument {@code node} is a name or an address.
+   *
+   * @throws SeafoamException {@code UNKNOWN_NODE}.
+   */
   public Why why(String node) {
     return Results.why(C.clusterWhy(handle, node));
   }
 
-  /** Returns the healthy member that owns a key, by rendezvous hashing. */
+  /**
+   * Returns the healthy member that owns a key, by rendezvous hashing.
+   *
+   * <p>Nodes that see the same members get the same owner, in every language. Only members that
+   * have all of the given tags are considered.
+   *
+   * <p>The result is empty if there is no such member.
+   */
   public Optional<Node> owner(String key) {
     return owner(key, Map.of());
   }
@@ -275,7 +307,12 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
     return Results.nodeIfAny(C.clusterOwner(handle, key, pairs.names(), pairs.values()));
   }
 
-  /** Returns up to {@code count} owners of a key that have all of these tags, the best first. */
+  /**
+   * Returns the first {@code count} owners of a key, in order of preference.
+   *
+   * <p>The list is shorter if there are not enough members. {@link #owner} returns its first entry,
+   * and considers the tags in the same way.
+   */
   public List<Node> owners(String key, int count, Map<String, String> tags) {
     return owners(Arguments.utf8(key), count, tags);
   }
@@ -298,55 +335,63 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
   // This node
 
   /**
-   * Replaces the tags of this node, which all members see. They can take 512 bytes as {@code
-   * k=v,k=v}. Names must not be empty or contain {@code =}; names and values must not contain
-   * commas.
+   * Replaces the tags of this node, which all members see.
+   *
+   * <p>Members receive a {@link NodeEvent}. Tags can take up to 512 bytes in the form {@code
+   * k=v,k=v}. A name must not be empty or contain {@code =} or a comma. A value must not contain a
+   * comma.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} if the tags are not accepted. The tags are
+   *     unchanged.
    */
   public void setTags(Map<String, String> tags) {
     var pairs = Tags.of(tags);
     C.clusterSetTags(handle, pairs.names(), pairs.values());
   }
 
-  /** Sets one tag of this node and leaves the others as they are. */
-  public void setTag(String name, String value) {
-    C.clusterSetTag(handle, name, value);
-  }
-
-  /** Removes one tag of this node. */
-  public void removeTag(String name) {
-    C.clusterRemoveTag(handle, name);
-  }
-
-  /** Sets the metadata of this node, up to 512 bytes, which all members see. */
-  public void setMeta(byte[] bytes) {
-    C.clusterSetMeta(handle, bytes);
-  }
-
-  /** Returns the current value of a configuration key, such as {@code listen_port}, as text. */
+  /**
+   * Returns the current value of a configuration key.
+   *
+   * <p>The value of {@code keys} describes the encryption keys without revealing them.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} if there is no such key.
+   */
   public String get(String key) {
     return C.clusterGet(handle, key);
   }
 
-  /** Changes a configuration key that can be changed while the cluster runs. */
+  /**
+   * Changes a configuration key that is not fixed at start.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} if the key is unknown or fixed at start, or if
+   *     the value is not accepted. The configuration is unchanged.
+   */
   @Override
   public void set(String key, String value) {
     C.clusterSet(handle, key, value);
   }
 
-  /** Returns the counters and gauges of this node. */
+  /**
+   * Returns the counters and gauges of this node.
+   *
+   * <p>Counters start at 0 when the cluster starts. Gauges have their current value. {@code
+   * /metrics} of the admin endpoint describes each one.
+   */
   public Stats stats() {
     return Results.stats(C.clusterStats(handle));
   }
 
-  /** Returns the keys that encrypt this cluster's traffic. */
+  /** Returns the keys that encrypt the traffic of this cluster. */
   public Keyring keyring() {
     return new Keyring(handle);
   }
 
   /**
-   * Sets what receives the log lines of this cluster. Null returns them to {@linkplain
-   * Seafoam#setLogger the logger of the process}. A slow logger does not delay the node: lines are
-   * dropped and counted in {@link Stats#logLinesLost}.
+   * Sets what receives the log lines of this cluster.
+   *
+   * <p>With null, the lines go to the logger of the process again. If the logger is too slow, lines
+   * are dropped and counted in {@link Stats#logLinesLost}. {@link Seafoam#setLogLevel} sets the
+   * threshold, for the whole process.
    */
   public void setLogger(Consumer<LogLine> logger) {
     log.set(logger);
@@ -355,11 +400,21 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
   // Messages
 
   /**
-   * Sends a payload to every other healthy member, and returns its label. Does not wait. Each
-   * member receives a broadcast at most once, and later ones can overtake earlier ones.
+   * Sends a short payload to every other healthy member, and returns its label.
    *
-   * @throws SeafoamException {@code PAYLOAD_TOO_LARGE} beyond {@code max_broadcast_bytes}; {@code
-   *     BUSY} if the queue is full
+   * <p>The label is {@code ip:port:index}, and is unique until this node restarts. The call does
+   * not wait for the network.
+   *
+   * <p>Each member receives the broadcast at most once, as a {@link BroadcastEvent}. Members that
+   * join later do not receive it. Broadcasts can arrive out of order; the index in the event shows
+   * the order in which they were sent.
+   *
+   * <p>Broadcasts are meant for short notices, up to about a hundred per second. For longer or more
+   * frequent payloads, use {@link #send} or {@link #group}.
+   *
+   * @throws SeafoamException {@code PAYLOAD_TOO_LARGE} if the payload exceeds {@code
+   *     max_broadcast_bytes} (256 by default, 1024 at most); {@code BUSY} if the queue is full.
+   *     Nothing was sent.
    */
   public String broadcast(byte[] bytes) {
     return C.clusterBroadcast(handle, bytes);
@@ -370,7 +425,18 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
     return broadcast(Arguments.utf8(text));
   }
 
-  /** Sends a broadcast, and waits until each member has confirmed it or is gone, or the timeout. */
+  /**
+   * Sends a broadcast, and returns which members confirmed it and which did not.
+   *
+   * <p>The call waits until every member has confirmed the broadcast, has died or has left, or
+   * until the timeout. Only members that are healthy at the time of the call count. The node sends
+   * the payload again, directly, to members that have not confirmed it. A missing confirmation is
+   * not an error, and the member may have received the broadcast nevertheless.
+   *
+   * @throws SeafoamException {@code PAYLOAD_TOO_LARGE} if the payload exceeds {@code
+   *     max_broadcast_bytes}; {@code BUSY} if the queue is full or 64 receipts are pending. Nothing
+   *     was sent.
+   */
   public Receipt broadcastWithReceipt(byte[] bytes, Duration timeout) throws InterruptedException {
     var copy = bytes.clone();
     var millis = Arguments.millis(timeout);
@@ -384,11 +450,20 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
   }
 
   /**
-   * Sends a payload of up to 64 KiB to one node, and waits until the node has it.
+   * Sends up to 64 KiB to one node, and waits for its acknowledgement.
    *
-   * @throws SeafoamException {@code TIMEOUT} after 5 s or if the node is gone, which may have
-   *     received the message nevertheless; {@code UNKNOWN_NODE}, {@code PAYLOAD_TOO_LARGE}, {@code
-   *     BUSY}
+   * <p>The node can be a member, or the address of a node that is not a member yet. It receives the
+   * payload at most once, as a {@link MessageEvent}.
+   *
+   * <p>The message is repeated for 5 s, or until the node is dead or has left. Messages can arrive
+   * out of order. If the receiving program reads too slowly, its queue can still drop the message
+   * and report a {@link LaggedEvent}.
+   *
+   * <p>The argument {@code node} is a name or an address.
+   *
+   * @throws SeafoamException {@code PAYLOAD_TOO_LARGE}, {@code UNKNOWN_NODE}, {@code
+   *     RESOLVE_FAILED}; {@code BUSY} if too many messages are waiting; {@code TIMEOUT} if the
+   *     message was not acknowledged, although the node may have received it.
    */
   public void send(String node, byte[] bytes) throws InterruptedException {
     var copy = bytes.clone();
@@ -407,10 +482,13 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
   }
 
   /**
-   * Joins the group with this name: 1 to 64 letters, digits and {@code ._:/@-}.
+   * Joins a group, whose members exchange ordered messages, requests and answers.
    *
-   * @throws SeafoamException {@code CONFLICT} if this node is in the group already; {@code BUSY} if
-   *     the names of its groups take more than 200 bytes
+   * <p>The name has 1 to 64 letters, digits and {@code ._:/@-}. The names of all groups of a node
+   * can take up to 200 bytes, each with 6 more.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} for a name that is not accepted; {@code
+   *     CONFLICT} if this node is in the group already; {@code BUSY} if the names are too long.
    */
   public Group group(String name) {
     return joinGroup(name, false);
@@ -425,8 +503,12 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
   }
 
   /**
-   * Joins a group only to send. This program never has to read: messages and requests for it are
-   * dropped or refused, and no member waits for it.
+   * Joins a group only to send messages and requests.
+   *
+   * <p>The program never has to read: members send it nothing and do not wait for it, and it owns
+   * no keys.
+   *
+   * @throws SeafoamException the same as {@link #group}.
    */
   public Group groupForSending(String name) {
     var joined = C.clusterGroupForSending(handle, name);
@@ -440,7 +522,20 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
 
   // Events
 
-  /** Subscribes to the events of these kinds that follow, or to all if no kind is given. */
+  /**
+   * Opens a subscription to the events that follow.
+   *
+   * <p>{@code kinds} selects the kinds of events, by default all. Every subscription also receives
+   * each {@link LaggedEvent} and the {@link ClosedEvent}.
+   *
+   * <p>The first subscription to broadcasts or messages also receives those that arrived earlier,
+   * until 60 s after the start. To receive every event, subscribe before the start.
+   *
+   * <p>Note: Without kinds, it gets all events. To subscribe early, see {@link Seafoam#prepare}.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} if the capacity is not 1 to 1,048,576; {@code
+   *     BUSY} if 1024 subscriptions are open.
+   */
   public Events events(EventKind... kinds) {
     return events(EventOptions.of(kinds));
   }
@@ -464,20 +559,41 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
   }
 
   /**
-   * Calls a handler for each event of these kinds, or for all if no kind is given. The calls run
-   * one after the other on a virtual thread of their own, and can make any call of this package.
+   * Calls a function for each event of the selected kinds.
+   *
+   * <p>The function gets one event at a time, and can make any call of the cluster. Use the result
+   * of this call to remove it.
+   *
+   * <p>Note: Without kinds, it gets all events. It runs on a virtual thread of its own. If it
+   * throws, the exception is logged and the function stays installed.
+   *
+   * @throws SeafoamException {@code BUSY} if too many subscriptions and callbacks are open.
    */
   public Registration onEvent(Handler<Event> handler, EventKind... kinds) {
     return callbacks.onEvents(this, handler, kinds);
   }
 
-  /** Calls a handler at each change of a node's status, as {@link #onEvent} does. */
+  /**
+   * Calls a function at each change of a node's status.
+   *
+   * <p>The function gets the node and its new status. Otherwise it is treated as in {@link
+   * #onEvent}.
+   *
+   * @throws SeafoamException {@code BUSY} if too many subscriptions and callbacks are open.
+   */
   public Registration onStatus(Handler<StatusEvent> handler) {
     Objects.requireNonNull(handler, "handler");
     return onEvent(event -> handler.handle((StatusEvent) event), EventKind.STATUS);
   }
 
-  /** Calls a handler for each broadcast of another member, as {@link #onEvent} does. */
+  /**
+   * Calls a function for each broadcast of another member.
+   *
+   * <p>The function gets the sender and the payload. Otherwise it is treated as in {@link
+   * #onEvent}.
+   *
+   * @throws SeafoamException {@code BUSY} if too many subscriptions and callbacks are open.
+   */
   public Registration onBroadcast(Handler<BroadcastEvent> handler) {
     Objects.requireNonNull(handler, "handler");
     return onEvent(event -> handler.handle((BroadcastEvent) event), EventKind.BROADCAST);
@@ -510,15 +626,26 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
     return lead.lease();
   }
 
-  /** Returns the leader that was last announced. It may have lost the lead since. */
+  /**
+   * Returns the leader that was last announced.
+   *
+   * <p>The answer can be out of date. To make sure that only one node acts, check {@link #isLeader}
+   * on the leader itself, and send the term of its lease with each write, so that the store can
+   * reject lower terms.
+   *
+   * <p>The result is empty if no leader is known.
+   */
   public Optional<Node> leader() {
     return Results.nodeIfAny(C.clusterLeader(handle));
   }
 
   /**
-   * Gives up the lead, and waits until a majority of the lighthouses has confirmed it.
+   * Gives up the lead.
    *
-   * @throws SeafoamException {@code NOT_LEADER}
+   * <p>This node does not lead from the moment of the call. The call ends when a majority of the
+   * voters has confirmed it, so that another node can be elected at once.
+   *
+   * @throws SeafoamException {@code NOT_LEADER}.
    */
   public void resign() throws InterruptedException {
     Blocking.run(() -> C.clusterResign(handle));
@@ -532,8 +659,12 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
   /**
    * Hands the lead over to another node, and waits until that node leads.
    *
+   * <p>The argument {@code node} is a name or an address.
+   *
    * @throws SeafoamException {@code NOT_LEADER}, {@code UNKNOWN_NODE}; {@code INVALID_CONFIG} if
-   *     the node is not eligible; {@code TIMEOUT} after 3 s, when this node no longer leads either
+   *     the node is not alive or not eligible; {@code TIMEOUT} if the node did not become the
+   *     leader within 3 s. After a timeout, this node no longer leads either, and a new election
+   *     follows.
    */
   public void transferLeadership(String node) throws InterruptedException {
     Blocking.run(() -> C.clusterTransferLeadership(handle, node));
@@ -544,17 +675,38 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
     return Blocking.runAsync(() -> transferLeadership(node));
   }
 
-  /** Returns the state of the quorum, and the lighthouses (voters) that are missing. */
+  /**
+   * Returns the state of the quorum: which voters are present, missing and needed.
+   *
+   * <p>The state is that of this node's side of a network partition. A {@link ValidityEvent}
+   * reports each change.
+   */
   public Validity validity() {
     return Results.validity(C.clusterValidity(handle));
   }
 
-  /** Returns whether this side of a partition has a quorum of the lighthouses at this instant. */
+  /**
+   * Returns whether this node's side of a partition has a quorum at this instant.
+   *
+   * <p>Each call reads the clock, so the answer is correct even after the process was paused.
+   * Without voters ({@code lighthouses}), it can only be true if {@code validity_rule} is a number.
+   * It is false if the cluster is not running.
+   *
+   * <p>This is the view of one node. It does not prevent two nodes from acting at the same time:
+   * use the leader's {@link #lease} and its term for that.
+   */
   public boolean isValid() {
     return handle.test(C::clusterIsValid, false);
   }
 
-  /** Returns the job with this name: 1 to 64 letters, digits and {@code ._:/@-}. */
+  /**
+   * Returns a job: a named leadership, independent of all others.
+   *
+   * <p>The name has 1 to 64 letters, digits and {@code ._:/@-}. At most one node leads each job.
+   * The call itself changes nothing: a node can get a job only while its program waits for it.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} for a name that is not accepted.
+   */
   public Job job(String name) {
     var role = new Role(handle, Objects.requireNonNull(name, "name"), callbacks, log);
     role.lease(); // refuses a wrong name
@@ -562,11 +714,21 @@ public final class Cluster extends LiveKeys implements Leadership, AutoCloseable
   }
 
   /**
-   * Returns true to the first caller in the cluster that claims this name, and false to all others
-   * for 35 days. A call that is interrupted can still win, although no caller gets true.
+   * Claims a name, which only the first caller in the cluster wins.
    *
-   * @throws SeafoamException {@code TIMEOUT}, {@code BUSY}. The call has not won, and can be
-   *     repeated
+   * <p>The name has 1 to 1024 bytes. The result is true for the winner, and false for all other
+   * callers while the claim is remembered, by default for 35 days. Two calls in one process are two
+   * callers.
+   *
+   * <p>With voters, a majority of them decides. Without voters, the healthy members decide, and
+   * each side of a network partition can have a winner.
+   *
+   * <p>The name stays claimed if the winner crashes. A call that is abandoned can still win,
+   * although no caller gets true.
+   *
+   * @throws SeafoamException {@code TIMEOUT}; {@code INVALID_CONFIG} for a name or a time that is
+   *     not accepted; {@code BUSY} if too many claims are remembered or undecided. In these cases
+   *     the call has not won, and can be repeated.
    */
   public boolean claim(String name, Duration timeout) throws InterruptedException {
     return claim(name, 0, timeout);

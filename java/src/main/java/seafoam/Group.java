@@ -51,7 +51,13 @@ public final class Group implements AutoCloseable {
     return Results.nodes(C.groupMembers(handle));
   }
 
-  /** Returns the owner of a key among the members that read, by rendezvous hashing. */
+  /**
+   * Returns the member that owns a key, among those of the group that read.
+   *
+   * <p>The owner is chosen as in {@link Cluster#owner}.
+   *
+   * <p>The result is empty if no member reads.
+   */
   public Optional<Node> owner(byte[] key) {
     return Results.nodeIfAny(C.groupOwner(handle, key));
   }
@@ -59,6 +65,19 @@ public final class Group implements AutoCloseable {
   /** See {@link #owner(byte[])}. */
   public Optional<Node> owner(String key) {
     return owner(Arguments.utf8(key));
+  }
+
+  /**
+   * Waits until the group has {@code minMembers} members, including this node.
+   *
+   * <p>If the group shares state and has other members, the call also waits until this program has
+   * merged the state of one.
+   *
+   * @throws SeafoamException {@code TIMEOUT}, with the number of members in the message.
+   */
+  public void ready(int minMembers, Duration timeout) throws InterruptedException {
+    var millis = Arguments.millis(timeout);
+    Blocking.run(() -> C.groupReady(handle, minMembers, millis));
   }
 
   /**
@@ -84,19 +103,9 @@ public final class Group implements AutoCloseable {
     return Blocking.runAsync(() -> ready(timeout));
   }
 
-  /** Waits until the group has this many members and, if it shares state, this program has it. */
+  /** Waits as {@link #ready(int, Duration)} does, without a limit. */
   public void ready(int minMembers) throws InterruptedException {
     Blocking.forever(millis -> C.groupReady(handle, minMembers, millis));
-  }
-
-  /**
-   * Waits as {@link #ready(int)} does.
-   *
-   * @throws SeafoamException {@code TIMEOUT}
-   */
-  public void ready(int minMembers, Duration timeout) throws InterruptedException {
-    var millis = Arguments.millis(timeout);
-    Blocking.run(() -> C.groupReady(handle, minMembers, millis));
   }
 
   /** See {@link #ready(int, Duration)}. */
@@ -107,11 +116,14 @@ public final class Group implements AutoCloseable {
   // Sending
 
   /**
-   * Sends a message to all other members, and waits until each has room for it or is gone. Waits
-   * only 0.1 s for a member whose program does not read: the receipt names it as missing, and the
-   * message still waits for it.
+   * Sends up to 64 MiB to all other members, in order, and returns a receipt.
    *
-   * @throws SeafoamException {@code PAYLOAD_TOO_LARGE}; {@code BUSY} if 64 MiB wait for a member
+   * <p>The call ends when the program of each member has room for the message, or the member is
+   * gone. It waits only 0.1 s for a member whose program does not read: the receipt names that
+   * member as missing, and the message still waits for it.
+   *
+   * @throws SeafoamException {@code PAYLOAD_TOO_LARGE}; {@code BUSY} if 64 MiB wait for a member.
+   *     Nothing was sent in these cases.
    */
   public Receipt publish(byte[] bytes) throws InterruptedException {
     return Blocking.get(publishing(bytes));
@@ -149,8 +161,12 @@ public final class Group implements AutoCloseable {
   }
 
   /**
-   * Publishes a message to the members with these names, as {@link #publish(byte[])} does. This
-   * node and names that are not members are skipped.
+   * Sends a message as {@link #publish} does, but only to some members.
+   *
+   * <p>They are given by name or address. This node and names that are not those of members are
+   * skipped, so an empty list sends nothing.
+   *
+   * @throws SeafoamException the same as {@link #publish}.
    */
   public Receipt publishTo(Collection<String> members, byte[] bytes) throws InterruptedException {
     return Blocking.get(publishingTo(members, bytes));
@@ -176,12 +192,20 @@ public final class Group implements AutoCloseable {
     return () -> Results.receipt(C.groupPublishTo(handle, names, copy));
   }
 
-  /** Sends a message as {@link #publishTo(Collection, byte[])} does, and does not wait. */
+  /**
+   * Sends a message as {@link #publishTo} does, without waiting.
+   *
+   * @throws SeafoamException the same as {@link #publish}.
+   */
   public void postTo(Collection<String> members, byte[] bytes) {
     C.groupPostTo(handle, List.copyOf(members), bytes);
   }
 
-  /** Sends a message as {@link #publish(byte[])} does, and does not wait. */
+  /**
+   * Sends a message as {@link #publish} does, without waiting.
+   *
+   * @throws SeafoamException the same as {@link #publish}.
+   */
   public void post(byte[] bytes) {
     C.groupPost(handle, bytes);
   }
@@ -192,9 +216,16 @@ public final class Group implements AutoCloseable {
   }
 
   /**
-   * Sends a message to one member, and waits as {@link #publish(byte[])} does.
+   * Sends up to 64 MiB to one member, in order.
    *
-   * @throws SeafoamException also {@code UNKNOWN_NODE}, and {@code TIMEOUT} if the member is gone
+   * <p>The call ends when the member's program has room for the message. It waits only 0.1 s for a
+   * program that does not read, and the message still waits for it.
+   *
+   * <p>The argument {@code node} is a name or an address.
+   *
+   * @throws SeafoamException {@code UNKNOWN_NODE} if the node is not a member of the group; {@code
+   *     TIMEOUT} if the member has died or left; {@code NOT_AVAILABLE} if the member only sends;
+   *     {@code PAYLOAD_TOO_LARGE}; {@code BUSY} if 64 MiB wait for the member.
    */
   public void send(String node, byte[] bytes) throws InterruptedException {
     Blocking.get(sending(node, bytes));
@@ -238,8 +269,10 @@ public final class Group implements AutoCloseable {
   /**
    * Sends a request to one member and returns its answer.
    *
-   * @throws SeafoamException {@code NOT_AVAILABLE} if its program refused; {@code TIMEOUT} if it is
-   *     gone or did not answer in time; {@code UNKNOWN_NODE}
+   * <p>The argument {@code node} is a name or an address.
+   *
+   * @throws SeafoamException {@code TIMEOUT} if the member has died, has left or did not answer in
+   *     time; {@code NOT_AVAILABLE} if its program refused to answer; those of {@link #send}.
    */
   public byte[] request(String node, byte[] bytes, Duration timeout) throws InterruptedException {
     var copy = bytes.clone();
@@ -254,9 +287,14 @@ public final class Group implements AutoCloseable {
   }
 
   /**
-   * Sends a request to all other members at once, and returns their answers as they arrive. The
-   * answer of a member that is gone, refuses or does not answer in time has an error. An interrupt
-   * ends the stream early, and stays set.
+   * Sends a request to all other members, and returns the answers as they arrive.
+   *
+   * <p>There is one {@link AnswerEvent} for each member. The answer of a member that dies, leaves,
+   * refuses, or does not answer in time has an error.
+   *
+   * <p>Note: An interrupt ends the stream early, and stays set.
+   *
+   * @throws SeafoamException {@code PAYLOAD_TOO_LARGE}, {@code BUSY}.
    */
   public Stream<AnswerEvent> ask(byte[] bytes, Duration timeout) {
     var answers = new Events(C.groupAsk(handle, bytes, Arguments.millis(timeout)));
@@ -335,7 +373,18 @@ public final class Group implements AutoCloseable {
     return events;
   }
 
-  /** Answers the request or state event with this id. */
+  /**
+   * Replies to a request or to an exchange of state.
+   *
+   * <p>The {@code id} is that of the {@link RequestEvent} or the {@link StateEvent}. The call does
+   * nothing if the program has replied already, or if the other member is gone.
+   *
+   * <p>With the id of a {@link WorkEvent} and an empty payload, it confirms that this program has
+   * stopped working on the removed keys of {@link #shareExclusively}.
+   *
+   * @throws SeafoamException {@code PAYLOAD_TOO_LARGE}; {@code BUSY} if 64 MiB of answers wait for
+   *     that member.
+   */
   public void reply(long id, byte[] bytes) {
     C.groupReply(handle, id, bytes);
   }
@@ -351,21 +400,46 @@ public final class Group implements AutoCloseable {
   }
 
   /**
-   * Refuses a request, whose sender gets {@code NOT_AVAILABLE} with the reason. A refused exchange
-   * of state is repeated later, and the keys of a refused work event go to other members.
+   * Refuses a request, an exchange of state, or work.
+   *
+   * <p>The sender of a request gets {@code NOT_AVAILABLE} with the reason. An exchange of state is
+   * repeated later.
+   *
+   * <p>With the id of a {@link WorkEvent}, another event removes all keys of this program, and
+   * other members get them. The program takes part again after a pause of 5 s, which doubles with
+   * each further failure, up to a minute.
    */
   public void refuse(long id, String reason) {
     C.groupRefuse(handle, id, reason);
   }
 
-  /** Counts an event that this program could not handle, in {@link Stats#groupFailures}. */
+  /**
+   * Counts an event that this program could not handle.
+   *
+   * <p>The count is the statistic {@link Stats#groupFailures}.
+   */
   public void countFailure() {
     SeafoamException.ignoring(() -> C.groupCountFailure(handle), ErrorCode.CLOSED);
   }
 
   // Work
 
-  /** Shares keys with the weight 1. See {@link #share(Collection, int)}. */
+  /**
+   * Divides keys to work on among the members that list them.
+   *
+   * <p>A {@link WorkEvent} reports the keys that this program gains and loses. Each member gets a
+   * number of keys in proportion to its weight, 1 to 100. The first keys come after a second, in
+   * which the node finds the other members. When a member joins or leaves, only its own keys move.
+   * During a network partition, both sides work on all keys, so the work must do no harm if it is
+   * done twice.
+   *
+   * <p>A new list replaces the earlier one. An empty one ends the work of this program.
+   *
+   * <p>Note: The weight is 1.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} for more than 100,000 keys, for a weight that
+   *     is not accepted, or for a key that is empty or has more than one line or 1024 bytes.
+   */
   public void share(Collection<String> keys) {
     share(keys, 1);
   }
@@ -379,7 +453,27 @@ public final class Group implements AutoCloseable {
     C.groupShare(handle, List.copyOf(keys), Arguments.within("weight", weight, 1, 100));
   }
 
-  /** Shares keys with the weight 1. See {@link #shareExclusively(Collection, int)}. */
+  /**
+   * Divides keys so that at most one member works on each, even in a partition.
+   *
+   * <p>The leader of the cluster assigns the keys, so this needs voters, except on one Linux
+   * machine.
+   *
+   * <p>A {@link WorkEvent} reports changes. Other members get the removed keys when this program
+   * confirms with {@link #reply} that it has stopped working on them. A member that is lost loses
+   * its keys after 7 s (with the default {@code leader_lease_millis}). Send the result of {@link
+   * #token} with each write, so that the store can refuse late ones.
+   *
+   * <p>A new list replaces the earlier one. An empty one ends the work of this program. When the
+   * program leaves, a last event removes all of its keys. Release the group or leave the cluster
+   * only after the work has stopped.
+   *
+   * <p>Note: The weight is 1. {@link #serve} confirms when {@link Handlers#onWork} has returned.
+   *
+   * @throws SeafoamException {@code NOT_AVAILABLE} if no node can lead, or if each datacenter has a
+   *     leader of its own; {@code CONFLICT} if this program has called {@link #share} in the group;
+   *     those of {@link #share}.
+   */
   public void shareExclusively(Collection<String> keys) {
     shareExclusively(keys, 1);
   }
@@ -397,14 +491,26 @@ public final class Group implements AutoCloseable {
   }
 
   /**
-   * Returns the fencing token of a key of exclusive work, or nothing if this program must not work
-   * on the key now. Each later worker has a higher token. Tokens are below 2^53.
+   * Returns the fencing token to send with writes about a key of exclusive work.
+   *
+   * <p>Each later worker of the key has a higher token. Tokens are below 2^53, so JSON, JavaScript
+   * and the scripts of Redis keep them exact.
+   *
+   * <p>The result is empty if this program must not work on the key at this moment.
    */
   public OptionalLong token(String key) {
     return unlessZero(C.groupToken(handle, key));
   }
 
-  /** Returns a token of 63 bits. {@link #token} is this number divided by 2048: do not mix them. */
+  /**
+   * Returns a fencing token of 63 bits, for stores that already have such numbers.
+   *
+   * <p>The result of {@link #token} is this number divided by 2048, rounded down, so a store must
+   * not mix the two. To switch a store, stop all workers, divide its numbers by 2048, and start
+   * workers that use tokens.
+   *
+   * <p>The result is empty if this program must not work on the key at this moment.
+   */
   public OptionalLong fence(String key) {
     return unlessZero(C.groupFence(handle, key));
   }
@@ -416,8 +522,12 @@ public final class Group implements AutoCloseable {
   // End
 
   /**
-   * Leaves the group, and does not wait. The events end some tenths of a second later, and requests
-   * can be answered until then. A last {@link WorkEvent} removes all keys.
+   * Leaves the group, without waiting.
+   *
+   * <p>Other members stop sending to this one. What they have sent before still arrives, and the
+   * events end some tenths of a second later. The program can answer the requests that it has
+   * received for another 10 s at most. {@link Cluster#leave} waits for all of this. The call can be
+   * repeated.
    */
   public void leave() {
     SeafoamException.ignoring(() -> C.groupLeave(handle), ErrorCode.CLOSED);

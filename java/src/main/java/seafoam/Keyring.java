@@ -18,32 +18,67 @@ public final class Keyring {
     this.cluster = cluster;
   }
 
-  /** Returns the keys of this node. It encrypts with the first one. */
+  /**
+   * Returns the keys of this node, of which the first one encrypts.
+   *
+   * <p>The list is empty if the cluster is not encrypted.
+   */
   public List<KeyInfo> list() {
     return Results.keys(C.clusterKeyringList(cluster));
   }
 
-  /** Adds a key for decryption, 32 bytes in base64, and returns its id. */
+  /**
+   * Adds a key for decryption, 32 bytes in base64, and returns its id.
+   *
+   * <p>The node does not encrypt with the key until {@link #useKey} or {@link #rotate} is called.
+   * Installing a key again is not an error.
+   *
+   * @throws SeafoamException {@code BAD_KEY} if the key is malformed, another key has its id, the
+   *     keyring is full, or the cluster was started without keys. The keyring is unchanged.
+   */
   public String install(String key) {
     return C.clusterKeyringInstall(cluster, key);
   }
 
-  /** Makes this node encrypt with an installed key. */
+  /**
+   * Makes this node, and no other, encrypt with an installed key.
+   *
+   * @throws SeafoamException {@code BAD_KEY} if no installed key has this id.
+   */
   public void useKey(String keyId) {
     C.clusterKeyringUse(cluster, keyId);
   }
 
-  /** Removes a key from this node, which must not encrypt with it. */
+  /**
+   * Removes an installed key from this node only.
+   *
+   * <p>The node then drops packets that are encrypted with it.
+   *
+   * @throws SeafoamException {@code BAD_KEY} if no installed key has this id, or if the node
+   *     encrypts with it.
+   */
   public void retire(String keyId) {
     C.clusterKeyringRetire(cluster, keyId);
   }
 
-  /** Replaces all keys with those in {@code keys_file}, and returns them. */
+  /**
+   * Replaces all keys with those in {@code keys_file}, and returns them.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} if {@code keys_file} is not set or cannot be
+   *     read; {@code BAD_KEY} for a malformed key; {@code KEY_REQUIRED} if the file has no key. The
+   *     keyring is unchanged.
+   */
   public List<KeyInfo> reload() {
     return Results.keys(C.clusterKeyringReload(cluster));
   }
 
-  /** Asks every member which keys it has. The result also lists members that did not answer. */
+  /**
+   * Asks every member which keys it has.
+   *
+   * <p>The result also lists the members that did not answer in time.
+   *
+   * @throws SeafoamException {@code BUSY} if too many such calls are waiting.
+   */
   public List<MemberKeys> report(Duration timeout) throws InterruptedException {
     var millis = Arguments.millis(timeout);
     return Blocking.get(() -> Results.keyReport(C.clusterKeyringReport(cluster, millis)));
@@ -55,9 +90,15 @@ public final class Keyring {
   }
 
   /**
-   * Waits until every healthy member has a key, and then makes all of them encrypt with it.
+   * Makes the whole cluster encrypt with an installed key.
    *
-   * @throws SeafoamException {@code TIMEOUT} if a member lacks the key or does not answer
+   * <p>The call waits until every healthy member has the key, tells all members to use it, and
+   * returns their answers. Nothing changes as long as a healthy member lacks the key. The call can
+   * be repeated at any time.
+   *
+   * @throws SeafoamException {@code TIMEOUT} if a healthy member lacks the key or did not answer,
+   *     with its name in the message; {@code BAD_KEY} if the key is not installed on this node;
+   *     {@code BUSY} if too many such calls are waiting.
    */
   public List<MemberKeys> rotate(String keyId, Duration timeout) throws InterruptedException {
     var millis = Arguments.millis(timeout);

@@ -47,11 +47,18 @@ public sealed interface Leadership permits Cluster, Job {
   Registration onLeadership(Handler<Tenure> work);
 
   /**
-   * Returns whether this node leads at this instant. The thread can still be paused right after the
-   * call, so send the term with each write.
+   * Returns whether this node leads at this instant.
+   *
+   * <p>Each call reads the clock, but the program can be paused right after it. To be safe from
+   * former leaders, send the term of the {@link #lease} with each write. The result is false if the
+   * cluster is not running.
    */
   boolean isLeader();
 
-  /** Returns this node's lease at this instant, if it leads. */
+  /**
+   * Returns the lease of this node at this instant, with its term.
+   *
+   * <p>The result is empty if this node does not lead.
+   */
   Optional<Lease> lease();
 }

@@ -89,27 +89,50 @@ public final class Seafoam {
     return Shared.get(Objects.requireNonNull(config, "config"));
   }
 
-  /** Returns the version of the library. */
+  /** Returns the version of the library, as {@code major.minor.patch}. */
   public static String version() {
     return C.version();
   }
 
-  /** Returns a new key for {@code keys} or a {@code keys_file}: 32 random bytes in base64. */
+  /**
+   * Creates an encryption key: 32 random bytes in base64.
+   *
+   * <p>Give the same key to all nodes, as {@code keys} or in a {@code keys_file}.
+   *
+   * @throws SeafoamException {@code INTERNAL} if the system provides no random bytes.
+   */
   public static String generateKey() {
     return C.generateKey();
   }
 
-  /** Returns the address of this machine, unless it has only loopback addresses. */
+  /**
+   * Returns the address of this machine.
+   *
+   * <p>It is the address of the default route. Without such a route, global addresses come before
+   * private ones and those before link-local ones, and IPv6 comes before IPv4.
+   *
+   * <p>The result is empty if the machine has only loopback addresses.
+   *
+   * @throws SeafoamException {@code INVALID_ADDRESS} if there is no default route and the system
+   *     does not list its addresses.
+   */
   public static Optional<String> localIp() {
     return Optional.ofNullable(C.localIp());
   }
 
-  /** Returns the library's wall clock, in milliseconds since the epoch. */
+  /** Returns the wall clock in milliseconds since the epoch. */
   public static long nowMillis() {
     return C.nowMillis();
   }
 
-  /** Writes a line to the logger of the process, unless its level is below the threshold. */
+  /**
+   * Writes a line of the program to the log of seafoam.
+   *
+   * <p>The call does not wait for the logger.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} if the level does not exist or the text is not
+   *     accepted.
+   */
   public static void log(LogLevel level, String text) {
     Log.writeOfProcess(level, Objects.requireNonNull(text, "text"));
   }
@@ -119,14 +142,25 @@ public final class Seafoam {
     return LogLevel.of(C.logLevel());
   }
 
-  /** Sets the threshold of the log for the whole process. Lines below it are not created. */
+  /**
+   * Sets the threshold of the log for the whole process.
+   *
+   * <p>Lines below it are not created.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} if the level does not exist.
+   */
   public static void setLogLevel(LogLevel level) {
     C.setLogLevel(level.number);
   }
 
   /**
-   * Sets what receives the lines of all clusters without a logger of their own. Several threads can
-   * call it at once. Null restores the default, the {@link System.Logger} named {@code seafoam}.
+   * Sets the function that receives the log lines of the process.
+   *
+   * <p>It also receives the lines of clusters that have no logger of their own. Passing null
+   * restores the default.
+   *
+   * <p>Note: The default is the {@link System.Logger} named {@code seafoam}. Several threads can
+   * call the logger at once.
    */
   public static void setLogger(Consumer<LogLine> logger) {
     Log.setOfProcess(logger);

@@ -53,7 +53,7 @@ public final class Tenure implements AutoCloseable {
 
   /**
    * Ends this tenure, but no later one, so that another node can begin at once. For the lead of the
-   * cluster, waits until a majority of the lighthouses has confirmed it, for one lease at most.
+   * cluster, waits until a majority of the voters has confirmed it, for one lease at most.
    */
   @Override
   public void close() {

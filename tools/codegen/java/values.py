@@ -3,27 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any
 
-from javagen.source import camel, javadoc, listed, pascal
+from codegen.java.source import javadoc
+from codegen.text import camel, listed, pascal
+from codegen.tree import VOCABULARIES, Row
 
-Row = dict[str, Any]
-
-ENUMS = {
-    "ErrorCode": ("error_codes", "The reason why a call failed."),
-    "EventKind": ("event_kinds", "The kind of an event."),
-    "Hint": ("hints", "The result of a TCP probe of an unresponsive node."),
-    "JoinReason": ("join_reasons", "The reason why no member answered at an address."),
-    "LeaderScope": ("leader_scopes", "The part of a cluster that has one leader."),
-    "LinkDirection": ("link_directions", "The direction in which a link works."),
-    "LogLevel": ("log_levels", "The severity of a log line, or the lowest severity to log."),
-    "NodeRank": ("node_ranks", "The role of a node."),
-    "NodeStatus": ("node_statuses", "The status of a node, as this process sees it."),
-    "Profile": ("profiles", "A set of defaults for the timing of the failure detector."),
-    "TermQuality": ("term_qualities", "How reliably a term is higher than all earlier ones."),
-    "ValidityBasis": ("validity_bases", "The origin of the list of lighthouses."),
-    "ValidityState": ("validity_states", "The state of the quorum of the lighthouses."),
-}
 _RECORDS = {
     "join_failure": "An address at which no member answered, and the reason.",
     "joined": "The members that answered a join, and the addresses at which none did.",
@@ -32,7 +16,7 @@ _RECORDS = {
     "member_keys": "The ids of a member's encryption keys. The member encrypts with the first one.",
     "node": "A snapshot of a node in the table of members.",
     "receipt": "The members that confirmed a message in time, and those that did not.",
-    "validity": "Whether this side of a partition has a quorum, and which lighthouses are missing.",
+    "validity": "Whether this side of a partition has a quorum, and which voters are missing.",
     "why": "The evidence for the status of a suspected or dead node.",
 }
 _METHODS = {
@@ -243,7 +227,7 @@ def _limits(api: Row) -> str:
 
 def write(api: Row) -> Iterator[tuple[str, str]]:
     """Return the name and the body of each class."""
-    for name, (table, doc) in ENUMS.items():
+    for table, name, doc in VOCABULARIES:
         yield name, _enum(name, doc, api[table])
     for table, doc in _RECORDS.items():
         yield pascal(table), _record(pascal(table), doc, api[f"{table}_fields"])

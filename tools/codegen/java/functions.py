@@ -11,7 +11,8 @@ import re
 from collections.abc import Collection
 from dataclasses import dataclass, field
 
-from javagen.source import camel, listed, pascal
+from codegen.text import camel, listed, pascal
+from codegen.tree import SourceError
 
 # The library exports these for the bindings of this repository (ffi-c/src/flat_*.rs).
 _UNLISTED = """
@@ -162,6 +163,8 @@ def write(header: str, used: Collection[str]) -> str:
         if camel(name) in used
     }
     if unknown := sorted(set(used) - set(methods)):
-        raise ValueError(f"the header has no function for C.{', C.'.join(unknown)}")
+        raise SourceError(
+            f"the header has no function for C.{', C.'.join(unknown)}: run `make bless`"
+        )
     head = "/** The functions of the C library. include/seafoam.h documents them. */\n"
     return f"{head}final class C {{\n  private C() {{}}\n\n" + "\n".join(methods.values()) + "}\n"

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from javagen.source import camel, javadoc, pascal
-from javagen.values import Row
+from codegen.java.source import javadoc
+from codegen.text import camel, pascal
+from codegen.tree import WORD_KEYS, Row
 
 # The types that a method takes, and how each value becomes the text of the key.
 _FORMS = {
@@ -21,12 +22,11 @@ _FORMS = {
     },
     "map of text to text": {"Map<String, String>": 'Arguments.pairs("{}", value)'},
 }
-_WORDS = {"leader_scope": "LeaderScope", "log_level": "LogLevel", "profile": "Profile"}
 
 
 def _forms(key: Row) -> dict[str, str]:
     if key["shape"] == "word":
-        return {_WORDS[key["name"]]: "value.toString()"}
+        return {WORD_KEYS[key["name"]]: "value.toString()"}
     if key["accepts"] == "a path":
         return {"Path": "value.toString()"}
     return _FORMS[key["shape"]]
@@ -45,7 +45,7 @@ def _described(key: Row) -> str:
 
 
 def _class(name: str, heir: str, result: str, methods: list[str]) -> tuple[str, str]:
-    head = f"/** The methods of {{@link {heir}}} for single configuration keys. */\n"
+    head = "/** The methods for single configuration keys. */\n"
     head += f"abstract sealed class {name} permits {heir} {{\n"
     head += f"  abstract {result} set(String key, String value);\n\n"
     return name, head + "\n".join(methods) + "}\n"
@@ -66,4 +66,4 @@ def write(api: Row) -> Iterator[tuple[str, str]]:
         for method in _methods(key, "void", f"set{pascal(key['name'])}", key["doc"])
     ]
     yield _class("ConfigKeys", "Config", "Config", first)
-    yield _class("LiveKeys", "Cluster", "void", later)
+    yield _class("LiveKeys", "ClusterCalls", "void", later)

@@ -1,83 +1,26 @@
-#!/usr/bin/env python3
-"""Make the headers whose words come from include/seafoam-api.json: words.hpp and settings.hpp.
-
-usage: generate.py [--check]
-Without arguments it rewrites them; with --check it compares them with the committed ones.
-"""
+"""The C++ headers that follow from the manifest: words.hpp and settings.hpp."""
 
 from __future__ import annotations
 
-import json
-import sys
-from pathlib import Path
-from textwrap import wrap
-from typing import Any
+from codegen.text import NOTICE, WIDTH, prefixed, wrap
+from codegen.tree import VOCABULARIES, WORD_KEYS, Row, Sources, Vocabulary
 
-TREE = Path(__file__).resolve().parents[2]
-INCLUDE = TREE / "include"
-MANIFEST = json.loads((INCLUDE / "seafoam-api.json").read_text(encoding="utf-8"))
-WIDTH = 100
-HEAD = """\
-// SPDX-License-Identifier: Apache-2.0
-// Made by ffi-c/cpp/generate.py from seafoam-api.json; not to be edited.
-"""
+HEAD = f"// SPDX-License-Identifier: Apache-2.0\n// {NOTICE}\n"
 
-# Table of the manifest, type here, function of the C library that names a value, what it is.
-ENUMERATIONS = (
-    ("error_codes", "ErrorCode", "seafoam_code_name", "Result of a call."),
-    (
-        "node_statuses",
-        "NodeStatus",
-        "seafoam_status_name",
-        "Status of a node, as this node knows it.",
-    ),
-    ("node_ranks", "NodeRank", "seafoam_rank_name", "Role of a node."),
-    ("event_kinds", "EventKind", "seafoam_event_kind_name", "Kind of an event."),
-    (
-        "log_levels",
-        "LogLevel",
-        "seafoam_log_level_name",
-        "Severity of a log line. As a threshold: this level and all that are more severe.",
-    ),
-    (
-        "validity_states",
-        "ValidityState",
-        "seafoam_validity_state_name",
-        "Whether this side of a partition has a quorum of the lighthouses.",
-    ),
-    (
-        "validity_bases",
-        "ValidityBasis",
-        "seafoam_validity_basis_name",
-        "Source of the list of lighthouses.",
-    ),
-    (
-        "term_qualities",
-        "TermQuality",
-        "seafoam_term_quality_name",
-        "How reliably terms rise after a loss of all stored state.",
-    ),
-    (
-        "link_directions",
-        "LinkDirection",
-        "seafoam_link_direction_name",
-        "Direction in which a link works, as seen from this node.",
-    ),
-    (
-        "join_reasons",
-        "JoinReason",
-        "seafoam_join_reason_name",
-        "Reason why no member answered at an address.",
-    ),
-    (
-        "hints",
-        "Hint",
-        "seafoam_hint_name",
-        "Result of a TCP probe of an unresponsive node.",
-    ),
-    ("leader_scopes", "LeaderScope", None, "Part of the cluster that one leader leads."),
-    ("profiles", "Profile", None, "Set of defaults for the timing of the failure detector."),
-)
+# The functions of the C library that name the values of an enumeration.
+NAMERS = {
+    "ErrorCode": "seafoam_code_name",
+    "EventKind": "seafoam_event_kind_name",
+    "Hint": "seafoam_hint_name",
+    "JoinReason": "seafoam_join_reason_name",
+    "LinkDirection": "seafoam_link_direction_name",
+    "LogLevel": "seafoam_log_level_name",
+    "NodeRank": "seafoam_rank_name",
+    "NodeStatus": "seafoam_status_name",
+    "TermQuality": "seafoam_term_quality_name",
+    "ValidityBasis": "seafoam_validity_basis_name",
+    "ValidityState": "seafoam_validity_state_name",
+}
 # The type of a configuration value by its shape, and how it becomes a text.
 SHAPES = {
     "text": ("std::string_view", "value"),
@@ -87,18 +30,19 @@ SHAPES = {
     "list of integer": ("const std::vector<std::int64_t>&", "detail::joined(value)"),
     "map of text to text": ("const Tags&", "detail::joined(value)"),
 }
-WORD_KEYS = {"log_level": "LogLevel", "leader_scope": "LeaderScope", "profile": "Profile"}
 
 
 def comment(text: str, indent: str = "") -> str:
     """A text as a documentation comment."""
     lines = [line for part in text.split("\n") for line in wrap(part, WIDTH - len(indent) - 4)]
-    return "".join(f"{indent}/// {line}\n" for line in lines)
+    return prefixed(f"{indent}/// ", lines)
 
 
-def enumeration(table: str, kind: str, namer: str | None, doc: str) -> str:
+def enumeration(api: Row, vocabulary: Vocabulary) -> str:
     """One enumeration with the function that names its values."""
-    rows: list[dict[str, Any]] = list(MANIFEST[table])
+    table, kind, doc = vocabulary
+    namer = NAMERS.get(kind)
+    rows: list[Row] = list(api[table])
     if table == "error_codes":
         rows.insert(0, {"name": "ok", "number": 0, "doc": "The call succeeded."})
     text = comment(f"{doc} Later versions may add values.")
@@ -121,13 +65,13 @@ def enumeration(table: str, kind: str, namer: str | None, doc: str) -> str:
     return text + "  return out << name(value);\n}\n"
 
 
-def words() -> str:
+def words(api: Row) -> str:
     """The enumerations and constants."""
     text = HEAD + "#ifndef SEAFOAM_WORDS_HPP\n#define SEAFOAM_WORDS_HPP\n\n"
     text += "#include <cstdint>\n#include <ostream>\n#include <string_view>\n\n"
     text += '#include "../seafoam.h"\n\nnamespace seafoam {\n\n'
-    text += "\n".join(enumeration(*row) for row in ENUMERATIONS) + "\n"
-    constants = MANIFEST["constants"]
+    text += "\n".join(enumeration(api, each) for each in VOCABULARIES) + "\n"
+    constants = api["constants"]
     text += comment("Value of `Node::ping_millis` for a node that has not been pinged yet.")
     text += f"inline constexpr double ping_no_data = {constants['PING_NO_DATA']};\n"
     text += comment("Value of `Node::ping_millis` for a node whose last ping timed out.")
@@ -136,12 +80,12 @@ def words() -> str:
     text += f"inline constexpr std::uint8_t datacenter_none = {constants['DATACENTER_NONE']};\n\n"
     text += comment("Limits. Each name ends with its unit, or counts items.")
     text += "namespace limits {\n"
-    for name, value in MANIFEST["limits"].items():
+    for name, value in api["limits"].items():
         text += f"inline constexpr std::int64_t {name} = {value};\n"
     return text + "}  // namespace limits\n\n}  // namespace seafoam\n\n#endif\n"
 
 
-def setter(row: dict[str, Any], prefix: str, result: str, tail: str) -> str:
+def setter(row: Row, prefix: str, result: str, tail: str) -> str:
     """The setter of one key, for a configuration or for a running cluster."""
     name = row["name"]
     if row["shape"] == "word":
@@ -157,7 +101,7 @@ def setter(row: dict[str, Any], prefix: str, result: str, tail: str) -> str:
 
 
 def base(name: str, doc: str, setters: str, const: str) -> str:
-    """A base class that its heir's `set` gives life to."""
+    """A base class whose setters call `set` of the derived class."""
     return (
         f"{comment(doc)}template <class Self> class {name} {{\npublic:\n{setters}\n"
         f"protected:\n  ~{name}() = default;\n\nprivate:\n"
@@ -166,39 +110,22 @@ def base(name: str, doc: str, setters: str, const: str) -> str:
     )
 
 
-def settings() -> str:
+def settings(api: Row) -> str:
     """The setters of all configuration keys."""
     text = HEAD + "#ifndef SEAFOAM_SETTINGS_HPP\n#define SEAFOAM_SETTINGS_HPP\n\n"
     text += '#include "values.hpp"\n#include "words.hpp"\n\nnamespace seafoam {\n\n'
-    keys = {row["name"]: row for row in MANIFEST["config_keys"]}
+    keys = {row["name"]: row for row in api["config_keys"]}
     typed = "\n".join(setter(row, "", "Self&", "") for row in keys.values())
     text += base("ConfigSetters", "Setters for all configuration keys.", typed, "")
     # Tags have a call of their own, which takes any text.
-    live = [keys[row["key"]] for row in MANIFEST["setters"] if row["key"] != "tags"]
+    live = [keys[row["key"]] for row in api["setters"] if row["key"] != "tags"]
     typed = "\n".join(setter(row, "set_", "void", " const") for row in live)
     doc = "Setters for the keys that can be changed while the cluster runs."
     text += "\n" + base("LiveSetters", doc, typed, "const ")
     return text + "\n}  // namespace seafoam\n\n#endif\n"
 
 
-def main(argv: list[str]) -> int:
-    """Write or compare both files."""
-    made = {"words.hpp": words(), "settings.hpp": settings()}
-    stale = 0
-    for name, text in made.items():
-        path = INCLUDE / "seafoam" / name
-        current = path.read_text(encoding="utf-8") if path.exists() else ""
-        if argv == ["--check"]:
-            if current != text:
-                stale += 1
-                print(
-                    f"include/seafoam/{name} is not what the manifest makes: ffi-c/cpp/generate.py"
-                )
-        elif current != text:
-            path.write_text(text, encoding="utf-8")
-    print(f"{len(made) - stale} passed, {stale} failed")
-    return 1 if stale else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+def write(sources: Sources) -> None:
+    """Write both headers."""
+    sources.write("include/seafoam/words.hpp", words(sources.api))
+    sources.write("include/seafoam/settings.hpp", settings(sources.api))

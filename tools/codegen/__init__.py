@@ -1,0 +1,1 @@
+"""Writes the generated files and comments of all languages. `tools/generate.py` runs it."""

@@ -1,0 +1,173 @@
+"""Where each language declares its calls, and the step that writes their comments."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+
+from codegen import spellings
+from codegen.calls import TABLE, Call
+from codegen.comments import Block, Docstring, Javadoc, Style, declarations
+from codegen.promise import Function, Spelling
+from codegen.tree import HEADER, SourceError, Sources
+
+_PYTHON = "py/python/seafoam"
+_JAVA = "java/src/main/java/seafoam"
+_EXPORTED = re.compile(
+    r'(?P<comment>(?:^///.*\n)+)(?:#.*\n)*pub .*"C" fn (?P<name>\w+)', re.MULTILINE
+)
+
+
+@dataclass(frozen=True)
+class Place:
+    """Files that declare the calls of some classes."""
+
+    owners: str
+    files: str
+    opening: str
+    """A pattern for the first line of the class. Empty for functions outside of classes."""
+    function: str
+    """A pattern for the beginning of a declaration, up to its name."""
+    style: Style
+    is_copy: bool = False
+    """Whether the comments take their notes from an earlier place."""
+
+
+@dataclass(frozen=True)
+class Language:
+    """The places of a language. It must declare every call that is not listed here."""
+
+    spelling: type[Spelling]
+    places: tuple[Place, ...]
+    own: tuple[str, ...] = ()
+    """Calls that the language offers in another form, and documents by hand."""
+
+
+_CLASSES = "Cluster Job Keyring Group"
+_JOBS = ("Job.leadership", "Job.is_leader", "Job.lease")
+_RUSTDOC = Style("///", "# Errors\n")
+_C = Style("///", "Errors: ")
+_CPP = Style("///", "Throws ")
+_GO = Style("//", "Errors: ")
+_JAVADOC = Javadoc("*", "@throws SeafoamException ")
+_TSDOC = Block("*", "@throws {SeafoamError} ")
+_PYO3 = Style("///", "Raises ")
+_DOCSTRING = Docstring("", "Raises ")
+_DEF = " +(?:async )?def "
+_METHOD = r"  (?:public |static )*(?:[\w:<>,\[\]]+ )+"
+
+RUST = Language(
+    spellings.Rust,
+    (
+        Place(_CLASSES, "core/src/**/*.rs", r"impl {owner} \{{", "    pub fn ", _RUSTDOC),
+        Place("Process", "core/src/**/*.rs", "", "pub fn ", _RUSTDOC),
+    ),
+    own=("Process.version",),
+)
+C = Language(
+    spellings.C,
+    (Place(f"{_CLASSES} Process", "ffi-c/src/*.rs", "", 'pub (?:unsafe )?extern "C" fn ', _C),),
+    own=("Cluster.job", "Cluster.keyring", "Cluster.leadership", "Job.leadership"),
+)
+CPP = Language(
+    spellings.Cpp,
+    (
+        Place(_CLASSES, "include/seafoam/*.hpp", r"class {owner} .*\npublic:", _METHOD, _CPP),
+        Place("Process", "include/seafoam/process.hpp", "", r"inline \S+ ", _CPP),
+    ),
+)
+GO = Language(
+    spellings.Go,
+    (
+        Place(_CLASSES, "go/*.go", "", r"func \(\w \*?{owner}\) ", _GO),
+        Place("Cluster", "go/cluster.go", "", "func ", _GO),
+        Place("Process", "go/*.go", "", "func ", _GO),
+    ),
+)
+JAVA = Language(
+    spellings.Java,
+    (
+        Place("Cluster Keyring Group", f"{_JAVA}/{{owner}}.java", "", "  public .* ", _JAVADOC),
+        Place("Cluster", "java/src/generated/*/*/ClusterCalls.java", "", _METHOD, _JAVADOC),
+        Place("Cluster", f"{_JAVA}/Leadership.java", "", _METHOD, _JAVADOC),
+        Place("Process", f"{_JAVA}/Seafoam.java", "", _METHOD, _JAVADOC),
+    ),
+    own=("Cluster.close", "Cluster.leadership", *_JOBS),
+)
+NODE = Language(
+    spellings.Node,
+    (
+        Place(_CLASSES, "node/types/*.d.ts", r"export [a-z ]+ {owner} ", "  (?:static )?", _TSDOC),
+        Place("Process", "node/index.d.ts", "", "export declare function ", _TSDOC),
+    ),
+    own=("Cluster.job", *_JOBS, "Process.version"),
+)
+PYTHON = Language(
+    spellings.Python,
+    (
+        Place("Cluster", "py/src/cluster.rs", "impl ClusterBase ", "    fn ", _PYO3),
+        Place("Cluster", f"{_PYTHON}/_native.pyi", "class ClusterBase", _DEF, _DOCSTRING, True),
+        Place("Cluster", f"{_PYTHON}/_cluster.py", "class (?:Cluster|_Start)\\b", _DEF, _DOCSTRING),
+        Place("Cluster", f"{_PYTHON}/blocking.py", "class (?:Cluster|_Start)\\b", _DEF, _DOCSTRING),
+        Place("Cluster", f"{_PYTHON}/_log.py", "class OwnLogger", _DEF, _DOCSTRING),
+        Place("Group", f"{_PYTHON}/_group.py", "class ", _DEF, _DOCSTRING),
+        Place("Keyring", f"{_PYTHON}/_keyring.py", "class ", _DEF, _DOCSTRING),
+        Place("Process", "py/src/*.rs", "", r"(?:pub\(crate\) )?fn ", _PYO3),
+        Place("Process", f"{_PYTHON}/_native.pyi", "", "def ", _DOCSTRING, True),
+        Place("Process", f"{_PYTHON}/_log.py", "", "def ", _DOCSTRING),
+    ),
+    own=("Cluster.job", "Cluster.leadership", *_JOBS, "Process.version"),
+)
+BINDINGS = (CPP, GO, JAVA, NODE, PYTHON)
+
+
+def write(sources: Sources, calls: list[Call], language: Language) -> None:
+    """Rewrite the comment of each call in one language."""
+    spelling = language.spelling(sources.api, calls)
+    for call in calls:
+        if call.path in language.own:
+            continue
+        notes: list[list[str]] = []
+        for place in language.places:
+            if call.owner in place.owners.split():
+                for path in sources.find(place.files.format(owner=call.owner)):
+                    _write_file(sources, path, place, spelling, call, notes)
+        if not notes and "optional" not in call.flags:
+            name = f"{language.spelling.__name__} has no function {spelling.name(call)}"
+            raise SourceError(f"{name} for {call.path} of {TABLE}")
+
+
+def _write_file(
+    sources: Sources,
+    path: str,
+    place: Place,
+    spelling: Spelling,
+    call: Call,
+    notes: list[list[str]],
+) -> None:
+    """Rewrite the comments of a call in one file, and append the notes of each to `notes`."""
+    text, name, style = sources.read(path), spelling.name(call), place.style
+    if f" {name}(" not in text and f" {name}<" not in text:
+        return
+    opening, pattern = (each.format(owner=call.owner) for each in (place.opening, place.function))
+    for found in reversed(list(declarations(text, opening, pattern + name))):
+        start, end = style.span(text, found)
+        if start == end and "@Override" in text[end : found.start]:
+            continue  # Javadoc inherits the comment
+        notes.append(notes[0] if place.is_copy else style.notes(text[start:end], found.indent))
+        function = Function(call, found.parameters, found.result)
+        parts = spelling.paragraphs(function), notes[-1], spelling.errors(function)
+        text = text[:start] + style.comment(*parts, found.indent) + text[end:]
+    sources.write(path, text)
+
+
+def is_in_header(sources: Sources) -> bool:
+    """Return whether the header, which only cargo rewrites, has the C library's comments."""
+    header = sources.read(HEADER)
+    for path in sources.find("ffi-c/src/*.rs"):
+        text = sources.read(path)
+        for function in _EXPORTED.finditer(text):
+            comment = function["comment"].replace("///", " *")
+            if f"{function['name']}(" in header and f"/**\n{comment} */\n" not in header:
+                return False
+    return True

@@ -1,0 +1,31 @@
+"""The classes in java/src/generated, from the manifest and the C header."""
+
+from __future__ import annotations
+
+import re
+
+from codegen.calls import Call
+from codegen.java import functions, settings, source, values
+from codegen.tree import HEADER, Sources
+from codegen.wrappers import java_methods
+
+_FOLDER = "java/src/generated/java/seafoam"
+_CALLS = """\
+/** The methods of {@link Cluster} that only call the C library. */
+abstract sealed class ClusterCalls extends LiveKeys permits Cluster {
+  abstract Handle handle();
+
+"""
+
+
+def write(sources: Sources, calls: list[Call]) -> None:
+    """Write all classes, and delete those that are no longer generated."""
+    bodies = dict([*values.write(sources.api), *settings.write(sources.api)])
+    bodies["ClusterCalls"] = f"{_CALLS}{java_methods(calls)}}}\n"
+    callers = [*map(sources.read, sources.find("java/src/main/**/*.java")), bodies["ClusterCalls"]]
+    used = set(re.findall(r"\bC(?:\.|::)([a-z]\w*)", "".join(callers)))
+    bodies["C"] = functions.write(sources.read(HEADER), used)
+    for path in sources.find(f"{_FOLDER}/*.java"):
+        sources.write(path, None)
+    for name, body in bodies.items():
+        sources.write(f"{_FOLDER}/{name}.java", source.file(body))

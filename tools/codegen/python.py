@@ -1,0 +1,197 @@
+"""The files of the Python package that follow from the manifest."""
+
+from __future__ import annotations
+
+import textwrap
+
+from codegen.text import NOTICE, with_region
+from codegen.tree import VOCABULARIES, Row, Sources
+
+PACKAGE = "py/python/seafoam"
+# The arguments that are no configuration keys.
+ON_CALLBACK_ERROR = (
+    "Called with each exception of a callback, instead of logging it. A test can pass the method "
+    "`append` of a list, and check that the list is empty at the end."
+)
+LOGGER = (
+    "Receives the log lines of this cluster, those of the start included. By default, "
+    '`logging.getLogger("seafoam")` does.'
+)
+# The values of a configuration key, by its shape. Text is always accepted.
+TYPES = {
+    "integer": "int | str",
+    "bool": "bool | str",
+    "text": "str",
+    "list of text": "Collection[str] | str",
+    "list of integer": "Collection[int] | str",
+    "map of text to text": "Mapping[str, str] | str",
+    "word": "IntEnum | str",
+}
+# Keys with the shape `text` that also take other types.
+KEY_TYPES = {
+    **dict.fromkeys(("listen_ip", "multicast_address"), "IPv4Address | IPv6Address | str"),
+    **dict.fromkeys(("state_dir", "keys_file", "admin_token_file"), "PathLike[str] | str"),
+    "validity_rule": "int | str",
+    "meta": "bytes | bytearray | memoryview | str",
+}
+# What the fields of events are in Python, by their shape in the manifest. Other shapes are
+# enumerations, or the classes of the package.
+SHAPES = {
+    "u8": "int",
+    "u32": "int",
+    "u64": "int",
+    "u8 or none": "int | None",
+    "bool": "bool",
+    "text": "str",
+    "text or none": "str | None",
+    "list of text": "list[str]",
+    "bytes": "builtins.bytes",
+    "Node or none": "Node | None",
+}
+
+
+def words(api: Row) -> str:
+    """Return the source of the enumerations."""
+    lines = [
+        '"""The numbered words of seafoam.',
+        "",
+        NOTICE,
+        '"""',
+        "",
+        "from seafoam._word import Word",
+    ]
+    for table, name, doc in VOCABULARIES:
+        lines += ["", "", f"class {name}(Word):", f'    """{doc}"""', ""]
+        for row in api[table]:
+            lines += [f"    {row['name'].upper()} = {row['number']}", f'    """{row["doc"]}"""']
+    return "\n".join(lines) + "\n"
+
+
+def docstring(*paragraphs: str) -> list[str]:
+    """Return the lines of a docstring at the depth of a class body."""
+    wrapped = ("\n\n".join(textwrap.fill(text, 93) for text in paragraphs)).split("\n")
+    inner = [f"    {line}".rstrip() for line in wrapped]
+    return [f'    """{inner[0].strip()}', *inner[1:], '    """']
+
+
+def options(api: Row) -> str:
+    """Return the source of the keyword arguments and of the setters."""
+    keys = api["config_keys"]
+    lines = [
+        '"""The configuration as keyword arguments and setters.',
+        "",
+        NOTICE,
+        '"""',
+        "",
+        "from __future__ import annotations",
+        "",
+        "from collections.abc import Callable, Collection, Mapping",
+        "from enum import IntEnum",
+        "from ipaddress import IPv4Address, IPv6Address",
+        "from os import PathLike",
+        "from typing import TYPE_CHECKING, TypedDict",
+        "",
+        "if TYPE_CHECKING:",
+        "    from seafoam._log import ClusterLogger",
+        "",
+        "",
+        "class Options(TypedDict, total=False):",
+        '    """Keyword arguments of a cluster. None stands for not given.',
+        "",
+        "    What is not given comes from the key's environment variable, then from its default.",
+        '    """',
+        "",
+    ]
+    for key in keys:
+        default = f" Default: {key['default']}." if key["default"] else ""
+        about = f"Environment: {key['environment']}.{default}"
+        kind = KEY_TYPES.get(key["name"], TYPES[key["shape"]])
+        lines += [f"    {key['name']}: {kind} | None", *docstring(key["doc"], about)]
+    lines += ["    logger: ClusterLogger | None", *docstring(LOGGER)]
+    function = "Callable[[BaseException], object] | None"
+    lines += [f"    on_callback_error: {function}", *docstring(ON_CALLBACK_ERROR)]
+    lines += [
+        "",
+        "",
+        "class LiveSetters:",
+        '    """Setters of the keys that can be changed while the cluster runs."""',
+        "",
+        "    __slots__ = ()",
+        "",
+        "    def set(self, key: str, value: object) -> None:",
+        '        """Change a configuration value by the name of its key."""',
+        "        raise NotImplementedError",
+    ]
+    for key in keys:
+        name = key["name"]
+        if not key["live"] or name == "tags":
+            continue
+        lines += [
+            "",
+            f"    def set_{name}(self, value: {TYPES[key['shape']]}) -> None:",
+            f'        """Change `{name}` while the cluster runs."""',
+            f'        self.set("{name}", value)',
+        ]
+    return "\n".join(lines) + "\n"
+
+
+def events(api: Row) -> dict[str, dict[str, str]]:
+    """Return the classes of events, each with the types of its fields."""
+    kinds = api["event_kinds"]
+    types = [
+        {field["name"]: SHAPES.get(field["shape"], field["shape"]) for field in kind["fields"]}
+        for kind in kinds
+    ]
+    return {f"{kind['name'].title()}Event": each for kind, each in zip(kinds, types, strict=True)}
+
+
+def stub(api: Row) -> str:
+    """Return the part of the module's stub that declares the classes of events."""
+    made = events(api)
+    used = {name for types in made.values() for name in types.values()} - set(SHAPES.values())
+    lines = [
+        f"# {NOTICE}",
+        "# A part of `seafoam._native`. There is no module of this name.",
+        "import builtins",
+        "from typing import ClassVar, final",
+        "",
+        "from seafoam._native import Node",
+        "from seafoam._native_parts import Record",
+        f"from seafoam._words import {', '.join(sorted({*used, 'EventKind'} - {'Node'}))}",
+    ]
+    for name, types in made.items():
+        match = ", ".join(f'"{field}"' for field in types) + ("," if len(types) == 1 else "")
+        lines += ["", "@final", f"class {name}(Record):"]
+        lines += [f"    __match_args__ = ({match})"]
+        lines += ["    __hash__: ClassVar[None]  # type: ignore[assignment]"]
+        for field, kind in {**types, "kind": "EventKind"}.items():
+            lines += ["    @property", f"    def {field}(self) -> {kind}: ..."]
+        lines += ["    def __eq__(self, other: object, /) -> bool: ..."]
+    return "\n".join(lines) + "\n"
+
+
+def offered(api: Row, source: str, more: str = "") -> str:
+    """Return the lines with which a file of the package exports the classes of events."""
+    names = sorted(events(api))
+    imports = "".join(f"    {each},\n" for each in names)
+    exports = "".join(f'    "{each}",\n' for each in names)
+    return f"from {source} import (  # noqa: E402\n{imports})\n{more}\n__all__ += [\n{exports}]\n"
+
+
+def union(api: Row) -> str:
+    """Return the source of the type of all events."""
+    parts = "\n    | ".join(events(api))
+    return f'\nEvent: TypeAlias = (\n    {parts}\n)\n"""Any event that a subscription yields."""\n'
+
+
+def write(sources: Sources) -> None:
+    """Write the generated files, and the generated parts of others."""
+    api = sources.api
+    sources.write(f"{PACKAGE}/_words.py", words(api))
+    sources.write(f"{PACKAGE}/_options.py", options(api))
+    sources.write(f"{PACKAGE}/_native_events.pyi", stub(api))
+    for path, exports in (
+        (f"{PACKAGE}/_native.pyi", offered(api, "seafoam._native_events")),
+        (f"{PACKAGE}/__init__.py", offered(api, "seafoam._native", union(api))),
+    ):
+        sources.write(path, with_region(sources.read(path), "Events", exports))

@@ -1,0 +1,96 @@
+"""The generators, on the project's own sources with changes that stay in memory."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+from codegen.calls import TABLE
+from codegen.tree import HEADER, MANIFEST, SourceError, Sources
+from generate import TREE, generate
+
+PROMISE = "Gossip about the removed process does not bring it back,"
+DOCUMENTED = {
+    "core/src/cluster.rs",
+    "ffi-c/src/members.rs",
+    "go/calls_gen.go",
+    "include/seafoam/cluster.hpp",
+    "java/src/generated/java/seafoam/ClusterCalls.java",
+    "node/types/cluster.d.ts",
+    "py/python/seafoam/_native.pyi",
+    "py/src/cluster.rs",
+}
+
+
+def edited(path: str, old: str, new: str) -> Sources:
+    sources = Sources(TREE)
+    assert old in sources.read(path)
+    sources.write(path, sources.read(path).replace(old, new, 1))
+    return sources
+
+
+def test_a_changed_promise_reaches_every_language_in_its_spelling() -> None:
+    sources = edited(TABLE, PROMISE, "See {set_tags()} and {error.not_valid}.\n\nStill,")
+    assert generate(sources) == [HEADER]
+    assert set(sources.changed()) == {TABLE, *DOCUMENTED}
+    said = {
+        re.findall(r"See (\S.* and .*(?i:valid)\W?)\.\n", sources.read(it))[0] for it in DOCUMENTED
+    }
+    assert said == {
+        "[`set_tags`](Self::set_tags) and `not_valid`",
+        "`seafoam_cluster_set_tags` and `SEAFOAM_NOT_VALID`",
+        "[Cluster.SetTags] and ErrNotValid",
+        "`set_tags` and `not_valid`",
+        "{@link Cluster#setTags} and {@code NOT_VALID}",
+        "`setTags` and `not_valid`",
+    }
+
+
+def test_a_changed_summary_needs_a_new_manifest() -> None:
+    assert MANIFEST in generate(edited(TABLE, "Returns this node.", "Returns the local node."))
+
+
+def test_edits_of_generated_text_are_undone() -> None:
+    sources = Sources(TREE)
+    for path, line in {
+        "go/members.go": "// LocalNode returns this node.",
+        "go/functions_gen.go": "package seafoam",
+        "node/lib/cluster.js": "  allNodes() {",
+        "node/types/cluster.d.ts": "   * Gives up the lead.",
+        "py/python/seafoam/blocking.py": "        Raises `not_leader`.",
+    }.items():
+        sources.write(path, sources.read(path).replace(line, f"{line} Edited."))
+        assert path in sources.changed()
+    generate(sources)
+    assert sources.changed() == []
+
+
+def test_a_note_is_kept() -> None:
+    old = "        Raises `not_leader`.\n"
+    path = "py/python/seafoam/blocking.py"
+    sources = edited(path, old, f"        Note: One.\n\n            two()\n\n{old}")
+    written = sources.read(path)
+    generate(sources)
+    assert sources.read(path) == written
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "message"),
+    [
+        ("\nReturns this node.\n", "", "Cluster.local_node has no text"),
+        (PROMISE, "{error.lost}", "refers to {error.lost}, which does not exist"),
+        (PROMISE, "{lost()}", "refers to {lost()}, which does not exist"),
+        (PROMISE, "{lost}", "refers to {lost}, which does not exist"),
+        ("### local_node()", "### own_node()", "Rust has no function own_node"),
+        ("### local_node() -> Node", "### local_node() -> Node; quick", "does not have the form"),
+        ("-> Why", "-> Why; generated", "Cluster.why cannot be generated"),
+    ],
+)
+def test_a_mistake_in_the_table_is_named(old: str, new: str, message: str) -> None:
+    with pytest.raises(SourceError, match=re.escape(message)):
+        generate(edited(TABLE, old, new))
+
+
+def test_a_call_that_one_language_lacks_is_named() -> None:
+    with pytest.raises(SourceError, match="Go has no function PingNode"):
+        generate(edited("go/members.go", ") PingNode(", ") Ping("))
