@@ -107,3 +107,14 @@ def test_the_architecture_names_tests_that_exist() -> None:
     assert named
     for name, kind in named:
         assert (tree / crates[kind] / "tests" / f"{name}.rs").is_file(), name
+
+
+def test_the_manual_has_at_most_13_pages(check: Check) -> None:
+    page, _ = check(block("table", "errors", TABLE))
+    folder = page.with_name("docs")
+    (folder / "internals").mkdir(parents=True)
+    for name in [*range(13), "internals/not-counted"]:
+        (folder / f"{name}.md").write_text("# Page\n")
+    assert docs.main([]) == 0
+    (folder / "13.md").write_text("# Page\n")
+    assert docs.main([]) == 1
