@@ -133,7 +133,7 @@ header: bless ## The same as bless
 bless: ## Rewrite what is generated and committed: manifest, headers, wrappers, comments of calls, tables of the pages
 	@$(PYTHON) tools/generate.py --rust
 	@BLESS=1 cargo test --quiet -p seafoam --test manifest
-	@BLESS=1 cargo test --quiet -p seafoam --test net_admin documentation
+	@BLESS=1 cargo test --quiet -p seafoam --test net admin::the_documentation
 	@BLESS=1 cargo test --quiet -p seafoam-ffi --test header --lib
 	@$(PYTHON) tools/generate.py
 	@$(PYTHON) tools/checks/docs.py --fix

@@ -180,7 +180,7 @@ _IN_VIRTUAL_TIME = (
     _rust(
         "engine",
         "unit",
-        "--lib --bin seafoam --test engine --test environment --test parity",
+        "--lib --bin seafoam --test engine --test parity",
         (*_COMMAND, *_C, "proto/*", "core/*", "testing/fuzz/*"),
     ),
     _rust("fuzz", "unit", "--test corpus", (*_ENGINE, "testing/fuzz/*")),
@@ -213,16 +213,16 @@ _ON_SOCKETS = (
     _rust(
         "engine on sockets",
         "network",
-        "--test net* --test last_will -- --test-threads=8",
+        "--test net --test os -- --test-threads=8 --skip functions::",
         (*_RUNTIME, *_PAGES, "core/*", "examples/deploy/*"),
     ),
     _rust(
         "operating system",
         "network",
-        "--test forked_child --test functions --test refused_threads -- --test-threads=1",
+        "--test os -- --test-threads=1 functions::",
         (*_RUNTIME, "core/*"),
     ),
-    _rust("command with nodes", "network", "--test groups --test play", _COMMAND),
+    _rust("command with nodes", "network", "--test command", _COMMAND),
     Step(
         "command",
         "network",

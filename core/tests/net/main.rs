@@ -1,6 +1,5 @@
 //! Tests of the library over real sockets, in one program because each program takes long to build.
-//! Tests that count threads or read the log of their process have programs of their own beside this
-//! folder.
+//! A test that counts the threads of its process or replaces its logger calls `ran_in_own_process`.
 #![cfg(feature = "runtime")]
 #![allow(clippy::unwrap_used, clippy::expect_used)] // also in what tests share
 #![allow(clippy::wildcard_enum_match_arm)] // a test looks for one kind
@@ -8,26 +7,36 @@
 #[path = "../net_support/mod.rs"]
 mod net_support;
 
+mod admin;
 mod blocked_disk;
 mod by_hand;
 mod callbacks;
 mod checks;
+mod cluster_log;
 mod descriptors;
 mod discovery;
+mod environment;
 mod group_memory;
 mod groups;
+mod hostile;
 mod identity;
 mod jobs;
 mod joining;
 mod leader;
 mod leadership;
+#[cfg(target_os = "linux")]
+mod leaks;
 mod lifecycle;
+mod log;
 mod long_messages;
 #[cfg(target_os = "linux")]
 mod machine;
 mod membership;
 mod messages;
+mod multicast;
 mod sealed;
 mod starting;
 mod state;
+#[cfg(feature = "tracing")]
+mod tracing;
 mod validity;

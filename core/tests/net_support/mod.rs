@@ -5,6 +5,7 @@
 use std::net::{TcpListener, UdpSocket};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
@@ -15,6 +16,32 @@ use seafoam::{Cluster, Config, Event, EventOptions, EventType, Events, NodeStatu
 pub const LONG: Duration = Duration::from_secs(60);
 /// Number of attempts for measurements that a process pause can spoil.
 const TRIES: usize = 10;
+
+/// Returns a command that runs this program again, with the current test alone.
+pub fn this_test() -> Command {
+    let thread = std::thread::current();
+    let mut command = Command::new(std::env::current_exe().expect("the path of this program"));
+    command.args(["--exact", thread.name().expect("the name of the test"), "--nocapture"]);
+    command
+}
+
+/// Runs the current test in a new process and returns true, unless this is that process. The test
+/// then has the log, the threads and the limits of a process to itself.
+#[allow(clippy::print_stdout)] // the harness shows it with the test
+pub fn ran_in_own_process() -> bool {
+    const MARK: &str = "TEST_HAS_OWN_PROCESS";
+    if std::env::var_os(MARK).is_some() {
+        return false;
+    }
+    let output = this_test().env(MARK, "1").output().expect("the process starts");
+    let [out, err] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    // The runner of all tests would count the lines of a second harness.
+    let is_own = |line: &&str| !line.starts_with("test result:") && !line.starts_with("failures:");
+    out.lines().chain(err.lines()).filter(is_own).for_each(|line| println!("{line}"));
+    assert!(output.status.success(), "its process has ended with {}", output.status);
+    assert!(out.contains(" 1 passed;"), "its process has not run the test");
+    true
+}
 
 /// Returns a new cluster name for each call, so that parallel tests do not affect each other.
 pub fn cluster_name() -> String {

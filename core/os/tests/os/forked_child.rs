@@ -1,16 +1,12 @@
-//! A forked child: every call says so, nothing of the parent is disturbed, and it can start a
-//! cluster of its own. In a file of its own: a fork takes along whatever other tests do just then.
-#![cfg(unix)]
-#![allow(clippy::unwrap_used, clippy::expect_used)] // also in what tests share
-#![allow(unsafe_code)]
-
-#[path = "../../tests/net_support/mod.rs"]
-mod net_support;
+//! In a forked child every call fails with `forked`, the parent is not disturbed, and a new cluster
+//! can start. Each test has its own process, because a fork would copy the locks of other tests.
 
 use std::net::{TcpListener, UdpSocket};
 use std::time::Instant;
 
-use net_support::{LONG, cluster_name, config, events, eventually, join, ping, ready, start};
+use crate::net_support::{
+    LONG, cluster_name, config, events, eventually, join, ping, ran_in_own_process, ready, start,
+};
 use seafoam::{Cluster, ErrorCode, EventOptions, Events, LogLevel, Pending};
 
 /// Runs `child` in a forked process and returns its exit code.
@@ -65,7 +61,7 @@ fn in_child(cluster: Cluster, heard: Events, waiting: Pending<()>, name: &str, p
     seafoam::log(LogLevel::Info, "a line from the child");
     seafoam::flush_log(LONG);
     let (own, other) = (start(config(name)), start(config(name)));
-    own.add_node(&net_support::address(&other)).expect("an address");
+    own.add_node(&crate::net_support::address(&other)).expect("an address");
     if own.ready(2, false, LONG).wait().is_err() {
         return 97;
     }
@@ -90,6 +86,9 @@ fn holds_port(port: u16) -> bool {
 
 #[test]
 fn a_forked_child_is_told_so_and_disturbs_nothing() {
+    if ran_in_own_process() {
+        return;
+    }
     let name = cluster_name();
     let first = start(config(&name));
     let second = join(&name, &first);
@@ -110,13 +109,16 @@ fn a_forked_child_is_told_so_and_disturbs_nothing() {
     ready(&[&first, &second, &third], 3);
 
     for cluster in [&third, &second, &first] {
-        net_support::leave(cluster);
+        crate::net_support::leave(cluster);
     }
 }
 
 /// Its log needs no lock that a thread held which it does not have.
 #[test]
 fn a_child_can_log_though_its_parent_was_writing() {
+    if ran_in_own_process() {
+        return;
+    }
     let writing = std::io::stderr().lock();
     let code = fork(|| {
         let begun = Instant::now();
@@ -130,6 +132,9 @@ fn a_child_can_log_though_its_parent_was_writing() {
 
 #[test]
 fn a_child_does_not_hold_the_port_of_its_parent() {
+    if ran_in_own_process() {
+        return;
+    }
     let cluster = start(config(&cluster_name()));
     let port = cluster.local_node().unwrap().port;
     // SAFETY: the child only sleeps, in one system call, until it is killed below.

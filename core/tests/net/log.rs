@@ -1,22 +1,22 @@
 //! The log, and the signal masks of threads. These tests run in a process of their own, because
 //! both belong to the process.
-#![cfg(feature = "runtime")]
-#![allow(clippy::unwrap_used, clippy::expect_used)] // also in what tests share
-
-mod net_support;
 
 use std::process::Command;
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use net_support::{
-    LONG, address, cluster_name, config, crash, eventually, free_ports, join, ready, start,
+use crate::net_support::{
+    LONG, address, cluster_name, config, crash, eventually, free_ports, join, ran_in_own_process,
+    ready, start,
 };
 use seafoam::{Event, EventKinds, LogLevel, flush_log, log, set_logger};
 
 /// A single test, because clusters write to the log too.
 #[test]
 fn logging_and_threads_do_not_disturb_the_program() {
+    if ran_in_own_process() {
+        return;
+    }
     let cluster = start(config(&cluster_name()));
     let _handle = cluster.on_broadcast(|_, _| ()).unwrap();
     #[cfg(target_os = "linux")]

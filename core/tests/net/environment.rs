@@ -1,7 +1,5 @@
 //! Environment variables: their precedence, their checks, and warnings about misspelled ones. Each
 //! case runs in a child process, because variables belong to a whole process.
-#![cfg(feature = "runtime")]
-#![allow(clippy::unwrap_used, clippy::expect_used)] // also in what tests share
 
 use std::process::{Command, Output};
 
@@ -16,7 +14,7 @@ fn child(role: &str, variables: &[(&str, &str)]) -> Output {
         command.env_remove(key.environment);
     }
     command
-        .args(["--exact", "the_child", "--nocapture", "--test-threads=1"])
+        .args(["--exact", "environment::the_child", "--nocapture", "--test-threads=1"])
         .env(ROLE, role)
         .envs(variables.iter().copied())
         .output()
@@ -115,7 +113,7 @@ fn every_key_has_a_variable_with_its_full_name() {
 fn a_variable_that_is_not_utf8_is_reported() {
     use std::os::unix::ffi::OsStrExt;
     let output = Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "the_child", "--nocapture", "--test-threads=1"])
+        .args(["--exact", "environment::the_child", "--nocapture", "--test-threads=1"])
         .env(ROLE, "floor")
         .env("SEAFOAM_CLUSTER_NAME", std::ffi::OsStr::from_bytes(b"caf\xe9"))
         .output()

@@ -1,16 +1,12 @@
 //! With the feature `tracing`, lines become events for the program's subscriber. There is one for the
 //! process, so this test has a process of its own.
-#![cfg(feature = "tracing")]
-#![allow(clippy::unwrap_used, clippy::expect_used)] // also in what tests share
-
-mod net_support;
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::sync::Mutex;
 use std::sync::mpsc::{self, Sender};
 
-use net_support::{LONG, cluster_name, config, crash};
+use crate::net_support::{LONG, cluster_name, config, crash, ran_in_own_process};
 use seafoam::{Cluster, flush_log};
 use tracing::field::{Field, Visit};
 use tracing::span::{Attributes, Id, Record};
@@ -55,6 +51,9 @@ impl Subscriber for Collector {
 
 #[test]
 fn lines_are_events_that_name_their_cluster_and_node() {
+    if ran_in_own_process() {
+        return;
+    }
     let (sender, events) = mpsc::channel();
     tracing::subscriber::set_global_default(Collector(Mutex::new(sender))).unwrap();
     let name = cluster_name();

@@ -1,16 +1,14 @@
 //! Malformed input over UDP and TCP: a node counts it, does not answer, and keeps working. This
 //! test runs in a process of its own, because it counts log lines.
-#![cfg(feature = "runtime")]
-#![allow(clippy::unwrap_used, clippy::expect_used)] // also in what tests share
-
-mod net_support;
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream, UdpSocket};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use net_support::{LONG, address, cluster_name, config, eventually, join, ready, start};
+use crate::net_support::{
+    LONG, address, cluster_name, config, eventually, join, ran_in_own_process, ready, start,
+};
 use seafoam::{Cluster, flush_log, limits, set_logger};
 
 const GARBAGE: usize = 100_000;
@@ -48,6 +46,9 @@ fn ping_of(node: &Cluster) -> Vec<u8> {
 
 #[test]
 fn garbage_is_counted_and_never_answered() {
+    if ran_in_own_process() {
+        return;
+    }
     set_logger(Some(Box::new(|_, _| {
         LINES.fetch_add(1, Ordering::Relaxed);
     })));
@@ -130,7 +131,7 @@ fn garbage_over_tcp_is_dropped(node: &Cluster) {
     stream.shutdown(std::net::Shutdown::Write).unwrap();
     let mut answer = Vec::new();
     let _ = stream.read_to_end(&mut answer); // the node may also reset the connection
-    assert_eq!(answer, []);
+    assert!(answer.is_empty(), "{answer:?}");
 
     // A stream that exceeds the limit is cut off.
     let before = node.stats().unwrap().dropped_oversized;

@@ -1,6 +1,4 @@
-//! The program `seafoam play`. The other tests of the command are in Python and JavaScript; they use the
-//! program that cargo builds for this one.
-#![allow(clippy::expect_used)]
+//! The program `seafoam play`.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;

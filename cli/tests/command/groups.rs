@@ -1,5 +1,4 @@
 //! The commands about groups, with programs that belong to one.
-#![allow(clippy::expect_used)]
 
 use std::process::Command;
 use std::time::Duration;

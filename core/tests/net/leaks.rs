@@ -1,14 +1,15 @@
 //! Starts and closes many clusters, and checks that no thread and no file descriptor remains. This
 //! test runs in a process of its own, because it counts those of the process.
-#![cfg(all(target_os = "linux", feature = "runtime"))]
-#![allow(clippy::unwrap_used, clippy::expect_used)] // also in what tests share
 
-mod net_support;
-
-use net_support::{cluster_name, config, eventually, start, threads_and_descriptors};
+use crate::net_support::{
+    cluster_name, config, eventually, ran_in_own_process, start, threads_and_descriptors,
+};
 
 #[test]
 fn two_hundred_clusters_leave_no_threads_or_descriptors() {
+    if ran_in_own_process() {
+        return;
+    }
     let (before, _) = threads_and_descriptors();
     assert!(before.is_empty(), "{before:?}");
     one_engine_thread_serves_many();

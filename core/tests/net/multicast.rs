@@ -1,15 +1,13 @@
 //! Discovery through multicast, without seeds. This test runs in a process of its own, because it
 //! reads the log.
-#![cfg(feature = "runtime")]
-#![allow(clippy::unwrap_used, clippy::expect_used)] // also in what tests share
 #![allow(clippy::print_stdout)] // prints the reason if a part is skipped
-
-mod net_support;
 
 use std::net::IpAddr;
 use std::sync::{Mutex, PoisonError};
 
-use net_support::{cluster_name, config, crash, eventually, ready, start};
+use crate::net_support::{
+    cluster_name, config, crash, eventually, ran_in_own_process, ready, start,
+};
 use seafoam::{Cluster, Config, LogLevel, set_logger};
 
 static WARNINGS: Mutex<Vec<String>> = Mutex::new(Vec::new());
@@ -42,7 +40,7 @@ fn on(listen: IpAddr, port: u16, cluster: &str) -> Config {
 /// and returns false.
 fn found(listen: &str, group: &str) -> bool {
     let listen: IpAddr = listen.parse().unwrap();
-    let port = net_support::free_ports(1)[0];
+    let port = crate::net_support::free_ports(1)[0];
     let name = cluster_name();
     let first = start(on(listen, port, &name));
     let group =
@@ -71,6 +69,9 @@ fn found(listen: &str, group: &str) -> bool {
 
 #[test]
 fn nodes_find_each_other_by_multicast_in_both_families() {
+    if ran_in_own_process() {
+        return;
+    }
     listen_to_the_log();
     let mut families = [found("127.0.0.1", "224.0.0.0"), found("::1", "ff02::1")];
     if !families[1] {

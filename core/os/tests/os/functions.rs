@@ -1,6 +1,4 @@
 //! Every function of the crate, on every system. `forked_child.rs` has the tests of forks.
-#![allow(clippy::unwrap_used, clippy::expect_used)] // also in what tests share
-#![allow(unsafe_code)]
 
 use std::fs::{self, File};
 use std::future::poll_fn;
@@ -113,7 +111,7 @@ fn text_for_standard_error_arrives_there() {
         return write_to_stderr(TEXT.as_bytes()).unwrap();
     }
     let mut child = Command::new(std::env::current_exe().unwrap());
-    child.args(["--exact", "text_for_standard_error_arrives_there"]).env(CHILD, "1");
+    child.args(["--exact", "functions::text_for_standard_error_arrives_there"]).env(CHILD, "1");
     let output = child.output().expect("it starts");
     assert!(String::from_utf8_lossy(&output.stderr).contains(TEXT), "{output:?}");
 }

@@ -1,11 +1,5 @@
 //! Last wills of real processes: only the end of a process executes its will. This process is the
 //! only voter and the witness, and the leader is a second run of this program.
-#![cfg(target_os = "linux")]
-#![allow(clippy::unwrap_used, clippy::expect_used)] // also in what tests share
-#![allow(unsafe_code)]
-
-#[path = "../../tests/net_support/mod.rs"]
-mod net_support;
 
 use std::io::{BufRead, BufReader, Lines, Write};
 use std::os::fd::AsRawFd;
@@ -13,7 +7,7 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use net_support::{LONG, cluster_name, config, eventually, free_ports, start};
+use crate::net_support::{LONG, cluster_name, config, eventually, free_ports, start};
 use seafoam::{Cluster, Config, Group};
 use seafoam_os::will::{Listener, Sender};
 
@@ -45,7 +39,7 @@ fn work(cluster: &Cluster) -> Arc<Group> {
 /// Starts this program again, so that it runs one test.
 fn rerun(test: &str) -> Command {
     let mut command = Command::new(std::env::current_exe().unwrap());
-    command.args(["--exact", test, "--ignored", "--nocapture"]);
+    command.args(["--exact", &format!("last_will::{test}"), "--ignored", "--nocapture"]);
     command.stdin(Stdio::piped()).stdout(Stdio::piped());
     command
 }
@@ -240,7 +234,7 @@ fn failover(lease_millis: u32, leads: bool, works: bool) -> Duration {
 }
 
 #[test]
-#[ignore = "measures: cargo test -p seafoam-os --test last_will times -- --ignored --nocapture"]
+#[ignore = "measures: cargo test -p seafoam-os --test os last_will::times -- --ignored --nocapture"]
 #[allow(clippy::print_stdout)]
 fn times() {
     const TRIALS: usize = 20;

@@ -1,14 +1,10 @@
 //! The admin endpoint of a running node, as HTTP clients see it.
-#![cfg(feature = "runtime")]
-#![allow(clippy::expect_used)]
-
-mod net_support;
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
-use net_support::{LONG, address, cluster_name, config, crash, join, ready, start};
+use crate::net_support::{self, LONG, address, cluster_name, config, crash, join, ready, start};
 use seafoam::limits::ADMIN_CONNECTIONS;
 use seafoam::{Cluster, Config, ErrorCode, Event, EventKind, EventKinds, EventOptions, GroupEvent};
 use serde_json::{Value, json};

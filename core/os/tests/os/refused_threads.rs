@@ -1,16 +1,12 @@
 //! The system refuses new threads for a while, as it does when a container reaches its limit of processes. This test has a
 //! process of its own, because it changes the user and the limits of the process.
-#![cfg(target_os = "linux")]
-#![allow(clippy::unwrap_used, clippy::expect_used)] // also in what tests share
-#![allow(unsafe_code)]
-
-#[path = "../../tests/net_support/mod.rs"]
-mod net_support;
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use net_support::{LONG, cluster_name, config, eventually, free_ports, ready, start};
+use crate::net_support::{
+    LONG, cluster_name, config, eventually, free_ports, ran_in_own_process, ready, start,
+};
 use seafoam::{Config, ErrorCode, LogLines};
 
 /// A user other than root: the kernel does not enforce the limit for root.
@@ -18,6 +14,9 @@ const NOBODY: libc::uid_t = 65_534;
 
 #[test]
 fn a_refused_thread_delays_lookups_and_files_and_ends_nothing() {
+    if ran_in_own_process() {
+        return;
+    }
     // SAFETY: changes the user of this process, which runs this test alone.
     if unsafe { libc::getuid() == 0 && libc::setresuid(NOBODY, NOBODY, NOBODY) != 0 } {
         eprintln!("skipped: this process cannot become another user than root");

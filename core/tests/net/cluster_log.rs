@@ -1,15 +1,11 @@
 //! The logger of a cluster receives the lines of that cluster only. Its lines do not arrive at the
 //! logger of the process, which these tests replace, so they run in a process of their own.
-#![cfg(feature = "runtime")]
-#![allow(clippy::unwrap_used, clippy::expect_used)] // also in what tests share
-
-mod net_support;
 
 use std::panic::resume_unwind;
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::Instant;
 
-use net_support::{LONG, cluster_name, config, crash, eventually};
+use crate::net_support::{LONG, cluster_name, config, crash, eventually, ran_in_own_process};
 use seafoam::{
     Cluster, ClusterLogger, LogLevel, LogRecord, Prepared, flush_log, log, set_log_level,
     set_logger,
@@ -30,6 +26,9 @@ fn prepare(name: &str) -> (String, Prepared, Receiver<LogRecord>) {
 
 #[test]
 fn loggers_receive_the_lines_of_their_cluster_only() {
+    if ran_in_own_process() {
+        return;
+    }
     let (sender, of_process) = mpsc::channel();
     set_logger(Some(Box::new(move |_, text| drop(sender.send(text.to_owned())))));
     let all = [prepare("north"), prepare("south")];
