@@ -5,11 +5,8 @@ import sys
 
 import pytest
 
-# Modules that only work on some systems: they need network namespaces, fork, or a loop or a layout
-# of interpreters that Windows does not have.
+# These modules need fork, or a loop or a layout of interpreters that Windows does not have.
 collect_ignore: list[str] = []
-if sys.platform != "linux":
-    collect_ignore += ["test_hosts.py", "test_moving.py"]
 if sys.platform == "win32":
     collect_ignore += ["test_process.py", "test_pythons.py", "test_uvloop.py"]
 

@@ -19,6 +19,8 @@ mod environment;
 mod group_memory;
 mod groups;
 mod hostile;
+#[cfg(all(target_os = "linux", target_pointer_width = "64"))]
+mod hosts;
 mod identity;
 mod jobs;
 mod joining;

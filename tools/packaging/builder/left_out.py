@@ -44,8 +44,6 @@ LEFT_OUT: tuple[LeftOut, ...] = (
         "needs the module in the source tree",
     ),
     LeftOut("python", "test_examples.py", "starts services on Unix sockets", ("windows",)),
-    LeftOut("python", "test_hosts.py", "needs hosts in network namespaces", ("windows",)),
-    LeftOut("python", "test_moving.py", "needs hosts in network namespaces", ("windows",)),
     LeftOut("python", "test_process.py", "needs fork and signals", ("windows",)),
     LeftOut("python", "test_pythons.py", "needs several versions of Python", ("windows",)),
     LeftOut("python", "test_pythons.py", "needs a module for all versions", ("free-threaded",)),

@@ -1,0 +1,293 @@
+//! Hosts with several networks, with containers, and with a network that comes late or goes away.
+
+mod network;
+mod program;
+mod role;
+
+use network::Network;
+use program::{Program, State};
+use role::Role;
+
+const MULTICAST: (&str, &str) = ("multicast_enabled", "true");
+const TWO_MACHINES: [(&str, &str); 2] = [("one", "10.0.0.1/24"), ("two", "10.0.0.2/24")];
+
+fn connect_two_machines(net: &Network) {
+    for (machine, address) in TWO_MACHINES {
+        net.card(machine, Some(address));
+    }
+}
+
+fn assign_two_addresses(net: &Network) {
+    for (machine, address) in TWO_MACHINES {
+        net.ip(machine, &format!("addr add {address} dev eth0"));
+    }
+}
+
+/// Adds a card whose link-local address can be used at once, without the search for duplicates.
+fn link_local_card(net: &Network, machine: &str) {
+    for interfaces in ["all", "default"] {
+        net.set_parameter(machine, &format!("ipv6/conf/{interfaces}/accept_dad"), "0");
+    }
+    net.card(machine, None);
+}
+
+fn wait_dead(observer: &Program, name: &str) {
+    observer.until(|state| state.node(name).is_some_and(|(status, _)| status == "dead"));
+}
+
+#[test]
+fn the_address_of_the_default_route_is_advertised() {
+    let Some(net) = Network::new() else { return };
+    net.docker_bridge("host");
+    net.ip("host", "link add old type bridge");
+    net.ip("host", "addr add 192.168.9.9/24 dev old");
+    net.card("host", Some("10.0.0.5/24"));
+    net.ip("host", "route add default via 10.0.0.1");
+    assert_eq!(net.node("host", &[]).state().address, "10.0.0.5:9999");
+}
+
+#[test]
+fn machines_with_one_nat_address_meet_in_the_network_of_their_seed() {
+    let Some(net) = Network::new() else { return };
+    let nodes = [11, 12].map(|number| {
+        let (machine, ip) = (format!("vm{number}"), format!("192.168.56.{number}"));
+        net.card_on(&format!("nat{number}"), &machine, "eth0", Some("10.0.2.15/24"));
+        net.ip(&machine, "route add default via 10.0.2.2");
+        net.card_on("lan", &machine, "eth1", Some(&format!("{ip}/24")));
+        (net.node(&machine, &[("initial_hosts", "192.168.56.11")]), ip)
+    });
+    for (node, ip) in &nodes {
+        assert_eq!(node.meets(2).address, format!("{ip}:9999"));
+    }
+}
+
+/// As in Docker Swarm, the default route leads through a bridge that each machine has.
+#[test]
+fn the_names_of_seeds_decide_between_two_networks() {
+    let Some(net) = Network::new() else { return };
+    let role =
+        Role::node(&[("initial_hosts", "app")]).with_file("hosts", "10.0.1.1 app\n10.0.1.2 app");
+    let nodes = [1, 2].map(|number| {
+        let (machine, ip) = (format!("task{number}"), format!("10.0.1.{number}"));
+        net.card_on(&format!("gateway{number}"), &machine, "eth1", Some("172.18.0.3/16"));
+        net.ip(&machine, "route add default via 172.18.0.1");
+        net.card(&machine, Some(&format!("{ip}/24")));
+        (net.start(&machine, &role), ip)
+    });
+    for (node, ip) in &nodes {
+        assert_eq!(node.meets(2).address, format!("{ip}:9999"));
+    }
+}
+
+#[test]
+fn a_seed_can_be_a_service_in_dns() {
+    let Some(net) = Network::new() else { return };
+    connect_two_machines(&net);
+    let names = net.start("two", &Role::dns_server());
+    assert_eq!(names.ask(), "ready");
+    let _one = net.node("one", &[("listen_port", "7000")]);
+    let role = Role::node(&[("initial_hosts", "srv:_gossip._tcp.shop.example")])
+        .with_file("hosts", "10.0.0.1 one.example")
+        .with_file("resolv.conf", "nameserver 127.0.0.1");
+    let state = net.start("two", &role).meets(2);
+    assert_eq!(state.node("10.0.0.1:7000"), Some(("alive", "10.0.0.1:7000")));
+}
+
+#[test]
+fn a_node_keeps_its_address_while_its_network_is_gone() {
+    let Some(net) = Network::new() else { return };
+    net.docker_bridge("one");
+    connect_two_machines(&net);
+    let one = net.node("one", &[("name", "one")]);
+    let two = net.node("two", &[("name", "two"), ("initial_hosts", "10.0.0.1")]);
+    one.meets(2);
+    two.meets(2);
+    net.ip("one", "addr del 10.0.0.1/24 dev eth0");
+    wait_dead(&two, "one");
+    wait_dead(&one, "two");
+    net.ip("one", "addr add 10.0.0.1/24 dev eth0");
+    assert_eq!(two.meets(2).node("one"), Some(("alive", "10.0.0.1:9999")));
+    assert_eq!(one.meets(2).address, "10.0.0.1:9999");
+}
+
+#[test]
+fn a_node_returns_to_its_address_from_a_second_card() {
+    let Some(net) = Network::new() else { return };
+    connect_two_machines(&net);
+    net.card_on("other", "one", "eth1", Some("10.9.0.1/24"));
+    net.ip("one", "route add default via 10.9.0.9");
+    let one = net.node("one", &[("name", "one"), ("initial_hosts", "10.0.0.2")]);
+    let two = net.node("two", &[("name", "two"), ("initial_hosts", "10.0.0.1")]);
+    assert_eq!(one.meets(2).address, "10.0.0.1:9999");
+    net.ip("one", "addr del 10.0.0.1/24 dev eth0");
+    one.until(|state| state.address == "10.9.0.1:9999");
+    net.ip("one", "addr add 10.0.0.1/24 dev eth0");
+    one.until(|state| state.address == "10.0.0.1:9999");
+    assert_eq!(two.meets(2).node("one"), Some(("alive", "10.0.0.1:9999")));
+}
+
+#[test]
+fn nodes_follow_their_host_to_another_address() {
+    let Some(net) = Network::new() else { return };
+    net.ip("host", "addr add 10.1.0.1/32 dev lo");
+    let one = net.node("host", &[("name", "one"), ("listen_port", "0")]);
+    let seed = one.state().address;
+    let two = net.node("host", &[("name", "two"), ("listen_port", "0"), ("initial_hosts", &seed)]);
+    let are_at = |state: &State, ip: &str| {
+        let addresses = state.addresses();
+        state.alive() == 2
+            && addresses.iter().chain([&&*state.address]).all(|at| at.starts_with(ip))
+    };
+    for node in [&one, &two] {
+        let state = node.meets(2);
+        assert!(are_at(&state, "10.1.0.1:"), "{state:?}");
+    }
+    net.ip("host", "addr add 10.1.0.2/32 dev lo");
+    net.ip("host", "addr del 10.1.0.1/32 dev lo");
+    for node in [&one, &two] {
+        node.until(|state| are_at(state, "10.1.0.2:"));
+    }
+}
+
+#[test]
+fn nodes_that_started_before_their_network_join_when_it_is_there() {
+    let Some(net) = Network::new() else { return };
+    let nodes = [("one", "10.0.0.2"), ("two", "10.0.0.1")].map(|(machine, seed)| {
+        net.docker_bridge(machine);
+        net.card(machine, None);
+        net.node(machine, &[("initial_hosts", seed)])
+    });
+    assert_ne!(nodes[0].state().name, nodes[1].state().name);
+    assign_two_addresses(&net);
+    for node in &nodes {
+        // A node may learn of the other one before that one has moved.
+        node.until(|state| {
+            let mut addresses = state.addresses();
+            addresses.dedup();
+            addresses == ["10.0.0.1:9999", "10.0.0.2:9999"]
+        });
+    }
+}
+
+#[test]
+fn multicast_finds_a_node_that_started_before_its_network() {
+    let Some(net) = Network::new() else { return };
+    let nodes = ["one", "two"].map(|machine| {
+        net.card(machine, None);
+        let node = net.node(machine, &[MULTICAST]);
+        assert_eq!(node.state().alive(), 1);
+        node
+    });
+    assign_two_addresses(&net);
+    for node in &nodes {
+        node.meets(2);
+    }
+}
+
+#[test]
+fn a_start_without_netlink_finds_the_address_by_its_route() {
+    let Some(net) = Network::new() else { return };
+    connect_two_machines(&net);
+    net.ip("one", "route add default via 10.0.0.9");
+    let start = |machine, config: &[(&str, &str)]| {
+        net.start(machine, &Role::node(config).without_netlink())
+    };
+    let one = start("one", &[MULTICAST]);
+    let two = start("two", &[MULTICAST, ("initial_hosts", "10.0.0.1")]);
+    assert_eq!(one.meets(2).address, "10.0.0.1:9999");
+    let state = two.meets(2);
+    assert_eq!(
+        (&*state.address, state.warnings(&["multicast"])),
+        ("10.0.0.2:9999", 0),
+        "{state:?}"
+    );
+    net.card("three", Some("10.0.0.3/24"));
+    let error = start("three", &[]).error();
+    assert!(error.starts_with("invalid_address"), "{error}");
+    assert!(error.contains("AF_NETLINK") && error.contains("advertise_address"), "{error}");
+}
+
+#[test]
+fn addresses_that_cannot_work_are_logged_at_the_start() {
+    let Some(net) = Network::new() else { return };
+    net.card("host", Some("10.0.0.1/24"));
+    let inside =
+        net.node("host", &[("listen_ip", "127.0.0.1"), ("initial_hosts", "10.0.0.2,10.0.0.3")]);
+    let state = inside.until(|state| state.warnings(&["listen_ip", "10.0.0."]) > 0);
+    assert_eq!(state.warnings(&["listen_ip"]), 1, "{state:?}");
+    let away = net.node("host", &[("listen_port", "0"), ("advertise_address", "127.0.1.1:9999")]);
+    away.until(|state| state.warnings(&["advertise_address", "127.0.1.1:9999"]) > 0);
+}
+
+#[test]
+fn a_node_joins_on_a_host_whose_ports_are_all_in_use() {
+    let Some(net) = Network::new() else { return };
+    net.set_parameter("host", "ipv4/ip_local_port_range", "40000 40019");
+    let local = ("listen_ip", "127.0.0.1");
+    let first = net.node("host", &[local, ("listen_port", "9000")]);
+    first.meets(1);
+    let holder = net.start("host", &Role::port_holder());
+    let held = holder.ask().as_u64().unwrap();
+    assert!((10..=20).contains(&held), "{held}");
+    net.node("host", &[local, ("listen_port", "9001"), ("initial_hosts", "127.0.0.1:9000")])
+        .meets(2);
+}
+
+#[test]
+fn workers_with_one_configuration_share_a_range_of_ports() {
+    let Some(net) = Network::new() else { return };
+    connect_two_machines(&net);
+    let start = |machine| {
+        net.node(machine, &[("listen_port", "9999-10001"), ("initial_hosts", "10.0.0.1,10.0.0.2")])
+    };
+    let mut workers = Vec::from(["one", "one", "two", "one", "two"].map(start));
+    let expected =
+        ["10.0.0.1:10000", "10.0.0.1:10001", "10.0.0.1:9999", "10.0.0.2:10000", "10.0.0.2:9999"];
+    for worker in &workers {
+        assert_eq!(worker.meets(5).addresses(), expected);
+    }
+    let error = start("one").error();
+    assert!(error.starts_with("address_in_use") && error.contains("9999-10001"), "{error}");
+    // The only remaining worker has the last port of the range.
+    workers.retain(|worker| worker.state().address == "10.0.0.1:10001");
+    let second = start("two");
+    assert!(second.meets(2).addresses().contains(&"10.0.0.1:10001"));
+    assert_eq!(start("one").meets(3).address, "10.0.0.1:9999");
+}
+
+#[test]
+fn machines_on_one_cable_meet_by_link_local_addresses() {
+    let Some(net) = Network::new() else { return };
+    for machine in ["one", "two"] {
+        link_local_card(&net, machine);
+    }
+    let one = net.node("one", &[("listen_ip", "::")]);
+    let seed = one.until(|state| state.address.starts_with("[fe80:")).address;
+    let two = net.node("two", &[("listen_ip", "::"), ("initial_hosts", &seed)]);
+    assert!(two.meets(2).address.starts_with("[fe80:"));
+    assert_eq!(one.meets(2).address, seed);
+}
+
+#[test]
+fn multicast_works_in_ipv6_on_old_kernels() {
+    let Some(net) = Network::new() else { return };
+    let role = Role::node(&[("listen_ip", "::"), MULTICAST]).without_multicast_all();
+    let nodes = ["one", "two"].map(|machine| {
+        link_local_card(&net, machine);
+        net.start(machine, &role)
+    });
+    for node in &nodes {
+        let state = node.meets(2);
+        assert_eq!(state.warnings(&["multicast"]), 0, "{state:?}");
+    }
+}
+
+#[test]
+fn an_added_node_that_gives_no_valid_answer_is_logged() {
+    let Some(net) = Network::new() else { return };
+    net.card("host", Some("10.0.0.1/24"));
+    let other = net.node("host", &[("listen_port", "9000"), ("cluster_name", "other")]);
+    other.meets(1);
+    let adding = net.start("host", &Role::node(&[]).adding("10.0.0.1:9000"));
+    adding.until(|state| state.warnings(&["10.0.0.1:9000", "another cluster_name"]) > 0);
+}

@@ -1,0 +1,185 @@
+//! What a [`Program`](super::program::Program) does in its own process.
+
+use std::collections::BTreeMap;
+use std::io::Write;
+use std::net::{TcpListener, TcpStream, UdpSocket};
+use std::process::Command;
+use std::sync::{Arc, Mutex};
+
+use seafoam::{Cluster, Config, LogLevel, set_logger};
+use seccompiler::{
+    BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompFilter,
+    SeccompRule,
+};
+use serde_json::{Value, json};
+
+/// Environment variable with the steps of the role, as JSON.
+const VARIABLE: &str = "HOSTS_TEST_ROLE";
+/// Precedes each answer, to tell it from the output of the test harness.
+pub const ANSWER: &str = "answer: ";
+
+/// A list of steps, each with a verb and two arguments.
+pub struct Role(Vec<[String; 3]>);
+
+impl Role {
+    /// A node that listens on all addresses without multicast, unless `config` says otherwise.
+    pub fn node(config: &[(&str, &str)]) -> Self {
+        let usual =
+            [("listen_ip", "0.0.0.0"), ("insecure", "true"), ("multicast_enabled", "false")];
+        usual
+            .iter()
+            .chain(config)
+            .fold(Self(Vec::new()), |role, (key, value)| role.and("set", key, value))
+    }
+
+    /// A DNS server on loopback that answers each query with an SRV record: port 7000 of `one.example`.
+    pub fn dns_server() -> Self {
+        Self(Vec::new()).and("serve names", "", "")
+    }
+
+    /// A program that takes all ports for outgoing connections, and answers with their number.
+    pub fn port_holder() -> Self {
+        Self(Vec::new()).and("hold ports", "", "")
+    }
+
+    /// Calls `add_node` after the start.
+    pub fn adding(self, address: &str) -> Self {
+        self.and("add", address, "")
+    }
+
+    /// Replaces a file in `/etc` for this process only.
+    pub fn with_file(self, name: &str, text: &str) -> Self {
+        self.and("file", name, text)
+    }
+
+    /// Refuses netlink sockets, as a systemd unit does whose `RestrictAddressFamilies` lacks them.
+    pub fn without_netlink(self) -> Self {
+        self.and("refuse netlink", "", "")
+    }
+
+    /// Refuses the socket option `IPV6_MULTICAST_ALL`, as Linux did before 4.20.
+    pub fn without_multicast_all(self) -> Self {
+        self.and("refuse multicast_all", "", "")
+    }
+
+    fn and(mut self, verb: &str, first: &str, second: &str) -> Self {
+        self.0.push([verb, first, second].map(str::to_owned));
+        self
+    }
+
+    pub fn assign(&self, command: &mut Command) {
+        command.env(VARIABLE, json!(self.0).to_string());
+    }
+}
+
+/// Plays the role of this process and exits. Returns at once if the process has none.
+pub fn play_if_assigned() {
+    let Ok(steps) = std::env::var(VARIABLE) else { return };
+    let (mut config, mut added) = (Config::new().without_env(), Vec::new());
+    for [verb, first, second] in serde_json::from_str::<Vec<[String; 3]>>(&steps).unwrap() {
+        match &*verb {
+            "set" => config.set(&first, &second).unwrap(),
+            "add" => added.push(first),
+            "file" => replace_file(&first, &second),
+            "refuse netlink" => {
+                refuse(libc::SYS_socket, &[(0, libc::AF_NETLINK)], libc::EAFNOSUPPORT)
+            }
+            "refuse multicast_all" => {
+                let option = [(1, libc::IPPROTO_IPV6), (2, libc::IPV6_MULTICAST_ALL)];
+                refuse(libc::SYS_setsockopt, &option, libc::ENOPROTOOPT);
+            }
+            "serve names" => serve_names(),
+            "hold ports" => hold_ports(),
+            _ => panic!("{verb} is no step"),
+        }
+    }
+    run_node(config, &added);
+}
+
+/// Answers each line of the input, and exits at its end.
+fn answer_with(answer: impl Fn() -> Value) -> ! {
+    for _ in std::io::stdin().lines() {
+        writeln!(std::io::stdout(), "{ANSWER}{}", answer()).unwrap();
+    }
+    std::process::exit(0)
+}
+
+fn run_node(config: Config, added: &[String]) -> ! {
+    let warnings = Arc::new(Mutex::new(Vec::new()));
+    let log = Arc::clone(&warnings);
+    set_logger(Some(Box::new(move |level, text| {
+        if level.number() >= LogLevel::Warn.number() {
+            log.lock().unwrap().push(text.to_owned());
+        }
+    })));
+    let cluster = match Cluster::start(config).wait() {
+        Ok(cluster) => cluster,
+        Err(error) => answer_with(|| json!(error.to_string())),
+    };
+    for address in added {
+        cluster.add_node(address).unwrap();
+    }
+    answer_with(|| {
+        let (me, all) = (cluster.local_node().unwrap(), cluster.all_nodes().unwrap());
+        let nodes: BTreeMap<_, _> = all
+            .iter()
+            .map(|node| (&*node.name, (node.status.to_string(), &*node.address)))
+            .collect();
+        json!([&*me.name, &*me.address, nodes, *warnings.lock().unwrap()])
+    })
+}
+
+/// Mounts a file over one in `/etc`. `ip netns exec` has given this process mounts of its own.
+fn replace_file(name: &str, text: &str) {
+    let file = std::env::temp_dir().join(format!("seafoam-{}-{name}", std::process::id()));
+    std::fs::write(&file, format!("{text}\n")).unwrap();
+    let mounted =
+        Command::new("mount").arg("--bind").arg(&file).arg(format!("/etc/{name}")).status();
+    std::fs::remove_file(file).unwrap();
+    assert!(mounted.unwrap().success());
+}
+
+/// Makes a system call fail if it has these arguments, on this thread and on those that it starts.
+fn refuse(call: libc::c_long, arguments: &[(u8, libc::c_int)], error: libc::c_int) {
+    let equals = |&(index, value): &(u8, libc::c_int)| {
+        SeccompCondition::new(
+            index,
+            SeccompCmpArgLen::Dword,
+            SeccompCmpOp::Eq,
+            value.try_into().unwrap(),
+        )
+        .unwrap()
+    };
+    let rule = SeccompRule::new(arguments.iter().map(equals).collect()).unwrap();
+    let (refusal, arch) = (
+        SeccompAction::Errno(error.try_into().unwrap()),
+        std::env::consts::ARCH.try_into().unwrap(),
+    );
+    let filter =
+        SeccompFilter::new([(call, vec![rule])].into(), SeccompAction::Allow, refusal, arch);
+    seccompiler::apply_filter(&BpfProgram::try_from(filter.unwrap()).unwrap()).unwrap();
+}
+
+fn serve_names() -> ! {
+    // RFC 1035, section 4.1: an answer without an error, with one question and one record.
+    const HEADER: &[u8] = b"\x81\x80\0\x01\0\x01\0\0\0\0";
+    // The name of the question, type SRV, class IN, 60 s, 19 bytes: priority, weight, port and target.
+    const RECORD: &[u8] =
+        b"\xc0\x0c\0\x21\0\x01\0\0\0\x3c\0\x13\0\0\0\0\x1b\x58\x03one\x07example\0";
+    let server = UdpSocket::bind("127.0.0.1:53").unwrap();
+    std::thread::spawn(move || {
+        let mut query = [0; 512];
+        while let Ok((length, sender)) = server.recv_from(&mut query) {
+            let answer = [&query[..2], HEADER, &query[12..length], RECORD].concat();
+            server.send_to(&answer, sender).unwrap();
+        }
+    });
+    answer_with(|| json!("ready"))
+}
+
+fn hold_ports() -> ! {
+    let server = TcpListener::bind("127.0.0.1:7000").unwrap();
+    let connect = || TcpStream::connect(server.local_addr().unwrap()).ok();
+    let held: Vec<_> = std::iter::from_fn(connect).take(100).collect();
+    answer_with(|| json!(held.len()))
+}
