@@ -93,7 +93,7 @@ impl AnyEvents {
         of_either!(self, events => events.drain_as(into, most, timeout))
     }
 
-    /// Gives events back, for the engine to publish later ones in.
+    /// Empties `read` and lets the engine reuse the memory of its events.
     pub fn recycle(&self, read: &mut Vec<AnyEvent>) {
         if let Self::Cluster(events) = self {
             events.recycle_as(read, AnyEvent::into_cluster);
@@ -101,7 +101,7 @@ impl AnyEvents {
         read.clear();
     }
 
-    /// Sets what is called each time that the queue stops being empty.
+    /// Sets a function that is called each time the queue becomes non-empty.
     pub fn set_wake(&self, wake: Option<Wake>) {
         of_either!(self, events => events.set_wake(wake));
     }
@@ -125,7 +125,7 @@ impl AnyEvents {
         of_either!(self, events => events.is_ended())
     }
 
-    /// Ends the subscription: its readers get the closed event after what waits already.
+    /// Ends the subscription. Readers receive the queued events and then the closed event.
     pub fn close(&self) {
         of_either!(self, events => events.close());
     }

@@ -206,8 +206,8 @@ fn text_bytes(flat: &FlatEvent<'_>) -> usize {
     flat.text.map_or(0, length) + flat.bytes.map_or(0, length)
 }
 
-/// The label of a broadcast, or nothing if it consists of the origin's address and the index. A
-/// reader can make this text itself. To make it here would cost as much as the rest of the event.
+/// Returns the label of a broadcast, or no text if it consists of the origin's address and the
+/// index. The reader can format that itself; doing so here would double the cost of the event.
 fn own_label<'label>(label: &'label Label, flat: &FlatEvent<'_>) -> &'label str {
     let is_derived = flat.node.zip(label.parts()).is_some_and(|(origin, (address, index))| {
         flat.number == Some(index.into())
@@ -288,7 +288,7 @@ fn write_node(out: &mut Writer<'_>, at: usize, node: &Node) {
     );
 }
 
-/// Bytes of the batch: where they begin, and how many they are.
+/// Offset and length of some bytes in the batch.
 struct Span {
     at: u32,
     length: u32,
@@ -315,7 +315,7 @@ impl Writer<'_> {
         self.since(at)
     }
 
-    /// Writes what stands in one place of an event.
+    /// Writes one field of an event.
     #[inline(always)] // half of the time that an event takes
     fn text(&mut self, text: Option<FlatText<'_>>, flat: &FlatEvent<'_>) -> Span {
         let bytes = match text {
@@ -339,7 +339,7 @@ impl Writer<'_> {
         self.since(at)
     }
 
-    /// What was appended since the end was at `at`.
+    /// Returns the bytes that were appended since the end was at `at`.
     const fn since(&self, at: usize) -> Span {
         Span { at: at as u32, length: (self.at - at) as u32 }
     }

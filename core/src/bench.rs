@@ -1,4 +1,5 @@
-//! A door for benchmarks of the bindings: events without a network. Not public API.
+//! Entry points for the benchmarks of the bindings, which need events without a network. Not public
+//! API.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -9,12 +10,12 @@ use crate::api::event::Event;
 use crate::api::label::Label;
 use seafoam_proto::wire::MemberRecord;
 
-/// Broadcasts published at once: as many of 64 bytes as one datagram brings.
+/// Number of broadcasts that are published together: one datagram holds that many of 64 bytes.
 const PER_DATAGRAM: u32 = 12;
 
 impl Cluster {
-    /// Publishes so many broadcasts of the local node to the subscriptions of this process, on the
-    /// calling thread; nothing is sent.
+    /// Publishes `count` broadcasts of the local node to its own subscriptions, on the calling
+    /// thread. Nothing is sent.
     ///
     /// # Errors
     /// `closed`, `forked`.
@@ -27,7 +28,7 @@ impl Cluster {
             origin: Arc::clone(&origin),
             index,
             label: Label::new(address, index),
-            // A payload of its own, as each broadcast that arrives has.
+            // Copied, as the payload of each received broadcast is.
             bytes: payload.as_slice().into(),
         };
         for begin in (0..count).step_by(PER_DATAGRAM as usize) {
@@ -37,8 +38,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Lists members that were never there, whatever `max_members` says: what reading a large table
-    /// costs.
+    /// Adds invented members regardless of `max_members`, to measure reads of a large table.
     ///
     /// # Errors
     /// `closed`, `forked`.

@@ -85,7 +85,7 @@ struct Entry {
     /// The callback, or `None` after its removal. Locked while it runs. If it is the only callback,
     /// one lock covers a whole batch of events.
     call: Mutex<Option<Callback>>,
-    /// What the last panic of the callback carried, until the program takes it.
+    /// Payload of the last panic of the callback, until the program takes it.
     panic: Mutex<Option<Panic>>,
 }
 

@@ -8,32 +8,34 @@ use std::time::{Duration, Instant};
 
 use crate::api::error::Result;
 use crate::api::event::{Event, EventKinds};
-use crate::hub::{Hub, is_small};
+use crate::hub::{Hub, is_recyclable};
 use crate::limits;
 use crate::queue::{EventType, Queue};
 
-/// Called when events wait in a subscription that was empty. It runs on the engine's thread: it may
-/// set a flag, write to an eventfd or wake a loop, and nothing else.
+/// Function that is called when an event arrives in an empty subscription. It runs on the engine's
+/// thread, so it must only set a flag, write to an eventfd or wake an event loop.
 pub type Wake = Box<dyn Fn() + Send>;
 
-/// What a subscription is opened with.
+/// Options of a subscription.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct EventOptions {
-    /// The kinds wanted; LAGGED and CLOSED always come.
+    /// Kinds of events to receive. [`Event::Lagged`] and [`Event::Closed`] need not be listed.
     pub kinds: EventKinds,
-    /// Events that may wait; none takes `event_capacity`.
+    /// Maximum number of queued events. `None` means `event_capacity`.
     pub capacity: Option<usize>,
-    /// Begin with the present members (as STATUS from UNKNOWN), leader and validity, without a gap
-    /// to what follows.
+    /// Whether the first events describe the current members (as changes of status from `unknown`),
+    /// the leader and the quorum. No change is missed between these and later events.
     pub initial: bool,
 }
 
-/// An independent view of a cluster's events, from the moment of the call.
+/// A subscription to the events of a cluster, from the moment at which it was opened.
 ///
-/// Read it from any thread by [`drain`](Self::drain), [`next_timeout`](Self::next_timeout), or as a
-/// `futures` stream; each event goes to one reader. A slow reader loses the oldest broadcasts and
-/// messages and learns how many by [`Event::Lagged`]; of a node's status, the leader, the validity
-/// and datacenters it may miss steps in between, never the last one. Dropping it ends it.
+/// Read it from any thread with [`drain`](Self::drain) or [`next_timeout`](Self::next_timeout), or
+/// as a `futures` stream. Each event goes to one reader. Dropping the value ends the subscription.
+///
+/// A slow reader loses the oldest broadcasts and messages, and [`Event::Lagged`] reports their
+/// number. It can also miss intermediate states of a node, the leader, the quorum or a datacenter,
+/// but never the latest one.
 ///
 /// The events of a [`Group`](crate::Group) are `Events<GroupEvent>`.
 pub struct Events<E: EventType = Event> {
@@ -42,38 +44,39 @@ pub struct Events<E: EventType = Event> {
 }
 
 impl<E: EventType> Events<E> {
-    /// Moves up to `most` waiting events into `into` and returns how many; never waits.
+    /// Moves up to `most` queued events into `into` and returns their number. Does not block.
     ///
     /// # Errors
-    /// `closed` once the CLOSED event was read.
+    /// `closed` after the `Closed` event has been read.
     pub fn drain(&self, into: &mut Vec<Arc<E>>, most: usize) -> Result<usize> {
         self.drain_as(into, most, Duration::ZERO)
     }
 
-    /// The next event, or none where there is none now.
+    /// Returns the next event, or `None` if none is queued.
     ///
     /// # Errors
-    /// `closed` once the CLOSED event was read.
+    /// `closed` after the `Closed` event has been read.
     pub fn try_next(&self) -> Result<Option<Arc<E>>> {
         let mut one = Vec::with_capacity(1);
         self.drain(&mut one, 1)?;
         Ok(one.pop())
     }
 
-    /// The next event, waiting for it on this thread; none where the time passed without one.
+    /// Blocks this thread until the next event arrives. Returns `None` after the timeout.
     ///
     /// # Errors
-    /// `closed` once the CLOSED event was read.
+    /// `closed` after the `Closed` event has been read.
     pub fn next_timeout(&self, timeout: Duration) -> Result<Option<Arc<E>>> {
         let mut one = Vec::with_capacity(1);
         self.drain_timeout(&mut one, 1, timeout)?;
         Ok(one.pop())
     }
 
-    /// Like [`drain`](Self::drain), waiting for a first event on this thread for so long at most.
+    /// Like [`drain`](Self::drain), but blocks this thread for up to `timeout` if no event is
+    /// queued.
     ///
     /// # Errors
-    /// `closed` once the CLOSED event was read.
+    /// `closed` after the `Closed` event has been read.
     pub fn drain_timeout(
         &self,
         into: &mut Vec<Arc<E>>,
@@ -113,11 +116,11 @@ impl<E: EventType> Events<E> {
         count
     }
 
-    /// Like [`drain_timeout`](Self::drain_timeout), but keeps events only as far as `fits` agrees to
-    /// each: the first that it refuses goes back, with all that follow, and is the next one again.
+    /// Like [`drain_timeout`](Self::drain_timeout), but stops at the first event for which `fits`
+    /// returns false. That event and all later ones stay queued.
     ///
     /// # Errors
-    /// `closed` once the CLOSED event was read.
+    /// `closed` after the `Closed` event has been read.
     pub fn drain_fitting(
         &self,
         into: &mut Vec<Arc<E>>,
@@ -129,15 +132,16 @@ impl<E: EventType> Events<E> {
         self.drain_timeout(into, most, timeout)?;
         let count = into[before..].iter().take_while(|event| fits(event)).count();
         if before + count < into.len() {
-            self.queue.give_back(into.drain(before + count..));
+            self.queue.unread(into.drain(before + count..));
         }
         Ok(count)
     }
 
-    /// Gives events back that were read, for the engine to publish later ones in. Where one thread
-    /// reads what another published, that is cheaper than to drop them: neither the counts nor the
-    /// allocations of their memory go from one core to the other and back. `read` is empty
-    /// afterwards; what somebody else still holds, or what is large, is just dropped.
+    /// Empties `read` and lets the engine reuse the memory of its events.
+    ///
+    /// This is cheaper than dropping them on the reader's thread, because reference counts and
+    /// allocations do not move between cores. Large events and events with other references are
+    /// dropped.
     pub fn recycle(&self, read: &mut Vec<Arc<E>>) {
         self.recycle_as(read, E::reusable);
     }
@@ -150,8 +154,8 @@ impl<E: EventType> Events<E> {
         read.clear();
     }
 
-    /// Sets what is called each time that the queue stops being empty; at once where events wait.
-    /// None takes it away; afterwards it is not called any more.
+    /// Sets a function that is called each time the queue becomes non-empty, and at once if events
+    /// are queued. `None` removes it. A removed function is not called again.
     pub fn set_wake(&self, wake: Option<Wake>) {
         if !self.queue.home.is_here() {
             return;
@@ -163,10 +167,10 @@ impl<E: EventType> Events<E> {
             self.queue.wake(&mut inner);
         }
         drop(inner);
-        drop(before); // outside the lock: it is the host's
+        drop(before); // without the lock, because it is code of the program
     }
 
-    /// Whether events wait.
+    /// Returns whether events are queued.
     #[must_use]
     pub fn has_events(&self) -> bool {
         if !self.queue.home.is_here() {
@@ -180,13 +184,14 @@ impl<E: EventType> Events<E> {
         has_events
     }
 
-    /// Whether the CLOSED event was read: nothing will follow. Also in a forked child.
+    /// Returns true if no more events will arrive: after the `Closed` event has been read, and in a
+    /// forked child process.
     #[must_use]
     pub fn is_ended(&self) -> bool {
         !self.queue.home.is_here() || self.queue.inner.lock().ended
     }
 
-    /// Ends the subscription: its readers get CLOSED after what waits already.
+    /// Ends the subscription. Readers receive the queued events and then `Closed`.
     pub fn close(&self) {
         if !self.queue.home.is_here() {
             return;
@@ -197,16 +202,15 @@ impl<E: EventType> Events<E> {
 }
 
 impl Events {
-    /// Whether [`recycle`](Self::recycle) takes such an event, for who collects what was read: the
-    /// others are dropped at once.
+    /// Returns whether [`recycle`](Self::recycle) can reuse this event. A caller that collects
+    /// events for it can drop the others at once.
     #[must_use]
     pub fn keeps(event: &Event) -> bool {
-        is_small(event)
+        is_recyclable(event)
     }
 
-    /// Adds kinds to those that this subscription was opened with. It also receives the payloads of
-    /// these kinds that wait for a first subscription, which lets one subscription feed listeners
-    /// that are installed one after the other.
+    /// Adds kinds to this subscription. It also receives the payloads of these kinds that were kept
+    /// for a first subscription, so it can serve listeners that are installed one after the other.
     pub fn add_kinds(&self, kinds: EventKinds) {
         if self.queue.home.is_here() {
             self.hub.add_kinds(&self.queue, kinds);
@@ -332,7 +336,7 @@ pub(crate) mod tests {
 
     pub(crate) fn all(events: &Events) -> Vec<Arc<Event>> {
         let mut all = Vec::new();
-        let _ = events.drain(&mut all, usize::MAX); // refused where it has ended: then it is empty
+        let _ = events.drain(&mut all, usize::MAX); // fails after the end, when there are no events
         all
     }
 
@@ -350,7 +354,7 @@ pub(crate) mod tests {
         assert_eq!(indexes.collect::<Vec<_>>(), [8, 9, 10]);
         assert_eq!((read.len(), hub.lost()), (4, 7));
         hub.publish_one(broadcast(11, 1));
-        assert_eq!(all(&events).len(), 1, "what was told is not told again");
+        assert_eq!(all(&events).len(), 1, "a loss is reported once");
     }
 
     #[test]
@@ -386,7 +390,7 @@ pub(crate) mod tests {
         };
         assert_eq!((last("once"), last("flaps")), (Some(Alive), Some(Dead)));
         assert!(read.len() <= 8 + 2 * 8 + 1, "{}", read.len());
-        // What a reader sees is a chain: each `previous` is the status that it saw before.
+        // The `previous` of each event is the status that the reader saw last.
         let mut seen = Dead;
         for event in &read {
             if let Event::Status { node, status, previous, .. } = &**event
@@ -410,7 +414,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn only_the_wanted_kinds_come_and_always_the_end() {
+    fn a_subscription_receives_its_kinds_and_the_end() {
         let hub = Arc::new(Hub::default());
         let events = open(&hub, EventKinds::of(&[EventKind::Broadcast]), 16);
         hub.publish_one(status("a", NodeStatus::Unknown, NodeStatus::Alive));
@@ -426,7 +430,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn closing_one_subscription_ends_it_alone() {
+    fn closing_one_subscription_leaves_the_others_open() {
         let hub = Arc::new(Hub::default());
         let (ends, stays) = (open(&hub, EventKinds::ALL, 4), open(&hub, EventKinds::ALL, 4));
         ends.close();
@@ -436,7 +440,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn one_wake_for_each_time_that_events_begin_to_wait() {
+    fn the_wake_function_runs_each_time_the_queue_becomes_non_empty() {
         let hub = Arc::new(Hub::default());
         let events = open(&hub, EventKinds::ALL, 16);
         hub.publish_one(broadcast(1, 1));
@@ -446,12 +450,12 @@ pub(crate) mod tests {
             count.fetch_add(1, Ordering::Relaxed);
         })));
         let woken = || wakes.load(Ordering::Relaxed);
-        assert_eq!(woken(), 1, "at once, as one waits");
+        assert_eq!(woken(), 1, "at once, because an event is queued");
         hub.publish_one(broadcast(2, 1));
-        assert_eq!(woken(), 1, "nobody has looked since");
+        assert_eq!(woken(), 1, "nothing was read meanwhile");
         assert!(events.try_next().is_ok_and(|event| event.is_some()));
         hub.publish_one(broadcast(3, 1));
-        assert_eq!(woken(), 1, "one still waits");
+        assert_eq!(woken(), 1, "one event is still queued");
         assert_eq!(all(&events).len(), 2);
         hub.publish_one(broadcast(4, 1));
         assert_eq!(woken(), 2);
@@ -462,7 +466,7 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn what_was_given_back_carries_later_events() {
+    fn recycled_events_are_reused() {
         let hub = Arc::new(Hub::default());
         let events = open(&hub, EventKinds::ALL, 16);
         hub.publish_one(broadcast(1, 1));
@@ -473,7 +477,7 @@ pub(crate) mod tests {
         hub.publish_one(broadcast(2, 3));
         let mut read = all(&events);
         assert_eq!((Arc::as_ptr(&read[0]), &*read[0]), (place, &broadcast(2, 3)));
-        // What somebody still holds stays as it is.
+        // An event with another reference is not overwritten.
         let held = Arc::clone(&read[0]);
         events.recycle(&mut read);
         hub.publish_one(broadcast(3, 1));
@@ -481,20 +485,20 @@ pub(crate) mod tests {
     }
 
     #[test]
-    fn what_is_kept_for_later_events_is_bounded() {
+    fn the_number_of_recycled_events_is_limited() {
         let hub = Arc::new(Hub::default());
         let events = open(&hub, EventKinds::ALL, 3 * limits::SPENT_EVENTS);
         hub.publish_one(broadcast(1, limits::SPENT_EVENT_BYTES + 1));
         hub.publish_one(status("a", NodeStatus::Unknown, NodeStatus::Alive));
         events.recycle(&mut all(&events));
-        assert_eq!(hub.kept(), 0, "neither what is large nor what is rare");
+        assert_eq!(hub.recycled_count(), 0, "large events and states are not kept");
         hub.publish((0..3 * limits::SPENT_EVENTS as u32).map(|index| broadcast(index, 1)));
         events.recycle(&mut all(&events));
-        assert_eq!(hub.kept(), limits::SPENT_EVENTS);
+        assert_eq!(hub.recycled_count(), limits::SPENT_EVENTS);
         hub.publish_one(broadcast(1, 1));
         hub.publish((0..2 * limits::SPENT_EVENTS as u32).map(|index| broadcast(index, 1)));
         events.recycle(&mut all(&events));
-        assert_eq!(hub.kept(), limits::SPENT_EVENTS);
+        assert_eq!(hub.recycled_count(), limits::SPENT_EVENTS);
     }
 
     #[test]

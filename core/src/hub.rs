@@ -1,4 +1,4 @@
-//! All subscriptions of one cluster: what is published goes to each of them.
+//! Distributes the events of one cluster to its subscriptions.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -19,13 +19,13 @@ struct Queues {
     prepared: Vec<(Arc<Queue>, EventOptions)>,
     /// Payloads that wait for the first subscription to their kind.
     early: Option<Early>,
-    /// What readers gave back, to publish the next events in.
-    blank: Vec<Arc<Event>>,
-    /// What is being published; kept for its room.
+    /// Recycled events, whose memory the next events reuse.
+    reusable: Vec<Arc<Event>>,
+    /// The events that are being published. The field keeps its allocation between calls.
     batch: Vec<Arc<Event>>,
 }
 
-/// How far the cluster is.
+/// Stage in the life of the cluster.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 enum Stage {
     #[default]
@@ -39,13 +39,13 @@ enum Stage {
 #[derive(Default)]
 pub(crate) struct Hub {
     queues: Mutex<Queues>,
-    /// What readers gave back since the engine last looked.
-    spent: Mutex<Vec<Arc<Event>>>,
+    /// Events that readers have recycled. The publisher takes them when `reusable` is empty.
+    recycled: Mutex<Vec<Arc<Event>>>,
     lost: Arc<AtomicU64>,
 }
 
 impl Hub {
-    /// Marks the start of the cluster, so that there is no second one.
+    /// Marks the cluster as starting. Fails if it is starting, running or closed.
     pub(crate) fn begin_attempt(&self) -> Result<()> {
         let mut queues = self.queues.lock();
         match queues.stage {
@@ -85,8 +85,8 @@ impl Hub {
         Ok(Events { queue, hub: Arc::clone(self) })
     }
 
-    /// The cluster runs: opens the subscriptions that were prepared. `capacity` is that of
-    /// subscriptions that chose none, and `initial` are the first events of those that want them.
+    /// Marks the cluster as running and opens the prepared subscriptions. `capacity` is the default
+    /// capacity, and `initial` has the first events of subscriptions with that option.
     pub(crate) fn begin(&self, capacity: usize, initial: &[Event]) {
         let mut queues = self.queues.lock();
         queues.stage = Stage::Running;
@@ -98,9 +98,9 @@ impl Hub {
         }
     }
 
-    /// Opens a subscription whose first events are `initial`, followed by the payloads that waited
-    /// for it. The caller holds whatever keeps `initial` and what is published afterwards without a
-    /// gap.
+    /// Opens a subscription whose first events are `initial`, followed by the payloads that were
+    /// kept for it. The caller must hold the view's lock, so that no event is published between
+    /// `initial` and this call.
     pub(crate) fn subscribe(
         self: &Arc<Self>,
         options: &EventOptions,
@@ -144,33 +144,34 @@ impl Hub {
         }
     }
 
-    /// Gives up the payloads that still wait for a first subscription.
+    /// Drops the payloads that still wait for a first subscription.
     pub(crate) fn expire_early(&self) {
         if let Some(early) = &mut self.queues.lock().early {
             early.expire();
         }
     }
 
-    /// Publishes events in their order: to each subscription all of them at once.
+    /// Publishes events in order. Each subscription is locked and woken once.
     pub(crate) fn publish(&self, events: impl IntoIterator<Item = Event>) {
         let mut queues = self.queues.lock();
-        let Queues { open, early, blank, batch, .. } = &mut *queues;
+        let Queues { open, early, reusable, batch, .. } = &mut *queues;
         if open.is_empty() {
-            let Some(early) = early else { return }; // the events are dropped unseen
+            let Some(early) = early else { return }; // no subscription will want the events
             if early.is_expired() {
                 return events.into_iter().for_each(|event| early.miss(event.kind()));
             }
         }
         for event in events {
-            if blank.is_empty() {
-                std::mem::swap(blank, &mut *self.spent.lock());
+            if reusable.is_empty() {
+                std::mem::swap(reusable, &mut *self.recycled.lock());
             }
-            batch.push(renewed(blank.pop(), event));
+            batch.push(allocate(reusable.pop(), event));
         }
         if let Some(early) = early {
             batch.iter().for_each(|event| early.keep(event));
         }
-        // The last one, often the only one, takes them over: their counts stay as they are.
+        // The last queue, often the only one, takes the events without a change of their reference
+        // counts.
         let Some((last, others)) = open.split_last() else { return batch.clear() };
         for queue in others {
             queue.push(batch.iter().cloned());
@@ -178,10 +179,10 @@ impl Hub {
         last.push(batch.drain(..));
     }
 
-    /// How many events are kept to publish others in.
+    /// Returns the number of recycled events.
     #[cfg(test)]
-    pub(crate) fn kept(&self) -> usize {
-        self.queues.lock().blank.len() + self.spent.lock().len()
+    pub(crate) fn recycled_count(&self) -> usize {
+        self.queues.lock().reusable.len() + self.recycled.lock().len()
     }
 
     #[cfg(test)]
@@ -189,15 +190,15 @@ impl Hub {
         self.publish([event]);
     }
 
-    /// Keeps events to publish others in, as many as fit the bound; only those that come in floods.
+    /// Keeps events for reuse, up to [`limits::SPENT_EVENTS`].
     pub(crate) fn recycle<T>(&self, read: &mut Vec<T>, event: fn(T) -> Option<Arc<Event>>) {
-        let mut spent = self.spent.lock();
-        let room = limits::SPENT_EVENTS.saturating_sub(spent.len());
+        let mut recycled = self.recycled.lock();
+        let room = limits::SPENT_EVENTS.saturating_sub(recycled.len());
         let first = read.len().saturating_sub(room);
-        spent.extend(read.drain(first..).filter_map(event).filter(|event| is_small(event)));
+        recycled.extend(read.drain(first..).filter_map(event).filter(|event| is_recyclable(event)));
     }
 
-    /// Ends every subscription with CLOSED; none can be opened afterwards.
+    /// Ends every subscription with `Closed`. No subscription can be opened afterwards.
     pub(crate) fn close(&self, error: Option<Error>) {
         let event = Arc::new(Event::Closed { error: error.map(Arc::new) });
         let mut queues = self.queues.lock();
@@ -251,7 +252,7 @@ impl Queues {
         self.open.push(queue);
     }
 
-    /// Gives the payloads of these kinds that waited for a first subscription to this one.
+    /// Moves the payloads of these kinds that were kept for a first subscription into `queue`.
     fn hand_over(&mut self, queue: &Queue, kinds: EventKinds) {
         let Some(early) = &mut self.early else { return };
         let (missed, waiting) = early.claim(kinds);
@@ -268,19 +269,19 @@ fn started() -> Error {
     Error::new(ErrorCode::Busy, text)
 }
 
-/// The event, in memory that was given back where nobody else holds that any more.
-fn renewed(blank: Option<Arc<Event>>, event: Event) -> Arc<Event> {
-    let Some(mut blank) = blank else { return Arc::new(event) };
-    match Arc::get_mut(&mut blank) {
+/// Stores the event in the memory of a recycled one, unless that still has other references.
+fn allocate(reusable: Option<Arc<Event>>, event: Event) -> Arc<Event> {
+    let Some(mut reusable) = reusable else { return Arc::new(event) };
+    match Arc::get_mut(&mut reusable) {
         Some(memory) => {
             *memory = event;
-            blank
+            reusable
         }
         None => Arc::new(event),
     }
 }
 
-/// Whether little is kept alive by keeping it.
-pub(crate) fn is_small(event: &Event) -> bool {
+/// Returns whether an event is worth keeping for reuse: it has a payload, and a small one.
+pub(crate) fn is_recyclable(event: &Event) -> bool {
     event.payload().is_some_and(|payload| payload.len() <= limits::SPENT_EVENT_BYTES)
 }

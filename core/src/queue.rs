@@ -1,4 +1,4 @@
-//! What waits in one subscription: a bounded ring, and the last value of each state.
+//! The queue of one subscription: a bounded ring of payloads, and the latest value of each state.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
@@ -16,13 +16,14 @@ use crate::sync::{Condvar, Mutex, MutexGuard};
 
 /// A type of events that a queue can hold.
 pub trait EventType: Sized + Send + Sync + 'static {
-    /// Whether a subscription to these kinds wants the event.
+    /// Returns whether a subscription to these kinds receives the event.
     fn is_wanted(&self, kinds: EventKinds) -> bool;
-    /// Whether no event follows this one.
+    /// Returns whether this is the last event.
     fn is_closed(&self) -> bool;
-    /// The key of an event that describes the present: readers need only the newest one of each.
+    /// Returns the key of an event that describes a state. Readers need only the newest event of
+    /// each key.
     fn state_key(&self) -> Option<StateKey>;
-    /// Length of the payload.
+    /// Returns the length of the payload.
     fn payload_bytes(&self) -> usize;
     /// Creates the last event.
     fn closed(error: Option<Arc<Error>>) -> Self;
@@ -31,7 +32,7 @@ pub trait EventType: Sized + Send + Sync + 'static {
     fn lagged(_missed: u64) -> Option<Self> {
         None
     }
-    /// The status before a change of status.
+    /// Returns the previous status if this is a change of status.
     fn previous(&self) -> Option<NodeStatus> {
         None
     }
@@ -39,7 +40,7 @@ pub trait EventType: Sized + Send + Sync + 'static {
     fn with_previous(&self, _previous: NodeStatus) -> Option<Self> {
         None
     }
-    /// Returns an event in whose memory the engine can publish others.
+    /// Returns the event if the engine can reuse its memory.
     fn reusable(_this: Arc<Self>) -> Option<Arc<Event>> {
         None
     }
@@ -123,9 +124,9 @@ pub(crate) struct Queue<E = Event> {
     pub(crate) arrived: Condvar,
 }
 
-struct Waiting<E> {
+struct Queued<E> {
     number: u64,
-    /// Of its payload.
+    /// Length of the payload.
     bytes: usize,
     event: Arc<E>,
 }
@@ -134,30 +135,31 @@ pub(crate) struct Inner<E = Event> {
     kinds: EventKinds,
     /// Maximum length of `ring`.
     capacity: usize,
-    /// What a reader had no room for: before all others.
+    /// Events that a reader has put back. They are read before all others.
     returned: VecDeque<Arc<E>>,
-    /// Broadcasts, messages and the like, each with its number in the common order.
-    ring: VecDeque<Waiting<E>>,
+    /// Events that are not states, such as broadcasts. Their numbers order them among the states.
+    ring: VecDeque<Queued<E>>,
     ring_bytes: usize,
-    /// Cost of the events in `ring` of which `on_read` has not been told that they are gone.
+    /// Cost of the events that were added to `ring` and not yet reported to `on_read` as read.
     unreported: usize,
-    /// States: the last one of each key survives.
+    /// Events that describe states. The newest one of each key is kept.
     states: VecDeque<(u64, StateKey, Arc<E>)>,
-    /// States are thinned when there are so many, so that the cost per event stays constant.
-    thin_at: usize,
+    /// Length of `states` above which it is compacted. It grows with the number of keys, so that
+    /// the amortised cost of an event is constant.
+    compact_at: usize,
     next: u64,
     missed: u64,
     closed: Option<Arc<E>>,
     pub(crate) ended: bool,
-    /// Whether `on_read` knows that the last event was read.
+    /// Whether the last event was reported to `on_read` as read.
     end_reported: bool,
-    /// Whether `on_read` must be called when a reader next looks, even if it finds nothing.
+    /// Whether the next read must call `on_read`, even if it finds no event.
     pub(crate) is_probed: bool,
     /// The tasks that wait for an event.
     pub(crate) wakers: Vec<Waker>,
     pub(crate) wake: Option<Wake>,
-    /// Whether the wake was called and nobody has looked since: one wake for each time that the
-    /// queue stops being empty.
+    /// Whether readers were woken and have not emptied the queue since. They are woken once each
+    /// time it becomes non-empty.
     pub(crate) woken: bool,
 }
 
@@ -171,7 +173,7 @@ impl<E> Inner<E> {
             ring_bytes: 0,
             unreported: 0,
             states: VecDeque::new(),
-            thin_at: capacity,
+            compact_at: capacity,
             next: 0,
             missed: 0,
             closed: None,
@@ -184,7 +186,7 @@ impl<E> Inner<E> {
         }
     }
 
-    /// How many events wait, LAGGED and CLOSED apart.
+    /// Returns the number of queued events, without `Lagged` and `Closed`.
     pub(crate) fn len(&self) -> usize {
         self.returned.len() + self.ring.len() + self.states.len()
     }
@@ -193,12 +195,13 @@ impl<E> Inner<E> {
         self.len() == 0 && self.missed == 0 && self.closed.is_none()
     }
 
-    /// Cost of the events that wait in `ring`, as the engine counts it.
+    /// Returns the cost of the events in `ring`, as the engine counts it.
     fn cost(&self) -> usize {
         self.ring_bytes + self.ring.len() * limits::GROUP_ITEM_BYTES
     }
 
-    /// Returns the cost of the events that were read since the last report, if that is worth one.
+    /// Returns the cost of the events that were read since the last report, or 0 while it is too
+    /// small to report.
     fn freed(&mut self) -> usize {
         let cost = self.cost();
         let freed = self.unreported.saturating_sub(cost);
@@ -218,7 +221,7 @@ impl<E: EventType> Inner<E> {
             return Some(event);
         }
         let state = self.states.front().map(|(number, ..)| *number);
-        let ring = self.ring.front().map(|waiting| waiting.number);
+        let ring = self.ring.front().map(|queued| queued.number);
         match (state, ring) {
             (Some(state), Some(ring)) if state < ring => self.pop_state(),
             (Some(_), None) => self.pop_state(),
@@ -226,9 +229,9 @@ impl<E: EventType> Inner<E> {
                 if self.missed > 0 {
                     return self.pop_lagged();
                 }
-                let waiting = self.ring.pop_front()?;
-                self.ring_bytes -= waiting.bytes;
-                Some(waiting.event)
+                let queued = self.ring.pop_front()?;
+                self.ring_bytes -= queued.bytes;
+                Some(queued.event)
             }
             (None, None) if self.missed > 0 => self.pop_lagged(),
             (None, None) => {
@@ -239,11 +242,11 @@ impl<E: EventType> Inner<E> {
         }
     }
 
-    /// Moves up to `most` events into `into` and returns how many. It looks at none of them: their
-    /// memory is still with the core that published them, and the engine waits for the lock.
+    /// Moves up to `most` events into `into` and returns their number. It does not read the events:
+    /// they are in the cache of the publishing core, and the engine may be queued for the lock.
     ///
     /// # Errors
-    /// `closed` once the CLOSED event was read.
+    /// `closed` after the `Closed` event has been read.
     pub(crate) fn drain<T: From<Arc<E>>>(
         &mut self,
         into: &mut Vec<T>,
@@ -254,10 +257,10 @@ impl<E: EventType> Inner<E> {
         }
         let before = into.len();
         if self.states.is_empty() && self.missed == 0 && self.returned.is_empty() {
-            // What comes in floods is payloads alone: no order to look for, event by event.
-            for waiting in self.ring.drain(..most.min(self.ring.len())) {
-                self.ring_bytes -= waiting.bytes;
-                into.push(waiting.event.into());
+            // Fast path for a flood of payloads, which need not be merged with states.
+            for queued in self.ring.drain(..most.min(self.ring.len())) {
+                self.ring_bytes -= queued.bytes;
+                into.push(queued.event.into());
             }
         }
         while into.len() - before < most {
@@ -270,8 +273,8 @@ impl<E: EventType> Inner<E> {
         Ok(into.len() - before)
     }
 
-    /// Puts events back to the front that were drained last, in their order.
-    fn give_back(&mut self, events: impl DoubleEndedIterator<Item = Arc<E>>) {
+    /// Puts the events that were drained last back at the front, in their order.
+    fn unread(&mut self, events: impl DoubleEndedIterator<Item = Arc<E>>) {
         for event in events.rev() {
             if event.is_closed() {
                 self.ended = false; // it is popped once more
@@ -292,8 +295,9 @@ impl<E: EventType> Inner<E> {
         E::lagged(std::mem::take(&mut self.missed)).map(Arc::new)
     }
 
-    /// Keeps the last state of each key; its `previous` is what the reader saw last.
-    fn thin(&mut self) {
+    /// Keeps only the newest state of each key, and sets its `previous` to the status that the
+    /// reader saw last.
+    fn compact(&mut self) {
         let mut last: HashMap<StateKey, u64> = HashMap::new();
         for (number, key, _) in &self.states {
             last.insert(key.clone(), *number);
@@ -314,7 +318,7 @@ impl<E: EventType> Inner<E> {
             }
         }
         let most = self.capacity.max(limits::STATES);
-        self.thin_at = self.capacity.max(self.states.len() * 2).min(most);
+        self.compact_at = self.capacity.max(self.states.len() * 2).min(most);
     }
 }
 
@@ -348,7 +352,7 @@ impl<E: EventType> Queue<E> {
         }
     }
 
-    /// Wakes the readers, and reports the next look of one of them to `on_read`.
+    /// Wakes the readers, and reports their next read to `on_read`.
     pub(crate) fn probe(&self) {
         let mut inner = self.inner.lock();
         inner.is_probed = true;
@@ -359,7 +363,7 @@ impl<E: EventType> Queue<E> {
     /// Changes the maximum number of events, before there are any.
     pub(crate) fn set_capacity(&self, capacity: usize) {
         let mut inner = self.inner.lock();
-        (inner.capacity, inner.thin_at) = (capacity, capacity);
+        (inner.capacity, inner.compact_at) = (capacity, capacity);
     }
 
     pub(crate) fn add_kinds(&self, kinds: EventKinds) {
@@ -397,15 +401,15 @@ impl<E: EventType> Queue<E> {
         match event.state_key() {
             Some(key) => {
                 inner.states.push_back((number, key, event));
-                if inner.states.len() > inner.thin_at {
-                    inner.thin();
+                if inner.states.len() > inner.compact_at {
+                    inner.compact();
                     self.drop_oldest_states(inner);
                 }
             }
             None if event.is_closed() => inner.closed = Some(event),
             None => {
                 let bytes = event.payload_bytes();
-                inner.ring.push_back(Waiting { number, bytes, event });
+                inner.ring.push_back(Queued { number, bytes, event });
                 inner.ring_bytes += bytes;
                 if self.on_read.is_some() {
                     inner.unreported += bytes + limits::GROUP_ITEM_BYTES;
@@ -418,16 +422,17 @@ impl<E: EventType> Queue<E> {
 
     fn drop_oldest(&self, inner: &mut Inner<E>) {
         while inner.ring.len() > inner.capacity || inner.ring_bytes > limits::SUBSCRIPTION_BYTES {
-            let Some(waiting) = inner.ring.pop_front() else {
+            let Some(queued) = inner.ring.pop_front() else {
                 break;
             };
-            inner.ring_bytes -= waiting.bytes;
+            inner.ring_bytes -= queued.bytes;
             inner.missed += 1;
             self.lost.fetch_add(1, Ordering::Relaxed);
         }
     }
 
-    /// More states than a full table has are of nodes that are gone: nobody misses their last one.
+    /// Limits the number of states. If there are more than a full member table has, the oldest
+    /// describe nodes that are gone.
     fn drop_oldest_states(&self, inner: &mut Inner<E>) {
         while inner.states.len() >= inner.capacity.max(limits::STATES) {
             inner.states.pop_front();
@@ -438,10 +443,10 @@ impl<E: EventType> Queue<E> {
         }
     }
 
-    /// Puts events back to the front that were drained last, in their order, and wakes readers.
-    pub(crate) fn give_back(&self, events: impl DoubleEndedIterator<Item = Arc<E>>) {
+    /// Puts the events that were drained last back at the front, and wakes the readers.
+    pub(crate) fn unread(&self, events: impl DoubleEndedIterator<Item = Arc<E>>) {
         let mut inner = self.inner.lock();
-        inner.give_back(events);
+        inner.unread(events);
         if !inner.is_empty() {
             inner.woken = false; // readers may have found it empty meanwhile
             self.wake(&mut inner);
@@ -469,7 +474,7 @@ mod tests {
     use crate::api::validity::Validity;
 
     #[test]
-    fn what_was_given_back_comes_again_first() {
+    fn events_that_were_put_back_are_read_first() {
         let queue = Queue::<Event>::new(EventKinds::ALL, 2, Arc::default());
         for members in 1..=3 {
             queue.push([Arc::new(Event::Merged { members })]);
@@ -493,10 +498,10 @@ mod tests {
         ];
         assert_eq!(kinds, expected);
         assert!(queue.inner.lock().ended);
-        queue.give_back(all[1..].iter().cloned());
+        queue.unread(all[1..].iter().cloned());
         assert_eq!(queue.inner.lock().len(), 4);
         assert_eq!(read(2), all[1..3]);
-        queue.give_back(all[2..3].iter().cloned());
+        queue.unread(all[2..3].iter().cloned());
         assert_eq!(read(9), all[2..]);
         assert!(
             queue.inner.lock().drain(&mut Vec::<Arc<Event>>::new(), 9).is_err(),

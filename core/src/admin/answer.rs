@@ -1,4 +1,4 @@
-//! What a request is answered with.
+//! Answers to requests, and failures.
 
 use std::convert::Infallible;
 

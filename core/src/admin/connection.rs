@@ -39,7 +39,7 @@ const PAUSE: Duration = Duration::from_millis(100);
 const LINGER_TIME: Duration = Duration::from_secs(5);
 const LINGER_BYTES: u64 = 64 << 20;
 
-/// What all connections share.
+/// State that all connections share.
 pub(super) struct State {
     pub(super) source: Arc<dyn Source>,
     pub(super) guard: Guard,

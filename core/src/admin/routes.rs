@@ -29,7 +29,7 @@ use seafoam_proto::WorkQuery;
 
 /// Timeout of calls that ask other members, if the client gives none.
 const USUAL: Duration = Duration::from_secs(5);
-/// Start of 2020. A term that is lower does not tell a time.
+/// Start of 2020. A lower term was not derived from a clock.
 const EARLIEST_MILLIS: u64 = 1_577_836_800_000;
 
 /// A request that has passed all checks.

@@ -1,4 +1,4 @@
-//! Who answers the requests: a running node, or the nodes of a simulated cluster (`seafoam play`).
+//! The source of the answers: a running node, or the nodes of a simulated cluster (`seafoam play`).
 
 use std::collections::BTreeMap;
 use std::pin::Pin;
@@ -141,7 +141,7 @@ impl Reopen {
     }
 }
 
-/// What the page of a simulated cluster has in addition.
+/// The additional files and actions of the page of a simulated cluster.
 pub trait Simulation: Sync {
     /// Returns more files of the page. `play.js` and `play.css` are loaded with it.
     fn files(&self) -> &'static [File];
@@ -149,7 +149,7 @@ pub trait Simulation: Sync {
     /// Answers the request `/play` in JSON. With a body, it changes the simulation.
     ///
     /// # Errors
-    /// Says what is wrong with the body. Nothing has changed.
+    /// A description of the mistake in the body. Nothing has changed.
     fn play(&self, body: Option<&[u8]>) -> Result<String>;
 }
 

@@ -1,4 +1,4 @@
-//! What `seafoam lead` needs of leadership without voters.
+//! The calls with which `seafoam lead` uses leadership without voters.
 
 use std::io;
 

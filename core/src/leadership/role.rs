@@ -1,4 +1,4 @@
-//! What a tenure is about: the lead of the cluster, or a job.
+//! The subject of a tenure: the lead of the cluster, or a job.
 
 use std::sync::Arc;
 

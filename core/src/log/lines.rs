@@ -105,7 +105,7 @@ impl Lines {
         self.queue.lock().over
     }
 
-    /// Whether nobody will pass on a line any more that is here now.
+    /// Returns true if all lines were passed on, or if no thread is there to pass them on.
     pub(super) fn is_flushed(&self) -> bool {
         let queue = self.queue.lock();
         let is_read = queue.pulled || self.writer_runs.load(Ordering::Acquire);

@@ -170,7 +170,7 @@ impl LogLines {
 
     /// Returns the log to the logger, and wakes threads that wait in [`drain`](Self::drain).
     pub fn close(&self) {
-        // Once: somebody else may have taken over the log since.
+        // Only once, because another reader may have taken over the log since.
         if self.home.is_here() && !self.closed.swap(true, Ordering::AcqRel) {
             self.lines.set_pulled(false);
         }

@@ -1,4 +1,4 @@
-//! What a seed stands for: one host, the hosts in a file, or those of a DNS service.
+//! The kinds of seeds: one host, the hosts in a file, or those of a DNS service.
 
 use std::io;
 use std::net::SocketAddr;
@@ -46,7 +46,7 @@ pub(super) struct Host {
 #[derive(Default)]
 pub(super) struct Hosts {
     pub(super) all: Vec<Host>,
-    /// What the file contains beside addresses, as texts for people.
+    /// A message for each line of the file that is not an address.
     pub(super) refused: Vec<String>,
 }
 

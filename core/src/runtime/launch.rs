@@ -43,7 +43,7 @@ pub(crate) struct Launch {
     resources: Resources,
 }
 
-/// What the tasks of a cluster own.
+/// The sockets, files and seeds that the tasks of a cluster take over.
 struct Resources {
     sockets: Sockets,
     state: Option<Arc<StateDir>>,

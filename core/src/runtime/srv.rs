@@ -33,7 +33,7 @@ struct Answer {
     is_cut: bool,
 }
 
-/// How names are looked up, as `resolv.conf` says.
+/// The configuration of name lookups, from `resolv.conf`.
 struct Resolver {
     servers: Vec<SocketAddr>,
     timeout: Duration,

@@ -8,7 +8,7 @@ use tokio::sync::Notify;
 
 use crate::sync::Mutex;
 
-/// What the task shares with the rest of the cluster.
+/// The sockets that the task shares with the rest of the cluster.
 #[derive(Default)]
 pub(crate) struct MachineSockets {
     /// Notified when the plan of the engine has changed.

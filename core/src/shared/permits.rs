@@ -334,7 +334,7 @@ impl JobTracker {
     }
 }
 
-/// What the engine must learn about a job.
+/// A change of a job that must be passed to the engine.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum News {
     Stopped(u64),

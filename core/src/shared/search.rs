@@ -11,7 +11,7 @@ const LONG_PATIENCE: Duration = Duration::from_secs(3);
 /// Time for the table exchange that answers a multicast announcement.
 const ANSWER_MILLIS: u64 = 100;
 
-/// What a node still waits for after its start.
+/// The sources of members that a node still waits for after its start.
 #[derive(Default)]
 pub(crate) struct Search {
     /// Number of seeds that were not looked up and contacted yet. The stored peers count as one.
@@ -22,7 +22,7 @@ pub(crate) struct Search {
     window_millis: AtomicU64,
 }
 
-/// What a node knows at a moment.
+/// The members that a node has found so far.
 pub(crate) struct Found<'a> {
     /// Time since its start.
     pub(crate) age: Duration,

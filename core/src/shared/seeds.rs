@@ -1,4 +1,4 @@
-//! What is known of seeds and added nodes: their addresses, and why they do not answer.
+//! The state of seeds and added nodes: their addresses, and why they do not answer.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -66,7 +66,7 @@ impl Failure {
     }
 }
 
-/// Says what the failure means to an operator.
+/// Explains the failure to an operator.
 impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
@@ -230,7 +230,7 @@ impl Seeds {
     }
 }
 
-/// Says that a node on loopback can never reach this seed.
+/// Returns the warning that a node on loopback can never reach this seed.
 pub(crate) fn loopback_hint(listen: IpAddr, seed: &str) -> String {
     let any = if listen.is_ipv4() { "0.0.0.0" } else { "::" };
     format!(

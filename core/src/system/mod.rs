@@ -1,4 +1,4 @@
-//! What all clusters of a process get from the system: addresses, threads, time and random bytes.
+//! Services of the system for all clusters of a process: addresses, threads, time and random bytes.
 
 pub(crate) mod address;
 pub(crate) mod executor;
