@@ -13,7 +13,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { io as connect } from 'socket.io-client'
 
 import { example, withPackages } from './examples.mjs'
-import { cluster, first, freshName, turns, within } from './helpers.mjs'
+import { cluster, first, freshName, slow, turns, within } from './helpers.mjs'
 
 /** Starts the web service; resolves when it answers. */
 async function service(t, name, group, initialHosts) {
@@ -36,7 +36,7 @@ async function until(isSo) {
 const untilMembers = (service, expected) =>
   until(async () => isDeepStrictEqual(await members(service), expected))
 
-test('two services list their members, forward messages, and end at SIGTERM', async (t) => {
+slow('two services list their members, forward messages, and end at SIGTERM', async (t) => {
   const group = freshName()
   const ada = await service(t, 'ada', group)
   const grace = await service(t, 'grace', group, ada.address)
@@ -98,7 +98,7 @@ for (const signal of ['SIGTERM', 'SIGINT']) {
   })
 }
 
-test('the processes of the chat show the same lines, and a new one the earlier ones', async (t) => {
+slow('the processes of the chat show the same lines, and a new one the earlier ones', async (t) => {
   const group = freshName()
   const start = async (name, initialHosts) => {
     const started = example(t, 'chat.mjs', name, group, initialHosts)
@@ -120,7 +120,7 @@ test('the processes of the chat show the same lines, and a new one the earlier o
   assert.deepEqual(await within('the end', ada.exit), [0, null], ada.errors())
 })
 
-test('clients of two Socket.IO servers are in the same room', async (t) => {
+slow('clients of two Socket.IO servers are in the same room', async (t) => {
   const [folder, group] = [withPackages(t), freshName()]
   const start = async (name, initialHosts) => {
     const started = example(t, 'socketio_chat.mjs', name, group, initialHosts, folder)
@@ -157,7 +157,7 @@ test('clients of two Socket.IO servers are in the same room', async (t) => {
   assert.deepEqual([ada.errors(), grace.errors()], ['', ''])
 })
 
-test('each cluster has its logger', async (t) => {
+slow('each cluster has its logger', async (t) => {
   const path = fileURLToPath(new URL('../../examples/node/loggers.mjs', import.meta.url))
   const child = spawn(process.execPath, [path], { env: { ...process.env, SEAFOAM_LOG_LEVEL: 'info' } })
   t.after(() => child.kill('SIGKILL'))

@@ -105,7 +105,7 @@ export const retried = (name, body) =>
 /** Whether the slow tests run too. */
 export const SLOW = process.env.SLOW_TESTS === '1'
 
-/** Declares a test that exists only with SLOW_TESTS=1. `declare` is `test` or `retried`. */
+/** Declares a test that exists only with SLOW_TESTS=1. `declare` is a function like `test`. */
 export function slow(name, body, declare = test) {
   if (SLOW) declare(name, body)
 }

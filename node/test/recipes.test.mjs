@@ -9,7 +9,7 @@ import { describe, test } from 'node:test'
 import { WebSocket } from 'ws'
 
 import { example, withPackages } from './examples.mjs'
-import { cluster, until, within } from './helpers.mjs'
+import { cluster, slow, until, within } from './helpers.mjs'
 
 /** Starts an example twice, and waits for the first line of each. */
 async function twice(t, file) {
@@ -32,7 +32,9 @@ async function stop(program) {
   assert.deepEqual([await within('the end', program.exit), program.errors()], [[0, null], ''])
 }
 
-describe('recipes', { concurrency: true }, () => {
+const sideBySide = (name, body) => describe(name, { concurrency: true }, body)
+
+function recipes() {
   test('a write in one process evicts the entry of the LRU cache in the other', async (t) => {
     const [ada, grace] = await twice(t, 'lru_cache.mjs')
     const read = async ({ url }, init) => (await fetch(`${url}/price`, init)).text()
@@ -83,4 +85,6 @@ describe('recipes', { concurrency: true }, () => {
     await until('one user', () => a.online === 'a')
     await stop(ada)
   })
-})
+}
+
+slow('recipes', recipes, sideBySide)
