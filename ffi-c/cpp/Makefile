@@ -2,7 +2,7 @@
 #   make check      headers, parity with the manifest and all programs; last line: `N passed, N failed`
 #   make valgrind   the programs under memcheck
 #   make sanitize   the programs with AddressSanitizer and UBSan
-# SLOW_TESTS=1 adds the programs `streams` and `torture`, and compiles the headers in more ways.
+# SLOW_TESTS=1 adds the programs `streams` and `torture`, and compiles each program and header alone.
 # PROFILE=debug takes the debug build, LIBRARY_DIR=folder a library that was built elsewhere.
 
 TOP := ../..
@@ -33,8 +33,10 @@ MEMCHECK := valgrind --quiet --fair-sched=try --leak-check=full --show-leak-kind
 
 .PHONY: check valgrind sanitize library door clean
 
-check: $(PROGRAMS:%=$(OUT)/%) $(OUT)/parity
-	@CHECKS=checks.sh $(RUN) $(OUT) $(PROGRAMS) parity
+CHECKED := $(if $(filter 1,$(SLOW_TESTS)),$(PROGRAMS),$(PROGRAMS:%=combined/%)) parity
+
+check: $(CHECKED:%=$(OUT)/%)
+	@CHECKS=checks.sh $(RUN) $(OUT) $(CHECKED)
 
 valgrind: $(PROGRAMS:%=$(OUT)/%)
 	@SIDE_BY_SIDE=2 RUNNER="$(MEMCHECK)" $(RUN) $(OUT) $(filter-out scenarios streams torture,$(PROGRAMS))
@@ -51,6 +53,13 @@ endif
 	@cmp --silent $(LIBRARY_DIR)/libseafoam.so $(OUT)/libseafoam.so || \
 	  cp $(LIBRARY_DIR)/libseafoam.so $(OUT)/libseafoam.so
 	@ln -sf libseafoam.so $(OUT)/libseafoam.so.0
+
+$(OUT)/all: $(PROGRAMS:%=%.cpp) combine.sh $(OUT)/scenarios_table.h $(HEADERS) Makefile | library
+	@./combine.sh $(PROGRAMS) > $@.cpp
+	@$(CXX) $(STRICT) $(CXXFLAGS) -I. $@.cpp -o $@ $(LINK)
+
+$(PROGRAMS:%=$(OUT)/combined/%): | $(OUT)/all
+	@mkdir -p $(@D) && ln -sf ../all $@
 
 $(OUT)/%-sanitized: %.cpp $(HEADERS) Makefile | library
 	@$(CXX) $(STRICT) $(CXXFLAGS) $(SANITIZE) $< -o $@ $(LINK)

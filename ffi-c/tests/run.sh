@@ -30,8 +30,8 @@ trap 'rm -rf "$reports"' EXIT
 run() {
   # Word splitting of RUNNER is wanted: it is a command with arguments.
   # shellcheck disable=SC2086
-  timeout --kill-after=5 "${TEST_SECONDS:-120}" ${RUNNER:-} "$out/$1" >"$reports/$1"
-  echo $? >"$reports/$1.status"
+  timeout --kill-after=5 "${TEST_SECONDS:-120}" ${RUNNER:-} "$out/$1" >"$reports/${1##*/}"
+  echo $? >"$reports/${1##*/}.status"
 }
 
 running=0
@@ -45,7 +45,7 @@ for program in "$@"; do
 done
 wait
 
-for program in "$@"; do
+for program in "${@##*/}"; do
   status=$(<"$reports/$program.status")
   if [[ $(tail -n 1 "$reports/$program") =~ ^([0-9]+)\ passed,\ ([0-9]+)\ failed$ ]]; then
     passed=$((passed + BASH_REMATCH[1]))
