@@ -87,4 +87,4 @@ def test_the_error_names_an_item_that_is_not_text() -> None:
 @pytest.mark.parametrize("cls", [seafoam.Cluster, blocking.Cluster])
 def test_start_has_a_docstring_and_a_signature(cls: type[Any]) -> None:
     assert "start it" in cls.start.__doc__
-    assert "join the others" in cls().start.__doc__
+    assert "Start a node" in cls().start.__doc__
