@@ -162,8 +162,8 @@ _C_AND_CPP = (
     ),
     _c("interface of c", _make("ffi-c/tests", "abi"), tool("abidw"), _GCC),
     _c("event loops in c", _make("examples/c", "loops")),
-    replace(_c("c++", _make("ffi-c/cpp", "-j2 check"), _GXX), after=(*_LIBRARY, *_COMPILED)),
-    replace(_c("c", _make("ffi-c/tests", "-j2 check")), after=(*_LIBRARY, *_COMPILED)),
+    _c("c++", _make("ffi-c/cpp", "-j2 check"), _GXX),
+    _c("c", _make("ffi-c/tests", "-j2 check")),
     _c("c with sanitizers", _make("ffi-c/tests", "-j2 sanitize"), _GCC),
     *_nightly(
         _c("c++ with sanitizers", _make("ffi-c/cpp", "-j2 sanitize"), _GXX),
@@ -271,7 +271,7 @@ _HOSTS = (
     ),
     _example("programs of the readme", "hello"),
     Step("make demo", "network", "make demo", None, _EXAMPLES, _BINDINGS),
-    Step("go", "bindings", _make("go", "check"), go, _GO, (*_LIBRARY, *_COMPILED), needs=_GO_NEEDS),
+    Step("go", "bindings", _make("go", "check"), go, _GO, _LIBRARY, needs=_GO_NEEDS),
     Step(
         "page of running programs",
         "network",
