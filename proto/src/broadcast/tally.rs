@@ -83,7 +83,8 @@ impl Broadcasts {
         let after = self.tallies.confirmed.get(&to).copied().unwrap_or(0);
         if last.wrapping_sub(after).cast_signed() > 0 {
             let age_millis = u32::try_from(now.since(at).as_millis()).unwrap_or(u32::MAX);
-            packet.push(&Record::Tally(Tally { origin: ctx.short_id(), after, last, age_millis }));
+            let (origin, member) = (ctx.short_id(), to);
+            packet.push(&Record::Tally(Tally { origin, member, after, last, age_millis }));
         }
     }
 
@@ -98,7 +99,8 @@ impl Broadcasts {
         if tally.origin == ctx.short_id() {
             return self.tallies.confirm(&ctx.members, sender.0, tally.last);
         }
-        let member = ctx.members.by_short_id(sender.0).filter(|_| tally.origin == sender.0);
+        let is_meant = (tally.origin, tally.member) == (sender.0, ctx.short_id());
+        let member = ctx.members.by_short_id(sender.0).filter(|_| is_meant);
         let Some(member) = member.and_then(|id| ctx.members.get(id)) else { return };
         let origin = member.identity.clone();
         if self.received.get(&origin).is_some_and(|received| received.gaps.is_open()) {

@@ -255,6 +255,7 @@ fn decode_record(reader: &mut Reader<'_>) -> Result<Option<Record>, DecodeError>
         record::WORK_DETAILS => Record::WorkDetails(body.shared(MAX_PIECE_BYTES)?),
         record::TALLY => Record::Tally(super::Tally {
             origin: body.u32()?,
+            member: body.u32()?,
             after: body.varint_u32()?,
             last: body.varint_u32()?,
             age_millis: body.varint_u32()?,

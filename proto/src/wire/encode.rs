@@ -388,7 +388,7 @@ impl<'a> Body<'a> {
             Content::Broadcast(broadcast) => put_broadcast(out, self.identity_flags, broadcast),
             Content::Digest(digest) => out.put(digest),
             Content::Tally(tally) => {
-                put_u32s(out, &[tally.origin]);
+                put_u32s(out, &[tally.origin, tally.member]);
                 [tally.after, tally.last, tally.age_millis]
                     .into_iter()
                     .for_each(|it| out.put_varint(it.into()));

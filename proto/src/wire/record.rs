@@ -350,6 +350,8 @@ pub struct Tombstone {
 pub struct Tally {
     /// Short id of the origin.
     pub origin: u32,
+    /// Short id of the member. A later process at its address may receive the datagram.
+    pub member: u32,
     /// The index before the first of these broadcasts.
     pub after: u32,
     /// The index of the last one.

@@ -223,3 +223,18 @@ fn members_learn_of_the_last_broadcast_of_one_that_was_cut_off() {
     told.remove(&4);
     assert_eq!(told, each(0..4, &[1]));
 }
+
+/// A paused origin answers the PINGs of a process that has been replaced since.
+#[test]
+fn a_new_process_ignores_the_tally_for_its_predecessor() {
+    for seed in 0..5 {
+        let mut world = joined(seed, plain(), 3);
+        broadcast(&mut world, 0, "before");
+        world.run(seconds(1));
+        world.pause(0, seconds(16));
+        world.run(seconds(3));
+        world.restart(2, &[1]);
+        world.run(seconds(30));
+        assert_eq!(lagged(&world), each([0], &[0]), "seed {seed}");
+    }
+}

@@ -320,6 +320,7 @@ fn other_records() -> Vec<Case> {
             "tally",
             Record::Tally(seafoam_proto::wire::Tally {
                 origin: 7,
+                member: 8,
                 after: 3,
                 last: 200,
                 age_millis: 15_000,

@@ -234,7 +234,8 @@ pub fn record(record: &Record) -> Value {
             "incarnation": it.incarnation, "age_millis": it.age_millis
         }),
         Record::Tally(it) => json!({
-            "kind": "tally", "origin": it.origin, "after": it.after, "last": it.last, "age_millis": it.age_millis
+            "kind": "tally", "origin": it.origin, "member": it.member, "after": it.after,
+            "last": it.last, "age_millis": it.age_millis
         }),
         Record::Datacenter(record) => json!({
             "kind": "datacenter",
