@@ -64,7 +64,6 @@ impl Engine {
 
     fn begin_leaving_group(&mut self, now: Time, group: u64) {
         self.groups.stop_work(&mut self.ctx, now, group);
-        self.groups.hand_over_state(&mut self.ctx, now, group);
         self.groups.begin_leaving(now, group);
         self.publish_groups(now);
         let members: Vec<MemberId> = self.groups.members(group).take(TOLD).collect();

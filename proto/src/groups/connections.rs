@@ -169,6 +169,7 @@ impl Groups {
             Connection { group: group_id, member: id, is_incoming, is_writing, carries_answer };
         self.connections.insert(token, connection);
         replaced.into_iter().for_each(|token| self.close(token));
+        self.update_member(ctx, now, id); // the record is current now, and may say that it has left
         Some((token, answer))
     }
 

@@ -3,13 +3,14 @@
 //! The node first publishes that it is no member any more, so that others stop to send to it. It still
 //! delivers what arrives, until nothing has come for [`QUIET`] and the members have confirmed that nothing
 //! is on its way (`farewell`). Then the program gets its last event. The node gives up the group when the
-//! program has handled everything, and other members have its messages and answers.
+//! program has handled everything, and other members have its messages, answers and state.
 
 use std::time::Duration;
 
 use crate::api::event::GroupEvent;
 use crate::context::Context;
 use crate::groups::Groups;
+use crate::groups::last_state::LastState;
 use crate::groups::messages::{Asked, Purpose};
 use crate::groups::peer::Peer;
 use crate::limits;
@@ -39,6 +40,25 @@ pub(super) struct Leaving {
     has_read: bool,
     /// Whether the program has read its last event.
     is_read: bool,
+    pub(super) last_state: Option<LastState>,
+}
+
+impl Leaving {
+    /// Returns whether the node waits until a member has what is queued for it.
+    pub(super) fn waits_for(&self, peer: &Peer, now: Time) -> bool {
+        let is_patient = peer.has_newer_frames || now < self.since + OLDER_PATIENCE;
+        is_patient && peer.left.is_none() && !peer.is_stuck(now)
+    }
+
+    /// Returns whether the node waits for the program's reply to a question.
+    fn awaits(&self, asked: &Asked, now: Time) -> bool {
+        match asked.purpose {
+            Purpose::Answer(_) => now < asked.since + ANSWER_PATIENCE,
+            // The program first handles all earlier events.
+            Purpose::LastState => !self.is_read || now < self.progress.0 + ANSWER_PATIENCE,
+            Purpose::State | Purpose::Merged => false,
+        }
+    }
 }
 
 impl Groups {
@@ -46,8 +66,9 @@ impl Groups {
     pub(crate) fn begin_leaving(&mut self, now: Time, id: u64) {
         let Some(group) = self.joined.get_mut(&id) else { return };
         let (since, last_arrival, progress) = (now, now, (now, group.reads));
-        let (is_closed, has_read, is_read) = (false, false, false);
-        let leaving = Leaving { since, last_arrival, is_closed, progress, has_read, is_read };
+        let (is_closed, has_read, is_read, last_state) = (false, false, false, None);
+        let leaving =
+            Leaving { since, last_arrival, is_closed, progress, has_read, is_read, last_state };
         group.leaving.get_or_insert(leaving);
     }
 
@@ -100,35 +121,37 @@ impl Groups {
         }
         let is_over = now >= leaving.since + limits::GROUP_LEAVE;
         let is_quiet = expects_nothing || now >= leaving.last_arrival + QUIET && !awaited.messages;
-        if !leaving.is_closed && (is_quiet || is_over) {
+        let closes = !leaving.is_closed && (is_quiet || is_over);
+        if closes {
             leaving.is_closed = true;
             leaving.progress.0 = now;
+        }
+        let reads = has_reader && now < leaving.progress.0 + READ_PATIENCE;
+        let Leaving { is_closed, has_read, is_read, .. } = *leaving;
+        if closes {
+            if !is_over && !is_read {
+                self.ask_last_state(ctx, now, id);
+            }
             let event = GroupEvent::Closed { error: None };
             ctx.notices.push_back(Notice::Group { group: id, event });
         }
-        if is_over || !leaving.is_closed {
+        if is_over || !is_closed {
             return is_over;
         }
-        let reads = has_reader && now < leaving.progress.0 + READ_PATIENCE;
-        let (since, has_read, is_read) = (leaving.since, leaving.has_read, leaving.is_read);
-        let awaits_answer = |asked: &Asked| {
-            let is_request = matches!(asked.purpose, Purpose::Answer(_));
-            is_request && asked.group == id && now < asked.since + ANSWER_PATIENCE
-        };
-        let receives = |peer: &Peer| {
-            let is_patient = peer.has_newer_frames || now < since + OLDER_PATIENCE;
-            is_patient && peer.left.is_none() && !peer.is_stuck(now)
-        };
-        let is_sending = |peer: &Peer| peer.sending.has_queued() && receives(peer);
         if !reads && !has_read && !is_read {
             self.trust_program(id);
         }
+        let is_passing_on = self.pass_on_last_state(ctx, now, id);
         let Some(group) = self.joined.get(&id) else { return true };
+        let Some(leaving) = &group.leaving else { return false };
+        let awaits_reply = |asked: &Asked| asked.group == id && leaving.awaits(asked, now);
+        let is_sending = |peer: &Peer| peer.sending.has_queued() && leaving.waits_for(peer, now);
         let is_handling = reads && !is_read;
         let can_answer = is_read || is_handling || !is_urgent;
         let is_busy = is_urgent && is_handling
-            || can_answer && self.asked.0.values().any(awaits_answer)
+            || can_answer && self.asked.0.values().any(awaits_reply)
             || awaited.confirmations
+            || is_passing_on
             || self.is_working(now, id)
             || group.peers.values().any(is_sending)
             || self.is_answering(ctx, Some(id));

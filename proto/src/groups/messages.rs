@@ -32,6 +32,8 @@ pub(super) enum Purpose {
     Answer(u64),
     /// It is the program's state, which the other member gets.
     State,
+    /// It is the state of a program that leaves. Any member that stays can get it.
+    LastState,
     /// The program has merged the other member's state.
     Merged,
 }
@@ -131,7 +133,6 @@ impl Groups {
             return Err(too_many("calls with a timeout wait for members"));
         }
         let Some(group) = self.joined.get_mut(&group_id) else { return Err(left()) };
-        group.exchange.published_at = Some(now);
         group.published = group.published.wrapping_add(payloads.len() as u32);
         ctx.stats.messages_sent += (ready.len() * payloads.len()) as u64;
         if let Some(Call { ticket, timeout }) = call {
@@ -399,6 +400,7 @@ impl Groups {
             }
             GroupFrameKind::State => {
                 let id = self.asked.add(ctx, now, (group_id, member), purpose);
+                group.exchange.note_offer(id, peer.entry.state);
                 GroupEvent::State { node: Some(sender), id, wanted: true, bytes }
             }
             GroupFrameKind::Missed => {
@@ -493,6 +495,14 @@ impl Groups {
             self.merged(ctx, now, (group_id, member), reason.is_none()); // even if the member is gone
             return Ok(());
         }
+        let is_offer = self.joined.get(&group_id).is_some_and(|it| it.exchange.is_offer(id));
+        if is_offer && reason.is_none() {
+            self.merged(ctx, now, (group_id, member), true);
+        }
+        if asked.purpose == Purpose::LastState && reason.is_none() {
+            self.on_last_state(ctx, now, group_id, payload);
+            return Ok(());
+        }
         let Some(group) = self.joined.get_mut(&group_id) else { return Ok(()) };
         let Some(peer) = group.peers.get_mut(&member) else { return Ok(()) };
         match asked.purpose {
@@ -520,10 +530,11 @@ impl Groups {
                 }
             }
             Purpose::State => {
+                group.reads += 1; // a newcomer may have read nothing else when it leaves
                 let state = reason.is_none().then_some(payload);
                 self.send_state(ctx, now, (group_id, member), state);
             }
-            Purpose::Merged => {}
+            Purpose::LastState | Purpose::Merged => {}
         }
         Ok(())
     }

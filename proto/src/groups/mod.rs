@@ -25,6 +25,7 @@ mod jobs;
 mod kept_answers;
 mod key_lists;
 mod key_set;
+mod last_state;
 mod leader;
 mod leaving;
 mod machine_note;
@@ -430,7 +431,9 @@ impl Groups {
             self.report_left(ctx, group, id);
         }
         let Some(peer) = self.peer(group, id) else { return };
-        if peer.left.is_some_and(|left| now >= left.at + LAST_ANSWER_TIME) {
+        // A member that only its last messages have shown had left before any call to it began.
+        let is_over = |left: Left| now >= left.at + LAST_ANSWER_TIME;
+        if peer.admitted.is_some() || peer.left.is_some_and(is_over) {
             self.end_calls_to_former(ctx, now, (group, id));
         }
         if ctx.timers.when(Timer::GroupLeft(id)).is_none() {

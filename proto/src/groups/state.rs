@@ -38,6 +38,11 @@ const SPREAD: Duration = Duration::from_millis(10);
 /// Time after which a newcomer asks a second member if the first one has not answered. It doubles with
 /// each further member, up to `INTERVAL`.
 const PATIENCE: Duration = Duration::from_secs(2);
+/// Time after which a newcomer asks a member again. The member drops the request if it takes the newcomer
+/// for dead meanwhile.
+const OVERDUE: Duration = Duration::from_secs(20);
+/// Maximum delay before a newcomer that waits for answers asks a member that has just got the state.
+const NEW_SOURCE_DELAY: Duration = Duration::from_secs(5);
 /// Delay before a newcomer exchanges its state again. By then, all members send it what they publish,
 /// and have received what others published before.
 const SECOND_DELAY: Duration = Duration::from_secs(1);
@@ -50,10 +55,6 @@ const LONG_SEARCH: Duration = Duration::from_secs(2);
 const LOST_SEARCH: Duration = Duration::from_secs(10);
 /// Additional delay for each older newcomer, in case that one does not begin.
 const TURN: Duration = Duration::from_millis(500);
-
-/// Age up to which a message of this node may not be part of the state that a newcomer takes from another
-/// member, whose program can be behind.
-const UNMERGED: Duration = Duration::from_secs(10);
 
 /// A process of this age has not just started. If it has the state when this node finds it, it got the
 /// state elsewhere.
@@ -76,6 +77,14 @@ enum Progress {
 struct Attempt {
     member: MemberId,
     progress: Progress,
+    since: Time,
+}
+
+impl Attempt {
+    /// Returns whether the member may be asked again, although its answer still counts.
+    fn is_overdue(&self, now: Time) -> bool {
+        matches!(self.progress, Progress::Sent(_)) && now >= self.since + OVERDUE
+    }
 }
 
 /// The state exchanges of one group.
@@ -98,11 +107,9 @@ pub(super) struct Exchange {
     /// The member for the next exchange, if it must be a certain one.
     with: Option<MemberId>,
     attempts: Vec<Attempt>,
+    /// Id of the last event that gave a newcomer the state of a member that began the exchange.
+    offered: Option<u64>,
     patience: Duration,
-    /// When the program last published a message.
-    pub(super) published_at: Option<Time>,
-    /// The last member that joined shortly after such a message, and when.
-    heir: Option<(MemberId, Time)>,
 }
 
 /// Another member that shares its state.
@@ -166,15 +173,18 @@ impl Exchange {
 
     /// Chooses the member from which a newcomer takes the state: one of the older half, because others
     /// may have got it just now. Returns `None` if all of them were asked.
-    fn choose(&mut self, others: &[Other], random: u64) -> Option<MemberId> {
+    fn choose(&mut self, now: Time, others: &[Other], random: u64) -> Option<MemberId> {
         let is_asked =
             |attempts: &[Attempt], id| attempts.iter().any(|attempt| attempt.member == id);
         let holders = others.iter().filter(|other| other.has_state);
         let mut holders: Vec<_> = holders.map(|other| (other.began, other.id)).collect();
         if holders.iter().all(|(_, id)| is_asked(&self.attempts, *id)) {
             self.attempts.retain(|attempt| attempt.progress != Progress::Failed);
+            let awaited = self.attempts.iter().filter(|attempt| !attempt.is_overdue(now));
+            holders.retain(|(_, id)| awaited.clone().all(|attempt| attempt.member != *id));
+        } else {
+            holders.retain(|(_, id)| !is_asked(&self.attempts, *id));
         }
-        holders.retain(|(_, id)| !is_asked(&self.attempts, *id));
         holders.sort_unstable();
         let half = holders.len().div_ceil(2) as u64;
         let place = usize::try_from(random % half.max(1)).unwrap_or(0);
@@ -191,7 +201,7 @@ impl Exchange {
     ) -> Step {
         let with = self.with.filter(|id| others.iter().any(|other| other.id == *id));
         if !self.is_current || self.is_due && with.is_none() {
-            if let Some(member) = self.choose(others, random) {
+            if let Some(member) = self.choose(now, others, random) {
                 self.seen = Some(now);
                 return Step::Ask(member);
             }
@@ -209,11 +219,11 @@ impl Exchange {
     fn begin(&mut self, now: Time, member: MemberId) -> Time {
         // An exchange with a certain member does not replace the one that is due.
         self.is_due &= self.with.take() == Some(member);
-        self.attempts.retain(|attempt| attempt.member != member);
+        self.attempts.retain(|attempt| attempt.member != member || attempt.is_overdue(now));
         if self.attempts.len() >= MAX_ATTEMPTS {
             self.attempts.remove(0);
         }
-        self.attempts.push(Attempt { member, progress: Progress::Asked });
+        self.attempts.push(Attempt { member, progress: Progress::Asked, since: now });
         let patience = self.patience;
         self.patience = (patience * 2).min(INTERVAL);
         now + match (self.is_current, self.is_due) {
@@ -228,9 +238,21 @@ impl Exchange {
         self.attempts.retain(|attempt| attempt.member != member);
     }
 
-    /// Sets the progress of the exchange with a member, if there is one.
+    /// Notes the event with which the program gets the state of a member that began an exchange.
+    pub(super) fn note_offer(&mut self, event: u64, state: SharedState) {
+        if !self.is_current && state == SharedState::Present {
+            self.offered = Some(event);
+        }
+    }
+
+    /// Returns whether a newcomer has the state of the group once it has handled this event.
+    pub(super) fn is_offer(&self, event: u64) -> bool {
+        self.offered == Some(event)
+    }
+
+    /// Sets the progress of the last exchange with a member, if there is one.
     fn advance(&mut self, member: MemberId, progress: Progress) -> bool {
-        let attempt = self.attempts.iter_mut().find(|attempt| attempt.member == member);
+        let attempt = self.attempts.iter_mut().rfind(|attempt| attempt.member == member);
         attempt.map(|attempt| attempt.progress = progress).is_some()
     }
 
@@ -262,10 +284,7 @@ impl Groups {
         (group_id, id): (u64, MemberId),
         has_joined: bool,
     ) {
-        let Some(group) = self.joined.get_mut(&group_id) else { return };
-        if has_joined && group.exchange.published_at.is_some_and(|at| now < at + UNMERGED) {
-            group.exchange.heir = Some((id, now));
-        }
+        let Some(group) = self.joined.get(&group_id) else { return };
         let exchange = &group.exchange;
         let Some(peer) = group.peers.get(&id).filter(|_| exchange.is_wanted) else { return };
         // Then the network was cut, and both sides have changes that the other one lacks.
@@ -273,6 +292,8 @@ impl Groups {
             || peer.entry.state == SharedState::Present && is_from_elsewhere(ctx, now, id);
         let delay = if !exchange.is_current && exchange.attempts.is_empty() {
             FIRST_DELAY
+        } else if !exchange.is_current && peer.entry.state == SharedState::Present {
+            NEW_SOURCE_DELAY
         } else if has_joined && returns && exchange.is_current {
             return self.catch_up(ctx, now, group_id, id);
         } else {
@@ -310,18 +331,6 @@ impl Groups {
         if group.exchange.attempts.iter().any(|attempt| attempt.member == id) {
             group.exchange.is_due |= group.exchange.is_current;
             arm_earlier(ctx, now + FIRST_DELAY, group_id);
-        }
-    }
-
-    /// Gives the program's state to a member that has joined recently, because this node leaves. What the
-    /// program published before that member joined may be known only to members that leave too.
-    pub(crate) fn hand_over_state(&mut self, ctx: &mut Context, now: Time, group_id: u64) {
-        let Some(group) = self.joined.get_mut(&group_id) else { return };
-        let heir = group.exchange.heir.take().filter(|(_, since)| now < *since + INTERVAL);
-        let Some((heir, _)) = heir.filter(|_| group.exchange.is_wanted) else { return };
-        let staying = group.peers.iter().filter(|(_, peer)| peer.entry.shares_state());
-        if let Some(member) = staying.map(|(id, _)| *id).max_by_key(|id| *id == heir) {
-            self.ask_state(ctx, now, group_id, member);
         }
     }
 
@@ -437,7 +446,6 @@ impl Groups {
             return self.fail_exchange(ctx, now, (group_id, member));
         }
         let Some(group) = self.joined.get_mut(&group_id) else { return };
-        // A node that leaves exchanges its state with a newcomer too, which may have none.
         if group.leaving.is_none() && group.exchange.finish(member) {
             ctx.notices.push_back(Notice::GroupCurrent { group: group_id });
             ctx.timers.arm(now, Timer::GroupEntries);

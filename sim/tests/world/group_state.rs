@@ -288,3 +288,97 @@ fn a_member_that_leaves_gives_its_last_entries_to_a_newcomer() {
     assert_eq!(all.states[newcomer], BTreeSet::from([7]));
     assert!(!all.current.contains_key(&publisher), "a newcomer's answer is not the group's state");
 }
+
+/// Starts members, of which only the first one has an entry: its sender was killed, for example.
+fn one_has_an_entry(seed: u64, count: usize) -> Programs {
+    let mut all = Programs::start(seed, 1);
+    for _ in 1..count {
+        all.run(millis(100));
+        all.add(&[0]);
+    }
+    all.run(seconds(5));
+    all.states[0].insert(7);
+    all
+}
+
+#[test]
+fn a_slow_member_hands_its_state_over_when_it_leaves() {
+    let mut all = one_has_an_entry(1, 2);
+    all.slowness.insert(0, seconds(7));
+    all.world.command(0, |engine, now| engine.leave_group(now, all.groups[0]));
+    all.run(seconds(8));
+    assert!(all.states[1].contains(&7));
+}
+
+#[test]
+fn an_entry_survives_members_that_leave_at_about_the_same_time() {
+    for delay in (0..400).step_by(20) {
+        let mut all = one_has_an_entry(delay, 3);
+        all.world.command(0, |engine, now| engine.leave_group(now, all.groups[0]));
+        all.run(millis(delay));
+        all.world.command(2, |engine, now| engine.leave_group(now, all.groups[2]));
+        all.run(seconds(2));
+        assert!(all.states[1].contains(&7), "the second one leaves {delay} ms later");
+    }
+}
+
+#[test]
+fn another_member_gets_the_last_state_if_the_first_one_hangs() {
+    for hangs in [false, true] {
+        let mut all = one_has_an_entry(2, 3);
+        all.slowness.insert(2, seconds(if hangs { 1000 } else { 0 }));
+        all.world.command(0, |engine, now| engine.leave_group(now, all.groups[0]));
+        all.run(seconds(2));
+        assert_eq!(all.states[1].contains(&7), hangs);
+    }
+}
+
+/// Starts a member with the state, and a newcomer whose first request it never answers.
+fn first_request_is_lost() -> Programs {
+    let mut all = one_has_an_entry(3, 1);
+    all.slowness.insert(0, seconds(1000));
+    all.add(&[0]);
+    all.run(seconds(1));
+    all
+}
+
+#[test]
+fn a_newcomer_asks_the_only_member_again() {
+    let mut all = first_request_is_lost();
+    all.slowness.clear();
+    all.run_until_current(1, seconds(35)).expect("it gets the state");
+}
+
+#[test]
+fn a_newcomer_that_was_taken_for_dead_has_the_state_when_it_returns() {
+    let mut all = first_request_is_lost();
+    all.slowness.clear();
+    all.world.pause(1, seconds(15));
+    all.run_until_current(1, seconds(17)).expect("it gets the state");
+    assert!(all.states[1].contains(&7));
+}
+
+#[test]
+fn a_newcomer_that_has_waited_long_asks_a_member_that_gets_the_state() {
+    let mut all = first_request_is_lost();
+    all.run(seconds(32));
+    all.slowness.clear();
+    all.add(&[0]);
+    all.run_until_current(1, seconds(7)).expect("it gets the state");
+}
+
+#[test]
+fn calls_do_not_wait_for_a_member_that_sends_after_it_has_left() {
+    let mut all = one_has_an_entry(4, 2);
+    all.slowness.insert(0, seconds(5));
+    all.world.command(0, |engine, now| engine.leave_group(now, all.groups[0]));
+    all.run(seconds(1));
+    let new = all.add(&[0]);
+    all.run(seconds(1));
+    all.publish(0, 8);
+    all.run(millis(4));
+    all.publish(new, 9);
+    all.run(millis(100));
+    let is_sent = |notice: &Notice| matches!(notice, Notice::GroupSent { ticket: 9, .. });
+    assert!(all.world.notices.iter().any(|(_, notice)| is_sent(notice)));
+}
