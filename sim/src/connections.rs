@@ -10,6 +10,8 @@ use crate::world::World;
 
 /// Interval between attempts to send over a link that is cut.
 const REPEAT: Duration = Duration::from_secs(1);
+/// Delay by retransmissions from which a connection counts as stalled.
+const STALL: Duration = Duration::from_secs(1);
 
 /// The two ends of a connection: the node that has opened it, and the other one.
 const CLIENT: usize = 0;
@@ -43,12 +45,22 @@ struct End {
     last: Time,
 }
 
+impl End {
+    /// Frees the frames of an end that is closed. They share their payloads with the sender's engine.
+    fn discard(&mut self) {
+        self.unsent.clear();
+        self.held.clear();
+    }
+}
+
 /// All connections of a world, by number.
 #[derive(Debug, Default)]
 pub(crate) struct Connections {
     all: BTreeMap<u64, [End; 2]>,
     numbers: BTreeMap<(usize, u64), (u64, usize)>,
     last: u64,
+    /// Until when packet loss stalls a connection from one node to another.
+    pub(crate) stalls: BTreeMap<(usize, usize), Time>,
 }
 
 impl Connections {
@@ -91,6 +103,17 @@ impl World {
         }
     }
 
+    /// Returns how long bytes take on a connection, or `None` if they do not arrive in time.
+    fn carry(&mut self, from: usize, to: usize, bytes: usize, opens: bool) -> Option<Duration> {
+        let delay = self.network.stream(self.now, from, to, bytes, opens);
+        let lasts = delay.unwrap_or(seafoam_proto::limits::STREAM_TIME);
+        if lasts >= STALL && self.network.reaches(from, to) {
+            let until = self.connections.stalls.entry((from, to)).or_default();
+            *until = (self.now + lasts).max(*until);
+        }
+        delay
+    }
+
     fn open_connection(&mut self, node: usize, token: u64, to: Option<usize>, request: Vec<u8>) {
         self.connections.last += 1;
         let number = self.connections.last;
@@ -102,7 +125,7 @@ impl World {
         let ends = [end(node, Some(token)), end(to.unwrap_or(node), None)];
         self.connections.all.insert(number, ends);
         self.connections.numbers.insert((node, token), (number, CLIENT));
-        let way = to.and_then(|to| self.network.stream(self.now, node, to, request.len(), true));
+        let way = to.and_then(|to| self.carry(node, to, request.len(), true));
         match (to, way) {
             (Some(to), Some(delay)) => {
                 self.streams += 1;
@@ -146,7 +169,7 @@ impl World {
             self.connections.end((number, end)).and_then(|it| it.unsent.pop_front())
         {
             let length = frame.payload.len() + 13;
-            let Some(delay) = self.network.stream(self.now, from, to, length, false) else {
+            let Some(delay) = self.carry(from, to, length, false) else {
                 if let Some(end) = self.connections.end((number, end)) {
                     end.unsent.push_front(frame);
                 }
@@ -192,7 +215,7 @@ impl World {
                     None => Err(StreamFailure::Broken),
                 };
                 // If the way back is cut, the client gives up after its time limit.
-                let way = self.network.stream(self.now, node, client, 64, false);
+                let way = self.carry(node, client, 64, false);
                 let way = way.unwrap_or(seafoam_proto::limits::STREAM_TIME);
                 let is_answered = answer.is_ok();
                 self.arrive_at(self.now + way, (client, number, CLIENT), AtEnd::Answer(answer));
@@ -258,6 +281,7 @@ impl World {
         let Some((number, end)) = self.connections.numbers.remove(&(node, token)) else { return };
         if let Some(own) = self.connections.end((number, end)) {
             own.token = None;
+            own.discard();
         }
         self.tell_end(number, 1 - end);
     }
@@ -312,9 +336,9 @@ impl World {
         };
         let numbers: Vec<_> = self.connections.all.iter().filter_map(of_node).collect();
         for number in numbers {
-            let ends = self.connections.all.get(&number);
-            let other = ends.and_then(|ends| ends.iter().position(|end| end.node != node));
-            if let Some(other) = other {
+            let Some(ends) = self.connections.all.get_mut(&number) else { continue };
+            ends.iter_mut().filter(|end| end.node == node).for_each(End::discard);
+            if let Some(other) = ends.iter().position(|end| end.node != node) {
                 self.tell_end(number, other);
             }
         }

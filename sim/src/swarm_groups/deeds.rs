@@ -91,6 +91,13 @@ pub enum What {
         /// Why there is no answer.
         error: Option<String>,
     },
+    /// TCP repeats lost segments for another process for a second or longer.
+    Stalls {
+        /// The receiver.
+        to: Process,
+        /// When the segments arrive.
+        until: Time,
+    },
     /// The program adds messages to its state.
     Stores(Vec<u64>),
     /// The program's share of the work changes.
@@ -243,6 +250,7 @@ impl Facts {
             | What::Lagged
             | What::Asks { .. }
             | What::IsAnswered { .. }
+            | What::Stalls { .. }
             | What::Stores(_)
             | What::Works { .. }
             | What::Broadcasts(_)

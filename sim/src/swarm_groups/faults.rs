@@ -107,7 +107,7 @@ impl Swarm {
         if sent.is_some_and(|sent| sent.is_ok()) {
             self.scene.note(node, What::Broadcasts(number));
             for other in self.nodes(|_| true) {
-                if self.scene.world.status(other, node).is_none() {
+                if !self.scene.knows(node, other) {
                     self.scene.note(other, What::IsUnknownAt(number));
                 }
             }

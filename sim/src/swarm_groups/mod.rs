@@ -148,8 +148,7 @@ impl Swarm {
     /// Ends a process.
     fn stop(&mut self, node: usize, has_left: bool) {
         if self.programs.remove(&node).is_some() {
-            self.scene.note(node, What::Ends { has_left });
-            self.scene.world.crash(node);
+            self.scene.end(node, has_left);
             self.settle();
         }
     }
@@ -251,8 +250,11 @@ impl Swarm {
         }
     }
 
-    /// Records which programs are in trouble.
+    /// Records which programs and connections are in trouble.
     fn note_faults(&mut self) {
+        for ((from, to), until) in std::mem::take(&mut self.scene.world.connections.stalls) {
+            self.scene.note(from, What::Stalls { to: self.scene.process(to), until });
+        }
         for (node, program) in &self.programs {
             let process = self.scene.process(*node);
             let Some(life) = self.promises.facts.life(process).copied() else { continue };

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use seafoam_proto::{Config, Node, limits};
+use seafoam_proto::{Config, Node, Time, limits};
 
 use super::deeds::{Deed, Process, What};
 use crate::random::Random;
@@ -81,6 +81,8 @@ pub struct Scene {
     payloads: Vec<(Process, Weak<[u8]>)>,
     /// Upper bound of the bytes that wait in each sender: those of the last measurement, and all since.
     waiting: BTreeMap<Process, usize>,
+    /// When processes ended for which frames may still be on the network.
+    ended: Vec<Time>,
 }
 
 impl Scene {
@@ -90,7 +92,8 @@ impl Scene {
         let mut world = World::new(seed, Config::new().insecure(true).listen_ip("10.0.0.0"));
         world.leave_reading_to_caller();
         let (deeds, random) = (Vec::new(), Random::new(seed ^ 0x5ce0e));
-        Self { world, deeds, random, number: 0, payloads: Vec::new(), waiting: BTreeMap::new() }
+        let (payloads, waiting, ended) = (Vec::new(), BTreeMap::new(), Vec::new());
+        Self { world, deeds, random, number: 0, payloads, waiting, ended }
     }
 
     /// Returns the process that runs on a node, or was the last to run there.
@@ -112,6 +115,20 @@ impl Scene {
     pub fn note(&mut self, node: usize, what: What) {
         let (at, by) = (self.world.now, self.process(node));
         self.deeds.push(Deed { at, by, what });
+    }
+
+    /// Ends the process of a node.
+    pub fn end(&mut self, node: usize, has_left: bool) {
+        self.note(node, What::Ends { has_left });
+        self.world.crash(node);
+        self.ended.push(self.world.now);
+    }
+
+    /// Returns whether the member table of node `by` has the process that runs on node `of`.
+    #[must_use]
+    pub fn knows(&self, by: usize, of: usize) -> bool {
+        let known = self.world.view(by, &World::address(of).to_string());
+        known.is_some_and(|node| self.process_of(node) == self.process(of))
     }
 
     /// Returns a new number for a message, a request or a broadcast.
@@ -208,6 +225,7 @@ impl Scene {
             }
         }
         self.payloads.retain(|(_, payload)| payload.strong_count() > 0);
+        self.ended.retain(|at| self.world.now < *at + limits::STREAM_TIME);
         // The queue, the room in the receiver, and the messages of calls that wait beyond the limit.
         let each = limits::GROUP_QUEUE_BYTES + limits::SUBSCRIPTION_BYTES + (16 << 20);
         for node in nodes.iter().copied() {
@@ -218,7 +236,7 @@ impl Scene {
             self.waiting.insert(process, now);
             // A killed member counts until the node knows of its death. The node's own share is for
             // members that may return.
-            let most = each * self.world.healthy(node).max(nodes.len());
+            let most = each * self.world.healthy(node).max(nodes.len() + self.ended.len());
             self.note(node, What::Holds { what: "bytes of messages", now, most });
         }
     }

@@ -156,6 +156,18 @@ fn the_checkers_detect_calls_that_wait() {
 }
 
 #[test]
+fn only_a_stalled_connection_excuses_a_timeout() {
+    let asks = (100, A, What::Asks { number: 1, to: B });
+    let fails = |error: &str| (105, A, What::IsAnswered { number: 1, error: Some(error.into()) });
+    let stalls = |to, until: u64| (98, B, What::Stalls { to, until: Time(until * 1_000_000) });
+    let answers = ["every request is answered"];
+    assert!(found(&[stalls(A, 103), asks.clone(), fails("timeout")]).is_empty());
+    assert_eq!(found(&[stalls(A, 99), asks.clone(), fails("timeout")]), answers, "it had ended");
+    assert_eq!(found(&[stalls((2, 1), 103), asks.clone(), fails("timeout")]), answers);
+    assert_eq!(found(&[stalls(A, 103), asks, fails("gone")]), answers);
+}
+
+#[test]
 fn the_checkers_detect_a_lost_state() {
     let survives = ["the state survives"];
     let stores = |by| (100, by, What::Stores(vec![7]));
@@ -170,13 +182,14 @@ fn the_checkers_detect_a_lost_state() {
     assert!(found(&[&all[..], &complete].concat()).is_empty());
     let leaves = [stores(A), (101, A, What::Leaves), (102, A, What::Ends { has_left: true })];
     assert_eq!(found(&leaves), survives, "the only member with an entry leaves");
-    let handled = |second| {
+    let handled = |second, ends| {
         let arrives = [(100, A, sends(7)), (100, B, receives(7)), (second, B, handles(7))];
-        let leaves = [(110, A, What::Leaves), (111, A, What::Ends { has_left: true })];
+        let leaves = [(110, A, What::Leaves), (ends, A, What::Ends { has_left: true })];
         found(&[&[stores(A)][..], &arrives, &leaves].concat())
     };
-    assert_eq!(handled(100), survives, "its message was handled in time");
-    assert!(handled(105).is_empty(), "its message was handled late");
+    assert_eq!(handled(100, 120), survives, "its message was handled in time");
+    assert_eq!(handled(105, 111), survives, "the member had time to hand its state over");
+    assert!(handled(105, 120).is_empty(), "both members were too slow");
     let waits = [newcomer(What::Joins), (200, A, What::Stores(vec![7]))];
     assert_eq!(found(&waits), survives, "the newcomer never gets ready");
 }
@@ -193,6 +206,20 @@ fn the_checkers_detect_lost_broadcasts() {
     assert_eq!(found(&[&cut(A)[..], &told(101)].concat()), every, "one member was cut off");
     assert!(found(&[&cut(A)[..], &cut((2, 1)), &told(101)].concat()).is_empty());
     assert_eq!(found(&[&cut(A)[..], &cut((2, 1)), &told(200)].concat()), every, "long ago");
+}
+
+#[test]
+fn only_a_running_sender_reports_what_a_member_missed_in_a_partition() {
+    let every = ["every member gets every broadcast"];
+    let missed = |cut: &[Process], ends| {
+        let cuts = |second, is| cut.iter().map(move |by| (second, *by, What::IsCutOff(is)));
+        let sent = [(100, A, What::Broadcasts(1)), (100, (2, 1), What::Hears(1))];
+        let ends = [(ends, A, What::Ends { has_left: false })];
+        found(&cuts(99, true).chain(sent).chain(cuts(110, false)).chain(ends).collect::<Vec<_>>())
+    };
+    assert!(missed(&[B, (2, 1)], 112).is_empty());
+    assert_eq!(missed(&[B, (2, 1)], 200), every, "the sender had time");
+    assert_eq!(missed(&[B], 112), every, "a member that hears nobody knows it by itself");
 }
 
 #[test]

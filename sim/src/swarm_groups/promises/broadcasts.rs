@@ -1,5 +1,6 @@
 //! Every member of the cluster gets every broadcast, or learns that it has missed some. A member that
 //! lacks none is told so only if it was cut off, or after a partition with several members on each side.
+//! A member that was cut off but still heard others learns it only from a sender that still runs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -31,6 +32,8 @@ pub(super) struct Broadcasts {
     lagged: BTreeMap<Process, Time>,
     /// When the last cut or pause of each process began or ended.
     cuts: BTreeMap<Process, Time>,
+    /// Until when each process was last cut off together with another one, or with a newcomer.
+    accompanied: BTreeMap<Process, Time>,
 }
 
 impl Broadcasts {
@@ -43,6 +46,26 @@ impl Broadcasts {
         let early = self.log.range(number + 1..).take_while(|(_, (_, at))| Some(*at) <= since);
         lacking
             .extend(early.filter(|(_, (from, _))| Some(*from) == origin).map(|(later, _)| *later));
+    }
+
+    /// Notes the processes that are cut off but can hear others. `has_newcomer` says whether a process has
+    /// just started: no cut applies to it.
+    fn note_company(&mut self, facts: &Facts, has_newcomer: bool) {
+        let cut = facts.running().filter(|(_, life)| life.is_cut_off);
+        let cut: Vec<_> = cut.map(|(by, _)| (by, Time::NEVER)).collect();
+        if has_newcomer || cut.len() >= 2 {
+            self.accompanied.extend(cut);
+        }
+    }
+
+    /// Excuses the members that an origin which ends could not tell what they missed in a partition.
+    fn end_origin(&mut self, origin: Process, now: Time) {
+        for sent in self.sent.values_mut().filter(|sent| sent.from == origin) {
+            let is_untold = |until: &Time| {
+                *until >= sent.at && (*until == Time::NEVER || now < *until + REPORTED)
+            };
+            sent.missing.retain(|by| !self.accompanied.get(by).is_some_and(is_untold));
+        }
     }
 
     /// Returns whether several processes are cut off, or were so recently.
@@ -86,8 +109,17 @@ impl Promise for Broadcasts {
             let is_safe = |it: &Broadcast| it.from != by || it.at + limits::BROADCAST_KEPT < at;
             self.sent.retain(|_, sent| is_safe(sent));
         }
+        if let What::Ends { .. } = deed.what {
+            self.end_origin(by, at);
+        }
         if let What::IsCutOff(_) = deed.what {
             self.cuts.insert(by, at);
+        }
+        if let What::IsCutOff(true) | What::Joins = deed.what {
+            self.note_company(facts, matches!(deed.what, What::Joins));
+        }
+        if let What::IsCutOff(false) = deed.what {
+            self.accompanied.entry(by).and_modify(|until| *until = at.min(*until));
         }
         if let What::LaggedInCluster = deed.what {
             self.lagged.insert(by, at);

@@ -1,6 +1,6 @@
 //! A program is ready only when it has the state of the group, and the state survives while members
-//! are replaced. An entry can only be lost if it did not reach all members in time: those that have it may
-//! leave before they exchange their state again.
+//! are replaced. An entry can only be lost if it did not reach all members in time, and those that have it
+//! cannot hand it over when they leave: they or the others are too far behind with their messages.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -14,6 +14,8 @@ use crate::swarm_groups::deeds::{Deed, Facts, Process, What};
 const PATIENCE: Duration = Duration::from_secs(30);
 /// Time within which a program that keeps up with its messages handles them.
 const TIMELY: Duration = Duration::from_secs(1);
+/// Duration of a leave beyond which the program may have been too slow to hand over its state.
+const BRISK: Duration = Duration::from_secs(5);
 
 #[derive(Default)]
 pub(super) struct State {
@@ -24,9 +26,11 @@ pub(super) struct State {
     common: BTreeMap<Process, BTreeSet<u64>>,
     /// What programs have left behind that left in order and undisturbed.
     left: BTreeSet<u64>,
+    /// The same for programs that had the time and a healthy member to hand their state over.
+    handed_over: BTreeSet<u64>,
     /// When each entry was published.
     published: BTreeMap<u64, Time>,
-    /// Entries that were published during a fault, or that a program has handled late.
+    /// Entries that were published during a fault or just before one, or that a program has handled late.
     late: BTreeSet<u64>,
 }
 
@@ -35,6 +39,50 @@ impl State {
         let mut states = self.ready.iter().filter_map(|by| self.states.get(by));
         let first = states.next().cloned().unwrap_or_default();
         states.fold(first, |common, state| common.intersection(state).copied().collect())
+    }
+
+    /// Notes the entries whose messages may not reach all members in time.
+    fn note_late(&mut self, facts: &Facts, deed: &Deed) {
+        if let What::Sends { number, to: None, .. } = deed.what {
+            self.published.insert(number, deed.at);
+            let is_behind = facts.running().any(|(other, life)| other != deed.by && life.hangs);
+            if is_behind || !facts.is_calm_since(deed.at) {
+                self.late.insert(number);
+            }
+        }
+        if let What::Handles { number } = deed.what
+            && self.published.get(&number).is_some_and(|at| *at + TIMELY < deed.at)
+        {
+            self.late.insert(number);
+        }
+        if let What::Hangs(true) | What::IsCutOff(true) | What::Ends { has_left: false } = deed.what
+        {
+            // A function counts as hanging a second after it began.
+            let newest = self.published.iter().rev();
+            let recent = newest.take_while(|(_, at)| **at + TIMELY * 2 >= deed.at);
+            self.late.extend(recent.map(|(number, _)| *number));
+        }
+    }
+
+    /// Notes which entries of a process that ends must survive.
+    fn end(&mut self, facts: &Facts, by: Process, has_left: bool) {
+        self.ready.remove(&by);
+        let state = self.states.remove(&by).unwrap_or_default();
+        let leaves = facts.life(by).and_then(|life| life.leaves);
+        let leaves = leaves.filter(|at| has_left && facts.is_calm_since(*at));
+        let mut heirs = self.ready.iter().filter(|other| facts.is_well(**other)).peekable();
+        let Some(leaves) = leaves.filter(|_| heirs.peek().is_some()) else {
+            // Others may not have had the last entries yet.
+            self.left.clear();
+            self.handed_over.clear();
+            return;
+        };
+        if facts.now < leaves + BRISK && heirs.any(|it| !facts.had_trouble_since(*it, leaves)) {
+            self.handed_over.extend(&state);
+        } else {
+            self.handed_over.clear();
+        }
+        self.left.extend(state);
     }
 }
 
@@ -52,28 +100,9 @@ impl Promise for State {
         if let (What::Stores(numbers), Some(state)) = (&deed.what, self.states.get_mut(&by)) {
             state.extend(numbers);
         }
-        if let What::Sends { number, to: None, .. } = deed.what {
-            self.published.insert(number, deed.at);
-            if !facts.is_calm_since(deed.at) {
-                self.late.insert(number);
-            }
-        }
-        if let What::Handles { number } = deed.what
-            && self.published.get(&number).is_some_and(|at| *at + TIMELY < deed.at)
-        {
-            self.late.insert(number);
-        }
+        self.note_late(facts, deed);
         if let What::Ends { has_left } = deed.what {
-            self.ready.remove(&by);
-            let state = self.states.remove(&by).unwrap_or_default();
-            let leaves = facts.life(by).and_then(|life| life.leaves);
-            let mut others = facts.running().filter(|(other, _)| facts.is_well(*other));
-            let is_heard = others.any(|(other, _)| self.ready.contains(&other));
-            if has_left && is_heard && leaves.is_some_and(|at| facts.is_calm_since(at)) {
-                self.left.extend(state);
-            } else {
-                self.left.clear(); // others may not have had the last entries yet
-            }
+            self.end(facts, by, has_left);
         }
         if let What::IsReady = deed.what {
             self.ready.insert(by);
@@ -96,13 +125,18 @@ impl Promise for State {
 
     fn conclude(&self, facts: &Facts) -> Vec<(usize, String)> {
         let has_company = facts.running().count() > 1;
+        // A newcomer cannot get ready while all members with the state are too busy to answer.
+        let is_busy = |it: &Process| facts.had_trouble_since(*it, facts.now - BRISK * 2);
+        let can_answer = self.ready.is_empty() || !self.ready.iter().all(is_busy);
         let waiting = facts.running().filter(|(by, life)| {
-            let is_late = has_company && life.since + PATIENCE <= facts.now;
+            let is_late = has_company && can_answer && life.since + PATIENCE <= facts.now;
             is_late && facts.is_well(*by) && !self.ready.contains(by)
         });
         let waiting = waiting.map(|(by, _)| (by.0, "it never gets ready".to_owned()));
         let has = |number: &&u64| self.states.values().any(|state| state.contains(*number));
-        let lost = self.left.difference(&self.late).filter(|number| !has(number)).count();
+        let timely = self.left.iter().filter(|it| !self.late.contains(it));
+        let owed: BTreeSet<_> = timely.chain(&self.handed_over).collect();
+        let lost = owed.into_iter().filter(|number| !has(number)).count();
         let lost = (lost > 0 && !self.states.is_empty())
             .then(|| (0, format!("{lost} entries of the state are gone with members that left")));
         waiting.chain(lost).collect()
