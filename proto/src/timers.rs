@@ -16,6 +16,8 @@ pub(crate) enum Timer {
     Watch,
     /// Runs the next gossip round.
     Gossip,
+    /// Requests the table of the seed during a wave of joins.
+    JoinWave,
     /// Repeats the PING of a probe, asks relays, or ends the probe.
     ProbeTimeout(u32),
     /// Reports to the asking node that the target of a relayed ping has not answered.

@@ -140,7 +140,7 @@ impl Engine {
     /// Asks an unknown sender for its table. It may be a new instance, a member that this node
     /// missed, or a forged packet.
     pub(super) fn ask_unknown_sender(&mut self, now: Time, from: SocketAddr) {
-        if self.leaving.is_some() {
+        if self.leaving.is_some() || self.waits_for_wave(now) {
             return;
         }
         let asked = &mut self.discovery.asked;

@@ -154,9 +154,7 @@ impl Engine {
         self.probe_shared_address(now, record.address);
         self.emit_status(id, NodeStatus::Unknown);
         self.groups.update_member(&mut self.ctx, now, id);
-        if source.gossips {
-            self.enqueue_update(now, id);
-        }
+        self.spread_join(now, id, source.gossips);
         if record.status == Status::Suspected {
             self.learn_suspicion(now, id, record.witnesses, record.source);
         }

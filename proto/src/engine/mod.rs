@@ -16,6 +16,7 @@ mod forget;
 mod full_table;
 mod gossip;
 mod heartbeat;
+mod join_wave;
 mod leave;
 mod leave_groups;
 mod local_node;
@@ -83,6 +84,7 @@ use forget::Forgotten;
 use full_table::FullTable;
 use gossip::Gossip;
 use heartbeat::Heartbeats;
+use join_wave::JoinWave;
 use leave::Leaving;
 use name_conflict::OwnName;
 use pending_leaves::PendingLeaves;
@@ -112,6 +114,7 @@ pub struct Engine {
     tcp_probes: TcpProbes,
     links: LinkMonitor,
     gossip: Gossip,
+    join_wave: JoinWave,
     broadcasts: Broadcasts,
     unicast: Unicast,
     claims: Box<Claims>,
@@ -207,6 +210,7 @@ impl Engine {
             tcp_probes: TcpProbes::default(),
             links: LinkMonitor::default(),
             gossip: Gossip::default(),
+            join_wave: JoinWave::default(),
             broadcasts: Broadcasts::default(),
             unicast: Unicast::new(instance),
             claims: Box::new(Claims::new(now)),
@@ -267,6 +271,7 @@ impl Engine {
         if let Some(channel) = &mut self.channel {
             channel.set_time(now);
         }
+        self.join_wave.note_timers(now, self.ctx.timers.next());
         if now.since(self.ctx.timers.next()) > PAUSE_DETECTED {
             self.detect_pause(now);
         }
@@ -282,6 +287,7 @@ impl Engine {
                 Timer::ClaimCopies => self.with_claims(now, |it, ctx| it.copy_timer(ctx, now)),
                 Timer::Watch => self.watch_timer(now),
                 Timer::Gossip => self.gossip_round(now),
+                Timer::JoinWave => self.join_wave_timer(now),
                 Timer::ProbeTimeout(sequence) => self.probe_timer(now, sequence),
                 Timer::Nack(sequence) => self.nack_timer(now, sequence),
                 Timer::Suspicion(id) => self.suspicion_timer(now, id),

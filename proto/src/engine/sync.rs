@@ -90,6 +90,16 @@ impl Engine {
     /// Like [`sync_with`](Self::sync_with), with a lower limit for exchanges that strangers cause,
     /// so that they leave room for the addresses that the user configured.
     pub(super) fn sync_up_to(&mut self, now: Time, to: SocketAddr, most: usize) {
+        self.begin_sync(now, to, most, false);
+    }
+
+    /// Starts an exchange in which this node sends only its own record, because the other node is likely
+    /// to know all that this one knows.
+    pub(super) fn request_table(&mut self, now: Time, to: SocketAddr) {
+        self.begin_sync(now, to, limits::SYNCS, !self.hides_name(now));
+    }
+
+    fn begin_sync(&mut self, now: Time, to: SocketAddr, most: usize, only_asks: bool) {
         let syncs = &mut self.syncs;
         let full = syncs.under_way.len() >= most;
         if full || syncs.under_way.values().any(|other| *other == to) {
@@ -102,7 +112,8 @@ impl Engine {
         self.ctx.stats.syncs_started += 1;
         let flags = self.room_flag_at(to);
         let message = Message::SyncRequest { from: self.ctx.short_id(), flags };
-        let request = self.full_state(now, &message);
+        let request =
+            if only_asks { self.own_state(&message) } else { self.full_state(now, &message) };
         self.ctx.transmits.push_back(Transmit::Stream {
             to,
             token,
@@ -237,6 +248,7 @@ impl Engine {
         };
         self.ctx.stats.syncs_completed += 1;
         let changed = self.ctx.members.digest() != before;
+        self.join_wave.note_table(speaker, joins, changed);
         self.syncs.pause = if changed {
             pause_of(self.ctx.members.len())
         } else {
@@ -333,7 +345,7 @@ impl Engine {
         let members = u32::try_from(self.ctx.members.len()).unwrap_or(u32::MAX);
         let patience = AMID_NEWS_A_MEMBER.saturating_mul(members).max(AMID_NEWS);
         let due = self.is_quiet() || now >= self.syncs.alike + patience;
-        if due && now >= self.syncs.not_before {
+        if due && now >= self.syncs.not_before && !self.waits_for_wave(now) {
             self.sync_with(now, address);
         }
     }

@@ -1,9 +1,11 @@
 //! Joining in virtual time.
 
+use std::time::Duration;
+
 use seafoam_proto::{LogLevel, NodeStatus, Notice};
 use seafoam_sim::{Happened, Happening, World};
 
-use crate::support::{deaths, plain, seconds, status_events};
+use crate::support::{deaths, millis, plain, seconds, status_events};
 
 /// A newcomer with a configured name lists the node that it joined through before that node lists
 /// the newcomer.
@@ -56,4 +58,32 @@ fn a_node_that_is_refused_because_tables_are_full_learns_it() {
         assert!(warnings.len() <= 8, "{warnings:?}");
         assert!(world.engine(late).unwrap().refusal().is_some());
     }
+}
+
+/// Starts 300 nodes within a second. Each of them is paused for `pause` in every tenth of a second. Returns
+/// the time from the last start until all know each other, and the bytes of all datagrams until then.
+fn wave_of_joins(pause: Duration) -> (Duration, u64) {
+    let mut world = World::new(1, plain());
+    let run = |world: &mut World| {
+        let turn = usize::try_from(world.now.millis() / 2 % 50).unwrap();
+        (turn..world.nodes()).step_by(50).for_each(|node| world.pause(node, pause));
+        world.run(millis(2));
+    };
+    for _ in 0..300 {
+        world.start(&[0]);
+        run(&mut world);
+    }
+    let began = world.now;
+    while !world.is_counted() {
+        assert!(world.now < began + seconds(10), "the nodes do not know each other");
+        run(&mut world);
+    }
+    (world.now.since(began), world.bytes)
+}
+
+#[test]
+fn only_overloaded_nodes_wait_for_the_end_of_a_wave_of_joins() {
+    let (usual, overloaded) = (wave_of_joins(Duration::ZERO), wave_of_joins(millis(60)));
+    assert!(usual.0 < millis(1500), "{usual:?}");
+    assert!(overloaded.1 < usual.1 / 2, "{overloaded:?}, and {usual:?} without pauses");
 }
