@@ -169,13 +169,13 @@ fn a_member_behind_a_firewall_that_drops_udp_is_logged_once() {
             assert!(world.run_until(seconds(60), World::is_whole), "seed {seed}, {count} nodes");
             world.run(seconds(20));
             warnings(&mut world, "");
-            // After a recovery, the next failure is logged again.
+            // After a recovery, the next failure is logged again. Chance decides with which members the
+            // node exchanges its table.
             world.network.close_udp(1, true);
             world.run(seconds(120));
-            assert!(
-                warnings(&mut world, "UDP between").iter().any(|(by, _)| *by == 0),
-                "seed {seed}, {count} nodes"
-            );
+            let again = warnings(&mut world, "10.0.0.1:7000 answers");
+            let had_logged = |node: usize| seen.iter().any(|(by, _)| *by == node);
+            assert!(again.iter().any(|(by, _)| had_logged(*by)), "seed {seed}, {count} nodes");
         }
     }
 }
