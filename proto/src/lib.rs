@@ -69,7 +69,10 @@ pub use groups::{GroupAction, GroupFlow, GroupFrame, GroupFrameHead, GroupFrameK
 pub use groups::{assignment, check_job_name};
 pub use key_rotation::Goal;
 pub use machine::{MachineInput, MachinePlan};
-pub use output::{Change, Notice, StreamFailure, StreamKind, TcpProbeResult, Transmit, WorkNotice};
+pub use output::{
+    Change, Notice, StreamFailure, StreamKind, TcpProbeResult, Transmit, WatchAction, WatchEnd,
+    WorkNotice,
+};
 pub use sorted::SortedMap;
 pub use time::Time;
 pub use work_report::{WorkGauges, WorkQuery};

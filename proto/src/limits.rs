@@ -78,6 +78,11 @@ pub const MESSAGE_STREAMS_KEPT: usize = 64;
 pub const KEPT_SLOTS: usize = 128;
 /// Time after which an idle connection for long messages is closed.
 pub const KEPT_IDLE: Duration = Duration::from_secs(10);
+/// Maximum number of watch connections of all nodes in one process. Each node has up to two.
+pub const WATCH_CONNECTIONS: usize = 256;
+/// Time without traffic after which the kernel checks a watch connection (TCP keepalive). Address
+/// translation in clouds forgets idle connections after four minutes or more.
+pub const WATCH_KEEPALIVE: Duration = Duration::from_secs(180);
 /// Time for which a message is repeated until it is acknowledged.
 pub const MESSAGE_TIME: Duration = Duration::from_secs(5);
 /// Maximum length of the name of a group, in bytes.

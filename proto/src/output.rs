@@ -95,6 +95,37 @@ pub enum TcpProbeResult {
     NoAnswer,
 }
 
+/// Work for the driver on a watch connection. Returned by [`crate::Engine::poll_watch`].
+///
+/// These are not variants of [`Transmit`], because released programs match that without a wildcard.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum WatchAction {
+    /// Connect, write `request`, and keep the connection open. Report its end to
+    /// [`crate::Engine::handle_watch_end`] with the same token.
+    Connect {
+        /// Id of the connection.
+        token: u64,
+        /// Receiver.
+        to: SocketAddr,
+        /// Frames to write (`docs/internals/wire.md`).
+        request: Vec<u8>,
+    },
+    /// Write one byte, and close the connection.
+    Close {
+        /// Id of the connection.
+        token: u64,
+    },
+}
+
+/// How a watch connection has ended.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum WatchEnd {
+    /// The peer sent a byte, or the connection could not be opened.
+    Declined,
+    /// It was closed or reset without a byte, or has timed out.
+    Lost,
+}
+
 /// Reason for the failure of a TCP exchange.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum StreamFailure {

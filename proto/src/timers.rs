@@ -20,6 +20,10 @@ pub(crate) enum Timer {
     JoinWave,
     /// Repeats the PING of a probe, asks relays, or ends the probe.
     ProbeTimeout(u32),
+    /// Repeats the PING of a probe that a lost watch connection has started.
+    EarlyPing(u32),
+    /// Starts the TCP probe of such a probe.
+    EarlyTcpProbe(u32),
     /// Reports to the asking node that the target of a relayed ping has not answered.
     Nack(u32),
     /// Checks whether a suspicion has timed out.

@@ -11,6 +11,7 @@ use seafoam_proto::{Node, NodeStatus};
 
 use crate::claims::ClaimFile;
 use crate::connections::AtEnd;
+use crate::watches::{AtWatch, WatchSocket};
 use crate::wills::{Local, LocalSockets};
 use crate::world::World;
 
@@ -85,6 +86,8 @@ pub(crate) enum Arrival {
         number: u64,
         what: Local,
     },
+    /// Something happens on a watch connection.
+    Watch(AtWatch),
     /// The timer for contacting the seeds has expired.
     Contact {
         run: u64,
@@ -185,6 +188,8 @@ pub(crate) struct Host {
     /// Tokens of the TCP exchanges and probes that this process started and that have not ended.
     pub(crate) exchanges: BTreeSet<u64>,
     pub(crate) local: LocalSockets,
+    /// The open watch connections by their tokens, each with its other end once that is accepted.
+    pub(crate) watches: BTreeMap<u64, Option<WatchSocket>>,
     /// The disk. Its content survives the process.
     pub(crate) disk: Disk,
     /// Term of the lease that the engine reported last, and the end of the lease by this host's

@@ -40,6 +40,7 @@ pub mod swarm_options;
 #[cfg(feature = "command")]
 pub mod swarm_work;
 mod trace;
+mod watches;
 mod wills;
 mod world;
 

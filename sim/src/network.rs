@@ -126,6 +126,8 @@ pub struct Network {
     lossy: BTreeMap<usize, (u64, u64)>,
     uplinks: Vec<Uplink>,
     random: Random,
+    /// The random numbers of [`aside`](Self::aside).
+    other_random: Random,
 }
 
 /// Result of sending one datagram: the delays of its copies, and random bits that determine how the
@@ -162,6 +164,7 @@ impl Network {
             lossy: BTreeMap::new(),
             uplinks: Vec::new(),
             random: Random::new(seed),
+            other_random: Random::new(seed ^ 0xa51d),
         }
     }
 
@@ -362,6 +365,15 @@ impl Network {
         }
         let clog = if self.clogs.is_empty() { None } else { self.clogs.get(&(from, to)) };
         clog.map_or(delay, |until| delay + until.since(now))
+    }
+
+    /// Calls `draw` with a second series of random numbers, so that it does not change what happens to
+    /// other packets.
+    pub(crate) fn aside<T>(&mut self, draw: impl FnOnce(&mut Self) -> T) -> T {
+        std::mem::swap(&mut self.random, &mut self.other_random);
+        let drawn = draw(self);
+        std::mem::swap(&mut self.random, &mut self.other_random);
+        drawn
     }
 
     /// Returns a random one-way delay.

@@ -230,6 +230,7 @@ impl World {
                 self.handle_at_end(node, number, end, what);
             }
             Arrival::Local { number, what } => self.handle_local(node, number, what),
+            Arrival::Watch(what) => self.handle_watch(node, what),
             Arrival::Contact { run, pause } => self.contact(node, run, pause),
         }
         self.settle(node);
@@ -248,6 +249,7 @@ impl World {
             Arrival::Connection { number, what: AtEnd::Request(_), .. } => {
                 self.refuse_connection(node, *number);
             }
+            Arrival::Watch(what) => self.refuse_watch(node, what),
             Arrival::Datagram { .. }
             | Arrival::Connection { .. }
             | Arrival::Local { .. }
@@ -397,6 +399,7 @@ impl World {
     fn finish_turn(&mut self, node: usize) {
         self.settle_claims(node);
         self.act_on_connections(node);
+        self.act_on_watches(node);
         self.enter(node);
     }
 

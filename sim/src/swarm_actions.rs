@@ -86,6 +86,7 @@ impl Swarm {
                 let after = Duration::from_millis(number % 3000);
                 self.world.move_host(one, after);
             }
+            Action::Reset => self.world.reset_watches(one),
             Action::Live => self.live(one, number),
             Action::Flood => self.flood(one, other, number),
             Action::Call => self.call(one, other, number),

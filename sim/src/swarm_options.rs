@@ -64,6 +64,8 @@ pub enum Action {
     Move,
     /// Change the address of a host while its process runs.
     Readdress,
+    /// Reset the watch connections of a node, as a firewall may do.
+    Reset,
 }
 
 /// Actions after which a running node may be reported as dead.
@@ -171,6 +173,9 @@ impl Options {
         }
         if actions.iter().any(|(action, _)| *action >= Action::Partition) {
             actions.push((Action::Heal, r.between(1, 10)));
+        }
+        if Random::new(seed ^ 0x5e7).chance(400) {
+            actions.push((Action::Reset, 4));
         }
         let fault = |r: &mut Random, most: u64| if r.chance(500) { r.below(most) } else { 0 };
         let millis = Duration::from_millis;

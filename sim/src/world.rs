@@ -270,6 +270,7 @@ impl World {
         }
         engine.restore_list(has_disk, host.disk.list.as_ref());
         engine.restore_terms(host.clock.at(now), host.disk.kept);
+        engine.enable_watch_connections();
         host.engine = Some(engine);
         host.seeds = seeds.iter().copied().filter(|seed| *seed != node).collect();
         let run = host.runs;
@@ -291,6 +292,7 @@ impl World {
         let left = host.left;
         self.running -= 1;
         self.close_connections_of(node);
+        self.close_watches(node);
         self.close_local_sockets(node);
         self.tell(node, Happening::Ended { left });
     }
@@ -298,6 +300,7 @@ impl World {
     /// Kills the process of a node and takes its host off the network until the node is started
     /// again. Not even the kernel answers.
     pub fn vanish(&mut self, node: usize) {
+        self.drop_watches(node);
         self.crash(node);
         self.network.silence(node, true);
     }

@@ -19,6 +19,7 @@ use super::groups;
 use super::multicast::Multicast;
 use super::state::StateDir;
 use super::udp::CloseOnFork;
+use super::watch::WatchConnections;
 use super::will::OwnWill;
 use super::writes::Writer;
 use crate::limits;
@@ -27,7 +28,7 @@ use crate::shared::Shared;
 use crate::system::address::{Scope, plain, scoped};
 use seafoam_proto::election::{ListFile, TermFile};
 use seafoam_proto::will::WillAction;
-use seafoam_proto::{Engine, StreamKind, Time, Transmit};
+use seafoam_proto::{Engine, StreamKind, Time, Transmit, WatchAction};
 
 /// Number of received datagrams after which the resulting packets are sent.
 const BATCH: usize = 32;
@@ -71,6 +72,8 @@ pub(super) struct Driver {
     will: OwnWill,
     /// Outputs for the will, which are completed before those in `out`.
     will_out: Vec<WillAction>,
+    pub(super) watches: Arc<WatchConnections>,
+    watch_out: Vec<WatchAction>,
 }
 
 impl Driver {
@@ -108,12 +111,15 @@ impl Driver {
             follower,
             will,
             will_out: Vec::new(),
+            watches: Arc::default(),
+            watch_out: Vec::new(),
         }
     }
 
     /// Runs until the cluster ends.
     pub(super) async fn run(mut self) {
         self.udp.ready().await;
+        self.turn(|engine, _| engine.enable_watch_connections());
         // The future is reused in each iteration, because registering it with the runtime costs more
         // than polling it.
         let shared = Arc::clone(&self.shared);
@@ -230,11 +236,12 @@ impl Driver {
         if bytes.len() > limits::DATAGRAM_BYTES {
             return;
         }
-        let Self { shared, out, will_out, free_buffers, .. } = self;
+        let Self { shared, out, will_out, watch_out, free_buffers, .. } = self;
         shared.feed(|engine, now| {
             free_buffers.drain(..).for_each(|bytes| engine.recycle(bytes));
             engine.handle_datagram(now, from, bytes);
             will_out.extend(std::iter::from_fn(|| engine.poll_will(now)));
+            watch_out.extend(std::iter::from_fn(|| engine.poll_watch()));
             out.extend(std::iter::from_fn(|| engine.poll_transmit()));
         });
     }
@@ -251,11 +258,12 @@ impl Driver {
 
     /// Passes an input without a datagram to the engine, and sends the resulting packets.
     fn turn(&mut self, input: impl FnOnce(&mut Engine, Time)) {
-        let Self { shared, out, will_out, free_buffers, .. } = self;
+        let Self { shared, out, will_out, watch_out, free_buffers, .. } = self;
         shared.feed(|engine, now| {
             free_buffers.drain(..).for_each(|bytes| engine.recycle(bytes));
             input(engine, now);
             will_out.extend(std::iter::from_fn(|| engine.poll_will(now)));
+            watch_out.extend(std::iter::from_fn(|| engine.poll_watch()));
             out.extend(std::iter::from_fn(|| engine.poll_transmit()));
         });
         self.send();
@@ -276,6 +284,9 @@ impl Driver {
 
     fn send(&mut self) {
         self.update_will();
+        for action in self.watch_out.drain(..) {
+            self.watches.act(&self.shared, &self.dialer, action);
+        }
         let mut out = std::mem::take(&mut self.out);
         for transmit in out.drain(..) {
             match transmit {

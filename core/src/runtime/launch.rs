@@ -129,8 +129,10 @@ impl Resources {
         let udp = (sockets.udp, sockets.scope, sockets.alarm);
         let (heard, kept) = (multicast.clone(), state.clone());
         let (of, will) = (Arc::clone(shared), will::start(shared));
-        spawn(shared, Driver::new(of, udp, dialer.clone(), heard, kept, follower, will).run());
-        spawn(shared, stream::listen(Arc::clone(shared), sockets.tcp, sockets.held));
+        let driver = Driver::new(of, udp, dialer.clone(), heard, kept, follower, will);
+        let watches = Arc::clone(&driver.watches);
+        spawn(shared, driver.run());
+        spawn(shared, stream::listen(Arc::clone(shared), sockets.tcp, sockets.held, watches));
         machine::start(shared);
         spawn(shared, expire_early_events(Arc::clone(shared)));
         if let Some(multicast) = multicast {

@@ -30,6 +30,7 @@ mod task;
 mod term;
 mod udp;
 mod unicast;
+mod watch;
 mod will;
 mod witness;
 mod writes;

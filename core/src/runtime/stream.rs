@@ -17,6 +17,7 @@ use super::channel::{Channel, Seal};
 use super::groups;
 use super::slots::{Greetings, Slot, Slots};
 use super::udp::{CloseOnFork, HeldPort};
+use super::watch::WatchConnections;
 use crate::limits::{
     GREETING_TIME, KEPT_IDLE, KEPT_SLOTS, STREAM_SLOTS, STREAM_SLOTS_PER_ADDRESS, STREAM_TIME,
 };
@@ -49,6 +50,8 @@ struct ConnectionLimits {
     greetings: Arc<Greetings>,
     /// Idle connections that wait for another message.
     kept: Arc<Slots>,
+    /// Connections that only show that this process runs. The engine keeps one.
+    watches: Arc<WatchConnections>,
 }
 
 /// Accepts connections while the cluster runs.
@@ -56,11 +59,13 @@ pub(super) async fn listen(
     shared: Arc<Shared>,
     listener: CloseOnFork<TcpListener>,
     _held: HeldPort,
+    watches: Arc<WatchConnections>,
 ) {
     let limits = Arc::new(ConnectionLimits {
         slots: Slots::new(STREAM_SLOTS, STREAM_SLOTS_PER_ADDRESS),
         greetings: Greetings::new(),
         kept: Slots::new(KEPT_SLOTS, KEPT_SLOTS),
+        watches,
     });
     let sealed = shared.feed(|engine, _| engine.is_sealed()) == Some(true);
     let first = if sealed { &limits.greetings.waiting } else { &limits.slots };
@@ -105,7 +110,7 @@ pub(super) async fn listen(
 
 /// Serves one connection: a request and its answer, and further ones while the peer keeps it open.
 async fn serve(
-    shared: &Shared,
+    shared: &Arc<Shared>,
     limits: &ConnectionLimits,
     (stream, slot): (TcpStream, Slot),
     (from, sealed): (SocketAddr, bool),
@@ -122,6 +127,10 @@ async fn serve(
             let Some(request) = request else { return Ok(None) };
             (channel, request, slot)
         };
+        if shared.feed(|engine, _| engine.is_watch_request(&request)) == Some(true) {
+            limits.watches.accept(shared, &request, channel);
+            return Ok(None);
+        }
         if let Some((token, answer)) = accept_group(shared, &request) {
             channel.write(&answer).await?;
             return Ok(Some((channel, slot, Some(token))));

@@ -24,6 +24,7 @@ mod hosts;
 mod identity;
 mod jobs;
 mod joining;
+mod killed;
 mod leader;
 mod leadership;
 #[cfg(target_os = "linux")]

@@ -23,6 +23,8 @@ const TRANSMITS_OF_NEW_LEADER: u8 = 12;
 const STALE: Duration = Duration::from_secs(3);
 /// Time for which an announcement counts after the end of the lease, because gossip takes time.
 const GOSSIP_DELAY: Duration = Duration::from_secs(5);
+/// Last part of that time, in which a node at rest pings members for a later announcement.
+const EXPIRING: Duration = Duration::from_secs(4);
 /// Maximum difference between an announced term and the highest known one: 139 years of the wall
 /// clock. It is this large because a machine without a battery-backed clock starts in 1970 or at
 /// its build date, and must follow the leader too.
@@ -200,21 +202,32 @@ impl Election {
         self.announcements.is_new_leader && self.announcements.transmits_left > 0
     }
 
+    /// Returns true if the announcement of a leader expires soon.
+    pub(crate) fn misses_announcement(&self, now: Time) -> bool {
+        let lifetime = self.announcement_lifetime();
+        self.announcements.latest.is_some_and(|(announcement, received)| {
+            let expiring = STALE.max(lifetime.saturating_sub(EXPIRING))..lifetime;
+            announcement.leader != 0 && expiring.contains(&now.since(received))
+        })
+    }
+
     /// Adds the latest announcement to a packet for a member of `datacenter`, if it has transmits
-    /// left or is so old that this node must have missed a later one.
+    /// left or is so old that this node must have missed a later one. At rest there are few packets,
+    /// so each carries it.
     pub(crate) fn write_announcement(
         &mut self,
         now: Time,
         datacenter: u8,
+        is_at_rest: bool,
         packet: &mut PacketWriter<'_>,
     ) {
         let Some((announcement, received)) = self.announcements.latest else { return };
         let age = now.since(received);
-        let is_stale = age > STALE && age <= self.announcement_lifetime();
-        let asks = announcement.leader != 0 && is_stale;
+        let counts = announcement.leader != 0 && age <= self.announcement_lifetime();
+        let repeats = counts && (age > STALE || is_at_rest);
         let concerns = self.scope == NO_DATACENTER || self.scope == datacenter;
         let announcements = &mut self.announcements;
-        let is_due = concerns && (announcements.transmits_left > 0 || asks);
+        let is_due = concerns && (announcements.transmits_left > 0 || repeats);
         let record = match announcements.lease_seconds {
             Some(lease) => Record::TimedAnnouncement { announcement, lease },
             None => Record::LeaderAnnouncement(announcement),

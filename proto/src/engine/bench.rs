@@ -21,10 +21,11 @@ impl Engine {
         self.probing.order = order;
     }
 
-    /// Makes this node probe like version 0.1.0, which neither sends nor expects heartbeats.
+    /// Makes this node probe like version 0.1.0, which has neither heartbeats nor watch connections.
     #[doc(hidden)]
     pub fn disable_heartbeats(&mut self) {
         self.heartbeats.is_disabled = true;
+        self.watch_connections.end();
     }
 
     /// Returns the record that tables contain about this node.

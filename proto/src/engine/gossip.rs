@@ -52,6 +52,8 @@ pub(super) struct Attachments {
     pub(super) link: Option<LinkRecord>,
     /// A request for heartbeats, or the promise to send them.
     pub(super) repeat: Option<Repeat>,
+    /// A request for a watch connection, or the consent to one.
+    pub(super) watch: bool,
     /// The member whose record must be included.
     pub(super) first: Option<MemberId>,
     /// The digest of the member table.
@@ -172,7 +174,7 @@ impl Engine {
         now: Time,
         to: SocketAddr,
         message: &Message,
-        Attachments { link, repeat, first, digest, piggyback }: Attachments,
+        Attachments { link, repeat, watch, first, digest, piggyback }: Attachments,
     ) {
         // Do not use up the limited number of transmissions on nodes that are not members.
         let receiver = self.ctx.members.by_address(to);
@@ -197,6 +199,9 @@ impl Engine {
                 record.tags = None;
             }
             self.push_news(&mut packet, &record, since);
+        }
+        if watch {
+            packet.push(&Record::Watch);
         }
         if digest {
             packet.push(&Record::Digest(self.ctx.members.digest()));

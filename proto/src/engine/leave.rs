@@ -49,6 +49,7 @@ impl Engine {
         self.set_status(now, SELF, Status::Left, incarnation, 0);
         self.emit_status(SELF, crate::api::node::NodeStatus::Alive);
         self.leaving = Some(Leaving::default());
+        self.watch_connections.end();
         self.candidacy_changed(now);
         self.enqueue_update(now, SELF);
         self.announce_leaving(now);

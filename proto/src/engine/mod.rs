@@ -33,6 +33,7 @@ mod sizes;
 mod suspicion;
 mod sync;
 mod tcp_probe;
+mod watch_connection;
 mod why;
 
 pub use local_node::Others;
@@ -92,6 +93,7 @@ use probe::Probing;
 use reconnect::Reconnection;
 use sync::Syncs;
 use tcp_probe::TcpProbes;
+use watch_connection::WatchConnections;
 
 /// Delay of a call after its deadline from which the process counts as paused.
 const PAUSE_DETECTED: Duration = Duration::from_millis(100);
@@ -112,6 +114,7 @@ pub struct Engine {
     probing: Probing,
     heartbeats: Heartbeats,
     tcp_probes: TcpProbes,
+    watch_connections: WatchConnections,
     links: LinkMonitor,
     gossip: Gossip,
     join_wave: JoinWave,
@@ -208,6 +211,7 @@ impl Engine {
             probing: Probing::default(),
             heartbeats: Heartbeats::default(),
             tcp_probes: TcpProbes::default(),
+            watch_connections: WatchConnections::default(),
             links: LinkMonitor::default(),
             gossip: Gossip::default(),
             join_wave: JoinWave::default(),
@@ -289,6 +293,8 @@ impl Engine {
                 Timer::Gossip => self.gossip_round(now),
                 Timer::JoinWave => self.join_wave_timer(now),
                 Timer::ProbeTimeout(sequence) => self.probe_timer(now, sequence),
+                Timer::EarlyPing(sequence) => self.early_ping_timer(now, sequence),
+                Timer::EarlyTcpProbe(sequence) => self.early_tcp_probe_timer(sequence),
                 Timer::Nack(sequence) => self.nack_timer(now, sequence),
                 Timer::Suspicion(id) => self.suspicion_timer(now, id),
                 Timer::Confirm(id) => self.confirm_timer(now, id),
@@ -390,10 +396,12 @@ impl Engine {
         None
     }
 
-    /// Returns true if [`poll_transmit`](Self::poll_transmit) may have an output.
+    /// Returns true if [`poll_transmit`](Self::poll_transmit) or
+    /// [`poll_watch`](Self::poll_watch) may have an output.
     #[must_use]
     pub fn has_transmits(&self) -> bool {
         !self.ctx.transmits.is_empty()
+            || self.watch_connections.has_actions()
             || self.channel.as_ref().is_some_and(|channel| channel.has_out())
     }
 

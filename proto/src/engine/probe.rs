@@ -189,7 +189,7 @@ impl Engine {
         let next = self.next_interval();
         self.ctx.timers.arm(now + next, Timer::ProbeInterval);
         self.send_heartbeat(now, next);
-        self.quorum_tick(now);
+        self.quorum_tick(now, next);
         if self.leaving.is_some() {
             return;
         }
@@ -202,7 +202,11 @@ impl Engine {
             self.probe_periodically(now, next);
         }
         let is_turn = match self.is_at_rest() {
-            true => self.probing.intervals.is_multiple_of(TURN_AT_REST),
+            true => {
+                self.probing.intervals.is_multiple_of(TURN_AT_REST)
+                    || self.quorum.needs_ping(&self.ctx, now)
+                    || self.misses_announcement(now)
+            }
             false => !self.probing.intervals.is_multiple_of(2),
         };
         if is_turn {
@@ -210,6 +214,7 @@ impl Engine {
             self.probe_periodically(now, next);
         }
         self.probe_across(now);
+        self.update_watch_connections(now);
     }
 
     /// The configured interval.
@@ -231,7 +236,7 @@ impl Engine {
             && self.probing.digest_intervals == 0
             && self.awareness.score() == 0
             && self.ctx.members.status_count(Status::Suspected) == 0
-            && self.quorum.len() == 0
+            && (self.quorum.len() == 0 || self.quorum.allows_rest(&self.ctx) && !self.is_split())
             && !self.broadcasts.is_repairing()
             && self.histories.get(&datacenter).is_some_and(PingHistory::is_measured)
     }
@@ -406,7 +411,7 @@ impl Engine {
         self.ctx.timers.arm(now + timeout / 2, Timer::ProbeTimeout(sequence));
     }
 
-    fn send_ping(&mut self, now: Time, sequence: u32, probe: &Probe) {
+    pub(super) fn send_ping(&mut self, now: Time, sequence: u32, probe: &Probe) {
         let from = self.ctx.short_id();
         let message = Message::Ping { sequence, from, to: probe.short_id };
         // A suspected or dead member learns of it from each ping, so that it can refute (Lifeguard,
@@ -429,6 +434,7 @@ impl Engine {
         let mut attached =
             Attachments { first, digest, piggyback: member, ..Attachments::default() };
         attached.repeat = self.heartbeat_request(probe);
+        attached.watch = self.asks_to_watch(now, probe);
         if let ProbeKind::Indirect { asker: peer @ 1.., .. } = probe.kind {
             attached.link = Some(LinkRecord::Query { peer });
         }
@@ -591,7 +597,8 @@ impl Engine {
         // Short ids are no secret, so the address must match as well.
         let member = member.filter(|id| self.speaks_at(*id, from));
         let repeat = member.and_then(|id| self.begin_heartbeats(now, id, sequence));
-        let attached = Attachments { link, repeat, ..Attachments::default() };
+        let watch = member.is_some_and(|id| self.agrees_to_watch(id));
+        let attached = Attachments { link, repeat, watch, ..Attachments::default() };
         self.send_ack(now, from, sequence, member, attached);
     }
 
@@ -659,6 +666,7 @@ impl Engine {
             self.note_path(now, id, &probe, from);
             self.take_incarnation(now, id, short_id, incarnation);
             self.begin_watch(now, id, sequence, short_id);
+            self.connect_if_agreed(now, &probe);
         }
         match probe.kind {
             ProbeKind::Periodic => self.awareness.better(),
@@ -923,6 +931,9 @@ impl Engine {
             return;
         }
         self.ctx.stats.probes_failed += 1;
+        if probe.evidence == Evidence::Silent && probe.kind == ProbeKind::Periodic {
+            self.probe_lighthouses_at_rest(now, id);
+        }
         self.keep_late(sequence, id, probe);
         self.ctx.members.update(id, |member| {
             member.note_ping(None);

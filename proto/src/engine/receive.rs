@@ -160,6 +160,7 @@ impl Engine {
             | Message::DirectStreamAck { .. }
             | Message::ReportAsk { .. }
             | Message::ReportTell { .. }
+            | Message::WatchOpen { .. }
             | Message::GroupOpen { .. }
             | Message::GroupOpened { .. } => {
                 self.ctx.stats.dropped_malformed += 1; // the codec lets none of these through here
@@ -178,6 +179,7 @@ impl Engine {
     ) -> Vec<u8> {
         self.links.begin_packet();
         self.heartbeats.begin_packet();
+        self.watch_connections.has_record = false;
         let (mut payload, mut tally, mut about) = (Vec::new(), None, None);
         let mut source = UpdateSource { reply_to: Some(from), speaker, gossips: true };
         let (mut offered, mut wanted, mut left) = (Vec::new(), Vec::new(), Vec::new());
@@ -207,6 +209,7 @@ impl Engine {
                     self.links.on_record(LinkRecord::Reply { peer, millis });
                 }
                 Ok(Record::Repeat { millis, times }) => self.heartbeats.on_record(millis, times),
+                Ok(Record::Watch) => self.watch_connections.has_record = true,
                 Ok(Record::Beacon { lighthouse, sequence, age }) => {
                     self.on_beacon(now, Beacon { lighthouse, sequence, age, interval: None });
                 }

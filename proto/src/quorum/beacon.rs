@@ -23,7 +23,16 @@ const MIN_PROBE_INTERVALS: u32 = 2;
 const COPIES: u16 = 6;
 /// Beacon intervals, plus the propagation time, after which a beacon is no longer passed on. Newer
 /// beacons are under way by then.
-const PASS_ON_INTERVALS: u32 = 2;
+const PASS_ON_INTERVALS: u32 = 3;
+/// Beacon intervals, plus the propagation time, after which a node at rest pings members for a newer
+/// beacon.
+const OLD_INTERVALS: u32 = 2;
+/// Number of members above which a lighthouse at rest pings one in each probe interval. That costs
+/// fewer datagrams than the PINGs of members with old beacons.
+const LARGE_CLUSTER: usize = 32;
+/// Maximum number of members of a cluster with lighthouses that comes to rest. Announcements of the
+/// leader expire after a fixed time, and need longer to reach more members.
+const MOST_MEMBERS_AT_REST: usize = 256;
 /// Unit of the age in a beacon record.
 const AGE_UNIT: Duration = Duration::from_millis(10);
 /// Beacon intervals, plus the propagation time, without a beacon after which members probe a
@@ -109,13 +118,15 @@ fn encode_age(age: Duration) -> u32 {
 }
 
 impl Quorum {
-    /// Handles a probe tick. At the start of a beacon interval, counts a beacon if the local node
-    /// is a lighthouse, and updates the quorum. Returns `None` within an interval; otherwise the
-    /// caller also probes the [`silent_lighthouses`](Self::silent_lighthouses).
+    /// Handles a probe tick; the next one follows after `next_tick`. At the start of a beacon
+    /// interval, counts a beacon if the local node is a lighthouse, and updates the quorum. Returns
+    /// `None` within an interval; otherwise the caller also probes the
+    /// [`silent_lighthouses`](Self::silent_lighthouses).
     pub(crate) fn on_probe_tick(
         &mut self,
         ctx: &mut Context,
         now: Time,
+        next_tick: Duration,
         leaving: bool,
     ) -> Option<QuorumChange> {
         if !self.enabled {
@@ -125,7 +136,10 @@ impl Quorum {
         let ticks = ticks_per_beacon(&ctx.settings);
         self.ticks_left = self.ticks_left.min(ticks).saturating_sub(1);
         let interval = beacon_interval(&ctx.settings);
-        if self.ticks_left > 0 && interval == self.interval {
+        // At rest the ticks are rarer, and an interval must not get longer by that.
+        let is_last_tick = next_tick > probe_interval(&ctx.settings)
+            && now + next_tick > self.interval_start + interval;
+        if self.ticks_left > 0 && interval == self.interval && !is_last_tick {
             return None;
         }
         self.interval = interval;
@@ -143,6 +157,31 @@ impl Quorum {
             self.learn_from_members(ctx);
         }
         Some(self.update(ctx, now, leaving))
+    }
+
+    /// Returns whether beacons and the leader's announcements arrive in time with the fewer probes of
+    /// a cluster at rest. All lighthouses must be included.
+    pub(crate) fn allows_rest(&self, ctx: &Context) -> bool {
+        self.validity.missing.is_empty()
+            && beacon_interval(&ctx.settings) == MIN_INTERVAL
+            && ctx.members.healthy() <= MOST_MEMBERS_AT_REST
+    }
+
+    /// Returns whether a node at rest pings a member in this probe interval, to spread beacons: its
+    /// beacon of some lighthouse is old, or it is a lighthouse of a large cluster.
+    pub(crate) fn needs_ping(&self, ctx: &Context, now: Time) -> bool {
+        let is_old = |beacon: &BeaconState| {
+            beacon.counted.is_some_and(|at| now.since(at) > beacon.span(ctx, OLD_INTERVALS))
+        };
+        self.lighthouses.values().any(is_old)
+            || self.enabled && self.is_lighthouse && ctx.members.healthy() > LARGE_CLUSTER
+    }
+
+    /// Returns the other lighthouses that are ALIVE.
+    pub(crate) fn alive_lighthouses(&self, ctx: &Context) -> Vec<MemberId> {
+        let ids = self.lighthouses.keys().filter_map(|name| ctx.members.by_name(name));
+        let is_alive = |id| ctx.members.get(id).is_some_and(|it| it.status == Status::Alive);
+        ids.filter(|id| self.enabled && *id != SELF && is_alive(*id)).collect()
     }
 
     /// Adds the members that declare themselves lighthouses, and removes those that left.

@@ -44,7 +44,7 @@ impl Fixture {
     /// A probe tick that starts a beacon interval, so that beacons at `now` are not taken for late.
     fn tick(&mut self, now: Time) {
         self.quorum.ticks_left = 1;
-        let _ = self.quorum.on_probe_tick(&mut self.ctx, now, false);
+        let _ = self.quorum.on_probe_tick(&mut self.ctx, now, Duration::ZERO, false);
     }
 
     fn beacon(&mut self, now: Time, from: MemberId, sequence: u32) -> QuorumChange {

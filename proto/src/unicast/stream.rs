@@ -98,6 +98,7 @@ impl<'a> StreamReader<'a> {
                 | Record::Ask { .. }
                 | Record::Heard { .. }
                 | Record::Repeat { .. }
+                | Record::Watch
                 | Record::WorkDetails(_)
                 | Record::Tally(_)
                 | Record::Tombstone(_)

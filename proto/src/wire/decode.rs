@@ -134,6 +134,7 @@ fn decode_message(kind: u8, mut fields: Reader<'_>) -> Result<Message, DecodeErr
         }
         kind::REPORT_ASK => Message::ReportAsk { from: fields.u32()?, to: fields.u32()? },
         kind::REPORT_TELL => Message::ReportTell { from: fields.u32()? },
+        kind::WATCH_OPEN => Message::WatchOpen { from: fields.u32()?, to: fields.u32()? },
         kind::GROUP_OPEN => Message::GroupOpen {
             from: fields.u32()?,
             to: fields.u32()?,
@@ -263,6 +264,7 @@ fn decode_record(reader: &mut Reader<'_>) -> Result<Option<Record>, DecodeError>
         record::TOMBSTONE => Record::Tombstone(decode_tombstone(&mut body)?),
         record::ABOUT => Record::About(body.shared(super::about::MAX_BYTES)?),
         record::REPEAT => Record::Repeat { millis: body.varint_u32()?, times: body.u8()? },
+        record::WATCH => Record::Watch,
         _ => return Ok(None),
     }))
 }

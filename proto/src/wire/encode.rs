@@ -190,6 +190,10 @@ fn put_fields(out: &mut impl Sink, message: &Message) -> u8 {
             put_u32s(out, &[*from]);
             message_kind::REPORT_TELL
         }
+        Message::WatchOpen { from, to } => {
+            put_u32s(out, &[*from, *to]);
+            message_kind::WATCH_OPEN
+        }
         Message::GroupOpen { from, to, epoch, acknowledged } => {
             put_u32s(out, &[*from, *to]);
             out.put(&epoch.to_le_bytes());
@@ -264,6 +268,7 @@ enum Content<'a> {
     Ask(u32),
     Heard(u32, u32),
     Repeat(u32, u8),
+    Watch,
     WorkDetails(&'a [u8]),
     Tally(super::Tally),
     Newcomer(&'a MemberRecord),
@@ -308,6 +313,7 @@ pub(super) fn body_of(record: &Record) -> Option<Body<'_>> {
         Record::Ask { peer } => simple(Content::Ask(*peer)),
         Record::Heard { peer, millis } => simple(Content::Heard(*peer, *millis)),
         Record::Repeat { millis, times } => simple(Content::Repeat(*millis, *times)),
+        Record::Watch => simple(Content::Watch),
     }
 }
 
@@ -374,6 +380,7 @@ impl<'a> Body<'a> {
             Content::Heard(..) => record_kind::HEARD,
             Content::Newcomer(member) if is_long(&member.identity) => record_kind::LONG_NEWCOMER,
             Content::Repeat(..) => record_kind::REPEAT,
+            Content::Watch => record_kind::WATCH,
             Content::Newcomer(_) => record_kind::NEWCOMER,
         });
         out.put_varint(self.length as u64);
@@ -437,6 +444,7 @@ impl<'a> Body<'a> {
                 out.put_varint(u64::from(millis));
                 out.put(&[times]);
             }
+            Content::Watch => {}
             Content::Have(set) | Content::Want(set) => {
                 put_u32s(out, &[set.origin, set.highest, set.below]);
             }

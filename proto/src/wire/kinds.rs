@@ -49,6 +49,7 @@ pub(crate) mod message {
     pub const CLAIM_PAGE: u8 = 57;
     pub const REPORT_ASK: u8 = 58;
     pub const REPORT_TELL: u8 = 59;
+    pub const WATCH_OPEN: u8 = 61;
 }
 
 /// Record kinds.
@@ -74,6 +75,7 @@ pub(super) mod record {
     pub const REPEAT: u8 = 19;
     pub const WORK_DETAILS: u8 = 20;
     pub const TALLY: u8 = 21;
+    pub const WATCH: u8 = 22;
     pub const ABOUT: u8 = 32;
 }
 

@@ -211,6 +211,13 @@ pub enum Message {
         /// Short id of the sender.
         from: u32,
     },
+    /// Opens a watch connection; stream only. It has no answer.
+    WatchOpen {
+        /// Short id of the sender.
+        from: u32,
+        /// Short id of the receiving instance.
+        to: u32,
+    },
     /// Opens a lasting connection for the messages of a group; stream only. The sender's member
     /// record follows, and the name of the group as a piece.
     GroupOpen {
@@ -302,6 +309,7 @@ impl Message {
             | Self::DirectStreamAck { from, .. }
             | Self::ReportAsk { from, .. }
             | Self::ReportTell { from }
+            | Self::WatchOpen { from, .. }
             | Self::GroupOpen { from, .. }
             | Self::WorkAsk { from, .. }
             | Self::WorkTell { from, .. }
@@ -342,6 +350,7 @@ impl Message {
             | Self::DirectStreamAck { .. }
             | Self::ReportAsk { .. }
             | Self::ReportTell { .. }
+            | Self::WatchOpen { .. }
             | Self::GroupOpen { .. }
             | Self::GroupOpened { .. } => Carrier::Stream,
         }

@@ -317,6 +317,8 @@ pub enum Record {
         /// Number of further ACKs.
         times: u8,
     },
+    /// On a PING: the sender wants to open a watch connection. On the ACK: it may.
+    Watch,
     /// Member record of a sender that does not know yet whether another process uses its name.
     /// Versions without this record skip it, so they do not take the name away from that process.
     Newcomer(MemberRecord),

@@ -24,6 +24,7 @@ mod runs;
 mod seal_hostile;
 mod seal_vectors;
 mod sessions;
+mod watches;
 mod wire_hostile;
 mod wire_roundtrip;
 mod wire_vectors;

@@ -72,6 +72,7 @@ fn drain(bytes: &[u8], carrier: Carrier) -> Option<Vec<Record>> {
             Record::Tombstone(tombstone) => tombstone.identity.name.len(),
             Record::Receipt { .. }
             | Record::Tally(_)
+            | Record::Watch
             | Record::Datacenter(_)
             | Record::Ask { .. }
             | Record::Heard { .. }

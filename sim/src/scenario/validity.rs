@@ -14,6 +14,8 @@ use crate::world::World;
 const LIGHTHOUSES: usize = 3;
 /// Duration of the measurement of beacon ages.
 const WATCHED: Duration = Duration::from_secs(60);
+/// Time after which a cluster is at rest. Its nodes then send fewer probes.
+const REST: Duration = Duration::from_secs(30);
 /// Interval between two measurements.
 const LOOK: Duration = Duration::from_millis(50);
 /// Maximum time to wait for the effect of a cut or its end.
@@ -36,7 +38,7 @@ fn settled(seed: u64, nodes: usize, config: Config) -> World {
     let mut world = World::new(seed, config);
     world.start_many(nodes);
     world.run_until(PATIENCE, |world| world.is_whole() && all(world, 0..nodes, true));
-    world.run(Duration::from_secs(10));
+    world.run(REST);
     world.seen.clear();
     world
 }
@@ -178,7 +180,7 @@ fn cuts(seed: u64, nodes: usize, count: usize, sealed: bool) -> Vec<(f64, f64, b
         world.run_until(PATIENCE, |world| all(world, 0..nodes, true));
         found.push((end, world.now.since(met).as_secs_f64(), other));
         world.run_until(PATIENCE, World::is_whole);
-        world.run(Duration::from_secs(5));
+        world.run(REST);
         world.seen.clear();
     }
     found
@@ -204,7 +206,7 @@ pub fn beacons(plan: &Plan) -> Report {
             let mut world = World::new(plan.seeds.start, config);
             world.start_many(nodes);
             world.run_until(PATIENCE, World::is_whole);
-            world.run(Duration::from_secs(30));
+            world.run(REST);
             let (datagrams, bytes) = (world.datagrams, world.bytes);
             world.run(Duration::from_secs(60));
             let sent = world.datagrams - datagrams;

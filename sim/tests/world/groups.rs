@@ -55,6 +55,7 @@ fn members_of_a_group_find_each_other() {
     world.crash(2);
     assert!(world.run_until(LONG, |world| members(world, 0, groups[0]) == 3));
     assert!(world.run_until(LONG, |world| members(world, outsider, group) == 3));
+    world.run(Duration::from_secs(1)); // the event about a leave follows the member's last messages
     let changes = world.seen_in_groups.iter().filter(|seen| seen.by == 0).filter_map(|seen| {
         let GroupEvent::Member { node, joined } = &seen.event else { return None };
         Some((node.address.to_string(), *joined))

@@ -1,13 +1,17 @@
 //! Heartbeats between members at rest, also in clusters with nodes that do not know them.
 
 use crate::support::{deaths, millis, plain, seconds, whole};
-use seafoam_proto::{Engine, NodeStatus};
+use seafoam_proto::{Config, Engine, Event, NodeStatus};
 use seafoam_sim::World;
 
 /// Starts a cluster and waits until it is at rest. `is_old` selects the nodes that probe like
 /// version 0.1.0.
 fn at_rest(seed: u64, count: usize, is_old: impl Fn(usize) -> bool) -> World {
-    let mut world = whole(seed, plain(), count);
+    at_rest_with(plain(), seed, count, is_old)
+}
+
+fn at_rest_with(config: Config, seed: u64, count: usize, is_old: impl Fn(usize) -> bool) -> World {
+    let mut world = whole(seed, config, count);
     for node in (0..count).filter(|node| is_old(*node)) {
         world.command(node, |engine: &mut Engine, _| engine.disable_heartbeats());
     }
@@ -86,5 +90,62 @@ fn the_probe_interval_may_differ_between_members() {
             [0, 1, 2, 4, 5].iter().all(|by| world.status(3, *by) == Some(NodeStatus::Dead))
         };
         assert!(world.run_until(seconds(12), dead), "seed {seed}");
+    }
+}
+
+/// Three voters, all of which a node needs to be VALID.
+fn with_voters() -> Config {
+    let names: Vec<_> = (0..3).map(|node| World::address(node).to_string()).collect();
+    plain().lighthouses(names).validity_rule("all")
+}
+
+#[test]
+fn a_cluster_with_voters_comes_to_rest() {
+    for count in [3, 10, 40] {
+        let config = with_voters().leader_eligible(false);
+        let rate = rate(&mut at_rest_with(config, 1, count, |_| false));
+        assert!(rate < 2.5, "{count} nodes: {rate}");
+    }
+}
+
+/// Checks that all nodes keep their quorum and their leader for `span` seconds.
+fn assert_stable(mut world: World, span: u64, case: &str) {
+    world.run(seconds(span));
+    let changes = world
+        .seen
+        .iter()
+        .filter(|seen| matches!(seen.event, Event::Validity { .. } | Event::Leader { .. }));
+    let changes: Vec<_> = changes.map(|seen| (seen.at, seen.by, seen.event.kind())).collect();
+    assert_eq!(changes, [], "{case}");
+    let mut engines = world.running().map(|node| world.engine(node).unwrap());
+    assert!(engines.all(|engine| engine.is_valid() && engine.leader().is_some()), "{case}");
+}
+
+#[test]
+fn quorum_and_leader_last_at_rest_with_any_share_of_released_nodes() {
+    for every in [2, 10, 100] {
+        let mut world = at_rest_with(with_voters(), 1, 40, |node| node % every == every - 1);
+        world.network.loss_permille = 20;
+        assert_stable(world, 60, &format!("one node of {every} is released"));
+    }
+}
+
+#[test]
+fn quorum_and_leader_last_with_other_probe_intervals() {
+    for interval in [100, 300, 1000] {
+        let world = at_rest_with(with_voters().heartbeat_millis(interval), 1, 6, |_| false);
+        assert_stable(world, 200, &format!("{interval} ms"));
+    }
+}
+
+/// With the short lease, an announcement of the leader expires after 6 s instead of 8 s.
+#[test]
+#[ignore = "long"]
+fn quorum_and_leader_last_in_the_largest_cluster_that_rests() {
+    for (lease, loss) in [(3000, 50), (1000, 0)] {
+        let config = with_voters().leader_lease_millis(lease);
+        let mut world = at_rest_with(config, 1, 256, |node| node % 64 == 63);
+        world.network.loss_permille = loss;
+        assert_stable(world, 300, &format!("lease of {lease} ms"));
     }
 }

@@ -35,5 +35,6 @@ mod scenarios;
 mod sealed;
 mod swarm;
 mod validity;
+mod watches;
 mod wills;
 mod work_report;

@@ -261,8 +261,7 @@ fn fallback_disables_validity() {
     assert!(!world.seen.iter().any(|seen| matches!(seen.event, Event::Validity { .. })));
 }
 
-/// Beacons add only a few bytes to each datagram. They travel on PINGs, so nodes of a cluster with
-/// lighthouses never send fewer of them.
+/// Beacons add only a few bytes to each datagram, and need few datagrams of their own.
 #[test]
 fn beacons_add_few_bytes_to_datagrams() {
     let cost = |lighthouses: usize| {
@@ -281,10 +280,6 @@ fn beacons_add_few_bytes_to_datagrams() {
         let more = bytes as f64 / datagrams as f64 - none as f64 / sent as f64;
         eprintln!("{lighthouses} lighthouses: {more:.1} bytes a datagram more, {datagrams} sent");
         assert!(more <= f64::from(most));
-        let probes = 30 * 60 * 4; // two PINGs and two ACKs a second
-        assert!(
-            datagrams.abs_diff(probes) * 20 < probes,
-            "beacons need almost no datagrams of their own"
-        );
+        assert!(datagrams * 10 < sent * 14, "{datagrams} datagrams, {sent} without lighthouses");
     }
 }

@@ -37,6 +37,9 @@ impl<'a> Packet<'a> {
         if matches!(message, now::Message::ReportTell { .. }) {
             return Err(DecodeError::UnknownKind(59));
         }
+        if matches!(message, now::Message::WatchOpen { .. }) {
+            return Err(DecodeError::UnknownKind(61));
+        }
         if matches!(message, now::Message::WorkAsk { .. }) {
             return Err(DecodeError::UnknownKind(38));
         }
@@ -82,6 +85,7 @@ impl Iterator for RecordIter<'_> {
                 Ok(
                     now::Record::Newcomer(_)
                     | now::Record::Repeat { .. }
+                    | now::Record::Watch
                     | now::Record::WorkDetails(_)
                     | now::Record::Tombstone(_)
                     | now::Record::About(_)

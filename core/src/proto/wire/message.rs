@@ -72,6 +72,7 @@ renamed! {
         | Now::GroupOpened { .. }
         | Now::ReportAsk { .. }
         | Now::ReportTell { .. }
+        | Now::WatchOpen { .. }
         | Now::Ended { .. }
         | Now::EndedAck { .. }
         | Now::WorkAsk { .. }

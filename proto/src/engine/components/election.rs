@@ -276,6 +276,11 @@ impl Engine {
         self.election.as_ref().is_some_and(|election| election.has_announcement())
     }
 
+    /// Returns true if a node at rest must ping a member for a later announcement of the leader.
+    pub(in crate::engine) fn misses_announcement(&self, now: Time) -> bool {
+        self.election.as_ref().is_some_and(|election| election.misses_announcement(now))
+    }
+
     /// Adds the leader announcement to a packet for a member of `datacenter`, if it is due.
     pub(in crate::engine) fn write_announcement(
         &mut self,
@@ -283,8 +288,9 @@ impl Engine {
         datacenter: u8,
         packet: &mut PacketWriter<'_>,
     ) {
+        let is_at_rest = self.election.is_some() && self.is_at_rest();
         if let Some(election) = &mut self.election {
-            election.write_announcement(now, datacenter, packet);
+            election.write_announcement(now, datacenter, is_at_rest, packet);
         }
     }
 }

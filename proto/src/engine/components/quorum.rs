@@ -2,12 +2,14 @@
 //! election, the local node's record and the probes.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::api::event::Event;
 use crate::api::lighthouses::LighthouseEntry;
 use crate::api::validity::Validity;
 use crate::engine::Engine;
 use crate::engine::probe::ProbeKind;
+use crate::members::MemberId;
 use crate::quorum::{Beacon, QuorumChange};
 use crate::time::Time;
 
@@ -67,12 +69,25 @@ impl Engine {
     }
 
     /// Handles a probe tick. At the start of a beacon interval, also probes silent lighthouses.
-    pub(in crate::engine) fn quorum_tick(&mut self, now: Time) {
+    pub(in crate::engine) fn quorum_tick(&mut self, now: Time, next_tick: Duration) {
         let leaving = self.leaving.is_some();
-        let Some(change) = self.quorum.on_probe_tick(&mut self.ctx, now, leaving) else { return };
+        let Some(change) = self.quorum.on_probe_tick(&mut self.ctx, now, next_tick, leaving) else {
+            return;
+        };
         self.on_quorum_change(now, change);
         for id in self.quorum.silent_lighthouses(&mut self.ctx, now) {
             self.probe(now, id, ProbeKind::Reconnect);
+        }
+    }
+
+    /// Probes the lighthouses after another member was silent. The network may be cut, and the few
+    /// probes of a cluster at rest would reach them late.
+    pub(in crate::engine) fn probe_lighthouses_at_rest(&mut self, now: Time, silent: MemberId) {
+        if !self.is_at_rest() {
+            return;
+        }
+        for id in self.quorum.alive_lighthouses(&self.ctx).into_iter().filter(|id| *id != silent) {
+            self.probe(now, id, ProbeKind::Confirm);
         }
     }
 

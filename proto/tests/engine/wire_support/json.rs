@@ -82,6 +82,7 @@ pub fn message(message: &Message) -> Value {
         }
         Message::ReportAsk { from, to } => json!({ "kind": "report_ask", "from": from, "to": to }),
         Message::ReportTell { from } => json!({ "kind": "report_tell", "from": from }),
+        Message::WatchOpen { from, to } => json!({ "kind": "watch_open", "from": from, "to": to }),
         Message::GroupOpen { from, to, epoch, acknowledged } => json!({
             "kind": "group_open", "from": from, "to": to, "epoch": epoch.to_string(),
             "acknowledged": acknowledged.to_string(),
@@ -225,6 +226,7 @@ pub fn record(record: &Record) -> Value {
         Record::Repeat { millis, times } => {
             json!({ "kind": "repeat", "millis": millis, "times": times })
         }
+        Record::Watch => json!({ "kind": "watch" }),
         Record::Piece(bytes) => json!({ "kind": "piece", "bytes": hex(bytes) }),
         Record::WorkDetails(bytes) => json!({ "kind": "work_details", "bytes": hex(bytes) }),
         Record::About(bytes) => json!({ "kind": "about", "bytes": hex(bytes) }),

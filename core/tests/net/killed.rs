@@ -1,0 +1,61 @@
+//! A process that is killed: the end of its watch connection reveals that.
+
+use std::io::{BufRead, BufReader, Read};
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use seafoam::{Config, NodeStatus};
+
+use crate::net_support::{address, cluster_name, config, events, eventually, start, wait_status};
+
+/// Cluster, seed and key of the process that is killed, which runs the same test.
+const VICTIM: &str = "SEAFOAM_TEST_VICTIM";
+const CONNECTED: &str = "the watch connection is open";
+/// The probe interval of the survivor, whose own probes would need one or two of them.
+const PROBE_INTERVAL: Duration = Duration::from_secs(60);
+
+fn member(cluster: &str, key: &str) -> Config {
+    config(cluster).keys(key)
+}
+
+#[test]
+fn a_killed_process_is_dead_long_before_the_next_probe() {
+    if let Ok(settings) = std::env::var(VICTIM) {
+        return run_until_killed(&settings);
+    }
+    for key in [String::new(), "07".repeat(32)] {
+        let name = cluster_name();
+        let millis = u32::try_from(PROBE_INTERVAL.as_millis()).unwrap();
+        let survivor = start(member(&name, &key).heartbeat_millis(millis));
+        let events = events(&survivor);
+        let mut victim = Command::new(std::env::current_exe().unwrap())
+            .args(["--exact", "killed::a_killed_process_is_dead_long_before_the_next_probe"])
+            .arg("--nocapture")
+            .env(VICTIM, format!("{name} {} {key}", address(&survivor)))
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let mut lines = BufReader::new(victim.stdout.take().unwrap()).lines();
+        let is_connected = lines.any(|line| line.unwrap().contains(CONNECTED));
+        victim.kill().unwrap();
+        victim.wait().unwrap();
+        assert!(is_connected);
+        let waited = wait_status(&events, "victim", NodeStatus::Dead);
+        assert!(waited < PROBE_INTERVAL / 4, "{waited:?}");
+    }
+}
+
+#[allow(clippy::print_stdout)] // the parent process reads it
+fn run_until_killed(settings: &str) {
+    let [name, seed, key] = settings.split(' ').collect::<Vec<_>>()[..] else {
+        panic!("{VICTIM} = {settings:?}");
+    };
+    let cluster =
+        start(member(name, key).name("victim").initial_hosts([seed]).heartbeat_millis(50));
+    eventually(CONNECTED, || {
+        cluster.stats().is_ok_and(|stats| stats.streams_opened > stats.syncs_started)
+    });
+    println!("{CONNECTED}");
+    let _ = std::io::stdin().read(&mut [0]); // ends with the parent process
+}

@@ -1,0 +1,110 @@
+//! Watch connections: which ones a node accepts, and what it does when one ends.
+
+use std::time::Duration;
+
+use crate::support::{Bench, me, member};
+use seafoam_proto::wire::{
+    Carrier, FrameWriter, Identity, MemberRecord, Message, Packet, Record, Status,
+};
+use seafoam_proto::{WatchAction, WatchEnd, hash};
+
+fn own_identity() -> Identity {
+    let me = me();
+    Identity { name: me.name, generation: me.generation, instance: me.instance }
+}
+
+/// Returns a node and two members. The first one is nearer before it on the ring.
+fn bench() -> (Bench, [MemberRecord; 2]) {
+    let mut members = [3001, 3002].map(|port| MemberRecord {
+        address: ([127, 0, 0, 1], port).into(),
+        ..member(&format!("n{port}"), Status::Alive, 0)
+    });
+    let own = hash::ring_position(&own_identity());
+    members.sort_by_key(|member| own.wrapping_sub(hash::ring_position(&member.identity)));
+    let mut bench = Bench::new();
+    bench.engine.enable_watch_connections();
+    members.iter().for_each(|member| bench.meet(member));
+    (bench, members)
+}
+
+fn request(from: u32, to: u32) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    let message = Message::WatchOpen { from, to };
+    FrameWriter::new(&mut bytes, hash::cluster_tag("seafoam"), &message, 2048).finish();
+    bytes
+}
+
+fn accept(bench: &mut Bench, from: &MemberRecord) -> Option<u64> {
+    bench.engine.accept_watch(&request(from.identity.short_id(), own_identity().short_id()))
+}
+
+/// Returns the sequence number of each PING that was sent to a member since the last call, and
+/// whether it asks for a connection.
+fn pings(bench: &mut Bench, member: &MemberRecord) -> Vec<(u32, bool)> {
+    bench.drain();
+    let ping = |bytes: &[u8]| {
+        let mut packet =
+            Packet::decode(bytes, hash::cluster_tag("seafoam"), Carrier::Datagram).unwrap();
+        let Message::Ping { sequence, .. } = packet.message else { return None };
+        Some((sequence, packet.records.any(|record| record == Ok(Record::Watch))))
+    };
+    let sent = bench.sent.extract_if(.., |(to, _)| *to == member.address);
+    sent.filter_map(|(_, bytes)| ping(&bytes)).collect()
+}
+
+fn ack(bench: &mut Bench, member: &MemberRecord, sequence: u32, records: &[Record]) {
+    let message = Message::Ack { sequence, from: member.identity.short_id(), incarnation: 0 };
+    bench.hear(&member.address.to_string(), &message, records);
+}
+
+#[test]
+fn a_node_keeps_one_incoming_connection_of_the_nearest_member() {
+    let (mut bench, [near, far]) = bench();
+    let own = own_identity().short_id();
+    for (from, to) in [(77, own), (own, own), (near.identity.short_id(), 77)] {
+        assert_eq!(bench.engine.accept_watch(&request(from, to)), None);
+    }
+    let first = accept(&mut bench, &far).unwrap();
+    let second = accept(&mut bench, &near).unwrap();
+    assert_eq!(accept(&mut bench, &far), None);
+    accept(&mut bench, &near).unwrap();
+    let actions: Vec<_> = std::iter::from_fn(|| bench.engine.poll_watch()).collect();
+    assert_eq!(actions, [first, second].map(|token| WatchAction::Close { token }));
+}
+
+#[test]
+fn a_lost_connection_starts_a_tcp_probe_only_after_two_unanswered_pings() {
+    for is_answered in [true, false] {
+        let (mut bench, [near, _]) = bench();
+        let token = accept(&mut bench, &near).unwrap();
+        bench.engine.handle_watch_end(bench.now, token, WatchEnd::Lost);
+        bench.wait(Duration::from_millis(15));
+        let sent = pings(&mut bench, &near);
+        assert_eq!((sent.len(), bench.engine.stats().knocks_sent), (2, 0));
+        if is_answered {
+            ack(&mut bench, &near, sent[1].0, &[]);
+        }
+        bench.wait(Duration::from_millis(10));
+        assert_eq!(bench.engine.stats().knocks_sent, u64::from(!is_answered));
+    }
+}
+
+#[test]
+fn a_node_connects_only_to_a_member_that_has_agreed() {
+    for agrees in [true, false] {
+        let (mut bench, members) = bench();
+        let mut requests = 0;
+        for _ in 0..1000 {
+            bench.wait(Duration::from_millis(10));
+            for member in &members {
+                for (sequence, asks) in pings(&mut bench, member) {
+                    requests += usize::from(asks);
+                    let consent = (asks && agrees).then_some(Record::Watch);
+                    ack(&mut bench, member, sequence, consent.as_slice());
+                }
+            }
+        }
+        let connections = std::iter::from_fn(|| bench.engine.poll_watch()).count();
+        assert_eq!((connections, requests > 1), (usize::from(agrees), !agrees));
+    }
+}
