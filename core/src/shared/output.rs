@@ -23,7 +23,7 @@ const REFUSAL_GRACE: Duration = Duration::from_millis(250);
 pub(super) struct EngineOutput {
     /// Whether a state has changed that calls may wait for.
     changed: bool,
-    /// Whether the driver has packets to send, or must wake up earlier than it planned.
+    /// Whether the driver has packets to send, or must wake up earlier than it planned, or is late.
     concerns_driver: bool,
     /// Replies to waiting calls, with their tickets.
     replies: Vec<(u64, Reply)>,
@@ -51,7 +51,11 @@ impl Shared {
             self.machine.wake.notify_one();
         }
         let sleeps_until = Time(self.sleeps_until.load(Ordering::Relaxed));
-        output.concerns_driver = engine.has_transmits() || engine.next_deadline() < sleeps_until;
+        // A busy thread polls the driver's alarm only after many other tasks, so an input also wakes
+        // a driver that has overslept.
+        let is_overdue = sleeps_until != Time::ZERO && sleeps_until <= self.now();
+        output.concerns_driver =
+            engine.has_transmits() || engine.next_deadline() < sleeps_until || is_overdue;
         if let Some(lighthouses) = output.lighthouses.take() {
             // Still under the engine's lock, so that an older list cannot replace a newer one.
             self.store_lighthouses(lighthouses);
