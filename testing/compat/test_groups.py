@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from members import Fleet, Line, Member, complaints
+from members import KEYS, Fleet, Line, Member, complaints
 
 pytestmark = pytest.mark.with_groups
 
@@ -22,6 +22,10 @@ JOBS = [f"job{number}" for number in range(24)]
 # Repetitions of a text in a payload of 1 MB and more. The length of the text is odd, so exchanged
 # blocks would be noticed.
 LARGE = 200_001
+# Lengths at which the cipher or the stream changes its way: blocks, vectors, datagrams, encrypted
+# frames, and the messages that are read together.
+BORDERS = (16, 64, 256, 1024, 1400, 1 << 15, 1 << 16, 1 << 17)
+FRAME_HEAD_BYTES = 13
 
 
 def join(fleet: Fleet, name: str, library: Path) -> Member:
@@ -85,6 +89,25 @@ def received(fleet: Fleet, name: str, since: int) -> list[str]:
     """Return the messages that a member received, in order."""
     lines = fleet.history[since:]
     return [line.words[1] for line in lines if (line.member, line.kind) == (name, "received")]
+
+
+def test_encrypted_messages_of_all_sizes_arrive_in_both_directions(
+    program: Path, released: Path, current: Path, tmp_path: Path
+) -> None:
+    around = [border + step for border in BORDERS for step in (-1, 0, 1)]
+    # The released library is not optimised, and stalls for seconds over several MiB.
+    lengths = sorted({1, *around, *(length - FRAME_HEAD_BYTES for length in around), 1 << 20})
+    payloads = [f"x*{length}" for length in lengths]
+    with Fleet(program, tmp_path, lighthouses="b", keys=KEYS[0]) as fleet:
+        join(fleet, "a", released)
+        join(fleet, "b", current)
+        for one, other in ("ab", "ba"):
+            begin = len(fleet.history)
+            for payload in payloads:
+                assert fleet.members[one].ask("publish", payload) == "1 0", (one, payload)
+            assert fleet.members[one].ask("request", f"{other} end") == "end*1"
+            assert received(fleet, other, begin) == payloads
+        assert fleet.unreadable() == {}
 
 
 def test_a_lost_connection_neither_loses_nor_repeats_messages(
