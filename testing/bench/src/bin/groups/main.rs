@@ -1,11 +1,14 @@
 //! What programs do in groups, on loopback: `groups --redis 127.0.0.1:6379` also measures a Redis
-//! server that does the same.
+//! server that does the same. `--bytes 100` measures only the rates of such messages, for a profiler.
+//!
+//! Start the server with `--client-output-buffer-limit "pubsub 0 0 0"`. It does not slow a publisher
+//! down, and would otherwise disconnect subscribers that fall 32 MB behind.
 
 #![allow(clippy::print_stdout)] // a command
 #![allow(clippy::wildcard_enum_match_arm)] // each part waits for one kind of event
 
-use std::io::{BufRead, BufReader, Read, Write};
-use std::net::TcpStream;
+mod rates;
+
 use std::process::ExitCode;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -17,17 +20,13 @@ type Outcome<T> = Result<T, Box<dyn std::error::Error + Send + Sync>>;
 
 const LONG: Duration = Duration::from_secs(60);
 const REQUESTS: usize = 5000;
-/// Number of messages that are on their way at the same time.
-const WINDOW: usize = 256;
-const RECEIVERS: usize = 2;
 const STATE_BYTES: usize = 10 << 20;
-/// Payload sizes, and the number of messages of each.
-const SIZES: [(usize, usize); 3] = [(100, 100_000), (2_000, 50_000), (50_000, 4_000)];
+const KEY: &str = "c2VhZm9hbSBzZWFmb2FtIHNlYWZvYW0gc2VhZm9hbS4=";
 
-/// Starts nodes that know each other.
-fn start(name: &str, count: usize) -> Outcome<Vec<Cluster>> {
+/// Starts nodes that know each other. An empty `key` turns encryption off.
+fn start(name: &str, count: usize, key: &str) -> Outcome<Vec<Cluster>> {
     let config = || Config::new().without_env().listen_port(0_u16).multicast_enabled(false);
-    let config = || config().cluster_name(format!("bench-{name}-{}", std::process::id()));
+    let config = || config().keys(key).cluster_name(format!("bench-{name}-{}", std::process::id()));
     let first = Cluster::start(config()).wait()?;
     let seed = first.local_node()?.address.to_string();
     let others = (1..count).map(|_| Cluster::start(config().initial_hosts([seed.as_str()])).wait());
@@ -57,8 +56,8 @@ fn answer(group: &Group) -> Outcome<()> {
     Ok(())
 }
 
-fn requests() -> Outcome<()> {
-    let clusters = start("requests", 2)?;
+fn requests(key: &str) -> Outcome<()> {
+    let clusters = start("requests", 2, key)?;
     let groups = join(&clusters, "echo")?;
     let to = clusters.last().ok_or("no node")?.local_node()?.name.to_string();
     thread::scope(|scope| {
@@ -73,13 +72,14 @@ fn requests() -> Outcome<()> {
         answering.leave();
         times.sort_unstable();
         let at = |part: usize| times.get(times.len() * part / 100).copied().unwrap_or_default();
-        println!("request and answer, 100 B: p50 {:?}, p99 {:?}", at(50), at(99));
+        let with = if key.is_empty() { "without" } else { "with" };
+        println!("request and answer, 100 B, {with} a key: p50 {:?}, p99 {:?}", at(50), at(99));
         Ok(())
     })
 }
 
 fn question(count: usize) -> Outcome<()> {
-    let clusters = start("question", count)?;
+    let clusters = start("question", count, "")?;
     let groups = join(&clusters, "load")?;
     thread::scope(|scope| {
         let (asking, others) = groups.split_first().ok_or("no group")?;
@@ -103,7 +103,7 @@ fn question(count: usize) -> Outcome<()> {
 
 /// A newcomer takes over the state of a group with two members.
 fn state() -> Outcome<()> {
-    let clusters = start("state", 3)?;
+    let clusters = start("state", 3, "")?;
     for cluster in &clusters {
         cluster.ready(3, false, LONG).wait()?;
     }
@@ -140,110 +140,26 @@ fn state() -> Outcome<()> {
     })
 }
 
-fn receive(group: &Group, count: usize) -> Outcome<()> {
-    let mut received = 0;
-    while received < count {
-        let event = group.events().next_timeout(LONG)?.ok_or("the group ended")?;
-        received += usize::from(matches!(&*event, GroupEvent::Message { .. }));
+fn measure(server: Option<&str>, only: Option<usize>, runs: usize) -> Outcome<()> {
+    if only.is_some() {
+        return rates::print(server, only, runs);
     }
-    Ok(())
-}
-
-/// Returns the messages per second to each of two receivers.
-fn messages(length: usize, count: usize) -> Outcome<f64> {
-    let clusters = start("messages", 1 + RECEIVERS)?;
-    let groups = join(&clusters, "chat")?;
-    thread::scope(|scope| {
-        let (sender, receivers) = groups.split_first().ok_or("no group")?;
-        let begun = Instant::now();
-        let receiving: Vec<_> =
-            receivers.iter().map(|group| scope.spawn(move || receive(group, count))).collect();
-        let (payload, mut sent) = (vec![7; length], std::collections::VecDeque::new());
-        for _ in 0..count {
-            if sent.len() == WINDOW {
-                sent.pop_front().map(seafoam::Pending::wait).transpose()?;
-            }
-            sent.push_back(sender.publish(&payload));
-        }
-        for receiver in receiving {
-            receiver.join().map_err(|_| "a receiver panicked")??;
-        }
-        Ok(count as f64 / begun.elapsed().as_secs_f64())
-    })
-}
-
-/// The same with a Redis server: one connection publishes, two subscribe.
-fn redis(address: &str, length: usize, count: usize) -> Outcome<f64> {
-    let subscribe = || -> Outcome<BufReader<TcpStream>> {
-        let mut stream = TcpStream::connect(address)?;
-        stream.write_all(b"SUBSCRIBE bench\r\n")?;
-        let mut reader = BufReader::with_capacity(1 << 16, stream);
-        let mut line = String::new();
-        for _ in 0..6 {
-            reader.read_line(&mut line)?; // the confirmation
-        }
-        Ok(reader)
-    };
-    let subscribers = (0..RECEIVERS).map(|_| subscribe()).collect::<Outcome<Vec<_>>>()?;
-    let publisher = TcpStream::connect(address)?;
-    publisher.set_nodelay(true)?;
-    let mut replies = BufReader::new(publisher.try_clone()?);
-    let mut publisher = std::io::BufWriter::with_capacity(1 << 16, publisher);
-    let mut command = format!("*3\r\n$7\r\nPUBLISH\r\n$5\r\nbench\r\n${length}\r\n").into_bytes();
-    command.extend(vec![7; length]);
-    command.extend(b"\r\n");
-    // Each message has six lines of a known length, and the payload.
-    let frame = format!("*3\r\n$7\r\nmessage\r\n$5\r\nbench\r\n${length}\r\n").len() + length + 2;
-    thread::scope(|scope| {
-        let begun = Instant::now();
-        let receiving = subscribers.into_iter().map(|mut reader| {
-            scope.spawn(move || -> Outcome<()> {
-                let mut message = vec![0; frame];
-                (0..count).try_for_each(|_| reader.read_exact(&mut message))?;
-                Ok(())
-            })
-        });
-        let receiving: Vec<_> = receiving.collect();
-        let mut line = String::new();
-        for number in 0..count {
-            if number >= WINDOW {
-                if replies.buffer().is_empty() {
-                    publisher.flush()?;
-                }
-                line.clear();
-                replies.read_line(&mut line)?;
-            }
-            publisher.write_all(&command)?;
-        }
-        publisher.flush()?;
-        for receiver in receiving {
-            receiver.join().map_err(|_| "a receiver panicked")??;
-        }
-        Ok(count as f64 / begun.elapsed().as_secs_f64())
-    })
-}
-
-fn measure(server: Option<&str>) -> Outcome<()> {
-    requests()?;
+    requests("")?;
+    requests(KEY)?;
     state()?;
-    for (length, count) in SIZES {
-        let own = messages(length, count)?;
-        print!("messages a second to each of {RECEIVERS} receivers, {length} B: {own:.0}");
-        match server {
-            Some(address) => println!(", Redis {:.0}", redis(address, length, count)?),
-            None => println!(),
-        }
-    }
-    question(100)
+    question(100)?;
+    rates::print(server, None, runs)
 }
 
 fn main() -> ExitCode {
     let mut arguments = lexopt::Parser::from_env();
-    let mut server = None;
+    let (mut server, mut only, mut runs) = (None, None, 5);
     let mut parse = || -> Result<(), lexopt::Error> {
         while let Some(argument) = arguments.next()? {
             match argument {
                 Arg::Long("redis") => server = Some(arguments.value()?.string()?),
+                Arg::Long("runs") => runs = arguments.value()?.parse()?,
+                Arg::Long("bytes") => only = Some(arguments.value()?.parse()?),
                 other @ (Arg::Short(_) | Arg::Long(_) | Arg::Value(_)) => {
                     return Err(other.unexpected());
                 }
@@ -252,11 +168,11 @@ fn main() -> ExitCode {
         Ok(())
     };
     if let Err(error) = parse() {
-        eprintln!("{error}\nusage: groups [--redis HOST:PORT]");
+        eprintln!("{error}\nusage: groups [--redis HOST:PORT] [--runs COUNT] [--bytes LENGTH]");
         return ExitCode::from(2);
     }
     seafoam::set_log_level(seafoam::LogLevel::Warn);
-    match measure(server.as_deref()) {
+    match measure(server.as_deref(), only, runs) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("{error}");
