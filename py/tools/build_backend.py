@@ -6,7 +6,6 @@ old, cargo complains about words in Cargo.toml that it does not know.
 
 from __future__ import annotations
 
-import os
 import re
 import shutil
 import subprocess
@@ -19,6 +18,7 @@ import maturin
 from maturin import (
     build_editable,
     build_sdist,
+    build_wheel,
     prepare_metadata_for_build_editable,
     prepare_metadata_for_build_wheel,
 )
@@ -33,21 +33,6 @@ __all__ = [
     "prepare_metadata_for_build_editable",
     "prepare_metadata_for_build_wheel",
 ]
-
-
-# The flags of .cargo/config.toml, which an archive of the sources does not contain.
-RUSTFLAGS = '--cfg chacha20_backend="soft" --cfg poly1305_backend="soft"'
-
-
-def build_wheel(
-    wheel_directory: str,
-    config_settings: Mapping[str, Any] | None = None,
-    metadata_directory: str | None = None,
-) -> str:
-    """Compile the module, and return the name of the wheel."""
-    if not (Path.cwd().parent / ".cargo" / "config.toml").is_file():
-        os.environ.setdefault("CARGO_BUILD_RUSTFLAGS", RUSTFLAGS)
-    return maturin.build_wheel(wheel_directory, config_settings, metadata_directory)
 
 
 def get_requires_for_build_wheel(config_settings: Mapping[str, Any] | None = None) -> list[str]:

@@ -42,18 +42,3 @@ def test_the_error_says_what_to_install(
     assert problem in done.stderr
     assert "needs Rust" in done.stderr
     assert "https://rustup.rs" in done.stderr
-
-
-def test_an_archive_of_the_sources_is_compiled_with_the_flags_of_the_project() -> None:
-    show = "import build_backend; print(build_backend.RUSTFLAGS)"
-    done = subprocess.run(
-        [sys.executable, "-c", show],
-        env={"PYTHONPATH": str(TREE / "py" / "tools")},
-        capture_output=True,
-        text=True,
-        check=True,
-    )
-    settings = (TREE / ".cargo" / "config.toml").read_text(encoding="utf-8")
-    flags = [flag for flag in done.stdout.split() if flag != "--cfg"]
-    assert len(flags) == settings.count('"--cfg"') > 0
-    assert all(f"'{flag}'" in settings for flag in flags)

@@ -6,6 +6,7 @@
 //! random bytes by itself.
 
 mod channel;
+mod cipher;
 mod drop_reason;
 mod entropy;
 mod handshakes;

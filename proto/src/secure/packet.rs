@@ -48,9 +48,7 @@
 //! Announcements are long datagrams with `to` 0 and need no challenge, because they only make a
 //! node request the table of the announced address.
 
-use chacha20poly1305::aead::{AeadInOut, KeyInit};
-use chacha20poly1305::{Tag, XChaCha20Poly1305, XNonce};
-
+use crate::secure::cipher::Cipher;
 use crate::secure::key::{Key, KeyId};
 use crate::wire::{HEADER_BYTES, VERSION};
 
@@ -103,6 +101,12 @@ impl Nonce {
         }
         bytes
     }
+
+    /// Returns the cipher for the part of the nonce in front of [`fresh`](Self::fresh).
+    fn cipher(&self, key: &Key) -> Cipher {
+        let start = u128::from(self.session) | u128::from(self.counter) << 64;
+        Cipher::new(key.bytes(), &start.to_le_bytes())
+    }
 }
 
 /// A decrypted long packet. It may be a replay: check the nonce and `to` before you use the body.
@@ -122,7 +126,7 @@ pub struct Long<'a> {
 /// appends it to `out`.
 ///
 /// `to` is the session of the receiver, or 0 if it is unknown. Returns false and appends nothing if
-/// the body is too long for the cipher, which no datagram is.
+/// the body has 4 GiB or more, which no datagram has.
 pub fn seal_long(
     key: &Key,
     cluster: (u32, &str),
@@ -208,24 +212,18 @@ fn encrypt(
     text_start: usize,
     out: &mut Vec<u8>,
 ) -> bool {
-    let cipher = XChaCha20Poly1305::new(key.bytes().into());
-    let nonce = XNonce::from(nonce.bytes());
     let end = out.len();
+    if u32::try_from(end - text_start).is_err() {
+        out.truncate(start);
+        return false;
+    }
     data.append_to(out);
     let (packet, data) = out.split_at_mut(end);
     let text = packet.get_mut(text_start..).unwrap_or_default();
-    let encrypted = cipher.encrypt_inout_detached(&nonce, data, text.into());
+    let tag = nonce.cipher(key).seal(nonce.fresh, data, text);
     out.truncate(end);
-    match encrypted {
-        Ok(tag) => {
-            out.extend_from_slice(&tag);
-            true
-        }
-        Err(_) => {
-            out.truncate(start);
-            false
-        }
-    }
+    out.extend_from_slice(&tag);
+    true
 }
 
 /// Returns the key id of a packet, or `None` if its header is incomplete.
@@ -307,13 +305,11 @@ fn decrypt(
     let (text, tag) = encrypted.split_last_chunk::<TAG_BYTES>()?;
     into.clear();
     into.extend_from_slice(text);
-    let cipher = XChaCha20Poly1305::new(key.bytes().into());
-    let nonce = XNonce::from(nonce.bytes());
     data.append_to(into);
     let (body, data) = into.split_at_mut(text.len());
-    let opened = cipher.decrypt_inout_detached(&nonce, data, body.into(), &Tag::from(*tag));
-    into.truncate(if opened.is_ok() { text.len() } else { 0 });
-    opened.ok()
+    let is_authentic = nonce.cipher(key).open(nonce.fresh, data, body, tag);
+    into.truncate(if is_authentic { text.len() } else { 0 });
+    is_authentic.then_some(())
 }
 
 #[cfg(test)]

@@ -18,12 +18,13 @@
 //! covers both parts and is the associated data. The nonce is 16 zero bytes and the number of
 //! earlier frames in this direction as u64. The decrypted bytes, joined, are the stream.
 
-use chacha20poly1305::aead::{AeadInOut, KeyInit};
-use chacha20poly1305::{Tag, XChaCha20Poly1305, XNonce};
+use std::io::IoSlice;
+
 use hkdf::Hkdf;
 use sha2::Sha256;
 use zeroize::Zeroizing;
 
+use crate::secure::cipher::Cipher;
 use crate::secure::entropy::{Entropy, draw};
 use crate::secure::key::{Key, KeyId};
 use crate::secure::packet::{TAG_BYTES, cluster_tag, key_id};
@@ -155,44 +156,53 @@ impl std::fmt::Debug for StreamKeys {
     }
 }
 
-/// Returns the nonce of a frame. Each direction of a connection has its own key, so a counter is
-/// unique.
-fn nonce(counter: u64) -> XNonce {
-    let mut bytes = [0; 24];
-    for (place, byte) in bytes.iter_mut().skip(16).zip(counter.to_le_bytes()) {
-        *place = byte;
-    }
-    bytes.into()
+/// Returns the cipher of one direction of a connection. The nonce of a frame is 16 zeros and the
+/// number of the frame, which is unique because each direction has its own key.
+fn cipher(key: &[u8; 32]) -> Cipher {
+    Cipher::new(key, &[0; 16])
 }
 
 /// Encrypts one direction of a connection.
 pub struct StreamSealer {
-    cipher: XChaCha20Poly1305,
+    cipher: Cipher,
     counter: u64,
 }
 
 impl StreamSealer {
     fn new(key: &[u8; 32]) -> Self {
-        Self { cipher: XChaCha20Poly1305::new(key.into()), counter: 0 }
+        Self { cipher: cipher(key), counter: 0 }
     }
 
-    /// Encrypts `plain` into frames. Returns `None` if the cipher rejects a frame as too long,
-    /// which none of [`MAX_FRAME_BYTES`] is.
+    /// Encrypts `plain` into frames. Never returns `None`.
     pub fn seal(&mut self, plain: &[u8]) -> Option<Vec<u8>> {
         let frames = plain.len().div_ceil(MAX_FRAME_BYTES);
         let mut out = Vec::with_capacity(plain.len() + frames * (LENGTH_BYTES + TAG_BYTES));
         for chunk in plain.chunks(MAX_FRAME_BYTES) {
-            let length = u32::try_from(chunk.len() + TAG_BYTES).ok()?.to_le_bytes();
-            out.extend_from_slice(&length);
-            let from = out.len();
-            out.extend_from_slice(chunk);
-            let text = out.get_mut(from..)?;
-            let nonce = nonce(self.counter);
-            self.counter += 1;
-            let tag = self.cipher.encrypt_inout_detached(&nonce, &length, text.into()).ok()?;
-            out.extend_from_slice(&tag);
+            self.seal_frame(&[IoSlice::new(chunk)], &mut out);
         }
         Some(out)
+    }
+
+    /// Encrypts as much from the front of `parts` as fits into one frame, and appends the frame to
+    /// `out`. Returns the number of bytes that it took. Appends nothing if there are none.
+    pub fn seal_frame(&mut self, parts: &[IoSlice<'_>], out: &mut Vec<u8>) -> usize {
+        let taken = parts.iter().map(|part| part.len()).sum::<usize>().min(MAX_FRAME_BYTES);
+        if taken == 0 {
+            return 0;
+        }
+        let length = ((taken + TAG_BYTES) as u32).to_le_bytes();
+        out.reserve(LENGTH_BYTES + taken + TAG_BYTES);
+        out.extend_from_slice(&length);
+        let from = out.len();
+        for part in parts {
+            let room = from + taken - out.len();
+            out.extend_from_slice(part.get(..room).unwrap_or(part));
+        }
+        let text = out.get_mut(from..).unwrap_or_default();
+        let tag = self.cipher.seal(self.counter.to_le_bytes(), &length, text);
+        self.counter += 1;
+        out.extend_from_slice(&tag);
+        taken
     }
 }
 
@@ -204,7 +214,7 @@ impl std::fmt::Debug for StreamSealer {
 
 /// Decrypts one direction of a connection as its bytes arrive. Buffers at most one frame.
 pub struct StreamOpener {
-    cipher: XChaCha20Poly1305,
+    cipher: Cipher,
     counter: u64,
     /// The bytes of an incomplete frame.
     waiting: Vec<u8>,
@@ -212,7 +222,7 @@ pub struct StreamOpener {
 
 impl StreamOpener {
     fn new(key: &[u8; 32]) -> Self {
-        Self { cipher: XChaCha20Poly1305::new(key.into()), counter: 0, waiting: Vec::new() }
+        Self { cipher: cipher(key), counter: 0, waiting: Vec::new() }
     }
 
     /// Returns the number of decrypted frames. The first one proves that the peer has the key.
@@ -245,17 +255,22 @@ impl StreamOpener {
             if encrypted <= TAG_BYTES {
                 return Err(StreamError::Forged); // an empty frame is never written
             }
-            self.fill(&mut arrived, LENGTH_BYTES + encrypted);
-            let frame = self.waiting.get(LENGTH_BYTES..LENGTH_BYTES + encrypted);
+            // A frame that has arrived in one piece does not pass through the buffer.
+            let is_whole = self.waiting.len() == LENGTH_BYTES && arrived.len() >= encrypted;
+            let frame = if is_whole {
+                arrived.split_off(..encrypted)
+            } else {
+                self.fill(&mut arrived, LENGTH_BYTES + encrypted);
+                self.waiting.get(LENGTH_BYTES..LENGTH_BYTES + encrypted)
+            };
             let Some((text, tag)) = frame.and_then(|frame| frame.split_last_chunk::<TAG_BYTES>())
             else {
                 return Ok(());
             };
-            let (from, tag) = (out.len(), Tag::from(*tag));
+            let from = out.len();
             out.extend_from_slice(text);
             let text = out.get_mut(from..).unwrap_or_default();
-            let nonce = nonce(self.counter);
-            if self.cipher.decrypt_inout_detached(&nonce, &length, text.into(), &tag).is_err() {
+            if !self.cipher.open(self.counter.to_le_bytes(), &length, text, tag) {
                 out.truncate(from);
                 return Err(StreamError::Forged);
             }
@@ -320,6 +335,21 @@ mod tests {
         let mut out = Vec::new();
         pair.client.1.push(&answer, &mut out).expect("it can be decrypted");
         assert_eq!(out, b"answer");
+    }
+
+    #[test]
+    fn parts_are_encrypted_as_if_they_were_one_text() {
+        let plain: Vec<u8> = (0..150_000_u32).map(|i| (i % 251) as u8).collect();
+        let expected = connect(&key(1), &key(1), 5).client.0.seal(&plain);
+        for piece in [13, MAX_FRAME_BYTES - 1, MAX_FRAME_BYTES, MAX_FRAME_BYTES + 1] {
+            let mut sealer = connect(&key(1), &key(1), 5).client.0;
+            let mut parts: Vec<_> = plain.chunks(piece).map(IoSlice::new).collect();
+            let (mut rest, mut out) = (&mut parts[..], Vec::new());
+            while let taken @ 1.. = sealer.seal_frame(rest, &mut out) {
+                IoSlice::advance_slices(&mut rest, taken);
+            }
+            assert!(Some(out) == expected, "parts of {piece} bytes");
+        }
     }
 
     #[test]

@@ -90,7 +90,6 @@ def follow(platform: Platform, recipe: Recipe) -> Path:
         more["RUSTC_WORKSPACE_WRAPPER"] = str(unwinder.wrapper(platform))
     options = ["--profile", "dist", "--locked", "--target", _target(platform)]
     options += [word for crate in recipe.crates for word in ("--package", crate)]
-    # Command-line settings add to the flags of .cargo/config.toml; the environment replaces them.
     options += ["--config", f"build.rustflags={json.dumps(flags)}"]
     made_from = {"compiler": rust.version, "options": " ".join(options)}
     made_from["linker"] = REQUIREMENTS.read_text()
@@ -200,7 +199,7 @@ def _sources(files: list[Path]) -> list[Path]:
     Cargo lists what the compiler read in a file beside each library. It leaves out the manifests.
     """
     read: set[Path] = set(TREE.glob("*/Cargo.toml"))
-    read |= {TREE / "Cargo.toml", TREE / "Cargo.lock", TREE / ".cargo" / "config.toml"}
+    read |= {TREE / "Cargo.toml", TREE / "Cargo.lock"}
     for listing in {file.with_suffix(".d") for file in files}:
         if listing.is_file():
             for line in listing.read_text().splitlines():
