@@ -10,7 +10,8 @@ use crate::api::error::Result;
 use crate::api::event::{Event, EventKinds};
 use crate::hub::{Hub, is_recyclable};
 use crate::limits;
-use crate::queue::{EventType, Queue};
+use crate::queue::{EventType, Inner, Queue};
+use crate::sync::MutexGuard;
 
 /// Function that is called when an event arrives in an empty subscription. It runs on the engine's
 /// thread, so it must only set a flag, write to an eventfd or wake an event loop.
@@ -57,9 +58,7 @@ impl<E: EventType> Events<E> {
     /// # Errors
     /// `closed` after the `Closed` event has been read.
     pub fn try_next(&self) -> Result<Option<Arc<E>>> {
-        let mut one = Vec::with_capacity(1);
-        self.drain(&mut one, 1)?;
-        Ok(one.pop())
+        self.next_timeout(Duration::ZERO)
     }
 
     /// Blocks this thread until the next event arrives. Returns `None` after the timeout.
@@ -67,9 +66,10 @@ impl<E: EventType> Events<E> {
     /// # Errors
     /// `closed` after the `Closed` event has been read.
     pub fn next_timeout(&self, timeout: Duration) -> Result<Option<Arc<E>>> {
-        let mut one = Vec::with_capacity(1);
-        self.drain_timeout(&mut one, 1, timeout)?;
-        Ok(one.pop())
+        let mut inner = self.wait_for_event(timeout)?;
+        let event = inner.next_event();
+        self.queue.after_read(inner);
+        event
     }
 
     /// Like [`drain`](Self::drain), but blocks this thread for up to `timeout` if no event is
@@ -93,13 +93,20 @@ impl<E: EventType> Events<E> {
         most: usize,
         timeout: Duration,
     ) -> Result<usize> {
+        let mut inner = self.wait_for_event(timeout)?;
+        let count = inner.drain(into, most);
+        self.queue.after_read(inner);
+        count
+    }
+
+    /// Locks the queue once it has an event or has ended, or after the timeout.
+    fn wait_for_event(&self, timeout: Duration) -> Result<MutexGuard<'_, Inner<E>>> {
         self.queue.home.check()?;
         let mut inner = self.queue.inner.lock();
-        let deadline = (!timeout.is_zero()).then(|| Instant::now() + timeout.min(limits::WAIT));
-        while let Some(deadline) = deadline
-            && inner.is_empty()
-            && !inner.ended
-        {
+        let mut deadline = None;
+        while !timeout.is_zero() && inner.is_empty() && !inner.ended {
+            let deadline =
+                *deadline.get_or_insert_with(|| Instant::now() + timeout.min(limits::WAIT));
             if inner.is_probed {
                 self.queue.after_read(inner);
                 inner = self.queue.inner.lock();
@@ -111,9 +118,7 @@ impl<E: EventType> Events<E> {
                 break;
             }
         }
-        let count = inner.drain(into, most);
-        self.queue.after_read(inner);
-        count
+        Ok(inner)
     }
 
     /// Like [`drain_timeout`](Self::drain_timeout), but stops at the first event for which `fits`

@@ -36,6 +36,7 @@ type Check = Box<dyn Fn() + Send + Sync>;
 /// The sending side of a [`Pending`]. Dropping it without a result delivers `closed`.
 pub(crate) struct Promise<T> {
     shared: Arc<Shared<T>>,
+    is_kept: bool,
 }
 
 /// Lets the sender of a result find out whether the receiver takes it.
@@ -74,14 +75,21 @@ pub(crate) fn pending<T>() -> (Promise<T>, Pending<T>) {
         arrived: Condvar::new(),
     });
     (
-        Promise { shared: Arc::clone(&shared) },
+        Promise { shared: Arc::clone(&shared), is_kept: false },
         Pending { shared, before_timeout: None, on_drop: None },
     )
 }
 
 impl<T> Promise<T> {
-    pub(crate) fn deliver(self, result: Result<T>) {
-        self.put(result);
+    pub(crate) fn deliver(mut self, result: Result<T>) {
+        self.put(result).into_iter().for_each(Sleepers::wake);
+    }
+
+    /// Delivers all results before it wakes anything, so that a thread which waits for one after the
+    /// other is woken once.
+    pub(crate) fn deliver_all(results: Vec<(Self, Result<T>)>) {
+        let sleepers = results.into_iter().filter_map(|(mut promise, result)| promise.put(result));
+        sleepers.collect::<Vec<_>>().into_iter().for_each(Sleepers::wake);
     }
 
     /// Returns whether the [`Pending`] was dropped.
@@ -93,26 +101,38 @@ impl<T> Promise<T> {
         Delivery { shared: Arc::clone(&self.shared) }
     }
 
-    fn put(&self, result: Result<T>) {
+    /// Stores the result. Returns `None` if nothing waits for it.
+    fn put(&mut self, result: Result<T>) -> Option<Sleepers<T>> {
+        self.is_kept = true;
         if !self.shared.home.is_here() {
-            return; // a forked child: threads that exist only in the parent may hold the locks
+            return None; // a forked child: threads that exist only in the parent may hold the locks
         }
-        let (blocks, waker, wake) = {
-            let mut state = self.shared.state.lock();
-            if state.delivered {
-                return;
-            }
-            state.delivered = true;
-            state.result = Some(result);
-            (state.blocks, state.waker.take(), state.wake.take())
-        };
-        if blocks {
-            self.shared.arrived.notify_all();
+        let mut state = self.shared.state.lock();
+        state.delivered = true;
+        state.result = Some(result);
+        let blocked = state.blocks.then(|| Arc::clone(&self.shared));
+        let (waker, wake) = (state.waker.take(), state.wake.take());
+        let is_awaited = blocked.is_some() || waker.is_some() || wake.is_some();
+        is_awaited.then_some(Sleepers { blocked, waker, wake })
+    }
+}
+
+/// The threads, the task and the event loop that wait for a result.
+struct Sleepers<T> {
+    blocked: Option<Arc<Shared<T>>>,
+    waker: Option<Waker>,
+    wake: Option<WakeOnce>,
+}
+
+impl<T> Sleepers<T> {
+    fn wake(self) {
+        if let Some(shared) = self.blocked {
+            shared.arrived.notify_all();
         }
-        if let Some(waker) = waker {
+        if let Some(waker) = self.waker {
             call_hook(|| waker.wake());
         }
-        if let Some(wake) = wake {
+        if let Some(wake) = self.wake {
             call_hook(wake);
         }
     }
@@ -129,7 +149,9 @@ impl<T> Delivery<T> {
 
 impl<T> Drop for Promise<T> {
     fn drop(&mut self) {
-        self.put(Err(Error::closed()));
+        if !self.is_kept {
+            self.put(Err(Error::closed())).into_iter().for_each(Sleepers::wake);
+        }
     }
 }
 
@@ -174,9 +196,11 @@ impl<T> Pending<T> {
         if let Err(forked) = self.shared.home.check() {
             return Some(Err(forked));
         }
-        let deadline = Instant::now() + timeout.min(limits::WAIT);
+        let mut deadline = None;
         let mut state = self.shared.state.lock();
         while !state.delivered {
+            let deadline =
+                *deadline.get_or_insert_with(|| Instant::now() + timeout.min(limits::WAIT));
             state.blocks = true;
             let timed_out;
             (state, timed_out) = self.shared.arrived.wait_until(state, deadline);
@@ -306,6 +330,15 @@ mod tests {
         let waiter = std::thread::spawn(move || pending.wait());
         promise.deliver(Ok("here"));
         assert_eq!(waiter.join().ok(), Some(Ok("here")));
+    }
+
+    #[test]
+    fn results_that_are_delivered_together_have_all_arrived_at_the_first_wake() {
+        let ((one, first), (other, second)) = (pending(), pending());
+        let (sender, seen) = std::sync::mpsc::channel();
+        first.set_wake(Box::new(move || sender.send(second.try_take()).expect("the test waits")));
+        Promise::deliver_all(vec![(one, Ok(1)), (other, Ok(2))]);
+        assert_eq!((first.try_take(), seen.try_recv()), (Some(Ok(1)), Ok(Some(Ok(2)))));
     }
 
     #[test]

@@ -12,6 +12,7 @@ use crate::events::Wake;
 use crate::fork::Home;
 use crate::hook::call_hook;
 use crate::limits;
+use crate::runs::{Run, Runs};
 use crate::sync::{Condvar, Mutex, MutexGuard};
 
 /// A type of events that a queue can hold.
@@ -140,7 +141,9 @@ pub(crate) struct Inner<E = Event> {
     /// Events that are not states, such as broadcasts. Their numbers order them among the states.
     ring: VecDeque<Queued<E>>,
     ring_bytes: usize,
-    /// Cost of the events that were added to `ring` and not yet reported to `on_read` as read.
+    /// Messages of a group that are still encoded. They are newer than `ring` and `states`.
+    runs: Runs<E>,
+    /// Cost of the events that were added to `ring` or `runs` and not yet reported to `on_read` as read.
     unreported: usize,
     /// Events that describe states. The newest one of each key is kept.
     states: VecDeque<(u64, StateKey, Arc<E>)>,
@@ -171,6 +174,7 @@ impl<E> Inner<E> {
             returned: VecDeque::new(),
             ring: VecDeque::new(),
             ring_bytes: 0,
+            runs: Runs::new(),
             unreported: 0,
             states: VecDeque::new(),
             compact_at: capacity,
@@ -188,16 +192,17 @@ impl<E> Inner<E> {
 
     /// Returns the number of queued events, without `Lagged` and `Closed`.
     pub(crate) fn len(&self) -> usize {
-        self.returned.len() + self.ring.len() + self.states.len()
+        self.returned.len() + self.ring.len() + self.states.len() + self.runs.len()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
         self.len() == 0 && self.missed == 0 && self.closed.is_none()
     }
 
-    /// Returns the cost of the events in `ring`, as the engine counts it.
+    /// Returns the cost of the events in `ring` and `runs`, as the engine counts it.
     fn cost(&self) -> usize {
-        self.ring_bytes + self.ring.len() * limits::GROUP_ITEM_BYTES
+        let count = self.ring.len() + self.runs.len();
+        self.ring_bytes + self.runs.payload_bytes() + count * limits::GROUP_ITEM_BYTES
     }
 
     /// Returns the cost of the events that were read since the last report, or 0 while it is too
@@ -233,6 +238,7 @@ impl<E: EventType> Inner<E> {
                 self.ring_bytes -= queued.bytes;
                 Some(queued.event)
             }
+            (None, None) if self.runs.len() > 0 => self.runs.pop(E::payload_bytes),
             (None, None) if self.missed > 0 => self.pop_lagged(),
             (None, None) => {
                 let closed = self.closed.take()?;
@@ -240,6 +246,21 @@ impl<E: EventType> Inner<E> {
                 Some(closed)
             }
         }
+    }
+
+    /// Takes the next event.
+    ///
+    /// # Errors
+    /// `closed` once the CLOSED event was read.
+    pub(crate) fn next_event(&mut self) -> Result<Option<Arc<E>>> {
+        if self.ended {
+            return Err(Error::closed());
+        }
+        let event = self.pop();
+        if self.is_empty() {
+            self.woken = false;
+        }
+        Ok(event)
     }
 
     /// Moves up to `most` events into `into` and returns their number. It does not read the events:
@@ -280,6 +301,17 @@ impl<E: EventType> Inner<E> {
                 self.ended = false; // it is popped once more
             }
             self.returned.push_front(event);
+        }
+    }
+
+    /// Moves the messages of `runs` to the ring, so that another event can follow them.
+    #[cold]
+    fn decode_runs(&mut self) {
+        while let Some(event) = self.runs.pop(E::payload_bytes) {
+            let bytes = event.payload_bytes();
+            self.ring.push_back(Queued { number: self.next, bytes, event });
+            self.ring_bytes += bytes;
+            self.next += 1;
         }
     }
 
@@ -395,7 +427,20 @@ impl<E: EventType> Queue<E> {
         }
     }
 
+    /// Puts messages into the queue of a group. The reader's thread decodes them.
+    pub(crate) fn push_run(&self, run: Run<E>, payload_bytes: usize) {
+        let mut inner = self.inner.lock();
+        if inner.closed.is_none() && !inner.ended {
+            inner.unreported += payload_bytes + run.len() * limits::GROUP_ITEM_BYTES;
+            inner.runs.push(run, payload_bytes);
+            self.wake(&mut inner);
+        }
+    }
+
     fn put(&self, inner: &mut Inner<E>, event: Arc<E>) {
+        if inner.runs.len() > 0 && !event.is_closed() {
+            inner.decode_runs();
+        }
         let number = inner.next;
         inner.next += 1;
         match event.state_key() {
@@ -472,6 +517,29 @@ impl<E: EventType> Queue<E> {
 mod tests {
     use super::*;
     use crate::api::validity::Validity;
+
+    #[test]
+    fn runs_keep_their_place_among_other_events_and_are_reported_as_read() {
+        let freed = Arc::new(AtomicU64::new(0));
+        let sum = Arc::clone(&freed);
+        let queue = Queue::lossless(Some(Box::new(move |cost, _| {
+            sum.fetch_add(cost as u64, Ordering::Relaxed);
+        })));
+        let event = |missed: u8| GroupEvent::Lagged { missed: missed.into() };
+        queue.push_run(Box::new((0..3).map(event)), 0);
+        queue.push([Arc::new(event(3))]);
+        queue.push_run(Box::new((4..6).map(event)), 0);
+        queue.push_run(Box::new((6..7).map(event)), 0);
+        queue.push([Arc::new(GroupEvent::closed(None))]);
+        queue.push_run(Box::new((7..9).map(event)), 0);
+
+        let (mut inner, mut read) = (queue.inner.lock(), Vec::<Arc<GroupEvent>>::new());
+        assert_eq!(inner.drain(&mut read, 99), Ok(8));
+        queue.after_read(inner);
+        let expected: Vec<_> = (0..7).map(event).chain([GroupEvent::closed(None)]).collect();
+        assert!(read.iter().map(|event| &**event).eq(&expected), "{read:?}");
+        assert_eq!(freed.load(Ordering::Relaxed), 7 * limits::GROUP_ITEM_BYTES as u64);
+    }
 
     #[test]
     fn events_that_were_put_back_are_read_first() {

@@ -65,10 +65,12 @@ pub use api::value::{LeaderScope, Profile};
 pub use api::work::WorkReport;
 pub use engine::{Engine, LocalNode, Others, Size};
 pub use groups::work_view::{LocalKey, LocalWork};
-pub use groups::{GroupAction, GroupFlow, GroupFrame, GroupFrameHead, GroupFrameKind};
+pub use groups::{GroupAction, GroupFlow, GroupFrame, GroupFrameHead, GroupFrameKind, GroupRun};
 pub use groups::{assignment, check_job_name};
 pub use key_rotation::Goal;
 pub use machine::{MachineInput, MachinePlan};
+#[doc(hidden)]
+pub use ordered::Ordered;
 pub use output::{
     Change, Notice, StreamFailure, StreamKind, TcpProbeResult, Transmit, WatchAction, WatchEnd,
     WorkNotice,

@@ -9,7 +9,7 @@ const KEPT_CAPACITY: usize = 16;
 
 /// A map for keys that mostly rise and are removed from the oldest on: both ends are cheap.
 #[derive(Clone, Debug)]
-pub(crate) struct Ordered<K, V> {
+pub struct Ordered<K, V> {
     row: VecDeque<(K, V)>,
 }
 
@@ -19,15 +19,23 @@ impl<K, V> Default for Ordered<K, V> {
     }
 }
 
-impl<K: Ord + Copy, V> Ordered<K, V> {
+impl<K: Ord + Copy + Into<u64>, V> Ordered<K, V> {
     fn find(&self, key: K) -> Result<usize, usize> {
+        // Keys are often consecutive.
+        let distance = self.row.front().map(|(first, _)| key.into().wrapping_sub((*first).into()));
+        if let Some(place) = distance.and_then(|distance| usize::try_from(distance).ok())
+            && self.row.get(place).is_some_and(|(found, _)| *found == key)
+        {
+            return Ok(place);
+        }
         match self.row.back() {
             Some((last, _)) if *last < key => Err(self.row.len()),
             _ => self.row.binary_search_by_key(&key, |(key, _)| *key),
         }
     }
 
-    pub(crate) fn get(&self, key: K) -> Option<&V> {
+    /// Returns the value of a key.
+    pub fn get(&self, key: K) -> Option<&V> {
         self.row.get(self.find(key).ok()?).map(|(_, value)| value)
     }
 
@@ -37,7 +45,7 @@ impl<K: Ord + Copy, V> Ordered<K, V> {
     }
 
     /// Inserts a value, or replaces the one with this key.
-    pub(crate) fn insert(&mut self, key: K, value: V) {
+    pub fn insert(&mut self, key: K, value: V) {
         match self.find(key) {
             Ok(place) => {
                 if let Some(entry) = self.row.get_mut(place) {
@@ -48,7 +56,8 @@ impl<K: Ord + Copy, V> Ordered<K, V> {
         }
     }
 
-    pub(crate) fn remove(&mut self, key: K) -> Option<V> {
+    /// Removes and returns the value of a key.
+    pub fn remove(&mut self, key: K) -> Option<V> {
         let entry = self.row.remove(self.find(key).ok()?);
         self.shrink();
         entry.map(|(_, value)| value)
@@ -74,6 +83,11 @@ impl<K: Ord + Copy, V> Ordered<K, V> {
         let (gone, kept) = all.into_iter().partition(|(_, value)| goes(value));
         self.row = kept;
         Vec::from(gone)
+    }
+
+    /// Returns the values, in the order of their keys.
+    pub fn into_values(self) -> impl Iterator<Item = V> {
+        self.row.into_iter().map(|(_, value)| value)
     }
 
     pub(crate) fn values(&self) -> impl Iterator<Item = &V> {
@@ -135,7 +149,7 @@ mod tests {
     #[test]
     fn an_empty_map_keeps_little_memory() {
         let mut row = Ordered::default();
-        row.insert(1, 1);
+        row.insert(1_u32, 1);
         row.remove(1);
         assert!(row.row.capacity() > 0);
         (0..1000).for_each(|key| row.insert(key, key));

@@ -1,28 +1,31 @@
 //! The lasting TCP connections of groups: a reader and a writer for each.
 
-use std::io::{self, IoSlice};
+use std::io;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::AsyncReadExt;
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::time::timeout;
 
 use super::channel::{Channel, Parts};
 use super::dial::Dialer;
+use super::outgoing::Outgoing;
 use super::stream::first_of;
 use crate::limits;
 use crate::shared::Shared;
 use crate::shared::connections::{Connect, Signals};
 use crate::shared::room::Share;
 use seafoam_proto::secure::{Greeting, StreamOpener, StreamSealer};
-use seafoam_proto::{Engine, GroupFlow, GroupFrame, GroupFrameHead, StreamFailure, Time};
+use seafoam_proto::{Engine, GroupFlow, GroupFrame, GroupFrameHead, GroupRun, StreamFailure, Time};
 
-/// Bytes that are collected before they are written.
-const WRITE_BYTES: usize = 64 << 10;
 /// Bytes that are read at once.
 const READ_BYTES: usize = 64 << 10;
+/// The same, on a busy connection.
+const BUSY_READ_BYTES: usize = 256 << 10;
+/// Time without traffic after which a connection frees the memory that it needed while it was busy.
+const BUSY_TIME: Duration = Duration::from_millis(100);
 /// Payloads from this length on count towards [`limits::GROUP_RECEIVING_MIB`].
 const LARGE_BYTES: usize = 1 << 20;
 
@@ -70,7 +73,7 @@ async fn serve(shared: &Shared, token: u64, signals: &Signals, channel: Channel)
     let greeting = seal.as_ref().map(|seal| seal.greeting);
     let (sealer, opener) = seal.map(|seal| (seal.sealer, seal.opener)).unzip();
     let of = Of { shared, token, signals, greeting };
-    let reader = Reader { of, stream: reading, opener, arrived };
+    let reader = Reader { of, stream: reading, opener, arrived, is_busy: false };
     let writer = Writer { of, stream: writing, sealer };
     let ended = async {
         let closed = pin!(async {
@@ -114,49 +117,21 @@ struct Writer<'a> {
 
 impl Writer<'_> {
     async fn run(mut self) -> io::Result<()> {
-        let mut buffer = Vec::new();
+        let Of { token, .. } = self.of;
+        let mut outgoing = Outgoing::default();
         loop {
-            buffer.clear();
-            // A large payload is written from its own memory.
-            let large = self.of.feed(|engine, now| {
-                while buffer.len() < WRITE_BYTES {
-                    let Some(frame) = engine.next_group_frame(self.of.token) else { break };
-                    buffer.extend_from_slice(&frame.head());
-                    if frame.payload.len() >= WRITE_BYTES / 2 {
-                        return Some(frame.payload);
-                    }
-                    buffer.extend_from_slice(&frame.payload);
+            self.of.feed(|engine, now| {
+                engine.take_group_frames(token, &mut |head, payload| outgoing.add(head, payload));
+                if outgoing.is_empty() {
+                    engine.group_frames_written(now, token);
                 }
-                if buffer.is_empty() {
-                    engine.group_frames_written(now, self.of.token);
-                }
-                None
             })?;
-            if buffer.is_empty() {
+            if outgoing.is_empty() {
                 self.wait().await?;
-                continue;
-            }
-            match (large, &self.sealer) {
-                (Some(large), None) => self.write_together(&buffer, &large).await?,
-                (large, _) => {
-                    self.write(&buffer).await?;
-                    for chunk in large.as_deref().unwrap_or_default().chunks(WRITE_BYTES) {
-                        self.write(chunk).await?;
-                    }
-                }
+            } else {
+                outgoing.write(&mut self.stream, self.sealer.as_mut()).await?;
             }
         }
-    }
-
-    /// Writes frames and the payload of the last one in one call, so that the receiver does not wake
-    /// up for the head of a message alone.
-    async fn write_together(&mut self, frames: &[u8], payload: &[u8]) -> io::Result<()> {
-        let both = [IoSlice::new(frames), IoSlice::new(payload)];
-        let written = self.stream.write_vectored(&both).await?;
-        let (of_frames, of_payload) =
-            (written.min(frames.len()), written.saturating_sub(frames.len()));
-        self.stream.write_all(frames.get(of_frames..).unwrap_or_default()).await?;
-        self.stream.write_all(payload.get(of_payload..).unwrap_or_default()).await
     }
 
     /// Waits for frames to write. Fails if the connection is no longer needed.
@@ -175,12 +150,6 @@ impl Writer<'_> {
     fn is_idle(&self) -> io::Result<bool> {
         self.of.feed(|engine, _| engine.is_group_connection_idle(self.of.token))
     }
-
-    async fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
-        let Some(sealer) = &mut self.sealer else { return self.stream.write_all(bytes).await };
-        let sealed = sealer.seal(bytes).ok_or(io::ErrorKind::InvalidInput)?;
-        self.stream.write_all(&sealed).await
-    }
 }
 
 struct Reader<'a> {
@@ -189,12 +158,15 @@ struct Reader<'a> {
     opener: Option<StreamOpener>,
     /// Decrypted bytes that do not form a frame yet.
     arrived: Vec<u8>,
+    /// Whether the last read returned at least [`READ_BYTES`].
+    is_busy: bool,
 }
 
 impl<'a> Reader<'a> {
     async fn run(mut self) -> io::Result<()> {
         let mut frames = Vec::new();
         loop {
+            self.pass_on_run()?;
             let needed = self.take_frames(&mut frames)?;
             self.pass_on(&mut frames).await?;
             if needed < LARGE_BYTES {
@@ -231,6 +203,19 @@ impl<'a> Reader<'a> {
             }
         }
         Ok(room)
+    }
+
+    /// Passes the messages at the front of the received bytes on to the program, if the engine accepts
+    /// them all at once.
+    fn pass_on_run(&mut self) -> io::Result<()> {
+        let Some(run) = GroupRun::find(&self.arrived) else { return Ok(()) };
+        let Of { shared, token, .. } = self.of;
+        // Under the engine's lock, so that no later event overtakes the messages.
+        self.of.feed(|engine, _| {
+            let Some((group, sender)) = engine.handle_group_run(token, run) else { return };
+            let events = run.events(sender, take_front(&mut self.arrived, run.length()));
+            shared.inboxes.publish_run(group, Box::new(events), run.payload_bytes());
+        })
     }
 
     /// Moves all complete frames out of the received bytes. Returns the length that these must have
@@ -284,29 +269,48 @@ impl<'a> Reader<'a> {
     /// Reads more bytes. `needed` is the length of the next frame, or of a part of it, if it is known.
     /// Fails if the rest of a frame does not come.
     async fn read(&mut self, needed: usize) -> io::Result<()> {
-        if self.arrived.is_empty() {
-            return self.read_some(needed).await;
+        if !self.arrived.is_empty() {
+            return timeout(limits::GROUP_STALLED, self.read_some(needed)).await?;
         }
-        timeout(limits::GROUP_STALLED, self.read_some(needed)).await?
+        if self.is_busy || self.arrived.capacity() >= BUSY_READ_BYTES {
+            if let Ok(outcome) = timeout(BUSY_TIME, self.read_some(needed)).await {
+                return outcome;
+            }
+            (self.arrived, self.is_busy) = (Vec::new(), false);
+        }
+        self.read_some(needed).await
     }
 
     async fn read_some(&mut self, needed: usize) -> io::Result<()> {
         // Memory grows with the received bytes, not with the length that a frame announces.
         let missing = needed.saturating_sub(self.arrived.len());
-        let room = missing.clamp(READ_BYTES, LARGE_BYTES);
-        // Small frames may arrive together. The memory of a large one is counted as it grows.
-        let most = if needed < LARGE_BYTES { u64::MAX } else { room as u64 };
-        let mut stream = (&mut self.stream).take(most);
-        let Some(opener) = &mut self.opener else {
-            self.arrived.reserve(room);
-            return end_of_file(stream.read_buf(&mut self.arrived).await?);
-        };
-        let mut sealed = Vec::with_capacity(room);
-        end_of_file(stream.read_buf(&mut sealed).await?)?;
+        let least = if self.is_busy && needed < LARGE_BYTES { BUSY_READ_BYTES } else { READ_BYTES };
+        // Encrypted bytes come in pieces that stay in the processor's cache until they are decrypted.
+        let most = if self.opener.is_some() { BUSY_READ_BYTES } else { LARGE_BYTES };
+        let room = missing.clamp(least, most);
+        let mut sealed = Vec::new();
+        let into = if self.opener.is_some() { &mut sealed } else { &mut self.arrived };
+        into.reserve(room);
+        let mut stream = (&mut self.stream).take(room as u64);
+        let count = stream.read_buf(into).await?;
+        if count == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+        self.is_busy = count >= READ_BYTES;
+        let Some(opener) = &mut self.opener else { return Ok(()) };
         opener.push(&sealed, &mut self.arrived).map_err(|_| io::ErrorKind::InvalidData.into())
     }
 }
 
-fn end_of_file(count: usize) -> io::Result<()> {
-    if count == 0 { Err(io::ErrorKind::UnexpectedEof.into()) } else { Ok(()) }
+/// Removes the first `length` bytes and returns them, without spare capacity. Many bytes keep
+/// their memory and are not copied.
+fn take_front(bytes: &mut Vec<u8>, length: usize) -> Vec<u8> {
+    if length < READ_BYTES {
+        return bytes.drain(..length).as_slice().to_vec();
+    }
+    let mut rest = Vec::with_capacity(bytes.len() - length + BUSY_READ_BYTES);
+    rest.extend_from_slice(bytes.get(length..).unwrap_or_default());
+    bytes.truncate(length);
+    bytes.shrink_to_fit();
+    std::mem::replace(bytes, rest)
 }

@@ -18,6 +18,7 @@ mod learned;
 mod list;
 mod machine;
 mod multicast;
+mod outgoing;
 mod peers;
 mod ports;
 mod resolve;

@@ -3,7 +3,6 @@
 //! A call gets a ticket, which it passes to the engine with its command and which the engine returns
 //! with the outcome. The engine limits the number of these calls and their duration.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -16,6 +15,7 @@ use crate::limits;
 use crate::pending::Promise;
 use crate::queue::Queue;
 use crate::sync::Mutex;
+use seafoam_proto::Ordered;
 
 /// A waiting call, with the destination of its result.
 pub(crate) enum Call {
@@ -129,7 +129,7 @@ pub(crate) struct Calls {
 
 #[derive(Default)]
 struct State {
-    waiting: BTreeMap<u64, Call>,
+    waiting: Ordered<u64, Call>,
     /// Reason why the cluster is closed, once it is. No call can wait after that.
     closed: Option<Error>,
 }
@@ -145,7 +145,7 @@ impl Calls {
         let ticket = self.ticket();
         let mut state = self.state.lock();
         match state.closed.clone() {
-            None => drop(state.waiting.insert(ticket, call)),
+            None => state.waiting.insert(ticket, call),
             closed => {
                 drop(state);
                 call.fail(closed);
@@ -158,17 +158,35 @@ impl Calls {
     /// program.
     pub(crate) fn complete(&self, ticket: u64, reply: Reply) {
         let mut state = self.state.lock();
-        if let Some(Call::Ask(queue)) = state.waiting.get(&ticket)
+        if let Some(Call::Ask(queue)) = state.waiting.get(ticket)
             && let Reply::Answer { event, is_last: false } = reply
         {
             // Under the lock, so that no answer follows the end of the queue.
             queue.push(event.map(Arc::new));
             return;
         }
-        let call = state.waiting.remove(&ticket);
+        let call = state.waiting.remove(ticket);
         drop(state);
         if let Some(call) = call {
             call.complete(reply);
+        }
+    }
+
+    /// Does the same as [`complete`](Self::complete) for each receipt. One acknowledgement of a member
+    /// can complete hundreds of calls, so the table is locked once and a waiting thread is woken once.
+    pub(crate) fn complete_with_receipts(&self, receipts: Vec<(u64, Receipt)>) {
+        let (mut results, mut others) = (Vec::with_capacity(receipts.len()), Vec::new());
+        let mut state = self.state.lock();
+        for (ticket, receipt) in receipts {
+            match state.waiting.remove(ticket) {
+                Some(Call::Receipt(promise)) => results.push((promise, Ok(receipt))),
+                other => others.extend(other.map(|call| (call, receipt))),
+            }
+        }
+        drop(state);
+        Promise::deliver_all(results);
+        for (call, receipt) in others {
+            call.complete(Reply::Receipt(receipt));
         }
     }
 

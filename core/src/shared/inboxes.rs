@@ -5,6 +5,7 @@ use std::sync::Arc;
 use crate::api::error::Error;
 use crate::api::event::GroupEvent;
 use crate::queue::Queue;
+use crate::runs::Run;
 use crate::sync::Mutex;
 use seafoam_proto::SortedMap;
 
@@ -44,6 +45,13 @@ impl Inboxes {
         }
         if is_last {
             groups.remove(&group);
+        }
+    }
+
+    /// Puts messages that the engine has accepted into the queue of their group.
+    pub(crate) fn publish_run(&self, group: u64, run: Run<GroupEvent>, payload_bytes: usize) {
+        if let Some(inbox) = self.0.lock().get(&group) {
+            inbox.queue.push_run(run, payload_bytes);
         }
     }
 

@@ -27,6 +27,8 @@ pub(super) struct EngineOutput {
     concerns_driver: bool,
     /// Replies to waiting calls, with their tickets.
     replies: Vec<(u64, Reply)>,
+    /// Receipts of messages to members of groups, with their tickets.
+    receipts: Vec<(u64, Receipt)>,
     group_actions: Vec<GroupAction>,
     /// Whether a lease was renewed after it had been reported as expired.
     late: bool,
@@ -142,10 +144,11 @@ impl Shared {
                 output.changed = true;
             }
             Notice::GroupSent { ticket, number, confirmed, missing } => {
-                let label = Label::new(self.advertised(), number);
-                output
-                    .replies
-                    .push((ticket, Reply::Receipt(Receipt { label, confirmed, missing })));
+                // The address is read once, because it has a lock.
+                let earlier = output.receipts.last().and_then(|(_, receipt)| receipt.label.parts());
+                let address = earlier.map_or_else(|| self.advertised(), |(address, _)| address);
+                let label = Label::new(address, number);
+                output.receipts.push((ticket, Receipt { label, confirmed, missing }));
             }
             Notice::GroupAnswer { ticket, event, is_last } => {
                 output.replies.push((ticket, Reply::Answer { event, is_last }));
@@ -173,6 +176,9 @@ impl Shared {
     pub(super) fn deliver(&self, output: EngineOutput) {
         if output.concerns_driver {
             self.wake.notify_one();
+        }
+        if !output.receipts.is_empty() {
+            self.calls.complete_with_receipts(output.receipts);
         }
         for (ticket, reply) in output.replies {
             self.calls.complete(ticket, reply);

@@ -56,6 +56,33 @@ fn messages_of_any_size_arrive_once_and_in_order() {
     }
 }
 
+/// Consecutive messages wait in the reader's queue without being decoded, and requests do not.
+#[test]
+fn a_burst_of_messages_and_requests_keeps_its_order() {
+    for is_sealed in [false, true] {
+        let members = chat(2, is_sealed);
+        let [(_, sender), (node, reader)] = &members[..] else { panic!("two members") };
+        let name = node.local_node().unwrap().name.clone();
+        let length =
+            |number: usize| [0, 100, 1023, 1024, 3, 9000, 140_000][number.pow(2) % 211 % 7];
+        let payload = |number: usize| vec![number as u8; length(number)];
+        let is_request = |number: usize| number % 50 == 49;
+        let mut requests = Vec::new();
+        for number in 0..400 {
+            if is_request(number) {
+                requests.push(sender.request(&name, &payload(number), LONG));
+            } else {
+                sender.post(&payload(number)).unwrap();
+            }
+        }
+        for number in 0..400 {
+            let (event, _) = wait_for(reader.events(), "payload", |it| it.payload().is_some());
+            assert_eq!(matches!(*event, GroupEvent::Request { .. }), is_request(number));
+            assert!(event.payload() == Some(&payload(number)[..]), "number {number}");
+        }
+    }
+}
+
 /// Calls do not wait for a program that reads nothing, unless they are told to. It loses nothing, and
 /// other members are not affected.
 #[test]

@@ -2,6 +2,7 @@
 //! reads them; this part says what they carry.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::api::error::Result;
@@ -234,6 +235,26 @@ impl Groups {
         connection.carries_answer |=
             matches!(frame.kind, GroupFrameKind::Answer | GroupFrameKind::Refusal);
         Some(frame)
+    }
+
+    /// Passes the next frames of a connection to `take`, as long as that returns true.
+    pub(crate) fn take_frames(
+        &mut self,
+        token: u64,
+        take: &mut dyn FnMut(&[u8], &Arc<[u8]>) -> bool,
+    ) {
+        let Some(connection) = self.connections.get(&token) else { return };
+        if connection.is_incoming {
+            while self.next_frame(token).is_some_and(|frame| take(&frame.head(), &frame.payload)) {}
+        } else if let Some(Peer { sending, .. }) = self.peer(connection.group, connection.member) {
+            while sending.next_parts().is_some_and(|(head, bytes)| take(&head.encode(), bytes)) {}
+        }
+    }
+
+    /// Returns the group and the member that sends its messages to this node on a connection.
+    pub(super) fn sender_on(&self, token: u64) -> Option<(u64, MemberId)> {
+        let connection = self.connections.get(&token).filter(|it| it.is_incoming)?;
+        Some((connection.group, connection.member))
     }
 
     /// The driver has written all frames of a connection.

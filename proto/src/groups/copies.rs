@@ -266,8 +266,7 @@ fn write<'a>(payload: &mut Vec<u8>, frames: impl IntoIterator<Item = &'a GroupFr
 fn read(mut bytes: &[u8]) -> Option<Vec<GroupFrame>> {
     let mut frames = Vec::new();
     while !bytes.is_empty() {
-        let head = GroupFrameHead::decode(bytes).ok()??;
-        let (payload, rest) = bytes.get(GroupFrameHead::BYTES..)?.split_at_checked(head.length)?;
+        let (head, payload, rest) = GroupFrameHead::split(bytes)?;
         frames.push(head.with_payload(payload));
         bytes = rest;
     }

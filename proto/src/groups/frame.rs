@@ -89,8 +89,8 @@ pub struct GroupFrame {
 /// The part of a frame in front of its payload.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct GroupFrameHead {
-    kind: GroupFrameKind,
-    number: u64,
+    pub(super) kind: GroupFrameKind,
+    pub(super) number: u64,
     /// Length of the payload in bytes.
     pub length: usize,
 }
@@ -116,6 +116,25 @@ impl GroupFrameHead {
         Ok(Some(Self { kind, number: u64::from_le_bytes(*number), length }))
     }
 
+    /// Splits `bytes` into the head and the payload of a frame, and the rest. Returns `None` unless
+    /// they begin with a complete and valid frame.
+    pub(super) fn split(bytes: &[u8]) -> Option<(Self, &[u8], &[u8])> {
+        let head = Self::decode(bytes).ok()??;
+        let (payload, rest) = bytes.get(Self::BYTES..)?.split_at_checked(head.length)?;
+        Some((head, payload, rest))
+    }
+
+    pub(super) fn encode(self) -> [u8; Self::BYTES] {
+        let mut head = [0; Self::BYTES];
+        let length = u32::try_from(self.length).unwrap_or(u32::MAX); // the limit is far below
+        let (length_place, rest) = head.split_at_mut(4);
+        let (kind_place, number_place) = rest.split_at_mut(1);
+        length_place.copy_from_slice(&length.to_le_bytes());
+        kind_place.copy_from_slice(&[self.kind as u8]);
+        number_place.copy_from_slice(&self.number.to_le_bytes());
+        head
+    }
+
     /// Adds the payload.
     #[must_use]
     pub fn with_payload(self, payload: &[u8]) -> GroupFrame {
@@ -132,14 +151,7 @@ impl GroupFrame {
     /// Returns the encoded head, which the payload follows.
     #[must_use]
     pub fn head(&self) -> [u8; GroupFrameHead::BYTES] {
-        let mut head = [0; GroupFrameHead::BYTES];
-        let length = u32::try_from(self.payload.len()).unwrap_or(u32::MAX); // the limit is far below
-        let (length_place, rest) = head.split_at_mut(4);
-        let (kind_place, number_place) = rest.split_at_mut(1);
-        length_place.copy_from_slice(&length.to_le_bytes());
-        kind_place.copy_from_slice(&[self.kind as u8]);
-        number_place.copy_from_slice(&self.number.to_le_bytes());
-        head
+        GroupFrameHead { kind: self.kind, number: self.number, length: self.payload.len() }.encode()
     }
 }
 

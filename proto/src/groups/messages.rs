@@ -552,7 +552,7 @@ impl Groups {
 }
 
 /// A snapshot of a member of a group, which is made again only after a change.
-fn snapshot(ctx: &Context, peer: &mut Peer, id: MemberId) -> Option<Arc<Node>> {
+pub(super) fn snapshot(ctx: &Context, peer: &mut Peer, id: MemberId) -> Option<Arc<Node>> {
     if peer.node.is_none() {
         peer.node = ctx.node(id);
     }

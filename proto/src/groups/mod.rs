@@ -34,6 +34,7 @@ mod mixed_sharing;
 mod opening;
 mod peer;
 mod permit;
+mod run;
 mod sharing;
 mod slow_members;
 mod state;
@@ -83,6 +84,7 @@ pub(crate) use work_facts::{are_too_many_lists, key_hash, shows_work};
 pub use connections::{GroupAction, GroupFlow};
 pub use frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
 pub(crate) use opening::{is_opening, read as read_opening};
+pub use run::GroupRun;
 
 /// How a program takes part in a group.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -8,7 +8,7 @@ use std::time::Duration;
 use crate::api::node::Node;
 use crate::groups::entry::Entry;
 use crate::groups::farewell::{Farewell, Unconfirmed};
-use crate::groups::frame::{GroupFrame, GroupFrameKind};
+use crate::groups::frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
 use crate::limits;
 use crate::sorted::SortedMap;
 use crate::time::Time;
@@ -335,10 +335,16 @@ impl Sending {
 
     /// Returns the next frame for the connection.
     pub(super) fn next_frame(&mut self) -> Option<GroupFrame> {
-        let item = self.queue.get(self.written)?;
+        let (GroupFrameHead { kind, number, .. }, payload) = self.next_parts()?;
+        Some(GroupFrame { kind, number, payload: Arc::clone(payload) })
+    }
+
+    /// Does the same as [`next_frame`](Self::next_frame), and lends the payload.
+    pub(super) fn next_parts(&mut self) -> Option<(GroupFrameHead, &Arc<[u8]>)> {
+        let Item { kind, payload, .. } = self.queue.get(self.written)?;
         self.written += 1;
         let number = self.acknowledged + self.written as u64;
-        Some(GroupFrame { kind: item.kind, number, payload: Arc::clone(&item.payload) })
+        Some((GroupFrameHead { kind: *kind, number, length: payload.len() }, payload))
     }
 
     /// Returns the frames that are to be sent as a datagram with this `room` now: the first messages

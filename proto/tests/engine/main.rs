@@ -11,6 +11,7 @@ mod config;
 mod farewell;
 mod forget;
 mod group_copies;
+mod group_runs;
 mod group_slow;
 mod groups;
 mod heartbeats;

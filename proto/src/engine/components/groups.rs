@@ -11,7 +11,7 @@ use crate::engine::Engine;
 use crate::engine::merge::UpdateSource;
 use crate::engine::sync::first_message;
 use crate::groups::{
-    Audience, Call, GroupAction, GroupFlow, GroupFrame, Role, is_opening, read_opening,
+    Audience, Call, GroupAction, GroupFlow, GroupFrame, GroupRun, Role, is_opening, read_opening,
 };
 use crate::hash;
 use crate::members::tags::Tags;
@@ -346,6 +346,16 @@ impl Engine {
         self.groups.next_frame(token)
     }
 
+    /// Does the same as repeated calls of [`next_group_frame`](Self::next_group_frame), with less work
+    /// for each frame. `take` gets the encoded head and the payload, and returns whether it wants more.
+    pub fn take_group_frames(
+        &mut self,
+        token: u64,
+        take: &mut dyn FnMut(&[u8], &Arc<[u8]>) -> bool,
+    ) {
+        self.groups.take_frames(token, take);
+    }
+
     /// Reports that all frames of a connection are written, and there was no other one.
     pub fn group_frames_written(&mut self, now: Time, token: u64) {
         self.groups.written(token);
@@ -355,5 +365,17 @@ impl Engine {
     /// Handles a frame that was read from a connection.
     pub fn handle_group_frame(&mut self, now: Time, token: u64, frame: GroupFrame) -> GroupFlow {
         self.groups.on_frame(&mut self.ctx, now, token, frame)
+    }
+
+    /// Handles messages that were read from a connection, all at once, and returns their group and
+    /// their sender. No notices follow: the caller delivers [`GroupRun::events`] to the program.
+    ///
+    /// Returns `None` and changes nothing if the frames must be passed to
+    /// [`handle_group_frame`](Self::handle_group_frame) instead.
+    pub fn handle_group_run(&mut self, token: u64, run: GroupRun) -> Option<(u64, Arc<Node>)> {
+        if !self.ctx.notices.is_empty() {
+            return None; // the messages would overtake these
+        }
+        self.groups.accept_run(&mut self.ctx, token, run)
     }
 }

@@ -73,7 +73,12 @@ fn instructions_for(text: &[u8]) -> Instructions {
 }
 
 /// Returns the tag of an encrypted text (RFC 8439, section 2.8).
-fn authenticate(instructions: Instructions, chacha: &ChaCha<'_>, data: &[u8], text: &[u8]) -> [u8; 16] {
+fn authenticate(
+    instructions: Instructions,
+    chacha: &ChaCha<'_>,
+    data: &[u8],
+    text: &[u8],
+) -> [u8; 16] {
     let mut mac = Poly1305::new(&chacha.one_time_key());
     mac.absorb(data);
     instructions.absorb(&mut mac, text);

@@ -161,9 +161,10 @@ impl Poly1305 {
         // The sum is below twice the modulus. It has reached the modulus if adding 5 carries into
         // bit 130, and subtracting the modulus then adds 5 to the low 128 bits.
         let excess = self.sum.iter().fold(5, |carried, limb| (carried + limb) >> LIMB_BITS);
-        let low = self.sum.iter().rfold(0_u128, |high, limb| {
-            (high << LIMB_BITS).wrapping_add(u128::from(*limb))
-        });
+        let low = self
+            .sum
+            .iter()
+            .rfold(0_u128, |high, limb| (high << LIMB_BITS).wrapping_add(u128::from(*limb)));
         low.wrapping_add(u128::from(times_five(excess))).wrapping_add(self.pad).to_le_bytes()
     }
 
