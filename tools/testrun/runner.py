@@ -41,8 +41,9 @@ def step_environment(tree: Path, base: Mapping[str, str]) -> dict[str, str]:
     env["CARGO_TERM_COLOR"] = "never"
     env["NO_COLOR"] = "1"
     if env.get("CI"):
-        # A clean clone never comes back to its incremental state, so writing it is only a cost; and
-        # what is not cut into many pieces to compile again takes a fifth less in all.
+        # A clean clone is built once, so incremental state and many small units only cost time. Panics
+        # name their line without debug information too.
+        env.setdefault("CARGO_PROFILE_DEV_DEBUG", "false")
         env.setdefault("CARGO_INCREMENTAL", "0")
         env.setdefault("CARGO_PROFILE_DEV_CODEGEN_UNITS", "2")
     return env
