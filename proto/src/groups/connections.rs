@@ -2,7 +2,6 @@
 //! reads them; this part says what they carry.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use crate::api::error::Result;
@@ -238,11 +237,7 @@ impl Groups {
     }
 
     /// Passes the next frames of a connection to `take`, as long as that returns true.
-    pub(crate) fn take_frames(
-        &mut self,
-        token: u64,
-        take: &mut dyn FnMut(&[u8], &Arc<[u8]>) -> bool,
-    ) {
+    pub(crate) fn take_frames(&mut self, token: u64, take: super::FrameSink<'_>) {
         let Some(connection) = self.connections.get(&token) else { return };
         if connection.is_incoming {
             while self.next_frame(token).is_some_and(|frame| take(&frame.head(), &frame.payload)) {}

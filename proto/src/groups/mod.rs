@@ -86,6 +86,9 @@ pub use frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
 pub(crate) use opening::{is_opening, read as read_opening};
 pub use run::GroupRun;
 
+/// Takes the encoded head and the payload of a frame, and returns whether it has room for another one.
+pub(crate) type FrameSink<'a> = &'a mut dyn FnMut(&[u8], &Arc<[u8]>) -> bool;
+
 /// How a program takes part in a group.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Role {

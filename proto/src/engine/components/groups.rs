@@ -348,11 +348,7 @@ impl Engine {
 
     /// Does the same as repeated calls of [`next_group_frame`](Self::next_group_frame), with less work
     /// for each frame. `take` gets the encoded head and the payload, and returns whether it wants more.
-    pub fn take_group_frames(
-        &mut self,
-        token: u64,
-        take: &mut dyn FnMut(&[u8], &Arc<[u8]>) -> bool,
-    ) {
+    pub fn take_group_frames(&mut self, token: u64, take: crate::groups::FrameSink<'_>) {
         self.groups.take_frames(token, take);
     }
 
