@@ -110,7 +110,7 @@ impl Shared {
     fn apply_work_notice(&self, notice: WorkNotice, output: &mut EngineOutput) {
         match notice {
             WorkNotice::Report { ticket, report } => {
-                output.replies.push((ticket, Reply::Work(report)))
+                output.replies.push((ticket, Reply::Work(report)));
             }
             WorkNotice::GroupProbe { group } => self.inboxes.probe(group),
             WorkNotice::JobLease { job, lease } => {
@@ -126,7 +126,7 @@ impl Shared {
             Notice::Event(event) => return Some(event),
             Notice::Pong { ticket, millis } => output.replies.push((ticket, Reply::Pong(millis))),
             Notice::Sent { ticket, acknowledged } => {
-                output.replies.push((ticket, Reply::Sent { acknowledged }))
+                output.replies.push((ticket, Reply::Sent { acknowledged }));
             }
             Notice::Keys { ticket, outcome } => output.replies.push((ticket, Reply::Keys(outcome))),
             Notice::Receipt { ticket, index, confirmed, missing } => {
@@ -158,7 +158,7 @@ impl Shared {
                 output.changed = true;
             }
             Notice::Resigned { ticket, done } => {
-                output.replies.push((ticket, Reply::Resigned { done }))
+                output.replies.push((ticket, Reply::Resigned { done }));
             }
             Notice::Left => output.left = true,
             Notice::Lighthouses { lighthouses } => output.lighthouses = Some(lighthouses),

@@ -35,7 +35,7 @@ impl Network {
         if !(is_allowed("add") && is_allowed("del")) {
             // Not `eprintln!`, because the harness hides its output if the test passes.
             let test = std::thread::current().name().unwrap_or_default().to_owned();
-            writeln!(std::io::stderr(), "skipped: {test} needs root and ip").unwrap();
+            let _ = writeln!(std::io::stderr(), "skipped: {test} needs root and ip");
             return None;
         }
         Some(Self { prefix, namespaces: RefCell::default(), cards: Cell::new(0) })

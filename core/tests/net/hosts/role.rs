@@ -82,7 +82,7 @@ pub fn play_if_assigned() {
             "add" => added.push(first),
             "file" => replace_file(&first, &second),
             "refuse netlink" => {
-                refuse(libc::SYS_socket, &[(0, libc::AF_NETLINK)], libc::EAFNOSUPPORT)
+                refuse(libc::SYS_socket, &[(0, libc::AF_NETLINK)], libc::EAFNOSUPPORT);
             }
             "refuse multicast_all" => {
                 let option = [(1, libc::IPPROTO_IPV6), (2, libc::IPV6_MULTICAST_ALL)];
@@ -97,6 +97,8 @@ pub fn play_if_assigned() {
 }
 
 /// Answers each line of the input, and exits at its end.
+#[expect(clippy::explicit_write, reason = "the harness hides what `println!` writes")]
+#[expect(clippy::disallowed_methods, reason = "this process exists only to play its role")]
 fn answer_with(answer: impl Fn() -> Value) -> ! {
     for _ in std::io::stdin().lines() {
         writeln!(std::io::stdout(), "{ANSWER}{}", answer()).unwrap();

@@ -23,6 +23,11 @@ fn indented(value: &Value, indent: &str) -> String {
         Value::Array(rows) if !rows.is_empty() => {
             block('[', rows.iter().map(Value::to_string).collect(), ']')
         }
-        _ => value.to_string(),
+        Value::Null
+        | Value::Bool(_)
+        | Value::Number(_)
+        | Value::String(_)
+        | Value::Array(_)
+        | Value::Object(_) => value.to_string(),
     }
 }
