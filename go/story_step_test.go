@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"seafoam.internal/seafoam"
 )
@@ -16,7 +17,19 @@ type gathering interface {
 	Settled(ctx context.Context) error
 }
 
+// patient has a deadline but never ends, so a call returns the engine's own error, even if a busy
+// machine delays it.
+type patient struct {
+	context.Context
+	deadline time.Time
+}
+
+func (p patient) Deadline() (time.Time, bool) { return p.deadline, true }
+
 func (s step) ready(ctx context.Context, members gathering) error {
+	if deadline, ok := ctx.Deadline(); ok && len(s.Says) > 0 {
+		ctx = patient{context.Background(), deadline}
+	}
 	if s.Members == nil {
 		return members.Settled(ctx)
 	}
