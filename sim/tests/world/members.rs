@@ -206,6 +206,9 @@ fn the_checkers_detect_lost_broadcasts() {
     assert_eq!(found(&[&cut(A)[..], &told(101)].concat()), every, "one member was cut off");
     assert!(found(&[&cut(A)[..], &cut((2, 1)), &told(101)].concat()).is_empty());
     assert_eq!(found(&[&cut(A)[..], &cut((2, 1)), &told(200)].concat()), every, "long ago");
+    let killed = [(10, (2, 1), What::Ends { has_left: false })];
+    assert!(found(&[&killed[..], &cut(A), &told(101)].concat()).is_empty(), "one of two");
+    assert_eq!(found(&[&killed[..], &told(101)].concat()), every, "none of two");
 }
 
 #[test]

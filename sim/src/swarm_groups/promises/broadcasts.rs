@@ -1,6 +1,7 @@
 //! Every member of the cluster gets every broadcast, or learns that it has missed some. A member that
-//! lacks none is told so only if it was cut off, or after a partition with several members on each side.
-//! A member that was cut off but still heard others learns it only from a sender that still runs.
+//! lacks none is told so only if it was cut off, or after a partition with several members on each
+//! side, or with one on each. A member that was cut off but still heard others learns it only from a
+//! sender that still runs.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -68,12 +69,13 @@ impl Broadcasts {
         }
     }
 
-    /// Returns whether several processes are cut off, or were so recently.
+    /// Returns whether several processes are cut off or were so recently, or one of only two. The
+    /// other one then hears nobody either.
     fn was_partitioned(&self, facts: &Facts) -> bool {
         let is_cut_off = |by: Process| facts.life(by).is_some_and(|life| life.is_cut_off);
         let cut =
             self.cuts.iter().filter(|(by, at)| is_cut_off(**by) || facts.now < **at + REPORTED);
-        cut.count() >= 2
+        cut.count() >= if facts.running().count() == 2 { 1 } else { 2 }
     }
 }
 
