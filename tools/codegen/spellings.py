@@ -242,7 +242,8 @@ class Python(Spelling):
             is_verb = found[0].lower() in verbs
             return re.sub("ies$", "y", found[0]).removesuffix("s") if is_verb else found[0]
 
-        return re.sub(r"(?:^|(?<= and ))\w+", imperative, text)
+        main, which, clause = text.partition(", which ")  # the verbs of a clause have their subject
+        return re.sub(r"(?:^|(?<= and ))\w+", imperative, main) + which + clause
 
     def timeout(self) -> str:
         return "{timeout} is in seconds; None waits without a limit."

@@ -56,7 +56,7 @@ class _Start:
         if instance is not None:
 
             def start() -> C:
-                """Start a node, which listens at once and join the cluster in the background.
+                """Start a node, which listens at once and joins the cluster in the background.
 
                 An unreachable seed is not an error: the node keeps trying to reach it. Use `ready`
                 to wait for other members.
