@@ -109,6 +109,7 @@ class Release:
 
 
 _NO_LEADER = "a node on loopback could not lead without lighthouses"
+_BLOCKED = "`publish` waited without a limit for a program that did not read"
 _ENDED_SERVE = "one message that a handler could not read ended `serve`, and blocked the group"
 
 
@@ -256,6 +257,9 @@ RELEASES = (
         "4a7dfba0e35f586b102c390d77de4e7a58501d10",
         corrected={
             "cli/tests/test_lead.py::test_without_voters_it_says_so": _NO_LEADER,
+            "core/tests/net/groups.rs::a_slow_reader_slows_the_sender_down": _BLOCKED,
+            "core/tests/net/groups.rs::messages_of_any_size_arrive_once_and_in_order": _BLOCKED,
+            "core/tests/net_admin.rs::the_documentation_lists_every_request": "the page has moved",
             "go/groups_test.go::TestExclusiveWorkNeedsLighthouses": _NO_LEADER,
             "node/test/group.test.mjs::a signal ends serve, and the next reader gets what arrives": (  # noqa: E501
                 "a program stayed in the group after `serve`, and others waited for it"
@@ -263,6 +267,9 @@ RELEASES = (
             "node/test/group.test.mjs::an exception of a handler rejects serve": _ENDED_SERVE,
             "node/test/group.test.mjs::each message has a receipt of its own": (
                 "a program that had begun to leave could not send its last messages"
+            ),
+            "proto/tests/engine/hostile.rs::broadcasts_are_delivered_once_and_their_queue_is_bounded": (  # noqa: E501
+                "the broadcasts of another member made those of this node fail with `busy`"
             ),
             "py/tests/test_group.py::test_an_exception_of_a_handler_ends_serve": _ENDED_SERVE,
             "node/test/group.test.mjs::exclusive work needs lighthouses": _NO_LEADER,
@@ -289,7 +296,20 @@ RELEASES = (
                 "",
             ),
             # The protocol has new kinds of messages and records.
-            "proto/tests/engine/wire_hostile.rs": ("| Record::Want(_) => 0,", "| _ => 0,"),
+            "proto/tests/engine/wire_hostile.rs": (
+                *("| Record::Want(_) => 0,", "| _ => 0,"),
+                # Two records have gained a field, for which 0 means that it is absent.
+                "        let plain = encode(&message, std::slice::from_ref(&record));",
+                "let more = [&[0], &more[..]].concat();"
+                "let plain = encode(&message, std::slice::from_ref(&record));",
+            ),
+            # A datagram can begin a later numbering, so that it need not wait for a connection.
+            "proto/tests/engine/group_copies.rs": (
+                "EPOCH + 1, &[message(1), message(2)]",
+                "EPOCH - 1, &[message(1), message(2)]",
+            ),
+            # A program that has begun to leave can send its last messages.
+            "core/tests/net/groups.rs": ('assert_eq!(members[1].1.publish(b"x")', "// "),
             "proto/tests/engine/wire_support/json.rs": (
                 *_with_last_arm("    }\n}\n\nfn elect("),
                 *_with_last_arm("    }\n}\n\nfn witnesses("),
