@@ -273,6 +273,15 @@ RELEASES = (
             ),
             "py/tests/test_group.py::test_an_exception_of_a_handler_ends_serve": _ENDED_SERVE,
             "node/test/group.test.mjs::exclusive work needs lighthouses": _NO_LEADER,
+            "sim/tests/world/detection.rs::a_member_behind_a_firewall_that_drops_udp_is_logged_once": (  # noqa: E501
+                "it depends on the member that chance selects for a table exchange"
+            ),
+            "sim/tests/world/swarm.rs::the_first_seeds_with_programs_violate_no_invariant": (
+                "the broadcasts of other members took the room of this node's own"
+            ),
+            "sim/tests/world/validity.rs::beacons_add_few_bytes_to_datagrams": (
+                "a cluster with voters never came to rest"
+            ),
             "py/tests/test_group.py::test_exclusive_work_needs_lighthouses": _NO_LEADER,
             "py/tests/test_leadership.py::test_whoever_can_never_lead_is_told_at_once": _NO_LEADER,
         },
@@ -314,6 +323,10 @@ RELEASES = (
                 *_with_last_arm("    }\n}\n\nfn elect("),
                 *_with_last_arm("    }\n}\n\nfn witnesses("),
             ),
+            # A node that leaves waits longer for a silent member, to which it owes an answer.
+            "sim/tests/world/groups.rs": ("from_millis(200), is_left", "from_secs(2), is_left"),
+            # No version promises the words of a docstring.
+            "py/tests/test_subclass.py": ("join the others", "the cluster"),
             "model/src/lib.rs": ("mod work;", "", "pub use work::", "// "),
             # A node that leaves the cluster now leaves its groups first, which ends their events.
             "scenarios/scenarios.json": (
