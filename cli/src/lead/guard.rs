@@ -10,6 +10,7 @@ use std::os::fd::AsFd;
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
+use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 use std::time::Duration;
 
@@ -197,6 +198,8 @@ struct Watch {
     by_guard: bool,
     /// Number of times that SIGKILL was sent.
     kills: u32,
+    /// Disconnects when the last line for standard error is written.
+    written: Option<Receiver<()>>,
 }
 
 impl Watch {
@@ -213,6 +216,7 @@ impl Watch {
             orphaned: false,
             by_guard: false,
             kills: 0,
+            written: None,
         }
     }
 
@@ -231,6 +235,10 @@ impl Watch {
         #[cfg(not(any(target_os = "linux", target_os = "android")))]
         while kill_process_group(self.pid, Signal::KILL).is_ok() {
             thread::sleep(AGAIN); // without subreapers, only the process group shows what is left
+        }
+        // The end of this process would lose the line, but a full pipe must not delay the next leader.
+        if let Some(written) = &self.written {
+            let _ = written.recv_timeout(Duration::from_millis(100));
         }
         self.member.report(Report::Over { by_guard: self.by_guard });
     }
@@ -328,11 +336,11 @@ impl Watch {
         self.by_guard |= !self.orphaned;
         self.signal(Signal::TERM);
         let left = self.until.saturating_sub(now).as_millis();
-        say(if self.orphaned {
+        self.written = Some(say(&if self.orphaned {
             "the command has ended, but not all of its processes: ends them".to_owned()
         } else {
             format!("ends the command, because the lease ends in {left} ms and is not renewed")
-        });
+        }));
         Duration::ZERO
     }
 
@@ -353,7 +361,11 @@ impl Watch {
 
 /// Writes a line to standard error without waiting for it. If the system refuses a thread, which is
 /// likely when a command has started too many processes, the line is lost.
-fn say(text: String) {
-    let write = move || writeln!(stderr(), "seafoam lead: {text}");
-    let _ = thread::Builder::new().spawn(write);
+fn say(text: &str) -> Receiver<()> {
+    let (line, (writing, written)) = (format!("seafoam lead: {text}\n"), channel());
+    let _ = thread::Builder::new().spawn(move || {
+        let _ = stderr().write_all(line.as_bytes());
+        drop(writing);
+    });
+    written
 }
