@@ -38,11 +38,6 @@ class LeftOut:
 
 LEFT_OUT: tuple[LeftOut, ...] = (
     LeftOut("python", "test_wheel.py", "builds a wheel of its own from the sources"),
-    LeftOut(
-        "python",
-        "test_parity.py::test_generated_files_are_current",
-        "needs the module in the source tree",
-    ),
     LeftOut("python", "test_examples.py", "starts services on Unix sockets", ("windows",)),
     LeftOut("python", "test_process.py", "needs fork and signals", ("windows",)),
     LeftOut("python", "test_pythons.py", "needs several versions of Python", ("windows",)),
