@@ -68,11 +68,11 @@ lint: tools javadoc
 fmt: tools
 	@$(FORMAT) --replace $(WRITTEN)
 
-# A library of its own, into which events can be published without a network.
-BENCH_LIBRARY ?= $(TARGET)/c-bench/release/$(LIBRARY)
+# The library as the jar has it, with a function that publishes events without a network.
+BENCH_LIBRARY ?= $(TARGET)/c-bench/dist/$(LIBRARY)
 
-$(TARGET)/c-bench/release/$(LIBRARY): library
-	@cargo build --quiet --locked --release -p seafoam-ffi --features bench --target-dir $(TARGET)/c-bench
+$(TARGET)/c-bench/dist/$(LIBRARY): library
+	@cargo build --quiet --locked --profile dist -p seafoam-ffi --features bench --target-dir $(TARGET)/c-bench
 
 bench: classes $(BENCH_LIBRARY)
 	@$(JAVAC) -cp $(OUT)/classes -d $(OUT)/bench bench/seafoam/*.java

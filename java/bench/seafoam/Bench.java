@@ -31,6 +31,7 @@ final class Bench {
   private static final int WAKES = 2000;
   private static final int BACKLOGS = 1000;
   private static final int CLUSTERS = 1000;
+  private static final int ROUNDS = 12;
 
   private static final MethodHandle PUBLISH =
       Library.function(
@@ -55,11 +56,10 @@ final class Bench {
     if (arguments.length > 0 && arguments[0].equals("events")) {
       return;
     }
-    openAndClose();
-    var before = resources();
-    openAndClose();
-    System.out.println("after 1,000 clusters: " + before);
-    System.out.println("after 2,000 clusters: " + resources());
+    for (var round = 1; round <= ROUNDS; round++) {
+      openAndClose();
+      System.out.println("after " + round * CLUSTERS + " clusters: " + resources());
+    }
   }
 
   private static Config config() {
