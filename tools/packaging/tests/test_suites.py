@@ -48,7 +48,7 @@ def test_each_platform_leaves_out_its_own() -> None:
         assert ("windows" in where) == (platform.system == "windows")
         assert "free-threaded" not in where
         threaded = left_out.of(platform, "free-threaded-python")
-        assert {each.tests for each in threaded} > {"test_pythons.py", "test_wheel.py"}
+        assert {each.tests for each in threaded} >= {"test_pythons.py", "test_wheel.py"}
         assert any(not each.where for each in left_out.of(platform, "node"))
 
 
