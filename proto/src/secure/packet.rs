@@ -2,7 +2,7 @@
 //!
 //! Both forms use XChaCha20-Poly1305. A long packet contains the whole nonce. A short one leaves
 //! out what a receiver that knows the sender's session can add. A process draws its session at
-//! random when it joins. The counter rises with each datagram, whatever the receiver is.
+//! random when it joins. All receivers share one counter, which rises with each datagram.
 //!
 //! | long form | bytes | short form | bytes |
 //! | --- | --- | --- | --- |
