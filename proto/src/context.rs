@@ -70,6 +70,8 @@ pub(crate) struct Context {
     pub(crate) token: u64,
     /// Whether each datagram is logged.
     pub(crate) traces: bool,
+    /// Whether the driver can decrypt AES-256-GCM.
+    pub(crate) accepts_aes: bool,
 }
 
 impl Context {
@@ -229,6 +231,7 @@ impl Context {
             wall_offset_millis: 0,
             token: 0,
             traces: false,
+            accepts_aes: false,
         };
         for (name, port) in std::iter::once(&"me").chain(others).zip(1000..) {
             let identity = Identity { name: (*name).into(), generation: 1, instance: port.into() };

@@ -9,7 +9,9 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
+use super::aes;
 use crate::limits;
+use crate::log::logged;
 use crate::shared::Shared;
 use seafoam_proto::secure::{Greeting, StreamOpener, StreamSealer};
 use seafoam_proto::wire::SequenceEnd;
@@ -44,8 +46,21 @@ pub(super) struct Channel {
 }
 
 impl Channel {
-    pub(super) fn new(stream: TcpStream, peer: SocketAddr, seal: Option<Seal>) -> Self {
+    pub(super) fn new(stream: TcpStream, peer: SocketAddr, mut seal: Option<Seal>) -> Self {
+        if let Some((seal, aes)) = seal.as_mut().zip(aes::available()) {
+            seal.opener.accept_aes(aes);
+        }
         Self { stream, peer, seal, arrived: Vec::new(), end: SequenceEnd::default() }
+    }
+
+    /// Encrypts with AES from now on if both ends have it. `opening` is the sequence with which the other
+    /// end has opened or accepted the connection of a group.
+    pub(super) fn choose_cipher(&mut self, shared: &Shared, opening: &[u8]) {
+        let Some(seal) = &mut self.seal else { return };
+        let aes = aes::available().filter(|_| shared.engine.lock().is_aes_offered(opening));
+        aes.into_iter().for_each(|aes| seal.sealer.use_aes(aes));
+        let cipher = if aes.is_some() { "AES-256-GCM" } else { "XChaCha20-Poly1305" };
+        logged!(Debug, "a connection of a group with {} encrypts with {cipher}", self.peer);
     }
 
     /// Writes one sequence.

@@ -5,29 +5,20 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::io::AsyncReadExt;
-use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
+use tokio::net::tcp::OwnedWriteHalf;
 use tokio::time::timeout;
 
 use super::channel::{Channel, Parts};
 use super::dial::Dialer;
+use super::incoming::{Incoming, LARGE_BYTES};
 use super::outgoing::Outgoing;
 use super::stream::first_of;
 use crate::limits;
 use crate::shared::Shared;
 use crate::shared::connections::{Connect, Signals};
 use crate::shared::room::Share;
-use seafoam_proto::secure::{Greeting, StreamOpener, StreamSealer};
+use seafoam_proto::secure::{Greeting, StreamSealer};
 use seafoam_proto::{Engine, GroupFlow, GroupFrame, GroupFrameHead, GroupRun, StreamFailure, Time};
-
-/// Bytes that are read at once.
-const READ_BYTES: usize = 64 << 10;
-/// The same, on a busy connection.
-const BUSY_READ_BYTES: usize = 256 << 10;
-/// Time without traffic after which a connection frees the memory that it needed while it was busy.
-const BUSY_TIME: Duration = Duration::from_millis(100);
-/// Payloads from this length on count towards [`limits::GROUP_RECEIVING_MIB`].
-const LARGE_BYTES: usize = 1 << 20;
 
 /// Opens a connection and serves it until it ends.
 pub(super) async fn connect(shared: Arc<Shared>, dialer: Arc<Dialer>, connect: Connect) {
@@ -41,6 +32,7 @@ pub(super) async fn connect(shared: Arc<Shared>, dialer: Arc<Dialer>, connect: C
         };
         let answer: io::Result<Option<Vec<u8>>> = answer.await;
         let answer = answer.ok().flatten().ok_or(StreamFailure::Broken)?;
+        channel.choose_cipher(&shared, &answer);
         Ok((channel, answer))
     };
     shared.counters.streams_opened.one();
@@ -73,7 +65,7 @@ async fn serve(shared: &Shared, token: u64, signals: &Signals, channel: Channel)
     let greeting = seal.as_ref().map(|seal| seal.greeting);
     let (sealer, opener) = seal.map(|seal| (seal.sealer, seal.opener)).unzip();
     let of = Of { shared, token, signals, greeting };
-    let reader = Reader { of, stream: reading, opener, arrived, is_busy: false };
+    let reader = Reader { of, incoming: Incoming::new(reading, opener, arrived) };
     let writer = Writer { of, stream: writing, sealer };
     let ended = async {
         let closed = pin!(async {
@@ -127,7 +119,7 @@ impl Writer<'_> {
                 }
             })?;
             if outgoing.is_empty() {
-                self.wait().await?;
+                self.wait(&mut outgoing).await?;
             } else {
                 outgoing.write(&mut self.stream, self.sealer.as_mut()).await?;
             }
@@ -135,9 +127,10 @@ impl Writer<'_> {
     }
 
     /// Waits for frames to write. Fails if the connection is no longer needed.
-    async fn wait(&self) -> io::Result<()> {
+    async fn wait(&self, outgoing: &mut Outgoing) -> io::Result<()> {
         let mut unused = Duration::ZERO;
         while timeout(limits::GROUP_BRIEFLY_IDLE, self.of.signals.write.notified()).await.is_err() {
+            *outgoing = Outgoing::default(); // frees its buffers
             unused += limits::GROUP_BRIEFLY_IDLE;
             let is_due = unused >= limits::GROUP_IDLE || self.of.shared.groups.are_many();
             if is_due && self.is_idle()? {
@@ -154,12 +147,7 @@ impl Writer<'_> {
 
 struct Reader<'a> {
     of: Of<'a>,
-    stream: OwnedReadHalf,
-    opener: Option<StreamOpener>,
-    /// Decrypted bytes that do not form a frame yet.
-    arrived: Vec<u8>,
-    /// Whether the last read returned at least [`READ_BYTES`].
-    is_busy: bool,
+    incoming: Incoming,
 }
 
 impl<'a> Reader<'a> {
@@ -170,7 +158,7 @@ impl<'a> Reader<'a> {
             let needed = self.take_frames(&mut frames)?;
             self.pass_on(&mut frames).await?;
             if needed < LARGE_BYTES {
-                self.read(needed).await?;
+                self.incoming.read(needed).await?;
                 continue;
             }
             let _room = self.read_large(needed).await?;
@@ -183,16 +171,16 @@ impl<'a> Reader<'a> {
     async fn read_large(&mut self, needed: usize) -> io::Result<Share<'a>> {
         let shared = self.of.shared;
         let mut room = shared.groups.room.share();
-        while self.arrived.len() < needed {
-            if self.arrived.len() >= LARGE_BYTES {
-                let rest = (needed - self.arrived.len()).div_ceil(LARGE_BYTES);
+        while self.incoming.bytes().len() < needed {
+            if self.incoming.bytes().len() >= LARGE_BYTES {
+                let rest = (needed - self.incoming.bytes().len()).div_ceil(LARGE_BYTES);
                 room.grow(u32::try_from(rest).unwrap_or(limits::GROUP_RECEIVING_MIB)).await;
             }
             self.of.signals.note_use(shared.now());
-            let next = needed.min(self.arrived.len() + LARGE_BYTES);
+            let next = needed.min(self.incoming.bytes().len() + LARGE_BYTES);
             let part = async {
-                while self.arrived.len() < next {
-                    self.read(next).await?;
+                while self.incoming.bytes().len() < next {
+                    self.incoming.read(next).await?;
                 }
                 io::Result::Ok(())
             };
@@ -208,12 +196,12 @@ impl<'a> Reader<'a> {
     /// Passes the messages at the front of the received bytes on to the program, if the engine accepts
     /// them all at once.
     fn pass_on_run(&mut self) -> io::Result<()> {
-        let Some(run) = GroupRun::find(&self.arrived) else { return Ok(()) };
+        let Some(run) = GroupRun::find(self.incoming.bytes()) else { return Ok(()) };
         let Of { shared, token, .. } = self.of;
         // Under the engine's lock, so that no later event overtakes the messages.
         self.of.feed(|engine, _| {
             let Some((group, sender)) = engine.handle_group_run(token, run) else { return };
-            let events = run.events(sender, take_front(&mut self.arrived, run.length()));
+            let events = run.events(sender, self.incoming.take(run.length()));
             shared.inboxes.publish_run(group, Box::new(events), run.payload_bytes());
         })
     }
@@ -223,7 +211,7 @@ impl<'a> Reader<'a> {
     fn take_frames(&mut self, frames: &mut Vec<GroupFrame>) -> io::Result<usize> {
         let mut at = 0;
         let needed = loop {
-            let rest = self.arrived.get(at..).unwrap_or_default();
+            let rest = self.incoming.bytes().get(at..).unwrap_or_default();
             let head = GroupFrameHead::decode(rest).map_err(|_| io::ErrorKind::InvalidData)?;
             let Some(head) = head else { break GroupFrameHead::BYTES };
             let end = GroupFrameHead::BYTES + head.length;
@@ -231,10 +219,7 @@ impl<'a> Reader<'a> {
             frames.push(head.with_payload(payload));
             at += end;
         };
-        self.arrived.drain(..at);
-        if self.arrived.is_empty() && self.arrived.capacity() > LARGE_BYTES {
-            self.arrived = Vec::new(); // does not keep the memory of a large message
-        }
+        self.incoming.discard(at);
         Ok(needed)
     }
 
@@ -265,52 +250,4 @@ impl<'a> Reader<'a> {
         }
         Ok(())
     }
-
-    /// Reads more bytes. `needed` is the length of the next frame, or of a part of it, if it is known.
-    /// Fails if the rest of a frame does not come.
-    async fn read(&mut self, needed: usize) -> io::Result<()> {
-        if !self.arrived.is_empty() {
-            return timeout(limits::GROUP_STALLED, self.read_some(needed)).await?;
-        }
-        if self.is_busy || self.arrived.capacity() >= BUSY_READ_BYTES {
-            if let Ok(outcome) = timeout(BUSY_TIME, self.read_some(needed)).await {
-                return outcome;
-            }
-            (self.arrived, self.is_busy) = (Vec::new(), false);
-        }
-        self.read_some(needed).await
-    }
-
-    async fn read_some(&mut self, needed: usize) -> io::Result<()> {
-        // Memory grows with the received bytes, not with the length that a frame announces.
-        let missing = needed.saturating_sub(self.arrived.len());
-        let least = if self.is_busy && needed < LARGE_BYTES { BUSY_READ_BYTES } else { READ_BYTES };
-        // Encrypted bytes come in pieces that stay in the processor's cache until they are decrypted.
-        let most = if self.opener.is_some() { BUSY_READ_BYTES } else { LARGE_BYTES };
-        let room = missing.clamp(least, most);
-        let mut sealed = Vec::new();
-        let into = if self.opener.is_some() { &mut sealed } else { &mut self.arrived };
-        into.reserve(room);
-        let mut stream = (&mut self.stream).take(room as u64);
-        let count = stream.read_buf(into).await?;
-        if count == 0 {
-            return Err(io::ErrorKind::UnexpectedEof.into());
-        }
-        self.is_busy = count >= READ_BYTES;
-        let Some(opener) = &mut self.opener else { return Ok(()) };
-        opener.push(&sealed, &mut self.arrived).map_err(|_| io::ErrorKind::InvalidData.into())
-    }
-}
-
-/// Removes the first `length` bytes and returns them, without spare capacity. Many bytes keep
-/// their memory and are not copied.
-fn take_front(bytes: &mut Vec<u8>, length: usize) -> Vec<u8> {
-    if length < READ_BYTES {
-        return bytes.drain(..length).as_slice().to_vec();
-    }
-    let mut rest = Vec::with_capacity(bytes.len() - length + BUSY_READ_BYTES);
-    rest.extend_from_slice(bytes.get(length..).unwrap_or_default());
-    bytes.truncate(length);
-    bytes.shrink_to_fit();
-    std::mem::replace(bytes, rest)
 }

@@ -14,7 +14,9 @@ use super::identity::identity;
 use super::multicast::Multicast;
 use super::state::StateDir;
 use super::udp::Sockets;
-use super::{claims, keys, learned, list, machine, peers, seeds, spawn, stream, term, udp, will};
+use super::{
+    aes, claims, keys, learned, list, machine, peers, seeds, spawn, stream, term, udp, will,
+};
 use crate::api::about::About;
 use crate::api::config::Settings;
 use crate::api::error::{Error, ErrorCode, Result};
@@ -109,6 +111,9 @@ impl Launch {
         let mut engine =
             Engine::with_entropy(Time::ZERO, started, &settings, me.clone(), Box::new(System));
         engine.set_about(&describe(&settings, started));
+        if engine.is_sealed() && aes::available().is_some() {
+            engine.offer_aes();
+        }
         if let Some(claims) = &claims {
             engine.restore_claims(Time::ZERO, claims);
         }

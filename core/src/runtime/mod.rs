@@ -1,5 +1,6 @@
 //! The tasks around the engine of a cluster: sockets, name resolution and disk.
 
+mod aes;
 mod channel;
 mod claims;
 mod dial;
@@ -10,6 +11,7 @@ mod groups;
 mod hosts;
 mod identity;
 mod idle;
+mod incoming;
 mod inputs;
 mod join;
 mod keys;

@@ -22,6 +22,8 @@ pub(super) struct Outgoing {
     /// Long payloads, each with its position in `copied`.
     shared: Vec<(usize, Arc<[u8]>)>,
     length: usize,
+    /// Buffer for encrypted bytes.
+    sealed: Vec<u8>,
 }
 
 impl Outgoing {
@@ -45,19 +47,22 @@ impl Outgoing {
     pub(super) async fn write(
         &mut self,
         stream: &mut OwnedWriteHalf,
-        mut sealer: Option<&mut StreamSealer>,
+        sealer: Option<&mut StreamSealer>,
     ) -> io::Result<()> {
-        let mut parts = self.parts();
-        let (mut rest, mut sealed) = (&mut parts[..], Vec::new());
+        let mut parts = parts(&self.copied, &self.shared);
+        let mut rest = &mut parts[..];
+        if let Some(sealer) = sealer {
+            while !rest.is_empty() {
+                self.sealed.clear();
+                while !rest.is_empty() && self.sealed.len() < TOTAL_BYTES {
+                    let taken = sealer.seal_frame(rest, &mut self.sealed);
+                    IoSlice::advance_slices(&mut rest, taken);
+                }
+                stream.write_all(&self.sealed).await?;
+            }
+        }
         while !rest.is_empty() {
-            let written = if let Some(sealer) = &mut sealer {
-                sealed.clear();
-                let taken = sealer.seal_frame(rest, &mut sealed);
-                stream.write_all(&sealed).await?;
-                taken
-            } else {
-                stream.write_vectored(rest).await?
-            };
+            let written = stream.write_vectored(rest).await?;
             if written == 0 {
                 return Err(io::ErrorKind::WriteZero.into());
             }
@@ -68,16 +73,16 @@ impl Outgoing {
         self.length = 0;
         Ok(())
     }
+}
 
-    /// Returns all bytes in order.
-    fn parts(&self) -> Vec<IoSlice<'_>> {
-        let mut parts = Vec::with_capacity(2 * self.shared.len() + 1);
-        let mut from = 0;
-        for (position, payload) in &self.shared {
-            parts.extend([IoSlice::new(&self.copied[from..*position]), IoSlice::new(payload)]);
-            from = *position;
-        }
-        parts.push(IoSlice::new(&self.copied[from..]));
-        parts
+/// Returns all bytes in order.
+fn parts<'a>(copied: &'a [u8], shared: &'a [(usize, Arc<[u8]>)]) -> Vec<IoSlice<'a>> {
+    let mut parts = Vec::with_capacity(2 * shared.len() + 1);
+    let mut from = 0;
+    for (position, payload) in shared {
+        parts.extend([IoSlice::new(&copied[from..*position]), IoSlice::new(payload)]);
+        from = *position;
     }
+    parts.push(IoSlice::new(&copied[from..]));
+    parts
 }

@@ -133,6 +133,7 @@ async fn serve(
         }
         if let Some((token, answer)) = accept_group(shared, &request) {
             channel.write(&answer).await?;
+            channel.choose_cipher(shared, &request);
             return Ok(Some((channel, slot, Some(token))));
         }
         let answered = answer(shared, &mut channel, from, &request).await?;

@@ -12,6 +12,7 @@ mod blocked_disk;
 mod by_hand;
 mod callbacks;
 mod checks;
+mod ciphers;
 mod cluster_log;
 mod descriptors;
 mod discovery;

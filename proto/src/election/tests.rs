@@ -108,6 +108,7 @@ fn context(settings: Settings, me: &LocalNode) -> Context {
         wall_offset_millis: 0,
         token: 0,
         traces: false,
+        accepts_aes: false,
     }
 }
 

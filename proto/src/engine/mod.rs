@@ -204,6 +204,7 @@ impl Engine {
                 wall_offset_millis: wall_millis.saturating_sub(now.millis()),
                 token: 0,
                 traces: false,
+                accepts_aes: false,
             },
             awareness: Awareness::default(),
             absence: Absence::default(),

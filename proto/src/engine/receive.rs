@@ -222,8 +222,8 @@ impl Engine {
                 }
                 Ok(Record::LeaderAnnouncement(herald)) => self.on_announcement(now, herald),
                 Ok(Record::Datacenter(word)) => self.apply_datacenter_record(now, &word),
-                // These belong into a request for the table, and to a message about work.
-                Ok(Record::Newcomer(_) | Record::WorkDetails(_)) => {}
+                // These belong into a request for the table, a message about work, and a connection.
+                Ok(Record::Newcomer(_) | Record::WorkDetails(_) | Record::Aes) => {}
                 Err(error) => {
                     self.count_refused(error);
                     break;

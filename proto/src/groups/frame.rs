@@ -25,6 +25,8 @@
 //! | --- | --- | --- |
 //! | 36 | GROUP_OPEN | from u32, to u32, epoch u64, last acknowledged number u64; the sender's member record and the group's name as a piece follow |
 //! | 37 | GROUP_OPENED | from u32, last delivered number u64 |
+//!
+//! The record AES can follow both.
 
 use std::sync::Arc;
 

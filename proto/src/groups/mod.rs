@@ -83,7 +83,7 @@ pub(crate) use work_facts::{are_too_many_lists, key_hash, shows_work};
 
 pub use connections::{GroupAction, GroupFlow};
 pub use frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
-pub(crate) use opening::{is_opening, read as read_opening};
+pub(crate) use opening::{is_opening, offers_aes, read as read_opening};
 pub use run::GroupRun;
 
 /// Takes the encoded head and the payload of a frame, and returns whether it has room for another one.

@@ -36,8 +36,23 @@ pub(super) fn request(
     let mut frames = FrameWriter::new(&mut bytes, ctx.cluster_tag, &message, MAX_FRAME_BYTES);
     frames.push_member(&ctx.me());
     frames.push(&Record::Piece(Arc::from(group.as_bytes())));
-    frames.finish();
+    finish(ctx, frames);
     bytes
+}
+
+fn finish(ctx: &Context, mut frames: FrameWriter<'_>) {
+    if ctx.accepts_aes {
+        frames.push(&Record::Aes);
+    }
+    frames.finish();
+}
+
+/// Returns whether the sender of a request or of its answer accepts frames that are encrypted with AES.
+pub(crate) fn offers_aes(mut sequence: &[u8], cluster_tag: u32) -> bool {
+    let mut frames = FrameReader::new();
+    let Ok(FrameStep::Frame(frame)) = frames.step(&mut sequence) else { return false };
+    Packet::decode(frame, cluster_tag, Carrier::Stream)
+        .is_ok_and(|mut packet| packet.records.any(|record| record == Ok(Record::Aes)))
 }
 
 /// Returns whether a stream begins with a request to open a connection.
@@ -76,7 +91,7 @@ pub(crate) fn read(mut request: &[u8], cluster_tag: u32) -> Result<Opening, Deco
 pub(super) fn answer(ctx: &Context, delivered: u64) -> Vec<u8> {
     let message = Message::GroupOpened { from: ctx.short_id(), delivered };
     let mut bytes = Vec::new();
-    FrameWriter::new(&mut bytes, ctx.cluster_tag, &message, MAX_FRAME_BYTES).finish();
+    finish(ctx, FrameWriter::new(&mut bytes, ctx.cluster_tag, &message, MAX_FRAME_BYTES));
     bytes
 }
 
@@ -105,5 +120,17 @@ mod tests {
         assert_eq!(read(&bytes[..9], ctx.cluster_tag), Err(DecodeError::Truncated));
         assert_eq!(read_answer(&ctx, &answer(&ctx, 42)), Some(42));
         assert_eq!(read_answer(&ctx, &bytes), None);
+    }
+
+    #[test]
+    fn both_ends_offer_aes_only_if_their_driver_has_it() {
+        for accepts_aes in [false, true] {
+            let ctx = Context { accepts_aes, ..Context::for_test(&[]) };
+            let (request, answer) = (request(&ctx, 7, (8, 9), "chat"), answer(&ctx, 42));
+            assert_eq!(offers_aes(&request, ctx.cluster_tag), accepts_aes);
+            assert_eq!(offers_aes(&answer, ctx.cluster_tag), accepts_aes);
+            assert_eq!(read(&request, ctx.cluster_tag).map(|it| it.group), Ok("chat".to_owned()));
+            assert_eq!(read_answer(&ctx, &answer), Some(42));
+        }
     }
 }

@@ -12,11 +12,16 @@
 //! | input key | the cluster's key |
 //! | salt | random bytes of the client ++ those of the server |
 //! | info | `seafoam stream 1` ++ first 7 bytes of the greeting ++ cluster name ++ direction u8 (0 to the server, 1 to the client) |
-//! | output | 32 bytes, the key of the direction |
+//! | output | the key of the direction and its secret for AES, 32 bytes each |
 //!
 //! Then follow frames: length u32, encrypted bytes (at most 65 536), authentication tag. The length
 //! covers both parts and is the associated data. The nonce is 16 zero bytes and the number of
 //! earlier frames in this direction as u64. The decrypted bytes, joined, are the stream.
+//!
+//! If bit 31 of the length is set, the cipher is AES-256-GCM instead of XChaCha20-Poly1305, a frame
+//! has up to 393 216 encrypted bytes, and the nonce begins with 4 zero bytes. The key is HKDF-Expand of
+//! the secret for AES, with the info `seafoam aes 1` ++ (number of earlier frames / 65 536) u64. A node
+//! sends such frames only after the record AES of the other end, and never as its first frame.
 
 use std::io::IoSlice;
 
@@ -24,8 +29,8 @@ use hkdf::Hkdf;
 use sha2::Sha256;
 use zeroize::Zeroizing;
 
-use crate::secure::cipher::Cipher;
 use crate::secure::entropy::{Entropy, draw};
+use crate::secure::frame_cipher::{DirectionKeys, FrameCipher, NewAesGcm, Prefix};
 use crate::secure::key::{Key, KeyId};
 use crate::secure::packet::{TAG_BYTES, cluster_tag, key_id};
 use crate::secure::ring::KeyRing;
@@ -36,7 +41,6 @@ const STREAM_VERSION: u8 = VERSION | 0x40;
 const RANDOM_BYTES: usize = 32;
 /// Bytes of a greeting, with which each end of an encrypted connection begins.
 pub const HELLO_BYTES: usize = HEADER_BYTES + RANDOM_BYTES;
-const LENGTH_BYTES: usize = 4;
 const INFO: &[u8] = b"seafoam stream 1";
 
 /// Why a stream was refused.
@@ -106,10 +110,10 @@ impl Greeting {
     }
 }
 
-/// The two keys of one connection.
+/// The keys of one connection.
 pub struct StreamKeys {
-    to_server: Zeroizing<[u8; 32]>,
-    to_client: Zeroizing<[u8; 32]>,
+    to_server: DirectionKeys,
+    to_client: DirectionKeys,
 }
 
 impl StreamKeys {
@@ -130,9 +134,9 @@ impl StreamKeys {
         let salt = [client_random, server_random].concat();
         let hkdf = Hkdf::<Sha256>::new(Some(&salt), key.bytes());
         let derive = |direction: u8| {
-            let mut key = Zeroizing::new([0; 32]);
+            let mut keys = Zeroizing::new([[0; 32]; 2]);
             let info: [&[u8]; 4] = [INFO, client_head, cluster_name.as_bytes(), &[direction]];
-            hkdf.expand_multi_info(&info, &mut *key).ok().map(|()| key)
+            hkdf.expand_multi_info(&info, keys.as_flattened_mut()).ok().map(|()| keys)
         };
         Some(Self { to_server: derive(0)?, to_client: derive(1)? })
     }
@@ -156,27 +160,25 @@ impl std::fmt::Debug for StreamKeys {
     }
 }
 
-/// Returns the cipher of one direction of a connection. The nonce of a frame is 16 zeros and the
-/// number of the frame, which is unique because each direction has its own key.
-fn cipher(key: &[u8; 32]) -> Cipher {
-    Cipher::new(key, &[0; 16])
-}
-
 /// Encrypts one direction of a connection.
 pub struct StreamSealer {
-    cipher: Cipher,
-    counter: u64,
+    cipher: FrameCipher,
 }
 
 impl StreamSealer {
-    fn new(key: &[u8; 32]) -> Self {
-        Self { cipher: cipher(key), counter: 0 }
+    fn new(keys: &DirectionKeys) -> Self {
+        Self { cipher: FrameCipher::new(keys) }
+    }
+
+    /// Encrypts all further frames with AES-256-GCM. The other end must have said that it accepts them.
+    pub fn use_aes(&mut self, new: NewAesGcm) {
+        self.cipher.enable_aes(new);
     }
 
     /// Encrypts `plain` into frames. Never returns `None`.
     pub fn seal(&mut self, plain: &[u8]) -> Option<Vec<u8>> {
         let frames = plain.len().div_ceil(MAX_FRAME_BYTES);
-        let mut out = Vec::with_capacity(plain.len() + frames * (LENGTH_BYTES + TAG_BYTES));
+        let mut out = Vec::with_capacity(plain.len() + frames * (Prefix::BYTES + TAG_BYTES));
         for chunk in plain.chunks(MAX_FRAME_BYTES) {
             self.seal_frame(&[IoSlice::new(chunk)], &mut out);
         }
@@ -186,21 +188,20 @@ impl StreamSealer {
     /// Encrypts as much from the front of `parts` as fits into one frame, and appends the frame to
     /// `out`. Returns the number of bytes that it took. Appends nothing if there are none.
     pub fn seal_frame(&mut self, parts: &[IoSlice<'_>], out: &mut Vec<u8>) -> usize {
-        let taken = parts.iter().map(|part| part.len()).sum::<usize>().min(MAX_FRAME_BYTES);
+        let taken =
+            parts.iter().map(|part| part.len()).sum::<usize>().min(self.cipher.most_bytes());
         if taken == 0 {
             return 0;
         }
-        let length = ((taken + TAG_BYTES) as u32).to_le_bytes();
-        out.reserve(LENGTH_BYTES + taken + TAG_BYTES);
-        out.extend_from_slice(&length);
+        out.reserve(Prefix::BYTES + taken + TAG_BYTES);
+        out.extend_from_slice(&[0; Prefix::BYTES]);
         let from = out.len();
         for part in parts {
             let room = from + taken - out.len();
             out.extend_from_slice(part.get(..room).unwrap_or(part));
         }
-        let text = out.get_mut(from..).unwrap_or_default();
-        let tag = self.cipher.seal(self.counter.to_le_bytes(), &length, text);
-        self.counter += 1;
+        let (prefix, tag) = self.cipher.seal(&mut out[from..]);
+        out[from - Prefix::BYTES..from].copy_from_slice(&prefix.encode());
         out.extend_from_slice(&tag);
         taken
     }
@@ -208,90 +209,121 @@ impl StreamSealer {
 
 impl std::fmt::Debug for StreamSealer {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "StreamSealer({} frames)", self.counter)
+        write!(f, "StreamSealer({} frames)", self.cipher.frames)
     }
 }
 
 /// Decrypts one direction of a connection as its bytes arrive. Buffers at most one frame.
 pub struct StreamOpener {
-    cipher: Cipher,
-    counter: u64,
-    /// The bytes of an incomplete frame.
+    cipher: FrameCipher,
+    /// The length of an incomplete frame, once it has arrived.
+    prefix: Option<Prefix>,
+    /// The other bytes of that frame.
     waiting: Vec<u8>,
 }
 
 impl StreamOpener {
-    fn new(key: &[u8; 32]) -> Self {
-        Self { cipher: cipher(key), counter: 0, waiting: Vec::new() }
+    fn new(keys: &DirectionKeys) -> Self {
+        Self { cipher: FrameCipher::new(keys), prefix: None, waiting: Vec::new() }
+    }
+
+    /// Also accepts frames that are encrypted with AES-256-GCM.
+    pub fn accept_aes(&mut self, new: NewAesGcm) {
+        self.cipher.enable_aes(new);
     }
 
     /// Returns the number of decrypted frames. The first one proves that the peer has the key.
     #[must_use]
     pub fn frames(&self) -> u64 {
-        self.counter
+        self.cipher.frames
     }
 
     /// Returns true if the bytes end with a complete frame.
     #[must_use]
     pub fn is_at_end(&self) -> bool {
-        self.waiting.is_empty()
+        self.prefix.is_none() && self.waiting.is_empty()
+    }
+
+    /// Returns the number of bytes from the content of the incomplete frame to that of the next one, or
+    /// `None` if its length has not arrived. [`open_in_place`](Self::open_in_place) moves no bytes if each
+    /// read ends there.
+    #[must_use]
+    pub fn frame_bytes(&self) -> Option<usize> {
+        self.prefix.map(|prefix| prefix.length() + Prefix::BYTES)
     }
 
     /// Decrypts the frames that `arrived` completes, and appends their content to `out`.
     ///
     /// # Errors
     /// `Forged` or `Oversized`: close the connection, and use none of its later bytes.
-    pub fn push(&mut self, mut arrived: &[u8], out: &mut Vec<u8>) -> Result<(), StreamError> {
-        loop {
-            self.fill(&mut arrived, LENGTH_BYTES);
-            let Some((length, _)) = self.waiting.split_first_chunk::<LENGTH_BYTES>() else {
-                return Ok(());
-            };
-            let length = *length;
-            let encrypted = usize::try_from(u32::from_le_bytes(length)).unwrap_or(usize::MAX);
-            if encrypted > MAX_FRAME_BYTES + TAG_BYTES {
-                return Err(StreamError::Oversized);
-            }
-            if encrypted <= TAG_BYTES {
-                return Err(StreamError::Forged); // an empty frame is never written
-            }
-            // A frame that has arrived in one piece does not pass through the buffer.
-            let is_whole = self.waiting.len() == LENGTH_BYTES && arrived.len() >= encrypted;
-            let frame = if is_whole {
-                arrived.split_off(..encrypted)
-            } else {
-                self.fill(&mut arrived, LENGTH_BYTES + encrypted);
-                self.waiting.get(LENGTH_BYTES..LENGTH_BYTES + encrypted)
-            };
-            let Some((text, tag)) = frame.and_then(|frame| frame.split_last_chunk::<TAG_BYTES>())
-            else {
-                return Ok(());
-            };
-            let from = out.len();
-            out.extend_from_slice(text);
-            let text = out.get_mut(from..).unwrap_or_default();
-            if !self.cipher.open(self.counter.to_le_bytes(), &length, text, tag) {
-                out.truncate(from);
-                return Err(StreamError::Forged);
-            }
-            self.counter += 1;
-            self.waiting.clear();
-        }
+    pub fn push(&mut self, arrived: &[u8], out: &mut Vec<u8>) -> Result<(), StreamError> {
+        let mut bytes = self.take_incomplete();
+        bytes.extend_from_slice(arrived);
+        let (plain, outcome) = self.open_frames(&mut bytes, 0);
+        out.extend_from_slice(&bytes[..plain]);
+        self.waiting = if plain > 0 { bytes.split_off(plain) } else { bytes };
+        outcome
     }
 
-    /// Moves arrived bytes to the buffer until it has `wanted` bytes. The buffer grows only with
-    /// bytes that have arrived, not with the length that a frame announces.
-    fn fill(&mut self, arrived: &mut &[u8], wanted: usize) {
-        let missing = wanted.saturating_sub(self.waiting.len());
-        let (taken, rest) = arrived.split_at(missing.min(arrived.len()));
-        self.waiting.extend_from_slice(taken);
-        *arrived = rest;
+    /// Removes the bytes of an incomplete frame that [`push`](Self::push) has kept.
+    pub fn take_incomplete(&mut self) -> Vec<u8> {
+        std::mem::take(&mut self.waiting)
+    }
+
+    /// Replaces the complete frames in `bytes[from..]` with their content, and returns where it ends. The
+    /// bytes of an incomplete frame follow there, and the next call must begin with them.
+    ///
+    /// # Errors
+    /// Those of [`push`](Self::push).
+    pub fn open_in_place(
+        &mut self,
+        bytes: &mut Vec<u8>,
+        from: usize,
+    ) -> Result<usize, StreamError> {
+        let (plain, outcome) = self.open_frames(bytes, from);
+        outcome.map(|()| plain)
+    }
+
+    /// Does the same, and also returns the end of the authentic bytes in front of an invalid frame.
+    fn open_frames(
+        &mut self,
+        bytes: &mut Vec<u8>,
+        from: usize,
+    ) -> (usize, Result<(), StreamError>) {
+        let (mut plain, mut next) = (from, from);
+        let outcome = loop {
+            let rest = bytes.get_mut(next..).unwrap_or_default();
+            let Some(prefix) = self.prefix else {
+                let Some(prefix) = rest.first_chunk() else { break Ok(()) };
+                let prefix = Prefix::decode(*prefix);
+                if !self.cipher.accepts(prefix) {
+                    break Err(StreamError::Oversized);
+                }
+                if prefix.length() <= TAG_BYTES {
+                    break Err(StreamError::Forged); // an empty frame is never written
+                }
+                (self.prefix, next) = (Some(prefix), next + Prefix::BYTES);
+                continue;
+            };
+            let frame = rest.get_mut(..prefix.length()).and_then(|it| it.split_last_chunk_mut());
+            let Some((text, tag)) = frame else { break Ok(()) };
+            if !self.cipher.open(prefix, text, tag) {
+                break Err(StreamError::Forged);
+            }
+            let length = text.len();
+            if next != plain {
+                bytes.copy_within(next..next + length, plain);
+            }
+            (self.prefix, plain, next) = (None, plain + length, next + prefix.length());
+        };
+        bytes.drain(plain..next);
+        (plain, outcome)
     }
 }
 
 impl std::fmt::Debug for StreamOpener {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "StreamOpener({} frames)", self.counter)
+        write!(f, "StreamOpener({} frames)", self.cipher.frames)
     }
 }
 

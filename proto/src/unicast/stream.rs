@@ -99,6 +99,7 @@ impl<'a> StreamReader<'a> {
                 | Record::Heard { .. }
                 | Record::Repeat { .. }
                 | Record::Watch
+                | Record::Aes
                 | Record::WorkDetails(_)
                 | Record::Tally(_)
                 | Record::Tombstone(_)

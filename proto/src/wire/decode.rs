@@ -265,6 +265,7 @@ fn decode_record(reader: &mut Reader<'_>) -> Result<Option<Record>, DecodeError>
         record::ABOUT => Record::About(body.shared(super::about::MAX_BYTES)?),
         record::REPEAT => Record::Repeat { millis: body.varint_u32()?, times: body.u8()? },
         record::WATCH => Record::Watch,
+        record::AES => Record::Aes,
         _ => return Ok(None),
     }))
 }

@@ -269,6 +269,7 @@ enum Content<'a> {
     Heard(u32, u32),
     Repeat(u32, u8),
     Watch,
+    Aes,
     WorkDetails(&'a [u8]),
     Tally(super::Tally),
     Newcomer(&'a MemberRecord),
@@ -314,6 +315,7 @@ pub(super) fn body_of(record: &Record) -> Option<Body<'_>> {
         Record::Heard { peer, millis } => simple(Content::Heard(*peer, *millis)),
         Record::Repeat { millis, times } => simple(Content::Repeat(*millis, *times)),
         Record::Watch => simple(Content::Watch),
+        Record::Aes => simple(Content::Aes),
     }
 }
 
@@ -381,6 +383,7 @@ impl<'a> Body<'a> {
             Content::Newcomer(member) if is_long(&member.identity) => record_kind::LONG_NEWCOMER,
             Content::Repeat(..) => record_kind::REPEAT,
             Content::Watch => record_kind::WATCH,
+            Content::Aes => record_kind::AES,
             Content::Newcomer(_) => record_kind::NEWCOMER,
         });
         out.put_varint(self.length as u64);
@@ -444,7 +447,7 @@ impl<'a> Body<'a> {
                 out.put_varint(u64::from(millis));
                 out.put(&[times]);
             }
-            Content::Watch => {}
+            Content::Watch | Content::Aes => {}
             Content::Have(set) | Content::Want(set) => {
                 put_u32s(out, &[set.origin, set.highest, set.below]);
             }

@@ -76,6 +76,7 @@ pub(super) mod record {
     pub const WORK_DETAILS: u8 = 20;
     pub const TALLY: u8 = 21;
     pub const WATCH: u8 = 22;
+    pub const AES: u8 = 23;
     pub const ABOUT: u8 = 32;
 }
 

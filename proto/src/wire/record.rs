@@ -319,6 +319,9 @@ pub enum Record {
     },
     /// On a PING: the sender wants to open a watch connection. On the ACK: it may.
     Watch,
+    /// On a message that opens the connection of a group: the sender accepts frames that are encrypted
+    /// with AES-256-GCM.
+    Aes,
     /// Member record of a sender that does not know yet whether another process uses its name.
     /// Versions without this record skip it, so they do not take the name away from that process.
     Newcomer(MemberRecord),

@@ -22,6 +22,7 @@ mod links;
 mod log_lines;
 mod rules;
 mod runs;
+mod seal_aes;
 mod seal_hostile;
 mod seal_vectors;
 mod sessions;

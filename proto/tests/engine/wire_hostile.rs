@@ -73,6 +73,7 @@ fn drain(bytes: &[u8], carrier: Carrier) -> Option<Vec<Record>> {
             Record::Receipt { .. }
             | Record::Tally(_)
             | Record::Watch
+            | Record::Aes
             | Record::Datacenter(_)
             | Record::Ask { .. }
             | Record::Heard { .. }

@@ -86,6 +86,7 @@ impl Iterator for RecordIter<'_> {
                     now::Record::Newcomer(_)
                     | now::Record::Repeat { .. }
                     | now::Record::Watch
+                    | now::Record::Aes
                     | now::Record::WorkDetails(_)
                     | now::Record::Tombstone(_)
                     | now::Record::About(_)

@@ -197,7 +197,7 @@ renamed! {
         // Only for a program that converts records itself: `RecordIter` skips these.
         Now::Newcomer(member) => Self::Member(member.into()),
         Now::Repeat { .. } | Now::WorkDetails(_) | Now::Tally(_) | Now::Tombstone(_) | Now::About(_)
-            | Now::Watch => Self::Ask { peer: 0 },
+            | Now::Watch | Now::Aes => Self::Ask { peer: 0 },
         Now::TimedBeacon { lighthouse, sequence, age, .. } => Self::Beacon { lighthouse, sequence, age },
         Now::TimedAnnouncement { announcement, .. } => Self::Herald(announcement.into()),
     }

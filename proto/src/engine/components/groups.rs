@@ -11,7 +11,8 @@ use crate::engine::Engine;
 use crate::engine::merge::UpdateSource;
 use crate::engine::sync::first_message;
 use crate::groups::{
-    Audience, Call, GroupAction, GroupFlow, GroupFrame, GroupRun, Role, is_opening, read_opening,
+    Audience, Call, GroupAction, GroupFlow, GroupFrame, GroupRun, Role, is_opening, offers_aes,
+    read_opening,
 };
 use crate::hash;
 use crate::members::tags::Tags;
@@ -315,6 +316,19 @@ impl Engine {
             self.apply_update(now, member, source);
         }
         self.groups.accept(&mut self.ctx, now, &opening)
+    }
+
+    /// Tells the other end of each later connection that the driver calls
+    /// [`StreamOpener::accept_aes`](crate::secure::StreamOpener::accept_aes).
+    pub const fn offer_aes(&mut self) {
+        self.ctx.accepts_aes = true;
+    }
+
+    /// Returns whether the other end has offered AES in the request that opens a connection, or in its
+    /// answer. The driver can then call [`StreamSealer::use_aes`](crate::secure::StreamSealer::use_aes).
+    #[must_use]
+    pub fn is_aes_offered(&self, sequence: &[u8]) -> bool {
+        offers_aes(sequence, self.ctx.cluster_tag)
     }
 
     /// Handles the result of [`GroupAction::Connect`]. Returns whether the connection is open;
