@@ -216,7 +216,7 @@ impl Group {
     /// `payload_too_large`; `busy` if 64 MiB wait for a member; `closed`, `forked`. Nothing was
     /// sent in these cases.
     pub fn publish(&self, bytes: &[u8]) -> Pending<Receipt> {
-        self.publish_all(&[bytes.into()], None)
+        self.shared.publish_to_group(self.id, bytes.into())
     }
 
     /// Sends a message as [`publish`](Self::publish) does, but waits up to `timeout` for every member,

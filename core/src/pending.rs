@@ -51,13 +51,31 @@ struct Shared<T> {
 }
 
 struct State<T> {
-    result: Option<Result<T>>,
+    result: Option<Stored<T>>,
     delivered: bool,
     abandoned: bool,
     /// Whether a thread waits or has waited. Otherwise there is no need for a system call to wake it.
     blocks: bool,
     waker: Option<Waker>,
     wake: Option<WakeOnce>,
+}
+
+/// A result that has arrived.
+enum Stored<T> {
+    Made(Result<T>),
+    /// The result with this index. The thread that takes it makes it.
+    OneOf(Arc<Maker<T>>, usize),
+}
+
+type Maker<T> = dyn Fn(usize) -> T + Send + Sync;
+
+impl<T> State<T> {
+    fn take(&mut self) -> Option<Result<T>> {
+        Some(match self.result.take()? {
+            Stored::Made(result) => result,
+            Stored::OneOf(make, index) => Ok(make(index)),
+        })
+    }
 }
 
 /// Creates a result and the promise that delivers it.
@@ -82,13 +100,28 @@ pub(crate) fn pending<T>() -> (Promise<T>, Pending<T>) {
 
 impl<T> Promise<T> {
     pub(crate) fn deliver(mut self, result: Result<T>) {
-        self.put(result).into_iter().for_each(Sleepers::wake);
+        self.put(Stored::Made(result)).into_iter().for_each(Sleepers::wake);
     }
 
     /// Delivers all results before it wakes anything, so that a thread which waits for one after the
     /// other is woken once.
     pub(crate) fn deliver_all(results: Vec<(Self, Result<T>)>) {
-        let sleepers = results.into_iter().filter_map(|(mut promise, result)| promise.put(result));
+        Self::put_all(results.into_iter().map(|(promise, result)| (promise, Stored::Made(result))));
+    }
+
+    /// Delivers results as [`deliver_all`](Self::deliver_all) does. `make` returns that of the promise with
+    /// an index, and runs on the thread that takes the result.
+    pub(crate) fn deliver_each(
+        promises: Vec<Self>,
+        make: impl Fn(usize) -> T + Send + Sync + 'static,
+    ) {
+        let make: Arc<Maker<T>> = Arc::new(make);
+        let results = (0..).map(|index| Stored::OneOf(Arc::clone(&make), index));
+        Self::put_all(promises.into_iter().zip(results));
+    }
+
+    fn put_all(results: impl Iterator<Item = (Self, Stored<T>)>) {
+        let sleepers = results.filter_map(|(mut promise, result)| promise.put(result));
         sleepers.collect::<Vec<_>>().into_iter().for_each(Sleepers::wake);
     }
 
@@ -102,7 +135,7 @@ impl<T> Promise<T> {
     }
 
     /// Stores the result. Returns `None` if nothing waits for it.
-    fn put(&mut self, result: Result<T>) -> Option<Sleepers<T>> {
+    fn put(&mut self, result: Stored<T>) -> Option<Sleepers<T>> {
         self.is_kept = true;
         if !self.shared.home.is_here() {
             return None; // a forked child: threads that exist only in the parent may hold the locks
@@ -150,7 +183,7 @@ impl<T> Delivery<T> {
 impl<T> Drop for Promise<T> {
     fn drop(&mut self) {
         if !self.is_kept {
-            self.put(Err(Error::closed())).into_iter().for_each(Sleepers::wake);
+            self.put(Stored::Made(Err(Error::closed()))).into_iter().for_each(Sleepers::wake);
         }
     }
 }
@@ -213,7 +246,7 @@ impl<T> Pending<T> {
             check();
             state = self.shared.state.lock();
         }
-        state.result.take()
+        state.take()
     }
 
     /// Returns the result if it has arrived. It can be taken only once.
@@ -222,7 +255,7 @@ impl<T> Pending<T> {
         if let Err(forked) = self.shared.home.check() {
             return Some(Err(forked));
         }
-        self.shared.state.lock().result.take()
+        self.shared.state.lock().take()
     }
 
     /// Sets a function that is called when the result arrives, or at once if it already has.
@@ -248,7 +281,7 @@ impl<T> Future for Pending<T> {
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
         self.shared.home.check()?;
         let mut state = self.shared.state.lock();
-        match state.result.take() {
+        match state.take() {
             Some(result) => Poll::Ready(result),
             None if state.delivered => Poll::Ready(Err(Error::closed())),
             None => {

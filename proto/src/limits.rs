@@ -136,6 +136,11 @@ pub const GROUP_IDLE: Duration = Duration::from_secs(60);
 /// The same, if the connections of groups take more than half of the file descriptors that the process
 /// may have.
 pub const GROUP_BRIEFLY_IDLE: Duration = Duration::from_secs(5);
+/// Maximum number of published messages that wait for the engine thread. A program that is further ahead
+/// passes them to the engine itself.
+pub const OUTBOX_MESSAGES: usize = 256;
+/// Maximum length of such a message.
+pub const OUTBOX_MESSAGE_BYTES: usize = 4096;
 /// Maximum number of tombstones: ended processes that late gossip must not bring back.
 pub const TOMBSTONES: usize = 4096;
 /// Maximum number of tombstones of forgotten members in a table exchange. The newest ones are sent.

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::event::GroupEvent;
 use crate::api::keys::MemberKeys;
+use crate::api::label::Label;
 use crate::api::receipt::Receipt;
 use crate::api::work::WorkReport;
 use crate::limits;
@@ -25,6 +26,8 @@ pub(crate) enum Call {
     Send(Promise<()>, Arc<str>),
     /// A broadcast, or a message to several members of a group.
     Receipt(Promise<Receipt>),
+    /// Messages to a group that were published one after the other. The engine reports on all at once.
+    Receipts(Vec<Promise<Receipt>>),
     /// A request to one member of a group.
     Request(Promise<Arc<[u8]>>),
     /// A request whose answers arrive as events.
@@ -77,6 +80,7 @@ impl Call {
                     .deliver(receipt.is_complete().then_some(()).ok_or_else(|| not_in_group(&to)));
             }
             (Self::Receipt(promise), Reply::Receipt(receipt)) => promise.deliver(Ok(receipt)),
+            (Self::Receipts(promises), Reply::Receipt(last)) => deliver_receipts(promises, last),
             (
                 Self::Request(promise),
                 Reply::Answer { event: Some(GroupEvent::Answer { bytes, error, .. }), .. },
@@ -109,6 +113,9 @@ impl Call {
             Self::Ping(promise, _) => promise.deliver(Err(error())),
             Self::Send(promise, _) | Self::Resign(promise) => promise.deliver(Err(error())),
             Self::Receipt(promise) => promise.deliver(Err(error())),
+            Self::Receipts(promises) => {
+                promises.into_iter().for_each(|it| it.deliver(Err(error())));
+            }
             Self::Request(promise) => promise.deliver(Err(error())),
             Self::Claim(promise) => promise.deliver(Err(error())),
             Self::Keys(promise) => promise.deliver(Err(error())),
@@ -202,6 +209,17 @@ impl Calls {
     }
 }
 
+/// Gives each promise the receipt of the last message, with the label of its own.
+fn deliver_receipts(promises: Vec<Promise<Receipt>>, last: Receipt) {
+    let count = promises.len();
+    Promise::deliver_each(promises, move |index| {
+        let later = (count - 1 - index) as u32;
+        let own = |(address, number): (_, u32)| Label::new(address, number.wrapping_sub(later));
+        let label = last.label.parts().map_or_else(|| last.label.clone(), own);
+        Receipt { label, confirmed: last.confirmed.clone(), missing: last.missing.clone() }
+    });
+}
+
 fn no_pong(to: &str) -> Error {
     let within = limits::PING_TIME.as_millis();
     Error::new(ErrorCode::Timeout, format!("no answer from {to} within {within} ms"))
@@ -245,6 +263,17 @@ mod tests {
         calls.complete(calls.ticket(), Reply::Claimed(Ok(false)));
         calls.complete(ticket, Reply::Claimed(Ok(true)));
         assert_eq!((first.try_take(), second.try_take()), (None, Some(Ok(true))));
+    }
+
+    #[test]
+    fn each_message_of_a_burst_gets_its_own_label() {
+        let (calls, address) = (Calls::default(), ([127, 0, 0, 1], 9).into());
+        let (promises, waiting): (_, Vec<_>) = (0..3).map(|_| pending()).unzip();
+        let last = Receipt { label: Label::new(address, 1), confirmed: vec![], missing: vec![] };
+        calls.complete_with_receipts(vec![(calls.add(Call::Receipts(promises)), last)]);
+        let label = |it: &Pending<Receipt>| it.try_take()?.ok()?.label.parts();
+        let expected = [u32::MAX, 0, 1].map(|number| Some((address, number)));
+        assert_eq!(waiting.iter().map(label).collect::<Vec<_>>(), expected);
     }
 
     #[test]

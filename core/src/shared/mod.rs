@@ -8,6 +8,7 @@ mod counters;
 mod inboxes;
 mod lease;
 mod machine;
+mod outbox;
 mod output;
 mod peers;
 mod permits;
@@ -50,6 +51,7 @@ use counters::Counters;
 use inboxes::Inboxes;
 use lease::LeaseTracker;
 use machine::MachineSockets;
+use outbox::{Burst, Outbox};
 use peers::PeerAddresses;
 use permits::JobTracker;
 use seafoam_proto::secure::KeyList;
@@ -116,6 +118,7 @@ pub(crate) struct Shared {
     pub(crate) search: Search,
     pub(crate) groups: GroupConnections,
     pub(crate) inboxes: Inboxes,
+    pub(crate) outbox: Outbox,
 }
 
 /// The subscriptions, the callbacks and the log of a cluster. They exist before the cluster starts.
@@ -170,6 +173,7 @@ impl Shared {
             search: Search::default(),
             groups: GroupConnections::default(),
             inboxes: Inboxes::default(),
+            outbox: Outbox::default(),
         };
         shared.feed(|_, _| ()); // publishes what the engine reports before its first input
         let capacity = shared.settings.read().event_capacity as usize;
@@ -258,8 +262,10 @@ impl Shared {
             let mut engine = self.engine.lock();
             engine.set_tracing(is_logged(crate::LogLevel::Trace));
             // The clock is read under the lock, so that the engine's time never goes back.
-            input(&mut engine, self.now());
-            self.take_output(&mut engine)
+            let now = self.now();
+            let refused = self.empty_outbox(&mut engine, now);
+            input(&mut engine, now);
+            self.take_output(&mut engine, now, refused)
         });
         self.log.mark(|| {
             let output = catch_unwind(locked).map_err(|_| self.shut(Some(defect())));
@@ -282,6 +288,32 @@ impl Shared {
             self.calls.complete(ticket, Reply::Failed(error));
         }
         pending
+    }
+
+    /// Publishes a message to a group. During a burst of short messages, it goes through the [`Outbox`].
+    pub(crate) fn publish_to_group(&self, group: u64, payload: Arc<[u8]>) -> Pending<Receipt> {
+        if let Err(error) = self.check() {
+            return Pending::ready(Err(error));
+        }
+        let is_short = payload.len() <= limits::OUTBOX_MESSAGE_BYTES;
+        let added = if is_short { self.outbox.add(group, payload) } else { Err(payload) };
+        added.unwrap_or_else(|payload| {
+            self.call(Call::Receipt, |engine, now, ticket| {
+                engine.send_to_group(now, (group, None), &[payload], ticket)?;
+                if is_short && engine.group_others(group) > 0 {
+                    self.outbox.open(group);
+                }
+                Ok(())
+            })
+        })
+    }
+
+    /// Passes the messages of the outbox to the engine. Returns the reply to them if it refuses them.
+    fn empty_outbox(&self, engine: &mut Engine, now: Time) -> Option<(u64, Reply)> {
+        let Burst { group, payloads, promises } = self.outbox.take()?;
+        let ticket = self.calls.add(Call::Receipts(promises));
+        let error = engine.send_to_group(now, (group, None), &payloads, ticket).err()?;
+        Some((ticket, Reply::Failed(error)))
     }
 
     /// Wakes calls that wait for a tenure, and returns the results of other waiting calls for the
@@ -365,6 +397,7 @@ impl Shared {
         let reason = error.clone().unwrap_or_else(Error::closed);
         self.leases.fail(&reason);
         self.calls.close(error.as_ref());
+        self.outbox.close(&reason);
         self.jobs.fail(&reason);
         self.waiters.fail(&reason).deliver();
         self.inboxes.end(error.as_ref());
@@ -402,6 +435,9 @@ impl Shared {
     }
 
     pub(crate) fn stats(&self) -> Stats {
+        if self.outbox.is_open() {
+            self.feed(|_, _| ()); // the engine counts the messages when it takes them
+        }
         let engine = self.engine.lock().stats();
         let own = Stats {
             events_lost: self.hub.lost(),

@@ -39,9 +39,16 @@ pub(super) struct EngineOutput {
 }
 
 impl Shared {
-    /// Takes all outputs of the engine except its packets, which the driver takes.
-    pub(super) fn take_output(&self, engine: &mut Engine) -> EngineOutput {
+    /// Takes all outputs of the engine except its packets, which the driver takes. `reply` is delivered
+    /// with them.
+    pub(super) fn take_output(
+        &self,
+        engine: &mut Engine,
+        now: Time,
+        reply: Option<(u64, Reply)>,
+    ) -> EngineOutput {
         let mut output = self.publish(engine);
+        output.replies.extend(reply);
         self.search.set_exchanging(engine.awaits_seed());
         while let Some((ticket, result)) = engine.poll_claim() {
             output.replies.push((ticket, Reply::Claimed(result)));
@@ -55,7 +62,7 @@ impl Shared {
         let sleeps_until = Time(self.sleeps_until.load(Ordering::Relaxed));
         // A busy thread polls the driver's alarm only after many other tasks, so an input also wakes
         // a driver that has overslept.
-        let is_overdue = sleeps_until != Time::ZERO && sleeps_until <= self.now();
+        let is_overdue = sleeps_until != Time::ZERO && sleeps_until <= now;
         output.concerns_driver =
             engine.has_transmits() || engine.next_deadline() < sleeps_until || is_overdue;
         if let Some(lighthouses) = output.lighthouses.take() {

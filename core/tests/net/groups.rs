@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use seafoam::{Cluster, ErrorCode, Group, GroupEvent, GroupOptions, generate_key};
+use seafoam::{Cluster, ErrorCode, Group, GroupEvent, GroupOptions, Pending, generate_key, limits};
 
 use crate::net_support::{
     LONG, address, cluster_name, config, crash, eventually, free_ports, join, leave, ready, start,
@@ -81,6 +81,70 @@ fn a_burst_of_messages_and_requests_keeps_its_order() {
             assert!(event.payload() == Some(&payload(number)[..]), "number {number}");
         }
     }
+}
+
+/// Most of these messages reach the engine through the outbox, and the other calls directly.
+#[test]
+fn published_bursts_keep_their_place_among_other_calls() {
+    let members = chat(2, true);
+    let [(first, sender), (second, reader)] = &members[..] else { panic!("two members") };
+    let others = [first, second].map(|cluster| cluster.group("other").unwrap());
+    others[0].ready(2, LONG).wait().unwrap();
+    let payload =
+        |number: u32| number.to_le_bytes().repeat(if number % 700 == 1 { 2000 } else { 1 });
+    let mut sent = Vec::new();
+    for number in 1..=5000 {
+        if number % 450 == 0 {
+            sender.post(&payload(number)).unwrap();
+            drop(others[0].publish(&payload(number)));
+        } else {
+            sent.push((number, sender.publish(&payload(number))));
+        }
+    }
+    assert_eq!(first.stats().unwrap().messages_sent, 5000 + 5000 / 450);
+    sent.extend((5001..=5100).map(|number| (number, sender.publish(&payload(number)))));
+    sender.leave();
+    for number in 1..=5100 {
+        assert!(next_message(reader) == payload(number), "message {number}");
+        assert!(number % 450 != 0 || next_message(&others[1]) == payload(number));
+    }
+    for (number, receipt) in sent {
+        let receipt = receipt.wait().unwrap();
+        assert_eq!(receipt.label.parts().map(|(_, index)| index), Some(number));
+        assert_eq!((receipt.confirmed.len(), receipt.missing.len()), (1, 0));
+    }
+}
+
+#[test]
+fn each_call_of_a_burst_ends_if_the_cluster_closes() {
+    let members = chat(2, false);
+    let (cluster, sender) = &members[0];
+    let sent = std::thread::scope(|scope| {
+        let mut sent: Vec<_> = (0..100).map(|_| sender.publish(b"x")).collect();
+        let closing = scope.spawn(|| cluster.close().wait().unwrap());
+        while !closing.is_finished() && sent.len() < 50_000 {
+            sent.push(sender.publish(b"x"));
+        }
+        sent
+    });
+    for call in sent {
+        let outcome = call.wait_for(LONG).expect("the call has ended");
+        assert!(outcome.err().is_none_or(|error| error.code() == ErrorCode::Closed));
+    }
+}
+
+/// A program that never waits for its receipts must not fill the memory.
+#[test]
+fn a_flood_of_short_messages_is_refused_at_the_limit() {
+    let members = chat(2, false);
+    let (sender, payload) = (&members[0].1, [7; limits::OUTBOX_MESSAGE_BYTES]);
+    let count = 2 * (limits::GROUP_QUEUE_BYTES + limits::SUBSCRIPTION_BYTES) / payload.len();
+    let sent: Vec<_> = (0..count).map(|_| sender.publish(&payload)).collect();
+    for outcome in sent.into_iter().map(Pending::wait) {
+        assert!(outcome.err().is_none_or(|error| error.code() == ErrorCode::Busy));
+    }
+    let queued = members[0].0.stats().unwrap().messages_sent as usize;
+    assert!(queued < count * 2 / 3, "{queued} of {count}");
 }
 
 /// Calls do not wait for a program that reads nothing, unless they are told to. It loses nothing, and
