@@ -11,7 +11,7 @@ use seafoam::{Group, GroupEvent, Pending};
 use crate::{KEY, LONG, Outcome, join, start};
 
 const CASES: [Case; 5] = [
-    Case { length: 100, count: 300_000, receivers: 2 },
+    Case { length: 100, count: 600_000, receivers: 2 },
     Case { length: 2_000, count: 80_000, receivers: 2 },
     Case { length: 50_000, count: 6_000, receivers: 2 },
     Case { length: 50_000, count: 10_000, receivers: 1 },
@@ -39,16 +39,18 @@ struct Run {
     nanos_a_byte: f64,
 }
 
-/// Prints a table of medians, for all lengths or `only` for one. The kinds of runs take turns.
+/// Prints a table of medians, for all lengths or `only` for one. The kinds of runs take turns, and
+/// each ratio is the median of those within a turn.
 pub(crate) fn print(server: Option<&str>, only: Option<usize>, runs: usize) -> Outcome<()> {
     let lengths = CASES.map(|case| case.length);
     if let Some(length) = only.filter(|length| !lengths.contains(length)) {
         return Err(format!("--bytes is {length}, but must be one of {lengths:?}").into());
     }
     println!(
-        "| bytes | receivers | without a key | with a key | Redis | ns a byte without, with |"
+        "| bytes, receivers | without a key | with a key | Redis | against Redis: without, with | \
+         with against without | ns a byte: without, with |"
     );
-    println!("| --- | --- | --- | --- | --- | --- |");
+    println!("{}|", "| --- ".repeat(7));
     for case in CASES.into_iter().filter(|case| only.is_none_or(|only| only == case.length)) {
         let (mut plain, mut sealed, mut of_redis) = (Vec::new(), Vec::new(), Vec::new());
         for _ in 0..runs {
@@ -56,11 +58,19 @@ pub(crate) fn print(server: Option<&str>, only: Option<usize>, runs: usize) -> O
             sealed.push(seafoam(KEY, case)?);
             of_redis.extend(server.map(|address| redis(address, case)).transpose()?);
         }
-        let rate = |runs: &[Run]| median(runs.iter().map(|run| run.rate), 0);
+        let rates = |runs: &[Run]| runs.iter().map(|run| run.rate).collect::<Vec<_>>();
         let time = |runs: &[Run]| median(runs.iter().map(|run| run.nanos_a_byte), 2);
-        let rates = [rate(&plain), rate(&sealed), median(of_redis.into_iter(), 0)].join(" | ");
-        let times = [time(&plain), time(&sealed)].join(", ");
-        println!("| {} | {} | {rates} | {times} |", case.length, case.receivers);
+        let ratio =
+            |one: &[f64], other: &[f64]| median(one.iter().zip(other).map(|(a, b)| a / b), 2);
+        let (without, with) = (rates(&plain), rates(&sealed));
+        let cells = [
+            format!("{}, {}", case.length, case.receivers),
+            [&without, &with, &of_redis].map(|it| median(it.iter().copied(), 0)).join(" | "),
+            [&without, &with].map(|rates| ratio(rates, &of_redis)).join(", "),
+            ratio(&with, &without),
+            [time(&plain), time(&sealed)].join(", "),
+        ];
+        println!("| {} |", cells.join(" | "));
     }
     Ok(())
 }
