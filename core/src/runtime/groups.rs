@@ -201,7 +201,8 @@ impl<'a> Reader<'a> {
         // Under the engine's lock, so that no later event overtakes the messages.
         self.of.feed(|engine, _| {
             let Some((group, sender)) = engine.handle_group_run(token, run) else { return };
-            let events = run.events(sender, self.incoming.take(run.length()));
+            let events =
+                run.events(sender, self.incoming.take(run.length(), &shared.groups.buffers));
             shared.inboxes.publish_run(group, Box::new(events), run.payload_bytes());
         })
     }

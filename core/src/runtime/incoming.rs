@@ -1,13 +1,16 @@
 //! The bytes that have arrived on a group connection and do not form a frame yet.
 
 use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::io::AsyncReadExt;
 use tokio::net::tcp::OwnedReadHalf;
+use tokio::task::yield_now;
 use tokio::time::timeout;
 
 use crate::limits;
+use crate::shared::buffers::{Buffers, Lent, Pool};
 use seafoam_proto::secure::StreamOpener;
 
 /// Bytes that are read at once.
@@ -28,6 +31,8 @@ pub(super) struct Incoming {
     plain: usize,
     /// Whether the last read returned at least [`READ_BYTES`].
     is_busy: bool,
+    /// Held while the connection is busy.
+    pool: Option<Arc<Pool>>,
 }
 
 impl Incoming {
@@ -39,7 +44,7 @@ impl Incoming {
     ) -> Self {
         let plain = arrived.len();
         arrived.extend(opener.iter_mut().flat_map(StreamOpener::take_incomplete));
-        Self { stream, opener, buffer: arrived, plain, is_busy: false }
+        Self { stream, opener, buffer: arrived, plain, is_busy: false, pool: None }
     }
 
     /// Returns the decrypted bytes.
@@ -51,37 +56,39 @@ impl Incoming {
     pub(super) fn discard(&mut self, length: usize) {
         self.plain -= length;
         self.buffer.drain(..length);
-        if self.buffer.is_empty() && self.buffer.capacity() > LARGE_BYTES {
+        if self.buffer.is_empty() && self.buffer.capacity() > 2 * LARGE_BYTES {
             self.buffer = Vec::new(); // does not keep the memory of a large message
         }
     }
 
-    /// Removes the first `length` of the [`bytes`](Self::bytes) and returns them, without spare capacity.
-    /// Many bytes keep their memory and are not copied.
-    pub(super) fn take(&mut self, length: usize) -> Vec<u8> {
-        let next = self.next_read(0);
+    /// Removes the first `length` of the [`bytes`](Self::bytes) and returns them. Many bytes keep their
+    /// memory and are not copied.
+    pub(super) fn take(&mut self, length: usize, buffers: &Buffers) -> Lent {
         self.plain -= length;
         if length < READ_BYTES {
-            return self.buffer.drain(..length).as_slice().to_vec();
+            return self.buffer.drain(..length).as_slice().to_vec().into();
         }
-        let mut rest = Vec::with_capacity(self.buffer.len() - length + next);
+        let pool = self.pool.get_or_insert_with(|| buffers.pool());
+        let mut rest = pool.buffer();
         rest.extend_from_slice(&self.buffer[length..]);
         self.buffer.truncate(length);
-        self.buffer.shrink_to_fit();
-        std::mem::replace(&mut self.buffer, rest)
+        pool.lend(std::mem::replace(&mut self.buffer, rest))
     }
 
     /// Reads more bytes. `needed` is the length of the next frame, or of a part of it, if it is known.
     /// Fails if the rest of a frame does not come.
     pub(super) async fn read(&mut self, needed: usize) -> io::Result<()> {
+        if self.is_busy {
+            yield_now().await; // tokio would allow 128 reads before other sockets and timers
+        }
         if !self.buffer.is_empty() {
             return timeout(limits::GROUP_STALLED, self.read_some(needed)).await?;
         }
-        if self.is_busy || self.buffer.capacity() >= BUSY_READ_BYTES {
+        if self.is_busy || self.pool.is_some() || self.buffer.capacity() >= BUSY_READ_BYTES {
             if let Ok(outcome) = timeout(BUSY_TIME, self.read_some(needed)).await {
                 return outcome;
             }
-            (self.buffer, self.is_busy) = (Vec::new(), false);
+            (self.buffer, self.is_busy, self.pool) = (Vec::new(), false, None);
         }
         self.read_some(needed).await
     }

@@ -59,6 +59,7 @@ impl Outgoing {
                     IoSlice::advance_slices(&mut rest, taken);
                 }
                 stream.write_all(&self.sealed).await?;
+                share_thread(self.sealed.len()).await;
             }
         }
         while !rest.is_empty() {
@@ -67,11 +68,19 @@ impl Outgoing {
                 return Err(io::ErrorKind::WriteZero.into());
             }
             IoSlice::advance_slices(&mut rest, written);
+            share_thread(written).await;
         }
         self.copied.clear();
         self.shared.clear();
         self.length = 0;
         Ok(())
+    }
+}
+
+/// Lets other sockets and timers run after a long write. Tokio would allow 128 writes before them.
+async fn share_thread(written: usize) {
+    if written >= TOTAL_BYTES {
+        tokio::task::yield_now().await;
     }
 }
 

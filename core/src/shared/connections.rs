@@ -10,6 +10,7 @@ use std::time::Duration;
 use seafoam_os::descriptor_limit;
 use tokio::sync::Notify;
 
+use super::buffers::Buffers;
 use super::room::Room;
 use crate::limits;
 use crate::log::{LogLimiter, logged};
@@ -62,6 +63,7 @@ pub(crate) struct GroupConnections {
     state: Mutex<State>,
     /// Memory for large messages that are being received.
     pub(crate) room: Room,
+    pub(crate) buffers: Buffers,
     /// Whether the log says that the process needs more file descriptors.
     is_limit_logged: AtomicBool,
     exhausted: LogLimiter,
@@ -73,6 +75,7 @@ impl Default for GroupConnections {
         Self {
             state: Mutex::default(),
             room: Room::new(half, half),
+            buffers: Buffers::default(),
             is_limit_logged: AtomicBool::new(false),
             exhausted: LogLimiter::default(),
         }

@@ -2,6 +2,7 @@
 //!
 //! This module does not import the runtime or the facade. They are built on top of it.
 
+pub(crate) mod buffers;
 pub(crate) mod calls;
 pub(crate) mod connections;
 mod counters;

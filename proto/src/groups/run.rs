@@ -56,11 +56,11 @@ impl GroupRun {
     pub fn events(
         self,
         sender: Arc<Node>,
-        frames: Vec<u8>,
+        frames: impl AsRef<[u8]> + Send + 'static,
     ) -> impl ExactSizeIterator<Item = GroupEvent> + Send + 'static {
         let mut at = 0;
         (0..self.count).map(move |_| {
-            let frame = frames.get(at..).and_then(GroupFrameHead::split);
+            let frame = frames.as_ref().get(at..).and_then(GroupFrameHead::split);
             let payload = frame.map_or(&[][..], |(_, payload, _)| payload);
             at += GroupFrameHead::BYTES + payload.len();
             GroupEvent::Message { sender: Arc::clone(&sender), bytes: payload.into() }
