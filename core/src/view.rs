@@ -7,12 +7,14 @@ use crate::api::event::Event;
 use crate::api::node::{Node, NodeStatus};
 use crate::api::validity::Validity;
 use crate::links::Links;
-use seafoam_proto::{Change, SortedMap, Time};
+use seafoam_proto::{Change, Time};
 
 /// Copy of the engine's table, and of the quorum and the leader.
 pub(crate) struct View {
-    /// Each node with the time of its last packet.
-    nodes: SortedMap<Arc<str>, (Arc<Node>, Time)>,
+    /// Each node with the time of its last packet, sorted by name.
+    nodes: Vec<(Arc<Node>, Time)>,
+    /// Where the last two changes were. At rest, only the neighbours on the ring change.
+    recent: [usize; 2],
     pub(crate) validity: Arc<Validity>,
     /// Name, term and scope of the leader that the last event reported.
     leader: (Option<Arc<str>>, u64, Option<u8>),
@@ -25,7 +27,8 @@ impl Default for View {
     fn default() -> Self {
         let validity = Arc::new(Validity::fallback());
         Self {
-            nodes: SortedMap::new(),
+            nodes: Vec::new(),
+            recent: [0; 2],
             validity,
             leader: (None, 0, None),
             links: Links::default(),
@@ -52,29 +55,56 @@ impl View {
     /// Applies a change of the engine's table.
     pub(crate) fn apply(&mut self, change: Change) {
         match change {
-            Change::Put { node, heard } => match self.nodes.get_mut(&node.name) {
-                Some(entry) => {
-                    // Update the node in place, unless a reader still holds it.
-                    match Arc::get_mut(&mut entry.0) {
-                        Some(place) => *place = node,
-                        None => entry.0 = Arc::new(node),
-                    }
-                    entry.1 = heard;
-                }
-                None => {
-                    self.nodes.insert(Arc::clone(&node.name), (Arc::new(node), heard));
-                }
-            },
+            Change::Put { node, heard } => self.put(node, heard),
             Change::Remove { name } => {
-                self.nodes.remove(&name);
+                if let Ok(place) = self.place(&name) {
+                    self.nodes.remove(place);
+                }
+                if self.nodes.capacity() > 4 * self.nodes.len() {
+                    self.nodes.shrink_to(2 * self.nodes.len());
+                }
                 self.links.forget(&name);
             }
         }
     }
 
+    fn put(&mut self, node: Node, heard: Time) {
+        let is_it = |place: &usize| self.nodes.get(*place).is_some_and(|it| it.0.name == node.name);
+        let known = self.recent.into_iter().find(is_it);
+        match known.map_or_else(|| self.place(&node.name), Ok) {
+            Ok(place) => {
+                let entry = &mut self.nodes[place];
+                // Update the node in place, unless a reader still holds it.
+                match Arc::get_mut(&mut entry.0) {
+                    Some(stored) => *stored = node,
+                    None => entry.0 = Arc::new(node),
+                }
+                entry.1 = heard;
+                if self.recent[0] != place {
+                    self.recent = [place, self.recent[0]];
+                }
+            }
+            Err(place) => {
+                if self.nodes.len() == self.nodes.capacity() {
+                    self.nodes.reserve_exact(self.nodes.len() / 4 + 2); // doubling would waste more
+                }
+                self.nodes.insert(place, (Arc::new(node), heard));
+            }
+        }
+    }
+
+    /// Returns the index of the node with this name, or else the one at which it would be inserted.
+    fn place(&self, name: &str) -> Result<usize, usize> {
+        self.nodes.binary_search_by(|(node, _)| (*node.name).cmp(name))
+    }
+
+    fn named(&self, name: &str) -> Option<&(Arc<Node>, Time)> {
+        self.nodes.get(self.place(name).ok()?)
+    }
+
     /// Returns the current leader.
     pub(crate) fn leader(&self, now: Time) -> Option<Arc<Node>> {
-        let entry = self.nodes.get(self.leader.0.as_ref()?)?;
+        let entry = self.named(self.leader.0.as_ref()?)?;
         Some(aged(entry, now))
     }
 
@@ -85,23 +115,23 @@ impl View {
 
     /// Returns all nodes, sorted by name, with their ages at `now`.
     pub(crate) fn all(&self, now: Time) -> Vec<Arc<Node>> {
-        self.nodes.values().map(|entry| aged(entry, now)).collect()
+        self.nodes.iter().map(|entry| aged(entry, now)).collect()
     }
 
     /// Returns the nodes that are ALIVE or SUSPECTED, sorted by name, with their ages at `now`.
     pub(crate) fn healthy(&self, now: Time) -> Vec<Arc<Node>> {
-        let healthy = self.nodes.values().filter(|(node, _)| node.is_healthy());
+        let healthy = self.nodes.iter().filter(|(node, _)| node.is_healthy());
         healthy.map(|entry| aged(entry, now)).collect()
     }
 
     pub(crate) fn healthy_count(&self) -> usize {
-        self.nodes.values().filter(|(node, _)| node.is_healthy()).count()
+        self.nodes.iter().filter(|(node, _)| node.is_healthy()).count()
     }
 
     /// Returns the node with this name, or else with this address. If several nodes have had the
     /// address, the choice follows the same rule as in the engine.
     pub(crate) fn find(&self, name_or_address: &str, now: Time) -> Option<Arc<Node>> {
-        let by_name = self.nodes.get(name_or_address);
+        let by_name = self.named(name_or_address);
         by_name.or_else(|| self.at(name_or_address.parse().ok()?)).map(|entry| aged(entry, now))
     }
 
@@ -113,7 +143,7 @@ impl View {
         let rank = |(node, heard): &(Arc<Node>, Time)| {
             (node.is_healthy(), node.status == NodeStatus::Alive, *heard, node.generation)
         };
-        let there = self.nodes.values().filter(|(node, _)| is_there(node));
+        let there = self.nodes.iter().filter(|(node, _)| is_there(node));
         there.max_by_key(|entry| rank(entry))
     }
 

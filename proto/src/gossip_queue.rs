@@ -54,6 +54,7 @@ impl GossipQueue {
     pub(crate) fn end(&mut self, key: usize) {
         if let Some(entry) = self.entries.remove(&key) {
             self.order.remove(&(entry.sent, entry.rank));
+            self.free_if_empty();
         }
     }
 
@@ -66,11 +67,19 @@ impl GossipQueue {
         entry.sent = entry.sent.saturating_add(1);
         entry.left -= 1;
         if entry.left == 0 {
+            self.free_if_empty();
             return true;
         }
         self.order.insert((entry.sent, entry.rank), key);
         self.entries.insert(key, entry);
         false
+    }
+
+    /// An empty `BTreeMap` keeps its root until it is cleared.
+    fn free_if_empty(&mut self) {
+        if self.is_empty() {
+            self.clear();
+        }
     }
 
     /// Removes all entries.

@@ -35,6 +35,7 @@ mod sorted;
 pub mod time;
 mod timers;
 mod token_bucket;
+mod turns;
 mod unicast;
 pub mod will;
 mod window;

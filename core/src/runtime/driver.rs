@@ -139,8 +139,8 @@ impl Driver {
                 self.turn(|engine, now| engine.handle_timeout(now));
             }
             self.follow_host(now);
-            if self.shared.engine.lock().has_transmits() {
-                self.turn(|_, _| ()); // sends the packets of the program's commands
+            if self.shared.outbox.is_open() || self.shared.engine.lock().has_transmits() {
+                self.turn(|_, _| ()); // sends the messages and packets of the program's commands
             }
             for connect in self.shared.groups.take_connects() {
                 let (shared, dialer) = (Arc::clone(&self.shared), Arc::clone(&self.dialer));

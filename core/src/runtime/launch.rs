@@ -140,7 +140,6 @@ impl Resources {
         spawn(shared, stream::listen(Arc::clone(shared), sockets.tcp, sockets.held, watches));
         machine::start(shared);
         spawn(shared, expire_early_events(Arc::clone(shared)));
-        spawn(shared, empty_outbox(Arc::clone(shared)));
         if let Some(multicast) = multicast {
             spawn(shared, multicast.listen(Arc::clone(shared)));
         }
@@ -247,14 +246,6 @@ async fn from_disk(
 async fn expire_early_events(shared: Arc<Shared>) {
     tokio::time::sleep(limits::EARLY_EVENTS).await;
     shared.hub.expire_early();
-}
-
-/// Gives the engine an input whenever messages wait in the outbox, because it takes them before each one.
-async fn empty_outbox(shared: Arc<Shared>) {
-    loop {
-        shared.outbox.filled.notified().await;
-        shared.feed(|_, _| ());
-    }
 }
 
 /// Returns the settings with the values that were chosen at start, for the getters of the program.

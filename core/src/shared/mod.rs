@@ -297,7 +297,8 @@ impl Shared {
             return Pending::ready(Err(error));
         }
         let is_short = payload.len() <= limits::OUTBOX_MESSAGE_BYTES;
-        let added = if is_short { self.outbox.add(group, payload) } else { Err(payload) };
+        let added =
+            if is_short { self.outbox.add(group, payload, &self.wake) } else { Err(payload) };
         added.unwrap_or_else(|payload| {
             self.call(Call::Receipt, |engine, now, ticket| {
                 engine.send_to_group(now, (group, None), &[payload], ticket)?;

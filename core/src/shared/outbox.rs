@@ -21,8 +21,6 @@ pub(crate) struct Outbox {
     /// Whether `state` has a burst. Most inputs of the engine read only this.
     is_open: AtomicBool,
     state: Mutex<State>,
-    /// Notified when the first message waits.
-    pub(crate) filled: Notify,
 }
 
 #[derive(Default)]
@@ -59,15 +57,17 @@ impl Outbox {
         }
     }
 
-    pub(super) fn is_open(&self) -> bool {
+    pub(crate) fn is_open(&self) -> bool {
         self.is_open.load(Ordering::Acquire)
     }
 
-    /// Adds a message. Returns it if the caller must pass it to the engine itself.
+    /// Adds a message. Returns it if the caller must pass it to the engine itself. The first one that waits
+    /// wakes the `driver`.
     pub(super) fn add(
         &self,
         group: u64,
         payload: Arc<[u8]>,
+        driver: &Notify,
     ) -> Result<Pending<Receipt>, Arc<[u8]>> {
         let mut state = self.state.lock();
         let accepts =
@@ -79,7 +79,7 @@ impl Outbox {
         burst.promises.push(promise);
         drop(state);
         if is_first {
-            self.filled.notify_one();
+            driver.notify_one();
         }
         Ok(pending)
     }
@@ -112,7 +112,7 @@ mod tests {
     use super::*;
 
     fn add(outbox: &Outbox, group: u64, byte: u8) -> Option<Pending<Receipt>> {
-        outbox.add(group, [byte].into()).ok()
+        outbox.add(group, [byte].into(), &Notify::new()).ok()
     }
 
     fn take(outbox: &Outbox) -> Option<(u64, Vec<u8>)> {

@@ -76,7 +76,8 @@ pub(crate) struct Broadcasts {
     queue: BroadcastQueue,
     /// Index of the last broadcast of this node.
     last_index: u32,
-    received: BTreeMap<Identity, Received>,
+    /// Boxed, because the map reserves room for eleven values at once.
+    received: BTreeMap<Identity, Box<Received>>,
     /// Whether a timer waits for missing broadcasts.
     awaits_missing: bool,
     /// Whether the log has reported a broadcast that is too long for the datagrams of this node.
@@ -239,7 +240,9 @@ impl Broadcasts {
         origin: &Identity,
         index: u32,
     ) -> Seen {
-        if let Some(Received { indexes, gaps, last }) = self.received.get_mut(origin) {
+        if let Some(Received { indexes, gaps, last }) =
+            self.received.get_mut(origin).map(Box::as_mut)
+        {
             *last = now;
             let seen = indexes.take(index);
             if seen == Seen::New {
@@ -259,7 +262,7 @@ impl Broadcasts {
         }
         let (mut indexes, gaps) = (Window::new(), Gaps::new(now, index));
         let seen = indexes.take(index);
-        self.received.insert(origin.clone(), Received { indexes, gaps, last: now });
+        self.received.insert(origin.clone(), Box::new(Received { indexes, gaps, last: now }));
         seen
     }
 

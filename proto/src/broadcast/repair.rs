@@ -85,6 +85,11 @@ impl RepairBuffer {
         self.order.remove(&(stored.at, key));
         self.bytes -= stored.record.bytes.len();
         self.shares.remove(key.0, stored.record.bytes.len());
+        if self.stored.is_empty() {
+            // Frees the roots of the trees.
+            self.stored.clear();
+            self.order.clear();
+        }
     }
 
     /// The sets for the next datagram. Successive calls go through all stored broadcasts: those of

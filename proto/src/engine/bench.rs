@@ -13,12 +13,10 @@ impl Engine {
         let wall_millis = self.ctx.wall_millis(now);
         for record in records {
             let id = self.ctx.members.insert(Member::of(&record, now, wall_millis));
-            self.probing.order.push(id);
+            self.probing.order.extend([id]);
         }
         // Each node probes in a different order.
-        let mut order = std::mem::take(&mut self.probing.order);
-        self.ctx.shuffle(&mut order);
-        self.probing.order = order;
+        self.probing.order.shuffle(&mut self.ctx);
     }
 
     /// Makes this node probe like version 0.1.0, which has neither heartbeats nor watch connections.

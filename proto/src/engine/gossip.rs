@@ -12,6 +12,7 @@ use crate::links::LinkRecord;
 use crate::members::{Member, MemberId, SELF};
 use crate::output::Transmit;
 use crate::time::Time;
+use crate::turns::Turns;
 use crate::wire::{
     MIN_PACKET_BYTES, MemberRecord, Message, PacketWriter, Record, Status, member_record_len,
 };
@@ -42,7 +43,7 @@ pub(super) struct Gossip {
     /// Whether the next round carries a refutation.
     pub(super) refuting: bool,
     /// Members still to be reached in this pass over the table.
-    pub(super) order: Vec<MemberId>,
+    pub(super) order: Turns,
 }
 
 /// What a datagram carries besides its message, in the order in which it is written.
@@ -129,8 +130,9 @@ impl Engine {
                     break;
                 }
                 refilled = true;
-                let mut order: Vec<_> = self.near_others().map(|(id, _)| id).collect();
-                self.ctx.shuffle(&mut order);
+                let mut order = Turns::default();
+                order.extend(self.near_others().map(|(id, _)| id));
+                order.shuffle(&mut self.ctx);
                 self.gossip.order = order;
                 continue;
             };

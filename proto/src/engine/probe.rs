@@ -19,6 +19,7 @@ use crate::output::Notice;
 use crate::rtt::PingHistory;
 use crate::time::Time;
 use crate::timers::Timer;
+use crate::turns::Turns;
 use crate::wire::{Evidence, Message, Status};
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -170,7 +171,7 @@ pub(super) struct Probing {
     digest: [u8; 16],
     digest_intervals: u32,
     /// Members still to be probed in this round, the next one last.
-    pub(super) order: Vec<MemberId>,
+    pub(super) order: Turns,
     /// The next member on the ring, valid as long as the table has this stamp. Finding it takes a
     /// pass over the whole table.
     pub(super) successor: Option<(u64, Option<MemberId>)>,
@@ -266,7 +267,7 @@ impl Engine {
             }
             let mut order = std::mem::take(&mut self.probing.order);
             order.extend(self.near_others().map(|(id, _)| id));
-            self.ctx.shuffle(&mut order);
+            order.shuffle(&mut self.ctx);
             self.probing.order = order;
         }
         None
@@ -302,7 +303,7 @@ impl Engine {
     /// position; otherwise reports of ever newer instances of one member would make the round
     /// longer and longer.
     pub(super) fn probe_soon(&mut self, id: MemberId) {
-        if self.probing.order.contains(&id) {
+        if self.probing.order.contains(id) {
             return;
         }
         let places = self.probing.order.len() as u64 + 1;
