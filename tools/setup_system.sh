@@ -9,7 +9,7 @@ needed=(cargo cc python3 node npm git)
 wanted=(valgrind:valgrind clang:clang g++:g++ cmake:cmake pkg-config:pkg-config abidw:abigail-tools chromium:chromium mvn:maven)
 # Only `make nightly` uses these.
 if [[ -n ${SLOW_TESTS:-} ]]; then
-  wanted+=(nginx:nginx-light haproxy:haproxy)
+  wanted+=(nginx:nginx-light haproxy:haproxy qemu-aarch64:qemu-user)
 fi
 
 absent=()

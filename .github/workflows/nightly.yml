@@ -20,6 +20,8 @@ jobs:
           persist-credentials: false
       - name: Install system packages
         run: sudo env "PATH=$PATH" bash tools/setup_system.sh
+      - name: Install the standard library for the ciphers on arm64
+        run: rustup target add aarch64-unknown-linux-musl
       - name: Run all checks, including the slow ones
         run: make nightly
 

@@ -8,6 +8,7 @@ import shutil
 import subprocess
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from pathlib import Path
 
 import jdk
 
@@ -53,6 +54,17 @@ def go_since(minor: int) -> Need:
         return found is not None and int(found[1]) >= minor
 
     return Need(f"go 1.{minor} is not installed", met)
+
+
+def rust_target(triple: str) -> Need:
+    """Need the standard library of Rust for another platform."""
+
+    def met(env: Mapping[str, str]) -> bool:
+        asked = ["rustc", "--print", "target-libdir", "--target", triple]
+        answer = subprocess.run(asked, capture_output=True, text=True, check=False, env=dict(env))
+        return answer.returncode == 0 and Path(answer.stdout.strip()).is_dir()
+
+    return Need(f"`rustup target add {triple}` has not run", met)
 
 
 def java() -> Need:

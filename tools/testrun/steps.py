@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from testrun.counts import cargo, go, junit, node, plain, pytest
-from testrun.model import MINUTE, Need, Step, go_since, java, tool
+from testrun.model import MINUTE, Need, Step, go_since, java, rust_target, tool
 
 # The sources of each product, with those of the products that it contains.
 _ENGINE = ("proto/src/*",)
@@ -76,6 +76,20 @@ def _example(name: str, target: str, needs: tuple[Need, ...] = ()) -> Step:
 
 def _c(name: str, command: str, *needs: Need) -> Step:
     return Step(name, "bindings", command, plain, (*_C, "examples/c/*"), _LIBRARY, needs=needs)
+
+
+def _ciphers(name: str, triple: str, emulator: str) -> Step:
+    """Run the tests of the ciphers on an emulated processor, which selects other instructions."""
+    target = f"CARGO_TARGET_{triple.upper().replace('-', '_')}"
+    # The emulator cannot follow a test into a new process.
+    env = {f"{target}_RUNNER": emulator, "TEST_HAS_OWN_PROCESS": "1"}
+    command = _CARGO_TEST
+    if triple.endswith("musl"):
+        env[f"{target}_LINKER"] = "rust-lld"
+        command = f"cargo test --locked -p seafoam -p seafoam-proto --target {triple}"
+    needs = (tool(emulator.split()[0]), rust_target(triple))
+    command += " --lib --test net cipher"
+    return Step(f"ciphers on {name}", "unit", command, cargo, _RUNTIME, needs=needs, env=env)
 
 
 def _lane(name: str, *steps: Step) -> list[Step]:
@@ -199,6 +213,9 @@ _IN_VIRTUAL_TIME = (
             cargo,
             (*_ENGINE, "testing/model/*"),
         ),
+        _ciphers("x86-64 without AES", "x86_64-unknown-linux-gnu", "qemu-x86_64 -cpu core2duo"),
+        _ciphers("x86-64 with AVX2", "x86_64-unknown-linux-gnu", "qemu-x86_64 -cpu Broadwell"),
+        _ciphers("arm64", "aarch64-unknown-linux-musl", "qemu-aarch64"),
         Step(
             "allocations",
             "unit",
