@@ -84,7 +84,8 @@ class Release:
         """Return the folder of the shared library, compiled at the first call."""
         folder = self.folder / "lib"
         if not folder.is_dir():
-            self._build("seafoam-ffi")
+            # Without optimisation, the encryption of a long message stalls the node for seconds.
+            self._build("seafoam-ffi", opt_level=2)
             _install(TARGET / "debug" / "libseafoam.so", folder)
         return folder
 
@@ -96,10 +97,10 @@ class Release:
             shutil.copy2(TARGET / "debug" / "seafoam", program)
         return program
 
-    def _build(self, package: str) -> None:
+    def _build(self, package: str, opt_level: int = 0) -> None:
         build = ["cargo", "build", "--quiet", "--locked", "-p", package]
-        # This compiles in half of the time.
-        fast = {"CARGO_PROFILE_DEV_OPT_LEVEL": "0", "CARGO_PROFILE_DEV_DEBUG": "0"}
+        # Level 0 compiles in half of the time.
+        fast = {"CARGO_PROFILE_DEV_OPT_LEVEL": str(opt_level), "CARGO_PROFILE_DEV_DEBUG": "0"}
         subprocess.run(
             [*build, "--target-dir", str(TARGET)],
             cwd=self.tree(),

@@ -24,7 +24,7 @@ JOBS = [f"job{number}" for number in range(24)]
 LARGE = 200_001
 # Lengths at which the cipher or the stream changes its way: blocks, vectors, datagrams, encrypted
 # frames, and the messages that are read together.
-BORDERS = (16, 64, 256, 1024, 1400, 1 << 15, 1 << 16, 1 << 17)
+BORDERS = (16, 64, 256, 1024, 1400, 1 << 15, 1 << 16, 1 << 17, 1 << 18, 384 << 10, 1 << 20)
 FRAME_HEAD_BYTES = 13
 
 
@@ -95,8 +95,7 @@ def test_encrypted_messages_of_all_sizes_arrive_in_both_directions(
     program: Path, released: Path, current: Path, tmp_path: Path
 ) -> None:
     around = [border + step for border in BORDERS for step in (-1, 0, 1)]
-    # The released library is not optimised, and stalls for seconds over several MiB.
-    lengths = sorted({1, *around, *(length - FRAME_HEAD_BYTES for length in around), 1 << 20})
+    lengths = sorted({1, *around, *(length - FRAME_HEAD_BYTES for length in around), 64 << 20})
     payloads = [f"x*{length}" for length in lengths]
     with Fleet(program, tmp_path, lighthouses="b", keys=KEYS[0]) as fleet:
         join(fleet, "a", released)
