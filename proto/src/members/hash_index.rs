@@ -3,11 +3,12 @@
 //! An index stores only the members' table indexes, 4 bytes each, because the members contain the
 //! keys. A map that stores its keys takes five times as much memory.
 
-use std::hash::Hash;
+use std::net::{IpAddr, SocketAddr};
 
 use hashbrown::HashTable;
 use siphasher::sip::SipHasher13;
 
+use crate::members::member::CompactAddress;
 use crate::members::{Member, MemberId};
 
 /// The members, by table index.
@@ -26,13 +27,9 @@ impl HashIndex {
         Self { table: HashTable::new(), secret }
     }
 
-    fn hash<K: Hash + ?Sized>(&self, key: &K) -> u64 {
-        SipHasher13::new_with_keys(self.secret, 0).hash_one(key)
-    }
-
     /// Finds the member with this key. `has` compares the keys. If several members have the key,
     /// the one with the highest rank is returned.
-    pub(crate) fn find<K: Hash + ?Sized, R: Ord>(
+    pub(crate) fn find<K: Key + ?Sized, R: Ord>(
         &self,
         slots: &Slots,
         key: &K,
@@ -44,13 +41,13 @@ impl HashIndex {
     }
 
     /// All members with this key.
-    pub(crate) fn find_all<'a, K: Hash + ?Sized>(
+    pub(crate) fn find_all<'a, K: Key + ?Sized>(
         &'a self,
         slots: &'a Slots,
         key: &'a K,
         has: impl Fn(&Member, &K) -> bool + 'a,
     ) -> impl Iterator<Item = MemberId> + 'a {
-        let alike = self.table.iter_hash(self.hash(key));
+        let alike = self.table.iter_hash(key.hash(self.secret));
         let found =
             alike.filter(move |id| member_at(slots, **id).is_some_and(|member| has(member, key)));
         found.map(|id| *id as MemberId)
@@ -58,7 +55,7 @@ impl HashIndex {
 
     /// Inserts a member. Others may have the same key. `key_of` returns the key of any indexed
     /// member.
-    pub(crate) fn insert<K: Hash + ?Sized>(
+    pub(crate) fn insert<K: Key + ?Sized>(
         &mut self,
         slots: &Slots,
         id: MemberId,
@@ -66,17 +63,13 @@ impl HashIndex {
     ) {
         let Ok(id) = u32::try_from(id) else { return }; // the table is far smaller
         let secret = self.secret;
-        let hash_of = |id: &u32| {
-            let member = member_at(slots, *id);
-            let hasher = SipHasher13::new_with_keys(secret, 0);
-            member.map_or(0, |member| hasher.hash_one(key_of(member)))
-        };
+        let hash_of = |id: &u32| member_at(slots, *id).map_or(0, |it| key_of(it).hash(secret));
         self.table.insert_unique(hash_of(&id), id, hash_of);
     }
 
     /// Removes a member by its key. Returns `false` if it is not indexed under this key.
-    pub(crate) fn remove<K: Hash + ?Sized>(&mut self, id: MemberId, key: &K) -> bool {
-        let hash = self.hash(key);
+    pub(crate) fn remove<K: Key + ?Sized>(&mut self, id: MemberId, key: &K) -> bool {
+        let hash = key.hash(self.secret);
         let found = self.table.find_entry(hash, |indexed| *indexed as MemberId == id);
         found.map(hashbrown::hash_table::OccupiedEntry::remove).is_ok()
     }
@@ -86,14 +79,43 @@ fn member_at(slots: &Slots, id: u32) -> Option<&Member> {
     slots.get(id as usize).and_then(Option::as_deref)
 }
 
-/// Hashes a single value.
-trait HashOne {
-    fn hash_one<K: Hash + ?Sized>(self, key: &K) -> u64;
+/// What members are found by. Each is hashed in one piece, because `Hash` writes an address in four.
+pub(crate) trait Key {
+    fn hash(&self, secret: u64) -> u64;
 }
 
-impl HashOne for SipHasher13 {
-    fn hash_one<K: Hash + ?Sized>(mut self, key: &K) -> u64 {
-        key.hash(&mut self);
-        std::hash::Hasher::finish(&self)
+fn hash(secret: u64, bytes: &[u8]) -> u64 {
+    SipHasher13::new_with_keys(secret, 0).hash(bytes)
+}
+
+impl Key for str {
+    fn hash(&self, secret: u64) -> u64 {
+        hash(secret, self.as_bytes())
+    }
+}
+
+impl Key for u32 {
+    fn hash(&self, secret: u64) -> u64 {
+        hash(secret, &self.to_le_bytes())
+    }
+}
+
+impl Key for SocketAddr {
+    fn hash(&self, secret: u64) -> u64 {
+        let port = self.port();
+        match self.ip() {
+            IpAddr::V4(ip) => {
+                hash(secret, &(u64::from(ip.to_bits()) << 16 | u64::from(port)).to_le_bytes())
+            }
+            IpAddr::V6(ip) => {
+                hash(secret, [ip.octets(), u128::from(port).to_le_bytes()].as_flattened())
+            }
+        }
+    }
+}
+
+impl Key for CompactAddress {
+    fn hash(&self, secret: u64) -> u64 {
+        self.get().hash(secret)
     }
 }

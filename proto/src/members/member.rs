@@ -1,7 +1,6 @@
 //! One member, as this node knows it. A table holds many members, so fields that few of them need
 //! are stored in a box.
 
-use std::hash::{Hash, Hasher};
 use std::net::{SocketAddr, SocketAddrV4, SocketAddrV6};
 use std::sync::Arc;
 use std::time::Duration;
@@ -112,13 +111,6 @@ impl From<SocketAddr> for CompactAddress {
             SocketAddr::V4(address) => Self::V4(address),
             SocketAddr::V6(address) => Self::V6(Box::new(address)),
         }
-    }
-}
-
-/// Hashes as the [`SocketAddr`] does, because searches use that type.
-impl Hash for CompactAddress {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        self.get().hash(state);
     }
 }
 
