@@ -70,6 +70,9 @@ impl Outgoing {
             IoSlice::advance_slices(&mut rest, written);
             share_thread(written).await;
         }
+        if self.length < self.sealed.capacity() / 16 {
+            self.sealed = Vec::new(); // short messages must not keep the memory of a long one
+        }
         self.copied.clear();
         self.shared.clear();
         self.length = 0;

@@ -71,7 +71,7 @@ const REFUSAL_AGE: Duration = Duration::from_secs(70);
 
 /// State of one cluster: the engine behind its lock, and copies of its state for readers.
 ///
-/// Lock order: engine, settings, waiters, view, hub. The engine's lock is held for one input or
+/// Lock order: engine, outbox, settings, waiters, view, hub. The engine's lock is held for one input or
 /// command at a time, which takes microseconds. No code of the program runs under any of these
 /// locks, except the wake functions of subscriptions.
 pub(crate) struct Shared {
