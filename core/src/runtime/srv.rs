@@ -233,9 +233,13 @@ mod tests {
 
     /// Starts a DNS server on loopback, which runs until the process ends.
     fn server() -> SocketAddr {
-        let udp = UdpSocket::bind("127.0.0.1:0").expect("a port");
-        let address = udp.local_addr().expect("an address");
-        let tcp = TcpListener::bind(address).expect("the same port");
+        // A port that is free for UDP can be in use for TCP.
+        let bind = |_| {
+            let udp = UdpSocket::bind("127.0.0.1:0").ok()?;
+            let address = udp.local_addr().ok()?;
+            Some((udp, TcpListener::bind(address).ok()?, address))
+        };
+        let (udp, tcp, address) = (0..100).find_map(bind).expect("a port for UDP and TCP");
         std::thread::spawn(move || {
             let mut buffer = [0; 512];
             while let Ok((length, from)) = udp.recv_from(&mut buffer) {

@@ -12,7 +12,7 @@ use seafoam::Cluster;
 use seafoam_proto::wire::SequenceEnd;
 use seafoam_proto::{Engine, GroupAction, LocalNode, TcpProbeResult, Time, Transmit};
 
-use crate::net_support::{LONG, address, config, eventually};
+use crate::net_support::{LONG, address, config, eventually, free_ports};
 
 /// Longest wait for a datagram, after which the engine's timers run.
 const TICK: Duration = Duration::from_millis(5);
@@ -39,7 +39,7 @@ pub struct ByHand {
 impl ByHand {
     /// Joins a cluster without keys, and one of its groups.
     pub fn join(cluster: &str, seed: &Cluster, group: &str) -> Self {
-        let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
+        let socket = UdpSocket::bind(("127.0.0.1", free_ports(1)[0])).unwrap();
         socket.set_read_timeout(Some(TICK)).unwrap();
         let own = socket.local_addr().unwrap();
         let id = u64::from(own.port());
