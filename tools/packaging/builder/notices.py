@@ -26,11 +26,8 @@ def write(platforms: Collection[Platform], folder: Path) -> None:
     """Write NOTICE, with each distinct text once, and the notices that come with the compiler."""
     users: dict[str, list[str]] = {}
     for crate in bill.crates(platforms, go_engine.CRATES):
-        files = [each for each in crate.folder.iterdir() if _LICENCE_FILE.match(each.name)]
-        if not files:
-            raise ProblemError(f"{crate.folder} has no licence text to pass on")
-        for file in sorted(files):
-            users.setdefault(_text(file), []).append(f"{crate.name} {crate.version}")
+        for text in texts(crate):
+            users.setdefault(text, []).append(f"{crate.name} {crate.version}")
     if any(platform.system == "linux" for platform in platforms):
         (file,) = tools.FOLDER.glob("lib/*/site-packages/ziglang/lib/libunwind/LICENSE.TXT")
         users.setdefault(_text(file), []).append("libunwind of LLVM")
@@ -44,6 +41,16 @@ def write(platforms: Collection[Platform], folder: Path) -> None:
     # Compilers of distributions lack this file.
     for file in sysroot.glob("share/doc/rust/COPYRIGHT-library.html"):
         (folder / "NOTICE-rust.html").write_bytes(file.read_bytes())
+
+
+def texts(crate: bill.Crate) -> list[str]:
+    """Return the licence texts of a crate. One without any must offer our own licence."""
+    files = sorted(each for each in crate.folder.iterdir() if _LICENCE_FILE.match(each.name))
+    if files:
+        return [_text(file) for file in files]
+    if "Apache-2.0" in crate.licence.split(" OR "):
+        return ["Used under the Apache License 2.0, whose text is in LICENSE."]
+    raise ProblemError(f"{crate.folder} has no licence text to pass on")
 
 
 def _text(file: Path) -> str:
