@@ -1,5 +1,6 @@
 # make jar        target/java/seafoam.jar, with the library of this machine
 # make check      all tests; ARGS='--select-class seafoam.GroupTest' chooses some
+# make check-17   the same on another version of Java, which is installed if it is missing
 # make lint       the format, and the Javadoc
 # make fmt        rewrites the sources in the format
 # make bench      how events reach Java, and what 1,000 clusters leave behind; ARGS=events for the first
@@ -38,7 +39,7 @@ $(OUT)/classes/module-info.class: $(SOURCES) src/main/java/seafoam src/generated
 
 $(OUT)/javadoc/index.html: $(SOURCES)
 	@rm -rf $(@D)
-	@$(JDK)/bin/javadoc $(QUICK:%=-J%) --release 22 $(DOCLINT) -Werror -quiet -notimestamp -d $(@D) $(SOURCES)
+	@$(JDK)/bin/javadoc $(QUICK:%=-J%) --release $(RELEASE) $(DOCLINT) -Werror -quiet -notimestamp -d $(@D) $(SOURCES)
 
 $(OUT)/seafoam.jar: $(OUT)/classes/module-info.class $(LIBRARY_DIR)/$(LIBRARY)
 	@mkdir -p $(OUT)/native/seafoam/native/$(PLATFORM)
@@ -56,11 +57,18 @@ $(OUT)/tests/.ready: $(TESTS) $(OUT)/classes/module-info.class $(TOOLS)/.ready |
 
 # The tests mostly wait, so they run side by side.
 check: jar $(OUT)/tests/.ready
-	@$(JAVA) $(QUICK) -ea -Dseafoam.top=$(TOP) -Duser.home=$(OUT) -cp $(TEST_PATH):$(OUT)/tests \
+	@$(JAVA) $(QUICK) -ea -Xcheck:jni -Dseafoam.top=$(TOP) -Duser.home=$(OUT) -cp $(TEST_PATH):$(OUT)/tests \
 	  org.junit.platform.console.ConsoleLauncher execute $(or $(ARGS),--scan-classpath $(OUT)/tests) \
 	  --disable-banner --disable-ansi-colors --details=summary --fail-if-no-tests \
 	  $(addprefix --config=junit.jupiter.execution.,timeout.default=60s parallel.enabled=true \
 	    parallel.mode.default=concurrent parallel.config.strategy=fixed parallel.config.fixed.parallelism=8)
+
+# Users compile with that JDK too, but the tests run the jar that this one has built.
+check-%: jar $(OUT)/tests/.ready
+	@bash $(TOP)/tools/setup_jdk.sh $*
+	@home=$$(python3 $(TOP)/tools/jdk.py $* $*); \
+	  $(MAKE) --no-print-directory classes JDK=$$home OUT=$(OUT)/by-$*; \
+	  $(MAKE) --no-print-directory check JDK=$$home
 
 lint: tools javadoc
 	@$(FORMAT) --dry-run --set-exit-if-changed $(WRITTEN) || { echo 'not formatted: run `make -C java fmt`'; exit 1; }
@@ -75,7 +83,7 @@ $(TARGET)/c-bench/dist/$(LIBRARY): library
 	@cargo build --quiet --locked --profile dist -p seafoam-ffi --features bench --target-dir $(TARGET)/c-bench
 
 bench: classes $(BENCH_LIBRARY)
-	@$(JAVAC) -cp $(OUT)/classes -d $(OUT)/bench bench/seafoam/*.java
+	@$(subst --release $(RELEASE),--release 22,$(JAVAC)) -cp $(OUT)/classes -d $(OUT)/bench bench/seafoam/*.java
 	@$(JAVA) -Xms256m -Xmx256m -XX:+AlwaysPreTouch -Dseafoam.library=$(BENCH_LIBRARY) \
 	  -cp $(OUT)/classes:$(OUT)/bench seafoam.Bench $(ARGS)
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Print the folder of a JDK that can build the Java binding, or say what is missing.
+"""Print the directory of a JDK, or say what is missing: jdk.py [OLDEST [NEWEST]].
 
 The default JDK of a machine is often too old, with a newer one installed beside it.
 """
@@ -13,6 +13,7 @@ import sys
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
+# The jar needs only 17. Some checks compile the released binding, or call C without JNI.
 OLDEST = 22
 # `make setup` installs a JDK here if the system has no package of one.
 OWN = Path(__file__).resolve().parents[1] / ".tools" / "jdk" / "lib" / "jvm"
@@ -37,6 +38,7 @@ def candidates(env: Mapping[str, str]) -> Iterator[Path]:
     for pattern in _USUAL:
         yield from sorted(Path("/").glob(str(Path(pattern).expanduser()).lstrip("/")))
     yield OWN
+    yield from sorted(OWN.parents[2].glob("jdk-*/lib/jvm"))
 
 
 def version(home: Path) -> int:
@@ -48,20 +50,22 @@ def version(home: Path) -> int:
     return int(found[1]) if found else 0
 
 
-def find(env: Mapping[str, str]) -> Path | None:
-    """Return the first JDK that is new enough."""
-    return next((home for home in candidates(env) if version(home) >= OLDEST), None)
+def find(env: Mapping[str, str], oldest: int = OLDEST, newest: int = sys.maxsize) -> Path | None:
+    """Return the first JDK whose version is in a range."""
+    return next((home for home in candidates(env) if oldest <= version(home) <= newest), None)
 
 
-def complaint(env: Mapping[str, str]) -> str:
+def complaint(env: Mapping[str, str], oldest: int = OLDEST, newest: int = sys.maxsize) -> str:
     """Return the message for a machine without such a JDK."""
-    older = sorted({version(home) for home in candidates(env)} - {0})
-    found = f"only JDK {', '.join(map(str, older))}" if older else "none"
+    others = sorted({version(home) for home in candidates(env)} - {0})
+    found = f"only JDK {', '.join(map(str, others))}" if others else "none"
     cure = "Run `make setup`, or install one and set JAVA_HOME"
-    return f"Java needs a JDK {OLDEST} or later, and this machine has {found}. {cure}"
+    wanted = f"{oldest}" if oldest == newest else f"{oldest} or later"
+    return f"Java needs a JDK {wanted}, and this machine has {found}. {cure}"
 
 
 if __name__ == "__main__":
-    if (chosen := find(os.environ)) is None:
-        sys.exit(complaint(os.environ))
+    versions = [int(word) for word in sys.argv[1:]]
+    if (chosen := find(os.environ, *versions)) is None:
+        sys.exit(complaint(os.environ, *versions))
     print(chosen)

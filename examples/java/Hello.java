@@ -12,14 +12,11 @@ public class Hello {
       cluster.ready(2, Duration.ofMinutes(1));
       cluster.broadcast("hello");
       for (var event : events) {
-        switch (event) {
-          case StatusEvent(var node, var status, _, _) ->
-              System.out.println(node.name() + " is " + status);
-          case BroadcastEvent broadcast -> {
-            System.out.println(broadcast.origin().name() + " says " + broadcast.text());
-            return;
-          }
-          default -> {}
+        if (event instanceof StatusEvent change) {
+          System.out.println(change.node().name() + " is " + change.status());
+        } else if (event instanceof BroadcastEvent broadcast) {
+          System.out.println(broadcast.origin().name() + " says " + broadcast.text());
+          return;
         }
       }
     }

@@ -30,7 +30,7 @@ public class ShareWork {
             System.out.println(name + " polls " + feed);
           }
         }
-        Thread.sleep(Duration.ofSeconds(1));
+        Thread.sleep(1000);
       }
     }
   }

@@ -33,12 +33,12 @@ public class ThreeNodes {
 
     void await(String wanted) throws InterruptedException {
       while (!seen.contains(wanted)) {
-        var event = events.poll(PATIENCE);
-        switch (event.orElseThrow(() -> new IllegalStateException(name + " misses: " + wanted))) {
-          case StatusEvent(var node, var status, _, _) ->
-              note("sees " + node.name() + " " + status);
-          case BroadcastEvent broadcast -> note("hears " + broadcast.text());
-          default -> {}
+        var next = events.poll(PATIENCE);
+        var event = next.orElseThrow(() -> new IllegalStateException(name + " misses: " + wanted));
+        if (event instanceof StatusEvent change) {
+          note("sees " + change.node().name() + " " + change.status());
+        } else if (event instanceof BroadcastEvent broadcast) {
+          note("hears " + broadcast.text());
         }
       }
     }

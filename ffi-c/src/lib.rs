@@ -51,6 +51,9 @@ mod stats;
 
 mod log;
 
+/// cbindgen:ignore
+mod jni;
+
 #[cfg(feature = "bench")]
 mod bench;
 

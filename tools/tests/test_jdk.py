@@ -9,7 +9,7 @@ import pytest
 @pytest.fixture(autouse=True)
 def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(jdk, "_USUAL", (f"{tmp_path}/jvm/*",))
-    monkeypatch.setattr(jdk, "OWN", tmp_path / "own")
+    monkeypatch.setattr(jdk, "OWN", tmp_path / "tools/jdk/lib/jvm")
 
 
 def install(home: Path, version: str, program: str = "javac") -> Path:
@@ -37,3 +37,10 @@ def test_the_complaint_names_what_was_found(tmp_path: Path) -> None:
     install(tmp_path / "jvm" / "b", "21.0.1")
     assert jdk.find({"PATH": ""}) is None
     assert "JDK 22 or later, and this machine has only JDK 8, 21" in jdk.complaint({"PATH": ""})
+
+
+def test_a_version_is_found_among_those_that_setup_installed(tmp_path: Path) -> None:
+    install(tmp_path / "jvm" / "a", "25")
+    own = install(tmp_path / "tools/jdk-21/lib/jvm", "21.0.9")
+    assert jdk.find({"PATH": ""}, 21, 21) == own
+    assert "JDK 17, and this machine has only JDK 21, 25" in jdk.complaint({"PATH": ""}, 17, 17)

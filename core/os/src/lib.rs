@@ -83,6 +83,13 @@ pub fn usual_stack_bytes() -> usize {
     system::stack_limit().unwrap_or(UNLIMITED).max(least.unwrap_or(LEAST)).max(LEAST)
 }
 
+/// Keeps the shared library that contains this function loaded until the process exits, because its
+/// threads can outlive whoever loaded it. Returns whether that succeeded.
+#[must_use]
+pub fn keep_library_loaded() -> bool {
+    system::keep_library_loaded()
+}
+
 /// Blocks signals on this thread, so that the threads of the program receive them. A program that
 /// reads signals with `signalfd` or `sigwait` has to block them on all of its threads. Signals that
 /// a thread causes itself, such as `SIGSEGV`, are not blocked. Windows has no signals.

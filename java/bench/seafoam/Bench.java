@@ -1,13 +1,12 @@
 package seafoam;
 
-import static java.lang.foreign.ValueLayout.ADDRESS;
 import static java.lang.foreign.ValueLayout.JAVA_INT;
 import static java.lang.foreign.ValueLayout.JAVA_LONG;
 
 import java.io.IOException;
 import java.lang.foreign.FunctionDescriptor;
-import java.lang.foreign.MemorySegment;
-import java.lang.invoke.MethodHandle;
+import java.lang.foreign.Linker;
+import java.lang.foreign.SymbolLookup;
 import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -32,11 +31,6 @@ final class Bench {
   private static final int BACKLOGS = 1000;
   private static final int CLUSTERS = 1000;
   private static final int ROUNDS = 12;
-
-  private static final MethodHandle PUBLISH =
-      Library.function(
-          "seafoam_bench_publish",
-          FunctionDescriptor.of(JAVA_INT, ADDRESS, JAVA_INT, JAVA_LONG, ADDRESS));
 
   private Bench() {}
 
@@ -70,16 +64,19 @@ final class Bench {
         .logLevel(LogLevel.OFF);
   }
 
+  @SuppressWarnings("restricted")
   private static Producer door(Cluster cluster) throws ReflectiveOperationException {
     var field = Cluster.class.getDeclaredField("handle");
     field.setAccessible(true);
     var handle = (Handle) field.get(cluster);
+    var publish =
+        Linker.nativeLinker()
+            .downcallHandle(
+                SymbolLookup.loaderLookup().find("seafoam_bench_publish").orElseThrow(),
+                FunctionDescriptor.of(JAVA_INT, JAVA_LONG, JAVA_INT, JAVA_LONG, JAVA_LONG));
     return count -> {
       try {
-        var code =
-            (int)
-                PUBLISH.invokeExact(
-                    handle.acquire(), count, (long) PAYLOAD_BYTES, MemorySegment.NULL);
+        var code = (int) publish.invokeExact(handle.acquire(), count, (long) PAYLOAD_BYTES, 0L);
         if (code != 0) {
           throw new IllegalStateException(ErrorCode.of(code).toString());
         }

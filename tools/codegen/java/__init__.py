@@ -1,8 +1,9 @@
-"""The classes in java/src/generated, from the manifest and the C header."""
+"""The classes in java/src/generated and their native methods, from the manifest and header."""
 
 from __future__ import annotations
 
 import re
+from pathlib import PurePath
 
 from codegen.calls import Call
 from codegen.java import functions, settings, source, values
@@ -24,7 +25,13 @@ def write(sources: Sources, calls: list[Call]) -> None:
     bodies["ClusterCalls"] = f"{_CALLS}{java_methods(calls)}}}\n"
     callers = [*map(sources.read, sources.find("java/src/main/**/*.java")), bodies["ClusterCalls"]]
     used = set(re.findall(r"\bC(?:\.|::)([a-z]\w*)", "".join(callers)))
-    bodies["C"] = functions.write(sources.read(HEADER), used)
+    modules = {
+        name: PurePath(path).stem
+        for path in sources.find("ffi-c/src/*.rs")
+        for name in re.findall(r'extern "C" fn seafoam_(\w+)', sources.read(path))
+    }
+    bodies["C"], bodies["Jni"], methods = functions.write(sources.read(HEADER), used, modules)
+    sources.write("ffi-c/src/jni/methods.rs", methods)
     for path in sources.find(f"{_FOLDER}/*.java"):
         sources.write(path, None)
     for name, body in bodies.items():

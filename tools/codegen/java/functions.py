@@ -1,4 +1,7 @@
-"""The class `C`: a method with Java's types for each C function that the binding calls.
+"""The three layers through which Java calls a function of the C library.
+
+The class `C` has a method with Java's types. It calls a native method of the class `Jni`, which a
+row of ffi-c/src/jni/methods.rs implements.
 
 The header's conventions determine each method. A pointer and its length become one argument,
 results that are stored through pointers are returned, an error is thrown, and a handle cannot be
@@ -8,10 +11,11 @@ freed during the call.
 from __future__ import annotations
 
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
-from codegen.text import camel, listed, pascal
+from codegen.text import NOTICE, camel, listed, pascal
 from codegen.tree import SourceError
 
 # The library exports these for the bindings of this repository (ffi-c/src/flat_*.rs).
@@ -32,144 +36,214 @@ void seafoam_flat_leave_unconfirmed(const seafoam_group *group, bool has_stopped
 """
 _DECLARATION = re.compile(r"^([a-z][\w ]*?[ *]+)seafoam_(\w+)\(([^;]*)\);", re.MULTILINE)
 _HANDLE = re.compile(r"(const )?seafoam_(cluster|group|events) \*")
-_POINTER = ("MemorySegment", "ADDRESS")
-# Java's type and layout. An argument of 8 bits is passed with 32, so that its sign is not extended.
+# Java's types. A pointer is a long.
 _NUMBERS = {
-    "bool": ("boolean", "JAVA_BOOLEAN"),
-    "double": ("double", "JAVA_DOUBLE"),
-    **dict.fromkeys(("int", "uint8_t", "uint32_t"), ("int", "JAVA_INT")),
-    **dict.fromkeys(("size_t", "int64_t", "uint64_t"), ("long", "JAVA_LONG")),
+    "bool": "boolean",
+    "double": "double",
+    **dict.fromkeys(("int", "uint8_t", "uint32_t"), "int"),
+    **dict.fromkeys(("size_t", "int64_t", "uint64_t"), "long"),
 }
+# A native method passes each of them as a long.
+_TO_WORD = {"boolean": "{} ? 1 : 0", "double": "Double.doubleToRawLongBits({})"}
+_FROM_WORD = {"boolean": "{} != 0", "double": "Double.longBitsToDouble({})", "int": "(int) {}"}
+# For each type in ffi-c/src/jni/values.rs, the type in `Jni` and its signature.
+_NATIVE = {
+    "Long": ("long", "J"),
+    "Bytes": ("byte[]", "[B"),
+    "Texts": ("byte[]", "[B"),
+    "Buffer": ("ByteBuffer", "Ljava/nio/ByteBuffer;"),
+}
+_JNI = """\
+/** The native methods, which only {@link C} and {@link Native} call. Loads the library. */
+final class Jni {
+  static {
+    Library.load(Jni::register);
+  }
+
+  private Jni() {}
+
+  private static native boolean register();
+
+  static native byte[] readText(long start);
+
+  static native byte[] readBytes(long start, long length);
+
+  static native ByteBuffer allocateBuffer(long bytes);
+
+  static native void freeBuffer(ByteBuffer buffer);
+
+"""
+_METHODS = f"""\
+// {NOTICE}
+
+use super::values::{{Buffer, Bytes, Long, Texts}};
+
+super::define_methods! {{
+"""
+
+
+class _Parameter(NamedTuple):
+    name: str
+    java: str
+    """The type in `C`."""
+    native: str
+    """A key of `_NATIVE`."""
+    argument: str
+    """The expression that `C` passes to `Jni`."""
+
+
+class _Result(NamedTuple):
+    java: str
+    name: str
+    value: str
 
 
 @dataclass
 class _Call:
     """The parts of one method."""
 
-    parameters: list[str] = field(default_factory=list)
-    layouts: list[str] = field(default_factory=list)
-    arguments: list[str] = field(default_factory=list)
-    slots: list[str] = field(default_factory=list)
-    results: list[tuple[str, str, str]] = field(default_factory=list)
-    """Type, name and expression."""
+    name: str
+    result: str
+    parameters: list[_Parameter] = field(default_factory=list)
+    rust_arguments: list[str] = field(default_factory=list)
+    stored: list[str] = field(default_factory=list)
+    results: list[_Result] = field(default_factory=list)
     handle: str = ""
-    length: str = ""
-    """The expression for the next argument, if that is the length of the last one."""
+    sized: str = ""
+    """The last parameter, if the next one can be its length."""
 
-    def add(self, kind: str, name: str, frees: bool) -> None:
+    def add(self, kind: str, name: str) -> None:
         """Add a parameter of the C function."""
-        length, self.length = self.length, ""
-        self.layouts.append(_type(kind)[1])
-        if length and kind == "size_t":
-            self.arguments.append(f"(long) {length}")
-        elif _HANDLE.fullmatch(kind) and not frees:
-            self.handle = name
-            self._take("Handle", name, "raw")
+        sized, self.sized = self.sized, ""
+        own = camel(name)
+        if sized and kind == "size_t":
+            self.rust_arguments.append(f"{sized}.len()")
+        elif _HANDLE.fullmatch(kind) and not self.name.endswith("_free"):
+            self.handle = own
+            self._take(name, "Handle", "Long", "raw")
         elif kind == "const char *":
-            self._take("String", name, f'Native.text(arena, "{name}", {name})')
+            self._take(name, "String", "Bytes", f'Native.text("{own}", {own})')
         elif kind == "const char *const *":
-            self._take("List<String>", name, f'Native.texts(arena, "{name}", {name})')
-            self.length = f"{name}.size()"
+            self._take(name, "List<String>", "Texts", f'Native.texts("{own}", {own})')
+            self.sized = name
         elif kind in ("const void *", "const uint8_t *"):
-            self._take("byte[]", name, f'Native.bytes(arena, "{name}", {name})')
-            self.length = f"{name}.length"
+            self._take(name, "byte[]", "Bytes", f'Objects.requireNonNull({own}, "{own}")')
+            self.sized = name
+        elif kind == "void *":
+            self._take(name, "ByteBuffer", "Buffer", own)
+            self.sized = name
         elif kind.endswith("**") or (kind.endswith("*") and kind[:-2] in _NUMBERS):
             self._give(kind[:-1].strip(), name)
         elif kind == "size_t":
-            self._take("long", name, f'Arguments.notNegative("{name}", {name})')
+            self._take(name, "long", "Long", f'Arguments.notNegative("{own}", {own})')
         else:
-            self._take(_type(kind)[0], name, name)
+            self._take(name, _type(kind), "Long", _TO_WORD.get(_type(kind), "{}").format(own))
 
-    def _take(self, java: str, name: str, argument: str) -> None:
-        self.parameters.append(f"{java} {name}")
-        self.arguments.append(argument)
+    def _take(self, name: str, java: str, native: str, argument: str) -> None:
+        self.parameters.append(_Parameter(name, java, native, argument))
+        self.rust_arguments.append(f"{name}.get()")
 
     def _give(self, kind: str, name: str) -> None:
-        java, layout = _type(kind)
-        self.slots.append(f"var {name} = arena.allocate(ValueLayout.{layout});")
-        self.arguments.append(name)
-        value = f"{name}.get(ValueLayout.{layout}, 0)"
+        word = f"stored[{len(self.stored)}]"
+        self.stored.append(name)
+        self.rust_arguments.append(f"&raw mut {name}")
         if kind == "char *":
-            self.results.append(("String", name, f"Native.takeText({value})"))
+            self.results.append(_Result("String", camel(name), f"Native.takeText({word})"))
         elif kind != "seafoam_error *":
-            self.results.append((java, name, value))
+            self.results.append(_result(kind, camel(name), word))
 
 
-def _type(kind: str) -> tuple[str, str]:
-    return _POINTER if kind.endswith("*") else _NUMBERS[kind]
+def _type(kind: str) -> str:
+    return "long" if kind.endswith("*") else _NUMBERS[kind]
 
 
-def _invocation(name: str, result: str, call: _Call) -> str:
-    """Return the statements that call the function, and add what it returns to the results."""
-    start = f"{pascal(name)}.HANDLE.invokeExact("
-    if result == "void":
-        return listed(f"      {start}", call.arguments, ");")
-    java = _type(result)[0]
-    code = listed(f"      var result = ({java}) {start}", call.arguments, ");")
-    if any(slot.startswith("var error ") for slot in call.slots):
-        return code + "      Native.check(result, error.get(ValueLayout.ADDRESS, 0));\n"
-    if result == "const char *":
-        call.results.insert(0, ("String", "result", "Native.readText(result)"))
-    elif result == "const uint8_t *":
-        call.results = [("byte[]", "result", f"Native.readBytes(result, {call.results[0][2]})")]
-    else:
-        call.results.insert(0, (java, "result", "result"))
-    return code
+def _result(kind: str, name: str, word: str) -> _Result:
+    return _Result(_type(kind), name, _FROM_WORD.get(_type(kind), "{}").format(word))
 
 
-def _method(name: str, result: str, parameters: str) -> str:
-    call = _Call()
+def _parse(name: str, result: str, parameters: str) -> _Call:
+    call = _Call(name, result)
     for parameter in parameters.split(",") if parameters != "void" else ():
         kind, own = re.split(r"(?<=[ *])(?=\w+$)", parameter.strip())
-        call.add(kind.strip(), camel(own), frees=name.endswith("_free"))
-    body = "".join(f"      {slot}\n" for slot in call.slots) + _invocation(name, result, call)
+        call.add(kind.strip(), own)
+    if result == "const char *":
+        call.results.insert(0, _Result("String", "result", "Native.readText(result)"))
+    elif result == "const uint8_t *":
+        call.results = [_Result("byte[]", "result", "Jni.readBytes(result, stored[0])")]
+    elif result != "void" and "error" not in call.stored:
+        call.results.insert(0, _result(result, "result", "result"))
+    return call
+
+
+def _method(call: _Call) -> str:
+    """Return the method of `C`."""
+    name, indent = camel(call.name), " " * (6 if call.handle else 4)
+    body = f"{indent}var stored = new long[{len(call.stored)}];\n" if call.stored else ""
+    body += listed(
+        f"{indent}{'' if call.result == 'void' else 'var result = '}Jni.{name}(",
+        [*(each.argument for each in call.parameters), "stored" if call.stored else "null"],
+        ");",
+    )
+    if "error" in call.stored:
+        body += f"{indent}Native.check((int) result, stored[{call.stored.index('error')}]);\n"
     code, returned = "", "void"
     if len(call.results) == 1:
-        returned, _, value = call.results[0]
-        body += f"      return {value};\n"
+        returned = call.results[0].java
+        body += f"{indent}return {call.results[0].value};\n"
     elif call.results:
-        returned = f"{pascal(name)}Result"
-        components = (f"{java} {own}" for java, own, _ in call.results)
+        returned = f"{pascal(call.name)}Result"
+        components = (f"{each.java} {each.name}" for each in call.results)
         code += listed(f"  record {returned}(", components, ") {}") + "\n"
-        body += listed(f"      return new {returned}(", (each[2] for each in call.results), ");")
-    code += listed(f"  static {returned} {camel(name)}(", call.parameters, ") {")
+        body += listed(f"{indent}return new {returned}(", (it.value for it in call.results), ");")
     if call.handle:
-        code += f"    var raw = {call.handle}.acquire();\n"
-    code += "    try (var arena = Arena.ofConfined()) {\n" if "arena" in body else "    try {\n"
-    code += body + "    } catch (Throwable thrown) {\n      throw Native.rethrow(thrown);\n"
-    if call.handle:
-        code += f"    }} finally {{\n      {call.handle}.release();\n"
-    return f"{code}    }}\n  }}\n\n{_holder(name, result, call.layouts)}"
-
-
-def _holder(name: str, result: str, layouts: list[str]) -> str:
-    """Return a class for the handle of a function, so that it is linked at its first call."""
-    factory, first = ("ofVoid", []) if result == "void" else ("of", [_type(result)[1]])
-    return (
-        f"  private static final class {pascal(name)} {{\n"
-        "    static final MethodHandle HANDLE =\n"
-        f'        Library.function(\n            "seafoam_{name}",\n'
-        + listed(
-            f"            FunctionDescriptor.{factory}(",
-            (f"ValueLayout.{layout}" for layout in [*first, *layouts]),
-            "));",
+        body = (
+            f"    var raw = {call.handle}.acquire();\n    try {{\n{body}"
+            f"    }} finally {{\n      {call.handle}.release();\n    }}\n"
         )
-        + "  }\n"
+    parameters = (f"{each.java} {camel(each.name)}" for each in call.parameters)
+    return code + listed(f"  static {returned} {name}(", parameters, ") {") + f"{body}  }}\n"
+
+
+def _declaration(call: _Call) -> str:
+    """Return the method of `Jni`."""
+    parameters = [f"{_NATIVE[each.native][0]} {camel(each.name)}" for each in call.parameters]
+    return listed(f"  static native long {camel(call.name)}(", [*parameters, "long[] stored"], ");")
+
+
+def _row(call: _Call, module: str) -> str:
+    """Return the row for the macro in ffi-c/src/jni/mod.rs."""
+    signature = "".join(_NATIVE[each.native][1] for each in call.parameters)
+    parameters = ", ".join(f"{each.name}: {each.native}" for each in call.parameters)
+    return (
+        f'    c"{camel(call.name)}" c"({signature}[J)J" ({parameters}) [{", ".join(call.stored)}]\n'
+        + listed(f"        => crate::{module}::seafoam_{call.name}(", call.rust_arguments, ");")
     )
 
 
-def write(header: str, used: Collection[str]) -> str:
-    """Return the class with the methods of these names."""
+class Layers(NamedTuple):
+    """The classes `C` and `Jni`, and the text of methods.rs."""
+
+    c: str
+    jni: str
+    rust: str
+
+
+def write(header: str, used: Collection[str], modules: Mapping[str, str]) -> Layers:
+    """Return the code for the methods of these names. `modules` says where each function is."""
     words = "|".join(re.findall(r"^typedef int32_t (\w+);", header, re.MULTILINE))
     text = re.sub(rf"\b({words})\b", "int", header + _UNLISTED)
-    methods = {
-        camel(name): _method(name, result.strip(), " ".join(parameters.split()))
+    calls = [
+        _parse(name, result.strip(), " ".join(parameters.split()))
         for result, name, parameters in _DECLARATION.findall(text)
-        if camel(name) in used
-    }
-    if unknown := sorted(set(used) - set(methods)):
+        if camel(name) in used and name in modules
+    ]
+    if unknown := sorted(set(used) - {camel(call.name) for call in calls}):
         raise SourceError(
             f"the header has no function for C.{', C.'.join(unknown)}: run `make bless`"
         )
     head = "/** The functions of the C library. include/seafoam.h documents them. */\n"
-    return f"{head}final class C {{\n  private C() {{}}\n\n" + "\n".join(methods.values()) + "}\n"
+    return Layers(
+        f"{head}final class C {{\n  private C() {{}}\n\n" + "\n".join(map(_method, calls)) + "}\n",
+        _JNI + "\n".join(map(_declaration, calls)) + "}\n",
+        _METHODS + "".join(_row(call, modules[call.name]) for call in calls) + "}\n",
+    )

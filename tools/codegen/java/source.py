@@ -9,12 +9,8 @@ from codegen.comments import Block
 from codegen.text import NOTICE, WIDTH, wrap
 
 _IMPORTS = (
-    "java.lang.foreign.Arena",
-    "java.lang.foreign.FunctionDescriptor",
-    "java.lang.foreign.MemorySegment",
-    "java.lang.foreign.ValueLayout",
-    "java.lang.invoke.MethodHandle",
     "java.net.InetAddress",
+    "java.nio.ByteBuffer",
     "java.nio.charset.StandardCharsets",
     "java.nio.file.Path",
     "java.util.Arrays",

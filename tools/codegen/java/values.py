@@ -181,7 +181,7 @@ def _events(kinds: list[Row]) -> Iterator[tuple[str, str]]:
   private EventDecoder() {{}}
 
   /** Returns the event whose record is at an offset, or null if its kind is unknown. */
-  static Event decode(Batch batch, long at) {{
+  static Event decode(Batch batch, int at) {{
     return switch (batch.kind(at)) {{
 {cases}      default -> null;
     }};

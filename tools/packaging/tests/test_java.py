@@ -55,7 +55,7 @@ def test_the_jar_has_the_library_of_every_platform(packages: tuple[Path, Path]) 
     assert b"pkg:cargo/tokio@" in files["META-INF/sbom/cdx.json"]
     assert b"Tokio Contributors" in files["META-INF/licenses/NOTICE"]
     assert b"Apache License" in files["META-INF/licenses/LICENSE"]
-    assert files["module-info.class"][6:8] == (66).to_bytes(2, "big"), "the format of Java 22"
+    assert files["module-info.class"][6:8] == (61).to_bytes(2, "big"), "the format of Java 17"
 
 
 def test_the_repository_has_sources_javadoc_and_no_dependencies(

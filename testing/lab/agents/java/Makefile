@@ -2,6 +2,7 @@
 
 include ../../../../java/jdk.mk
 
+RELEASE := 22
 OUT := $(TARGET)/lab
 JAR := $(TARGET)/java/seafoam.jar
 

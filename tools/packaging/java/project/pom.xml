@@ -6,7 +6,7 @@
   <artifactId>hello</artifactId>
   <version>1</version>
   <properties>
-    <maven.compiler.release>22</maven.compiler.release>
+    <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <kotlin.version>2.2.21</kotlin.version>
     <!-- The daemon would outlive the trial. -->
@@ -62,7 +62,7 @@
               <sourceDirs>
                 <sourceDir>src/main/kotlin</sourceDir>
               </sourceDirs>
-              <jvmTarget>22</jvmTarget>
+              <jvmTarget>17</jvmTarget>
               <args>
                 <arg>-Werror</arg>
               </args>

@@ -2,1085 +2,414 @@
 
 package seafoam;
 
-import java.lang.foreign.Arena;
-import java.lang.foreign.FunctionDescriptor;
-import java.lang.foreign.MemorySegment;
-import java.lang.foreign.ValueLayout;
-import java.lang.invoke.MethodHandle;
+import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.Objects;
 
 /** The functions of the C library. include/seafoam.h documents them. */
 final class C {
   private C() {}
 
   static String version() {
-    try {
-      var result = (MemorySegment) Version.HANDLE.invokeExact();
-      return Native.readText(result);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class Version {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_version",
-            FunctionDescriptor.of(ValueLayout.ADDRESS));
+    var result = Jni.version(null);
+    return Native.readText(result);
   }
 
   static void setLanguage(String language) {
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) SetLanguage.HANDLE.invokeExact(
-          Native.text(arena, "language", language),
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class SetLanguage {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_set_language",
-            FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.ADDRESS, ValueLayout.ADDRESS));
+    var stored = new long[1];
+    var result = Jni.setLanguage(Native.text("language", language), stored);
+    Native.check((int) result, stored[0]);
   }
 
   static long nowMillis() {
-    try {
-      var result = (long) NowMillis.HANDLE.invokeExact();
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class NowMillis {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_now_millis",
-            FunctionDescriptor.of(ValueLayout.JAVA_LONG));
+    var result = Jni.nowMillis(null);
+    return result;
   }
 
   static String localIp() {
-    try (var arena = Arena.ofConfined()) {
-      var ip = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) LocalIp.HANDLE.invokeExact(ip, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return Native.takeText(ip.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
+    var stored = new long[2];
+    var result = Jni.localIp(stored);
+    Native.check((int) result, stored[1]);
+    return Native.takeText(stored[0]);
   }
 
-  private static final class LocalIp {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_local_ip",
-            FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.ADDRESS, ValueLayout.ADDRESS));
+  static void stringFree(long text) {
+    Jni.stringFree(text, null);
   }
 
-  static void stringFree(MemorySegment text) {
-    try {
-      StringFree.HANDLE.invokeExact(text);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
+  static String errorMessage(long error) {
+    var result = Jni.errorMessage(error, null);
+    return Native.readText(result);
   }
 
-  private static final class StringFree {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_string_free",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
+  static void errorFree(long error) {
+    Jni.errorFree(error, null);
   }
 
-  static String errorMessage(MemorySegment error) {
-    try {
-      var result = (MemorySegment) ErrorMessage.HANDLE.invokeExact(error);
-      return Native.readText(result);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
+  static long configNew() {
+    var result = Jni.configNew(null);
+    return result;
   }
 
-  private static final class ErrorMessage {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_error_message",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS));
+  static void configSet(long config, String key, String value) {
+    var stored = new long[1];
+    var result = Jni.configSet(
+        config,
+        Native.text("key", key),
+        Native.text("value", value),
+        stored);
+    Native.check((int) result, stored[0]);
   }
 
-  static void errorFree(MemorySegment error) {
-    try {
-      ErrorFree.HANDLE.invokeExact(error);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
+  static void configSetMeta(long config, byte[] bytes) {
+    var stored = new long[1];
+    var result = Jni.configSetMeta(config, Objects.requireNonNull(bytes, "bytes"), stored);
+    Native.check((int) result, stored[0]);
   }
 
-  private static final class ErrorFree {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_error_free",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
+  static void configIgnoreEnvironment(long config) {
+    var stored = new long[1];
+    var result = Jni.configIgnoreEnvironment(config, stored);
+    Native.check((int) result, stored[0]);
   }
 
-  static MemorySegment configNew() {
-    try {
-      var result = (MemorySegment) ConfigNew.HANDLE.invokeExact();
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
+  static void configFree(long config) {
+    Jni.configFree(config, null);
   }
 
-  private static final class ConfigNew {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_config_new",
-            FunctionDescriptor.of(ValueLayout.ADDRESS));
-  }
-
-  static void configSet(MemorySegment config, String key, String value) {
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ConfigSet.HANDLE.invokeExact(
-          config,
-          Native.text(arena, "key", key),
-          Native.text(arena, "value", value),
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class ConfigSet {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_config_set",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static void configSetMeta(MemorySegment config, byte[] bytes) {
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ConfigSetMeta.HANDLE.invokeExact(
-          config,
-          Native.bytes(arena, "bytes", bytes),
-          (long) bytes.length,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class ConfigSetMeta {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_config_set_meta",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS));
-  }
-
-  static void configIgnoreEnvironment(MemorySegment config) {
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ConfigIgnoreEnvironment.HANDLE.invokeExact(config, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class ConfigIgnoreEnvironment {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_config_ignore_environment",
-            FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.ADDRESS, ValueLayout.ADDRESS));
-  }
-
-  static void configFree(MemorySegment config) {
-    try {
-      ConfigFree.HANDLE.invokeExact(config);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class ConfigFree {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_config_free",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterPrepare(MemorySegment config) {
-    try (var arena = Arena.ofConfined()) {
-      var cluster = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterPrepare.HANDLE.invokeExact(config, cluster, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return cluster.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class ClusterPrepare {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_prepare",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
+  static long clusterPrepare(long config) {
+    var stored = new long[2];
+    var result = Jni.clusterPrepare(config, stored);
+    Native.check((int) result, stored[1]);
+    return stored[0];
   }
 
   static void clusterStartPrepared(Handle cluster) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterStartPrepared.HANDLE.invokeExact(raw, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterStartPrepared(raw, stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterStartPrepared {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_start_prepared",
-            FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.ADDRESS, ValueLayout.ADDRESS));
   }
 
   static void clusterReady(Handle cluster, long minMembers, boolean valid, long timeoutMillis) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterReady.HANDLE.invokeExact(
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterReady(
           raw,
           Arguments.notNegative("minMembers", minMembers),
-          valid,
+          valid ? 1 : 0,
           timeoutMillis,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterReady {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_ready",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_BOOLEAN,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS));
   }
 
   static void clusterSettled(Handle cluster, long timeoutMillis) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterSettled.HANDLE.invokeExact(raw, timeoutMillis, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterSettled(raw, timeoutMillis, stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterSettled {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_settled",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS));
   }
 
   static void clusterClose(Handle cluster) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterClose.HANDLE.invokeExact(raw, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterClose(raw, stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterClose {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_close",
-            FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.ADDRESS, ValueLayout.ADDRESS));
   }
 
   static boolean clusterIsClosed(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var result = (boolean) ClusterIsClosed.HANDLE.invokeExact(raw);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+      var result = Jni.clusterIsClosed(raw, null);
+      return result != 0;
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterIsClosed {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_is_closed",
-            FunctionDescriptor.of(ValueLayout.JAVA_BOOLEAN, ValueLayout.ADDRESS));
+  static void clusterFree(long cluster) {
+    Jni.clusterFree(cluster, null);
   }
 
-  static void clusterFree(MemorySegment cluster) {
-    try {
-      ClusterFree.HANDLE.invokeExact(cluster);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class ClusterFree {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_free",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterJoin(Handle cluster, List<String> addresses, long timeoutMillis) {
+  static long clusterJoin(Handle cluster, List<String> addresses, long timeoutMillis) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var joined = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterJoin.HANDLE.invokeExact(
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterJoin(
           raw,
-          Native.texts(arena, "addresses", addresses),
-          (long) addresses.size(),
+          Native.texts("addresses", addresses),
           timeoutMillis,
-          joined,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return joined.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterJoin {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_join",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
+  static long joinedMembersLength(long joined) {
+    var result = Jni.joinedMembersLength(joined, null);
+    return result;
   }
 
-  static long joinedMembersLength(MemorySegment joined) {
-    try {
-      var result = (long) JoinedMembersLength.HANDLE.invokeExact(joined);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
+  static long joinedMembers(long joined, long index) {
+    var result = Jni.joinedMembers(joined, Arguments.notNegative("index", index), null);
+    return result;
   }
 
-  private static final class JoinedMembersLength {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_joined_members_length",
-            FunctionDescriptor.of(ValueLayout.JAVA_LONG, ValueLayout.ADDRESS));
+  static long joinedFailuresLength(long joined) {
+    var result = Jni.joinedFailuresLength(joined, null);
+    return result;
   }
 
-  static MemorySegment joinedMembers(MemorySegment joined, long index) {
-    try {
-      var result = (MemorySegment) JoinedMembers.HANDLE.invokeExact(
-          joined,
-          Arguments.notNegative("index", index));
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
+  static String joinedFailureAddress(long joined, long index) {
+    var result = Jni.joinedFailureAddress(joined, Arguments.notNegative("index", index), null);
+    return Native.readText(result);
   }
 
-  private static final class JoinedMembers {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_joined_members",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS, ValueLayout.JAVA_LONG));
+  static int joinedFailureReason(long joined, long index) {
+    var result = Jni.joinedFailureReason(joined, Arguments.notNegative("index", index), null);
+    return (int) result;
   }
 
-  static long joinedFailuresLength(MemorySegment joined) {
-    try {
-      var result = (long) JoinedFailuresLength.HANDLE.invokeExact(joined);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
+  static String joinedFailureMessage(long joined, long index) {
+    var result = Jni.joinedFailureMessage(joined, Arguments.notNegative("index", index), null);
+    return Native.readText(result);
   }
 
-  private static final class JoinedFailuresLength {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_joined_failures_length",
-            FunctionDescriptor.of(ValueLayout.JAVA_LONG, ValueLayout.ADDRESS));
+  static void joinedFree(long joined) {
+    Jni.joinedFree(joined, null);
   }
 
-  static String joinedFailureAddress(MemorySegment joined, long index) {
-    try {
-      var result = (MemorySegment) JoinedFailureAddress.HANDLE.invokeExact(
-          joined,
-          Arguments.notNegative("index", index));
-      return Native.readText(result);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class JoinedFailureAddress {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_joined_failure_address",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS, ValueLayout.JAVA_LONG));
-  }
-
-  static int joinedFailureReason(MemorySegment joined, long index) {
-    try {
-      var result = (int) JoinedFailureReason.HANDLE.invokeExact(
-          joined,
-          Arguments.notNegative("index", index));
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class JoinedFailureReason {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_joined_failure_reason",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG));
-  }
-
-  static String joinedFailureMessage(MemorySegment joined, long index) {
-    try {
-      var result = (MemorySegment) JoinedFailureMessage.HANDLE.invokeExact(
-          joined,
-          Arguments.notNegative("index", index));
-      return Native.readText(result);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class JoinedFailureMessage {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_joined_failure_message",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS, ValueLayout.JAVA_LONG));
-  }
-
-  static void joinedFree(MemorySegment joined) {
-    try {
-      JoinedFree.HANDLE.invokeExact(joined);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class JoinedFree {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_joined_free",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterLeader(Handle cluster) {
+  static long clusterLeader(Handle cluster) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var leader = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterLeader.HANDLE.invokeExact(raw, leader, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return leader.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterLeader(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterLeader {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_leader",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static boolean clusterIsLeader(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var result = (boolean) ClusterIsLeader.HANDLE.invokeExact(raw);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+      var result = Jni.clusterIsLeader(raw, null);
+      return result != 0;
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterIsLeader {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_is_leader",
-            FunctionDescriptor.of(ValueLayout.JAVA_BOOLEAN, ValueLayout.ADDRESS));
   }
 
   record ClusterLeaseResult(boolean held, long term, long remainingMillis, int quality) {}
 
   static ClusterLeaseResult clusterLease(Handle cluster) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var held = arena.allocate(ValueLayout.JAVA_BOOLEAN);
-      var term = arena.allocate(ValueLayout.JAVA_LONG);
-      var remainingMillis = arena.allocate(ValueLayout.JAVA_LONG);
-      var quality = arena.allocate(ValueLayout.JAVA_INT);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterLease.HANDLE.invokeExact(
-          raw,
-          held,
-          term,
-          remainingMillis,
-          quality,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return new ClusterLeaseResult(
-          held.get(ValueLayout.JAVA_BOOLEAN, 0),
-          term.get(ValueLayout.JAVA_LONG, 0),
-          remainingMillis.get(ValueLayout.JAVA_LONG, 0),
-          quality.get(ValueLayout.JAVA_INT, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[5];
+      var result = Jni.clusterLease(raw, stored);
+      Native.check((int) result, stored[4]);
+      return new ClusterLeaseResult(stored[0] != 0, stored[1], stored[2], (int) stored[3]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterLease {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_lease",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static void clusterResign(Handle cluster) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterResign.HANDLE.invokeExact(raw, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterResign(raw, stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterResign {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_resign",
-            FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.ADDRESS, ValueLayout.ADDRESS));
   }
 
   static void clusterTransferLeadership(Handle cluster, String node) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterTransferLeadership.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "node", node),
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterTransferLeadership(raw, Native.text("node", node), stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterTransferLeadership {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_transfer_leadership",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterValidity(Handle cluster) {
+  static long clusterValidity(Handle cluster) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var validity = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterValidity.HANDLE.invokeExact(raw, validity, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return validity.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterValidity(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterValidity {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_validity",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static boolean clusterIsValid(Handle cluster) {
     var raw = cluster.acquire();
     try {
-      var result = (boolean) ClusterIsValid.HANDLE.invokeExact(raw);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+      var result = Jni.clusterIsValid(raw, null);
+      return result != 0;
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterIsValid {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_is_valid",
-            FunctionDescriptor.of(ValueLayout.JAVA_BOOLEAN, ValueLayout.ADDRESS));
+  static int validityState(long validity) {
+    var result = Jni.validityState(validity, null);
+    return (int) result;
   }
 
-  static int validityState(MemorySegment validity) {
-    try {
-      var result = (int) ValidityState.HANDLE.invokeExact(validity);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
+  static int validityBasis(long validity) {
+    var result = Jni.validityBasis(validity, null);
+    return (int) result;
   }
 
-  private static final class ValidityState {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_validity_state",
-            FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.ADDRESS));
+  static int validityNeeded(long validity) {
+    var result = Jni.validityNeeded(validity, null);
+    return (int) result;
   }
 
-  static int validityBasis(MemorySegment validity) {
-    try {
-      var result = (int) ValidityBasis.HANDLE.invokeExact(validity);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
+  static long validitySeenLength(long validity) {
+    var result = Jni.validitySeenLength(validity, null);
+    return result;
   }
 
-  private static final class ValidityBasis {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_validity_basis",
-            FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.ADDRESS));
+  static String validitySeen(long validity, long index) {
+    var result = Jni.validitySeen(validity, Arguments.notNegative("index", index), null);
+    return Native.readText(result);
   }
 
-  static int validityNeeded(MemorySegment validity) {
-    try {
-      var result = (int) ValidityNeeded.HANDLE.invokeExact(validity);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
+  static long validityMissingLength(long validity) {
+    var result = Jni.validityMissingLength(validity, null);
+    return result;
   }
 
-  private static final class ValidityNeeded {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_validity_needed",
-            FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.ADDRESS));
+  static String validityMissing(long validity, long index) {
+    var result = Jni.validityMissing(validity, Arguments.notNegative("index", index), null);
+    return Native.readText(result);
   }
 
-  static long validitySeenLength(MemorySegment validity) {
-    try {
-      var result = (long) ValiditySeenLength.HANDLE.invokeExact(validity);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
+  static void validityFree(long validity) {
+    Jni.validityFree(validity, null);
   }
 
-  private static final class ValiditySeenLength {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_validity_seen_length",
-            FunctionDescriptor.of(ValueLayout.JAVA_LONG, ValueLayout.ADDRESS));
-  }
-
-  static String validitySeen(MemorySegment validity, long index) {
-    try {
-      var result = (MemorySegment) ValiditySeen.HANDLE.invokeExact(
-          validity,
-          Arguments.notNegative("index", index));
-      return Native.readText(result);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class ValiditySeen {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_validity_seen",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS, ValueLayout.JAVA_LONG));
-  }
-
-  static long validityMissingLength(MemorySegment validity) {
-    try {
-      var result = (long) ValidityMissingLength.HANDLE.invokeExact(validity);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class ValidityMissingLength {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_validity_missing_length",
-            FunctionDescriptor.of(ValueLayout.JAVA_LONG, ValueLayout.ADDRESS));
-  }
-
-  static String validityMissing(MemorySegment validity, long index) {
-    try {
-      var result = (MemorySegment) ValidityMissing.HANDLE.invokeExact(
-          validity,
-          Arguments.notNegative("index", index));
-      return Native.readText(result);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class ValidityMissing {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_validity_missing",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS, ValueLayout.JAVA_LONG));
-  }
-
-  static void validityFree(MemorySegment validity) {
-    try {
-      ValidityFree.HANDLE.invokeExact(validity);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class ValidityFree {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_validity_free",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterLocalNode(Handle cluster) {
+  static long clusterLocalNode(Handle cluster) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var node = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterLocalNode.HANDLE.invokeExact(raw, node, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return node.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterLocalNode(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterLocalNode {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_local_node",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterAllNodes(Handle cluster) {
+  static long clusterAllNodes(Handle cluster) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var nodes = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterAllNodes.HANDLE.invokeExact(raw, nodes, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return nodes.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterAllNodes(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterAllNodes {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_all_nodes",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterHealthyNodes(Handle cluster) {
+  static long clusterHealthyNodes(Handle cluster) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var nodes = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterHealthyNodes.HANDLE.invokeExact(raw, nodes, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return nodes.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterHealthyNodes(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterHealthyNodes {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_healthy_nodes",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterNode(Handle cluster, String nameOrAddress) {
+  static long clusterNode(Handle cluster, String nameOrAddress) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var node = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterNode.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "nameOrAddress", nameOrAddress),
-          node,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return node.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterNode(raw, Native.text("nameOrAddress", nameOrAddress), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterNode {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_node",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterAddNode(Handle cluster, String address) {
+  static long clusterAddNode(Handle cluster, String address) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var node = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterAddNode.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "address", address),
-          node,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return node.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterAddNode(raw, Native.text("address", address), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterAddNode {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_add_node",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterRemoveNode(Handle cluster, String node) {
+  static long clusterRemoveNode(Handle cluster, String node) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var removed = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterRemoveNode.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "node", node),
-          removed,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return removed.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterRemoveNode(raw, Native.text("node", node), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterRemoveNode {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_remove_node",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterForget(Handle cluster, String node) {
+  static long clusterForget(Handle cluster, String node) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var forgotten = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterForget.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "node", node),
-          forgotten,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return forgotten.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterForget(raw, Native.text("node", node), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterForget {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_forget",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static double clusterPingNode(Handle cluster, String node) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var millis = arena.allocate(ValueLayout.JAVA_DOUBLE);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterPingNode.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "node", node),
-          millis,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return millis.get(ValueLayout.JAVA_DOUBLE, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterPingNode(raw, Native.text("node", node), stored);
+      Native.check((int) result, stored[1]);
+      return Double.longBitsToDouble(stored[0]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterPingNode {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_ping_node",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static void clusterUpdateNodeStatus(
@@ -1090,2213 +419,852 @@ final class C {
       int rank,
       int datacenter) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterUpdateNodeStatus.HANDLE.invokeExact(
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterUpdateNodeStatus(
           raw,
-          Native.text(arena, "node", node),
+          Native.text("node", node),
           status,
           rank,
           datacenter,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterUpdateNodeStatus {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_update_node_status",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_INT,
-                ValueLayout.JAVA_INT,
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS));
   }
 
   static void clusterTouchNode(Handle cluster, String node) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterTouchNode.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "node", node),
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterTouchNode(raw, Native.text("node", node), stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterTouchNode {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_touch_node",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterWhy(Handle cluster, String node) {
+  static long clusterWhy(Handle cluster, String node) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var why = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterWhy.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "node", node),
-          why,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return why.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterWhy(raw, Native.text("node", node), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterWhy {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_why",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static String clusterBroadcast(Handle cluster, byte[] bytes) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var label = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterBroadcast.HANDLE.invokeExact(
-          raw,
-          Native.bytes(arena, "bytes", bytes),
-          (long) bytes.length,
-          label,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return Native.takeText(label.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterBroadcast(raw, Objects.requireNonNull(bytes, "bytes"), stored);
+      Native.check((int) result, stored[1]);
+      return Native.takeText(stored[0]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterBroadcast {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_broadcast",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static void clusterSend(Handle cluster, String node, byte[] bytes) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterSend.HANDLE.invokeExact(
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterSend(
           raw,
-          Native.text(arena, "node", node),
-          Native.bytes(arena, "bytes", bytes),
-          (long) bytes.length,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          Native.text("node", node),
+          Objects.requireNonNull(bytes, "bytes"),
+          stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterSend {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_send",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS));
   }
 
   static void clusterSetTags(Handle cluster, List<String> names, List<String> values) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterSetTags.HANDLE.invokeExact(
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterSetTags(
           raw,
-          Native.texts(arena, "names", names),
-          Native.texts(arena, "values", values),
-          (long) values.size(),
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          Native.texts("names", names),
+          Native.texts("values", values),
+          stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterSetTags {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_set_tags",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS));
   }
 
   static void clusterSetTag(Handle cluster, String name, String value) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterSetTag.HANDLE.invokeExact(
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterSetTag(
           raw,
-          Native.text(arena, "name", name),
-          Native.text(arena, "value", value),
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          Native.text("name", name),
+          Native.text("value", value),
+          stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterSetTag {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_set_tag",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static void clusterRemoveTag(Handle cluster, String name) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterRemoveTag.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "name", name),
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterRemoveTag(raw, Native.text("name", name), stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterRemoveTag {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_remove_tag",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static void clusterSetMeta(Handle cluster, byte[] bytes) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterSetMeta.HANDLE.invokeExact(
-          raw,
-          Native.bytes(arena, "bytes", bytes),
-          (long) bytes.length,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterSetMeta(raw, Objects.requireNonNull(bytes, "bytes"), stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterSetMeta {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_set_meta",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterOwner(
-      Handle cluster,
-      byte[] key,
-      List<String> names,
-      List<String> values) {
+  static long clusterOwner(Handle cluster, byte[] key, List<String> names, List<String> values) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var owner = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterOwner.HANDLE.invokeExact(
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterOwner(
           raw,
-          Native.bytes(arena, "key", key),
-          (long) key.length,
-          Native.texts(arena, "names", names),
-          Native.texts(arena, "values", values),
-          (long) values.size(),
-          owner,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return owner.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          Objects.requireNonNull(key, "key"),
+          Native.texts("names", names),
+          Native.texts("values", values),
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterOwner {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_owner",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterOwners(
+  static long clusterOwners(
       Handle cluster,
       byte[] key,
       long most,
       List<String> names,
       List<String> values) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var owners = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterOwners.HANDLE.invokeExact(
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterOwners(
           raw,
-          Native.bytes(arena, "key", key),
-          (long) key.length,
+          Objects.requireNonNull(key, "key"),
           Arguments.notNegative("most", most),
-          Native.texts(arena, "names", names),
-          Native.texts(arena, "values", values),
-          (long) values.size(),
-          owners,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return owners.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          Native.texts("names", names),
+          Native.texts("values", values),
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterOwners {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_owners",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterBroadcastWithReceipt(
-      Handle cluster,
-      byte[] bytes,
-      long timeoutMillis) {
+  static long clusterBroadcastWithReceipt(Handle cluster, byte[] bytes, long timeoutMillis) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var receipt = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterBroadcastWithReceipt.HANDLE.invokeExact(
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterBroadcastWithReceipt(
           raw,
-          Native.bytes(arena, "bytes", bytes),
-          (long) bytes.length,
+          Objects.requireNonNull(bytes, "bytes"),
           timeoutMillis,
-          receipt,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return receipt.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterBroadcastWithReceipt {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_broadcast_with_receipt",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
+  static String receiptLabel(long receipt) {
+    var result = Jni.receiptLabel(receipt, null);
+    return Native.readText(result);
   }
 
-  static String receiptLabel(MemorySegment receipt) {
-    try {
-      var result = (MemorySegment) ReceiptLabel.HANDLE.invokeExact(receipt);
-      return Native.readText(result);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
+  static long receiptConfirmedLength(long receipt) {
+    var result = Jni.receiptConfirmedLength(receipt, null);
+    return result;
   }
 
-  private static final class ReceiptLabel {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_receipt_label",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS));
+  static long receiptConfirmed(long receipt, long index) {
+    var result = Jni.receiptConfirmed(receipt, Arguments.notNegative("index", index), null);
+    return result;
   }
 
-  static long receiptConfirmedLength(MemorySegment receipt) {
-    try {
-      var result = (long) ReceiptConfirmedLength.HANDLE.invokeExact(receipt);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
+  static long receiptMissingLength(long receipt) {
+    var result = Jni.receiptMissingLength(receipt, null);
+    return result;
   }
 
-  private static final class ReceiptConfirmedLength {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_receipt_confirmed_length",
-            FunctionDescriptor.of(ValueLayout.JAVA_LONG, ValueLayout.ADDRESS));
+  static long receiptMissing(long receipt, long index) {
+    var result = Jni.receiptMissing(receipt, Arguments.notNegative("index", index), null);
+    return result;
   }
 
-  static MemorySegment receiptConfirmed(MemorySegment receipt, long index) {
-    try {
-      var result = (MemorySegment) ReceiptConfirmed.HANDLE.invokeExact(
-          receipt,
-          Arguments.notNegative("index", index));
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class ReceiptConfirmed {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_receipt_confirmed",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS, ValueLayout.JAVA_LONG));
-  }
-
-  static long receiptMissingLength(MemorySegment receipt) {
-    try {
-      var result = (long) ReceiptMissingLength.HANDLE.invokeExact(receipt);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class ReceiptMissingLength {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_receipt_missing_length",
-            FunctionDescriptor.of(ValueLayout.JAVA_LONG, ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment receiptMissing(MemorySegment receipt, long index) {
-    try {
-      var result = (MemorySegment) ReceiptMissing.HANDLE.invokeExact(
-          receipt,
-          Arguments.notNegative("index", index));
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class ReceiptMissing {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_receipt_missing",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS, ValueLayout.JAVA_LONG));
-  }
-
-  static void receiptFree(MemorySegment receipt) {
-    try {
-      ReceiptFree.HANDLE.invokeExact(receipt);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class ReceiptFree {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_receipt_free",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
+  static void receiptFree(long receipt) {
+    Jni.receiptFree(receipt, null);
   }
 
   static String clusterGet(Handle cluster, String key) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var value = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterGet.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "key", key),
-          value,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return Native.takeText(value.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterGet(raw, Native.text("key", key), stored);
+      Native.check((int) result, stored[1]);
+      return Native.takeText(stored[0]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterGet {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_get",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static void clusterSet(Handle cluster, String key, String value) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterSet.HANDLE.invokeExact(
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterSet(
           raw,
-          Native.text(arena, "key", key),
-          Native.text(arena, "value", value),
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          Native.text("key", key),
+          Native.text("value", value),
+          stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterSet {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_set",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  record ClusterGroupResult(MemorySegment group, MemorySegment events) {}
+  record ClusterGroupResult(long group, long events) {}
 
   static ClusterGroupResult clusterGroup(Handle cluster, String name, boolean sharesState) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var group = arena.allocate(ValueLayout.ADDRESS);
-      var events = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterGroup.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "name", name),
-          sharesState,
-          group,
-          events,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return new ClusterGroupResult(
-          group.get(ValueLayout.ADDRESS, 0),
-          events.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[3];
+      var result = Jni.clusterGroup(raw, Native.text("name", name), sharesState ? 1 : 0, stored);
+      Native.check((int) result, stored[2]);
+      return new ClusterGroupResult(stored[0], stored[1]);
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterGroup {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_group",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_BOOLEAN,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  record ClusterGroupForSendingResult(MemorySegment group, MemorySegment events) {}
+  record ClusterGroupForSendingResult(long group, long events) {}
 
   static ClusterGroupForSendingResult clusterGroupForSending(Handle cluster, String name) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var group = arena.allocate(ValueLayout.ADDRESS);
-      var events = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterGroupForSending.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "name", name),
-          group,
-          events,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return new ClusterGroupForSendingResult(
-          group.get(ValueLayout.ADDRESS, 0),
-          events.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[3];
+      var result = Jni.clusterGroupForSending(raw, Native.text("name", name), stored);
+      Native.check((int) result, stored[2]);
+      return new ClusterGroupForSendingResult(stored[0], stored[1]);
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterGroupForSending {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_group_for_sending",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment groupMembers(Handle group) {
+  static long groupMembers(Handle group) {
     var raw = group.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var members = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GroupMembers.HANDLE.invokeExact(raw, members, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return members.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.groupMembers(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       group.release();
     }
-  }
-
-  private static final class GroupMembers {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_members",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static void groupReady(Handle group, long minMembers, long timeoutMillis) {
     var raw = group.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GroupReady.HANDLE.invokeExact(
+    try {
+      var stored = new long[1];
+      var result = Jni.groupReady(
           raw,
           Arguments.notNegative("minMembers", minMembers),
           timeoutMillis,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          stored);
+      Native.check((int) result, stored[0]);
     } finally {
       group.release();
     }
-  }
-
-  private static final class GroupReady {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_ready",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS));
   }
 
   static void groupSettled(Handle group, long timeoutMillis) {
     var raw = group.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GroupSettled.HANDLE.invokeExact(raw, timeoutMillis, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[1];
+      var result = Jni.groupSettled(raw, timeoutMillis, stored);
+      Native.check((int) result, stored[0]);
     } finally {
       group.release();
     }
   }
 
-  private static final class GroupSettled {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_settled",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment groupOwner(Handle group, byte[] key) {
+  static long groupOwner(Handle group, byte[] key) {
     var raw = group.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var owner = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GroupOwner.HANDLE.invokeExact(
-          raw,
-          Native.bytes(arena, "key", key),
-          (long) key.length,
-          owner,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return owner.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.groupOwner(raw, Objects.requireNonNull(key, "key"), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       group.release();
     }
   }
 
-  private static final class GroupOwner {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_owner",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment groupPublish(Handle group, byte[] bytes) {
+  static long groupPublish(Handle group, byte[] bytes) {
     var raw = group.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var receipt = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GroupPublish.HANDLE.invokeExact(
-          raw,
-          Native.bytes(arena, "bytes", bytes),
-          (long) bytes.length,
-          receipt,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return receipt.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.groupPublish(raw, Objects.requireNonNull(bytes, "bytes"), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       group.release();
     }
   }
 
-  private static final class GroupPublish {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_publish",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment groupPublishWithin(Handle group, byte[] bytes, long timeoutMillis) {
+  static long groupPublishWithin(Handle group, byte[] bytes, long timeoutMillis) {
     var raw = group.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var receipt = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GroupPublishWithin.HANDLE.invokeExact(
+    try {
+      var stored = new long[2];
+      var result = Jni.groupPublishWithin(
           raw,
-          Native.bytes(arena, "bytes", bytes),
-          (long) bytes.length,
+          Objects.requireNonNull(bytes, "bytes"),
           timeoutMillis,
-          receipt,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return receipt.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       group.release();
     }
-  }
-
-  private static final class GroupPublishWithin {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_publish_within",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static void groupPost(Handle group, byte[] bytes) {
     var raw = group.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GroupPost.HANDLE.invokeExact(
-          raw,
-          Native.bytes(arena, "bytes", bytes),
-          (long) bytes.length,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[1];
+      var result = Jni.groupPost(raw, Objects.requireNonNull(bytes, "bytes"), stored);
+      Native.check((int) result, stored[0]);
     } finally {
       group.release();
     }
   }
 
-  private static final class GroupPost {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_post",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment groupPublishTo(Handle group, List<String> members, byte[] bytes) {
+  static long groupPublishTo(Handle group, List<String> members, byte[] bytes) {
     var raw = group.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var receipt = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GroupPublishTo.HANDLE.invokeExact(
+    try {
+      var stored = new long[2];
+      var result = Jni.groupPublishTo(
           raw,
-          Native.texts(arena, "members", members),
-          (long) members.size(),
-          Native.bytes(arena, "bytes", bytes),
-          (long) bytes.length,
-          receipt,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return receipt.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          Native.texts("members", members),
+          Objects.requireNonNull(bytes, "bytes"),
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       group.release();
     }
   }
 
-  private static final class GroupPublishTo {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_publish_to",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment groupPublishToWithin(
+  static long groupPublishToWithin(
       Handle group,
       List<String> members,
       byte[] bytes,
       long timeoutMillis) {
     var raw = group.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var receipt = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GroupPublishToWithin.HANDLE.invokeExact(
+    try {
+      var stored = new long[2];
+      var result = Jni.groupPublishToWithin(
           raw,
-          Native.texts(arena, "members", members),
-          (long) members.size(),
-          Native.bytes(arena, "bytes", bytes),
-          (long) bytes.length,
+          Native.texts("members", members),
+          Objects.requireNonNull(bytes, "bytes"),
           timeoutMillis,
-          receipt,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return receipt.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       group.release();
     }
-  }
-
-  private static final class GroupPublishToWithin {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_publish_to_within",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static void groupPostTo(Handle group, List<String> members, byte[] bytes) {
     var raw = group.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GroupPostTo.HANDLE.invokeExact(
+    try {
+      var stored = new long[1];
+      var result = Jni.groupPostTo(
           raw,
-          Native.texts(arena, "members", members),
-          (long) members.size(),
-          Native.bytes(arena, "bytes", bytes),
-          (long) bytes.length,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          Native.texts("members", members),
+          Objects.requireNonNull(bytes, "bytes"),
+          stored);
+      Native.check((int) result, stored[0]);
     } finally {
       group.release();
     }
-  }
-
-  private static final class GroupPostTo {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_post_to",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS));
   }
 
   static void groupSend(Handle group, String node, byte[] bytes) {
     var raw = group.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GroupSend.HANDLE.invokeExact(
+    try {
+      var stored = new long[1];
+      var result = Jni.groupSend(
           raw,
-          Native.text(arena, "node", node),
-          Native.bytes(arena, "bytes", bytes),
-          (long) bytes.length,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          Native.text("node", node),
+          Objects.requireNonNull(bytes, "bytes"),
+          stored);
+      Native.check((int) result, stored[0]);
     } finally {
       group.release();
     }
-  }
-
-  private static final class GroupSend {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_send",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS));
   }
 
   static void groupSendWithin(Handle group, String node, byte[] bytes, long timeoutMillis) {
     var raw = group.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GroupSendWithin.HANDLE.invokeExact(
+    try {
+      var stored = new long[1];
+      var result = Jni.groupSendWithin(
           raw,
-          Native.text(arena, "node", node),
-          Native.bytes(arena, "bytes", bytes),
-          (long) bytes.length,
+          Native.text("node", node),
+          Objects.requireNonNull(bytes, "bytes"),
           timeoutMillis,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          stored);
+      Native.check((int) result, stored[0]);
     } finally {
       group.release();
     }
   }
 
-  private static final class GroupSendWithin {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_send_within",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment groupRequest(Handle group, String node, byte[] bytes, long timeoutMillis) {
+  static long groupRequest(Handle group, String node, byte[] bytes, long timeoutMillis) {
     var raw = group.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var answer = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GroupRequest.HANDLE.invokeExact(
+    try {
+      var stored = new long[2];
+      var result = Jni.groupRequest(
           raw,
-          Native.text(arena, "node", node),
-          Native.bytes(arena, "bytes", bytes),
-          (long) bytes.length,
+          Native.text("node", node),
+          Objects.requireNonNull(bytes, "bytes"),
           timeoutMillis,
-          answer,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return answer.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       group.release();
     }
   }
 
-  private static final class GroupRequest {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_request",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment groupAsk(Handle group, byte[] bytes, long timeoutMillis) {
+  static long groupAsk(Handle group, byte[] bytes, long timeoutMillis) {
     var raw = group.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var answers = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GroupAsk.HANDLE.invokeExact(
-          raw,
-          Native.bytes(arena, "bytes", bytes),
-          (long) bytes.length,
-          timeoutMillis,
-          answers,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return answers.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.groupAsk(raw, Objects.requireNonNull(bytes, "bytes"), timeoutMillis, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       group.release();
     }
-  }
-
-  private static final class GroupAsk {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_ask",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static void groupReply(Handle group, long id, byte[] bytes) {
     var raw = group.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GroupReply.HANDLE.invokeExact(
-          raw,
-          id,
-          Native.bytes(arena, "bytes", bytes),
-          (long) bytes.length,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[1];
+      var result = Jni.groupReply(raw, id, Objects.requireNonNull(bytes, "bytes"), stored);
+      Native.check((int) result, stored[0]);
     } finally {
       group.release();
     }
-  }
-
-  private static final class GroupReply {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_reply",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS));
   }
 
   static void groupRefuse(Handle group, long id, String reason) {
     var raw = group.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GroupRefuse.HANDLE.invokeExact(
-          raw,
-          id,
-          Native.text(arena, "reason", reason),
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[1];
+      var result = Jni.groupRefuse(raw, id, Native.text("reason", reason), stored);
+      Native.check((int) result, stored[0]);
     } finally {
       group.release();
     }
-  }
-
-  private static final class GroupRefuse {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_refuse",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static void groupCountFailure(Handle group) {
     var raw = group.acquire();
     try {
-      GroupCountFailure.HANDLE.invokeExact(raw);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+      Jni.groupCountFailure(raw, null);
     } finally {
       group.release();
     }
-  }
-
-  private static final class GroupCountFailure {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_count_failure",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
   }
 
   static void groupShare(Handle group, List<String> keys, int weight) {
     var raw = group.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GroupShare.HANDLE.invokeExact(
-          raw,
-          Native.texts(arena, "keys", keys),
-          (long) keys.size(),
-          weight,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[1];
+      var result = Jni.groupShare(raw, Native.texts("keys", keys), weight, stored);
+      Native.check((int) result, stored[0]);
     } finally {
       group.release();
     }
-  }
-
-  private static final class GroupShare {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_share",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS));
   }
 
   static void groupShareExclusively(Handle group, List<String> keys, int weight) {
     var raw = group.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GroupShareExclusively.HANDLE.invokeExact(
-          raw,
-          Native.texts(arena, "keys", keys),
-          (long) keys.size(),
-          weight,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[1];
+      var result = Jni.groupShareExclusively(raw, Native.texts("keys", keys), weight, stored);
+      Native.check((int) result, stored[0]);
     } finally {
       group.release();
     }
-  }
-
-  private static final class GroupShareExclusively {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_share_exclusively",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS));
   }
 
   static long groupToken(Handle group, String key) {
     var raw = group.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var token = arena.allocate(ValueLayout.JAVA_LONG);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GroupToken.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "key", key),
-          token,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return token.get(ValueLayout.JAVA_LONG, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.groupToken(raw, Native.text("key", key), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       group.release();
     }
-  }
-
-  private static final class GroupToken {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_token",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static long groupFence(Handle group, String key) {
     var raw = group.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var number = arena.allocate(ValueLayout.JAVA_LONG);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GroupFence.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "key", key),
-          number,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return number.get(ValueLayout.JAVA_LONG, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.groupFence(raw, Native.text("key", key), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       group.release();
     }
-  }
-
-  private static final class GroupFence {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_fence",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static void groupLeave(Handle group) {
     var raw = group.acquire();
     try {
-      GroupLeave.HANDLE.invokeExact(raw);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+      Jni.groupLeave(raw, null);
     } finally {
       group.release();
     }
   }
 
-  private static final class GroupLeave {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_leave",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
-  }
-
-  static void groupFree(MemorySegment group) {
-    try {
-      GroupFree.HANDLE.invokeExact(group);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class GroupFree {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_group_free",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
+  static void groupFree(long group) {
+    Jni.groupFree(group, null);
   }
 
   static String generateKey() {
-    try (var arena = Arena.ofConfined()) {
-      var key = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) GenerateKey.HANDLE.invokeExact(key, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return Native.takeText(key.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
+    var stored = new long[2];
+    var result = Jni.generateKey(stored);
+    Native.check((int) result, stored[1]);
+    return Native.takeText(stored[0]);
   }
 
-  private static final class GenerateKey {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_generate_key",
-            FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.ADDRESS, ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterKeyringList(Handle cluster) {
+  static long clusterKeyringList(Handle cluster) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var keys = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterKeyringList.HANDLE.invokeExact(raw, keys, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return keys.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterKeyringList(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterKeyringList {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_keyring_list",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static String clusterKeyringInstall(Handle cluster, String key) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var keyId = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterKeyringInstall.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "key", key),
-          keyId,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return Native.takeText(keyId.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterKeyringInstall(raw, Native.text("key", key), stored);
+      Native.check((int) result, stored[1]);
+      return Native.takeText(stored[0]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterKeyringInstall {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_keyring_install",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static void clusterKeyringUse(Handle cluster, String keyId) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterKeyringUse.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "keyId", keyId),
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterKeyringUse(raw, Native.text("keyId", keyId), stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterKeyringUse {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_keyring_use",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static void clusterKeyringRetire(Handle cluster, String keyId) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterKeyringRetire.HANDLE.invokeExact(
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterKeyringRetire(raw, Native.text("keyId", keyId), stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long clusterKeyringReload(Handle cluster) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterKeyringReload(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long clusterKeyringReport(Handle cluster, long timeoutMillis) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterKeyringReport(raw, timeoutMillis, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long clusterKeyringRotate(Handle cluster, String keyId, long timeoutMillis) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterKeyringRotate(
           raw,
-          Native.text(arena, "keyId", keyId),
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    } finally {
-      cluster.release();
-    }
-  }
-
-  private static final class ClusterKeyringRetire {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_keyring_retire",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterKeyringReload(Handle cluster) {
-    var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var keys = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterKeyringReload.HANDLE.invokeExact(raw, keys, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return keys.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    } finally {
-      cluster.release();
-    }
-  }
-
-  private static final class ClusterKeyringReload {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_keyring_reload",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterKeyringReport(Handle cluster, long timeoutMillis) {
-    var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var report = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterKeyringReport.HANDLE.invokeExact(raw, timeoutMillis, report, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return report.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    } finally {
-      cluster.release();
-    }
-  }
-
-  private static final class ClusterKeyringReport {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_keyring_report",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterKeyringRotate(Handle cluster, String keyId, long timeoutMillis) {
-    var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var report = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterKeyringRotate.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "keyId", keyId),
+          Native.text("keyId", keyId),
           timeoutMillis,
-          report,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return report.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterKeyringRotate {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_keyring_rotate",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static long keysLength(MemorySegment keys) {
-    try {
-      var result = (long) KeysLength.HANDLE.invokeExact(keys);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class KeysLength {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_keys_length",
-            FunctionDescriptor.of(ValueLayout.JAVA_LONG, ValueLayout.ADDRESS));
-  }
-
-  static String keysId(MemorySegment keys, long index) {
-    try {
-      var result = (MemorySegment) KeysId.HANDLE.invokeExact(
-          keys,
-          Arguments.notNegative("index", index));
-      return Native.readText(result);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class KeysId {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_keys_id",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS, ValueLayout.JAVA_LONG));
-  }
-
-  static boolean keysSeals(MemorySegment keys, long index) {
-    try {
-      var result = (boolean) KeysSeals.HANDLE.invokeExact(
-          keys,
-          Arguments.notNegative("index", index));
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class KeysSeals {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_keys_seals",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_BOOLEAN,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG));
-  }
-
-  static void keysFree(MemorySegment keys) {
-    try {
-      KeysFree.HANDLE.invokeExact(keys);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class KeysFree {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_keys_free",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
-  }
-
-  static long keyReportLength(MemorySegment report) {
-    try {
-      var result = (long) KeyReportLength.HANDLE.invokeExact(report);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class KeyReportLength {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_key_report_length",
-            FunctionDescriptor.of(ValueLayout.JAVA_LONG, ValueLayout.ADDRESS));
-  }
-
-  static String keyReportName(MemorySegment report, long index) {
-    try {
-      var result = (MemorySegment) KeyReportName.HANDLE.invokeExact(
-          report,
-          Arguments.notNegative("index", index));
-      return Native.readText(result);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class KeyReportName {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_key_report_name",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS, ValueLayout.JAVA_LONG));
-  }
-
-  static boolean keyReportAnswered(MemorySegment report, long index) {
-    try {
-      var result = (boolean) KeyReportAnswered.HANDLE.invokeExact(
-          report,
-          Arguments.notNegative("index", index));
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class KeyReportAnswered {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_key_report_answered",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_BOOLEAN,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG));
-  }
-
-  static MemorySegment keyReportKeys(MemorySegment report, long index) {
-    try {
-      var result = (MemorySegment) KeyReportKeys.HANDLE.invokeExact(
-          report,
-          Arguments.notNegative("index", index));
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class KeyReportKeys {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_key_report_keys",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS, ValueLayout.JAVA_LONG));
-  }
-
-  static void keyReportFree(MemorySegment report) {
-    try {
-      KeyReportFree.HANDLE.invokeExact(report);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class KeyReportFree {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_key_report_free",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
-  }
-
-  static void nodeFree(MemorySegment node) {
-    try {
-      NodeFree.HANDLE.invokeExact(node);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class NodeFree {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_node_free",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
-  }
-
-  static void nodesFree(MemorySegment nodes) {
-    try {
-      NodesFree.HANDLE.invokeExact(nodes);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class NodesFree {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_nodes_free",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment whyNode(MemorySegment why) {
-    try {
-      var result = (MemorySegment) WhyNode.HANDLE.invokeExact(why);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class WhyNode {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_why_node",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS));
-  }
-
-  static long whySinceMillis(MemorySegment why) {
-    try {
-      var result = (long) WhySinceMillis.HANDLE.invokeExact(why);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class WhySinceMillis {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_why_since_millis",
-            FunctionDescriptor.of(ValueLayout.JAVA_LONG, ValueLayout.ADDRESS));
-  }
-
-  static String whySource(MemorySegment why) {
-    try {
-      var result = (MemorySegment) WhySource.HANDLE.invokeExact(why);
-      return Native.readText(result);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class WhySource {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_why_source",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS));
-  }
-
-  static long whyWitnessesLength(MemorySegment why) {
-    try {
-      var result = (long) WhyWitnessesLength.HANDLE.invokeExact(why);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class WhyWitnessesLength {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_why_witnesses_length",
-            FunctionDescriptor.of(ValueLayout.JAVA_LONG, ValueLayout.ADDRESS));
-  }
-
-  static String whyWitness(MemorySegment why, long index) {
-    try {
-      var result = (MemorySegment) WhyWitness.HANDLE.invokeExact(
-          why,
-          Arguments.notNegative("index", index));
-      return Native.readText(result);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class WhyWitness {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_why_witness",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS, ValueLayout.JAVA_LONG));
-  }
-
-  static boolean whyOwnPingFailed(MemorySegment why) {
-    try {
-      var result = (boolean) WhyOwnPingFailed.HANDLE.invokeExact(why);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class WhyOwnPingFailed {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_why_own_ping_failed",
-            FunctionDescriptor.of(ValueLayout.JAVA_BOOLEAN, ValueLayout.ADDRESS));
-  }
-
-  static int whyOwnHealth(MemorySegment why) {
-    try {
-      var result = (int) WhyOwnHealth.HANDLE.invokeExact(why);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class WhyOwnHealth {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_why_own_health",
-            FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.ADDRESS));
-  }
-
-  static String whyAccuser(MemorySegment why) {
-    try {
-      var result = (MemorySegment) WhyAccuser.HANDLE.invokeExact(why);
-      return Native.readText(result);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class WhyAccuser {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_why_accuser",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS));
-  }
-
-  static long whySuspectedMillis(MemorySegment why) {
-    try {
-      var result = (long) WhySuspectedMillis.HANDLE.invokeExact(why);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class WhySuspectedMillis {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_why_suspected_millis",
-            FunctionDescriptor.of(ValueLayout.JAVA_LONG, ValueLayout.ADDRESS));
-  }
-
-  static long whyHeardMillis(MemorySegment why) {
-    try {
-      var result = (long) WhyHeardMillis.HANDLE.invokeExact(why);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class WhyHeardMillis {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_why_heard_millis",
-            FunctionDescriptor.of(ValueLayout.JAVA_LONG, ValueLayout.ADDRESS));
-  }
-
-  static int whyWitnessHint(MemorySegment why, long index) {
-    try {
-      var result = (int) WhyWitnessHint.HANDLE.invokeExact(
-          why,
-          Arguments.notNegative("index", index));
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class WhyWitnessHint {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_why_witness_hint",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG));
-  }
-
-  static long whyWitnessMillis(MemorySegment why, long index) {
-    try {
-      var result = (long) WhyWitnessMillis.HANDLE.invokeExact(
-          why,
-          Arguments.notNegative("index", index));
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class WhyWitnessMillis {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_why_witness_millis",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG));
-  }
-
-  static int whyOwnHint(MemorySegment why) {
-    try {
-      var result = (int) WhyOwnHint.HANDLE.invokeExact(why);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class WhyOwnHint {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_why_own_hint",
-            FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.ADDRESS));
-  }
-
-  static long whyHelpersFailedLength(MemorySegment why) {
-    try {
-      var result = (long) WhyHelpersFailedLength.HANDLE.invokeExact(why);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class WhyHelpersFailedLength {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_why_helpers_failed_length",
-            FunctionDescriptor.of(ValueLayout.JAVA_LONG, ValueLayout.ADDRESS));
-  }
-
-  static String whyHelpersFailed(MemorySegment why, long index) {
-    try {
-      var result = (MemorySegment) WhyHelpersFailed.HANDLE.invokeExact(
-          why,
-          Arguments.notNegative("index", index));
-      return Native.readText(result);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class WhyHelpersFailed {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_why_helpers_failed",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS, ValueLayout.JAVA_LONG));
-  }
-
-  static long whyHelpersSilentLength(MemorySegment why) {
-    try {
-      var result = (long) WhyHelpersSilentLength.HANDLE.invokeExact(why);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class WhyHelpersSilentLength {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_why_helpers_silent_length",
-            FunctionDescriptor.of(ValueLayout.JAVA_LONG, ValueLayout.ADDRESS));
-  }
-
-  static String whyHelpersSilent(MemorySegment why, long index) {
-    try {
-      var result = (MemorySegment) WhyHelpersSilent.HANDLE.invokeExact(
-          why,
-          Arguments.notNegative("index", index));
-      return Native.readText(result);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class WhyHelpersSilent {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_why_helpers_silent",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS, ValueLayout.JAVA_LONG));
-  }
-
-  static long whyStuckGroupsLength(MemorySegment why) {
-    try {
-      var result = (long) WhyStuckGroupsLength.HANDLE.invokeExact(why);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class WhyStuckGroupsLength {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_why_stuck_groups_length",
-            FunctionDescriptor.of(ValueLayout.JAVA_LONG, ValueLayout.ADDRESS));
-  }
-
-  static String whyStuckGroups(MemorySegment why, long index) {
-    try {
-      var result = (MemorySegment) WhyStuckGroups.HANDLE.invokeExact(
-          why,
-          Arguments.notNegative("index", index));
-      return Native.readText(result);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class WhyStuckGroups {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_why_stuck_groups",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS, ValueLayout.JAVA_LONG));
-  }
-
-  static void whyFree(MemorySegment why) {
-    try {
-      WhyFree.HANDLE.invokeExact(why);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class WhyFree {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_why_free",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
-  }
-
-  static byte[] eventBytes(MemorySegment event) {
-    try (var arena = Arena.ofConfined()) {
-      var length = arena.allocate(ValueLayout.JAVA_LONG);
-      var result = (MemorySegment) EventBytes.HANDLE.invokeExact(event, length);
-      return Native.readBytes(result, length.get(ValueLayout.JAVA_LONG, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class EventBytes {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_event_bytes",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS, ValueLayout.ADDRESS));
-  }
-
-  static void eventFree(MemorySegment event) {
-    try {
-      EventFree.HANDLE.invokeExact(event);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class EventFree {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_event_free",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterEvents(Handle cluster, int kinds, long capacity, boolean initial) {
+  static long keysLength(long keys) {
+    var result = Jni.keysLength(keys, null);
+    return result;
+  }
+
+  static String keysId(long keys, long index) {
+    var result = Jni.keysId(keys, Arguments.notNegative("index", index), null);
+    return Native.readText(result);
+  }
+
+  static boolean keysSeals(long keys, long index) {
+    var result = Jni.keysSeals(keys, Arguments.notNegative("index", index), null);
+    return result != 0;
+  }
+
+  static void keysFree(long keys) {
+    Jni.keysFree(keys, null);
+  }
+
+  static long keyReportLength(long report) {
+    var result = Jni.keyReportLength(report, null);
+    return result;
+  }
+
+  static String keyReportName(long report, long index) {
+    var result = Jni.keyReportName(report, Arguments.notNegative("index", index), null);
+    return Native.readText(result);
+  }
+
+  static boolean keyReportAnswered(long report, long index) {
+    var result = Jni.keyReportAnswered(report, Arguments.notNegative("index", index), null);
+    return result != 0;
+  }
+
+  static long keyReportKeys(long report, long index) {
+    var result = Jni.keyReportKeys(report, Arguments.notNegative("index", index), null);
+    return result;
+  }
+
+  static void keyReportFree(long report) {
+    Jni.keyReportFree(report, null);
+  }
+
+  static void nodeFree(long node) {
+    Jni.nodeFree(node, null);
+  }
+
+  static void nodesFree(long nodes) {
+    Jni.nodesFree(nodes, null);
+  }
+
+  static long whyNode(long why) {
+    var result = Jni.whyNode(why, null);
+    return result;
+  }
+
+  static long whySinceMillis(long why) {
+    var result = Jni.whySinceMillis(why, null);
+    return result;
+  }
+
+  static String whySource(long why) {
+    var result = Jni.whySource(why, null);
+    return Native.readText(result);
+  }
+
+  static long whyWitnessesLength(long why) {
+    var result = Jni.whyWitnessesLength(why, null);
+    return result;
+  }
+
+  static String whyWitness(long why, long index) {
+    var result = Jni.whyWitness(why, Arguments.notNegative("index", index), null);
+    return Native.readText(result);
+  }
+
+  static boolean whyOwnPingFailed(long why) {
+    var result = Jni.whyOwnPingFailed(why, null);
+    return result != 0;
+  }
+
+  static int whyOwnHealth(long why) {
+    var result = Jni.whyOwnHealth(why, null);
+    return (int) result;
+  }
+
+  static String whyAccuser(long why) {
+    var result = Jni.whyAccuser(why, null);
+    return Native.readText(result);
+  }
+
+  static long whySuspectedMillis(long why) {
+    var result = Jni.whySuspectedMillis(why, null);
+    return result;
+  }
+
+  static long whyHeardMillis(long why) {
+    var result = Jni.whyHeardMillis(why, null);
+    return result;
+  }
+
+  static int whyWitnessHint(long why, long index) {
+    var result = Jni.whyWitnessHint(why, Arguments.notNegative("index", index), null);
+    return (int) result;
+  }
+
+  static long whyWitnessMillis(long why, long index) {
+    var result = Jni.whyWitnessMillis(why, Arguments.notNegative("index", index), null);
+    return result;
+  }
+
+  static int whyOwnHint(long why) {
+    var result = Jni.whyOwnHint(why, null);
+    return (int) result;
+  }
+
+  static long whyHelpersFailedLength(long why) {
+    var result = Jni.whyHelpersFailedLength(why, null);
+    return result;
+  }
+
+  static String whyHelpersFailed(long why, long index) {
+    var result = Jni.whyHelpersFailed(why, Arguments.notNegative("index", index), null);
+    return Native.readText(result);
+  }
+
+  static long whyHelpersSilentLength(long why) {
+    var result = Jni.whyHelpersSilentLength(why, null);
+    return result;
+  }
+
+  static String whyHelpersSilent(long why, long index) {
+    var result = Jni.whyHelpersSilent(why, Arguments.notNegative("index", index), null);
+    return Native.readText(result);
+  }
+
+  static long whyStuckGroupsLength(long why) {
+    var result = Jni.whyStuckGroupsLength(why, null);
+    return result;
+  }
+
+  static String whyStuckGroups(long why, long index) {
+    var result = Jni.whyStuckGroups(why, Arguments.notNegative("index", index), null);
+    return Native.readText(result);
+  }
+
+  static void whyFree(long why) {
+    Jni.whyFree(why, null);
+  }
+
+  static byte[] eventBytes(long event) {
+    var stored = new long[1];
+    var result = Jni.eventBytes(event, stored);
+    return Jni.readBytes(result, stored[0]);
+  }
+
+  static void eventFree(long event) {
+    Jni.eventFree(event, null);
+  }
+
+  static long clusterEvents(Handle cluster, int kinds, long capacity, boolean initial) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var events = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterEvents.HANDLE.invokeExact(
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterEvents(
           raw,
           kinds,
           Arguments.notNegative("capacity", capacity),
-          initial,
-          events,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return events.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          initial ? 1 : 0,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterEvents {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_events",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_INT,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_BOOLEAN,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static void eventsClose(Handle events) {
     var raw = events.acquire();
     try {
-      EventsClose.HANDLE.invokeExact(raw);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+      Jni.eventsClose(raw, null);
     } finally {
       events.release();
     }
   }
 
-  private static final class EventsClose {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_events_close",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
+  static void eventsFree(long events) {
+    Jni.eventsFree(events, null);
   }
 
-  static void eventsFree(MemorySegment events) {
-    try {
-      EventsFree.HANDLE.invokeExact(events);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class EventsFree {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_events_free",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
-  }
-
-  static long eventsNextFlat(
-      Handle events,
-      long timeoutMillis,
-      long most,
-      MemorySegment buffer,
-      long capacity) {
+  static long eventsNextFlat(Handle events, long timeoutMillis, long most, ByteBuffer buffer) {
     var raw = events.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var count = arena.allocate(ValueLayout.JAVA_LONG);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) EventsNextFlat.HANDLE.invokeExact(
+    try {
+      var stored = new long[2];
+      var result = Jni.eventsNextFlat(
           raw,
           timeoutMillis,
           Arguments.notNegative("most", most),
           buffer,
-          Arguments.notNegative("capacity", capacity),
-          count,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return count.get(ValueLayout.JAVA_LONG, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       events.release();
     }
-  }
-
-  private static final class EventsNextFlat {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_events_next_flat",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static boolean clusterClaim(
@@ -3305,37 +1273,19 @@ final class C {
       long rememberMillis,
       long timeoutMillis) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var won = arena.allocate(ValueLayout.JAVA_BOOLEAN);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterClaim.HANDLE.invokeExact(
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterClaim(
           raw,
-          Native.text(arena, "name", name),
+          Native.text("name", name),
           rememberMillis,
           timeoutMillis,
-          won,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return won.get(ValueLayout.JAVA_BOOLEAN, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0] != 0;
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterClaim {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_claim",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   record ClusterJobLeadershipResult(long term, long remainingMillis, int quality) {}
@@ -3346,176 +1296,70 @@ final class C {
       long afterTerm,
       long timeoutMillis) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var term = arena.allocate(ValueLayout.JAVA_LONG);
-      var remainingMillis = arena.allocate(ValueLayout.JAVA_LONG);
-      var quality = arena.allocate(ValueLayout.JAVA_INT);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterJobLeadership.HANDLE.invokeExact(
+    try {
+      var stored = new long[4];
+      var result = Jni.clusterJobLeadership(
           raw,
-          Native.text(arena, "job", job),
+          Native.text("job", job),
           afterTerm,
           timeoutMillis,
-          term,
-          remainingMillis,
-          quality,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return new ClusterJobLeadershipResult(
-          term.get(ValueLayout.JAVA_LONG, 0),
-          remainingMillis.get(ValueLayout.JAVA_LONG, 0),
-          quality.get(ValueLayout.JAVA_INT, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          stored);
+      Native.check((int) result, stored[3]);
+      return new ClusterJobLeadershipResult(stored[0], stored[1], (int) stored[2]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterJobLeadership {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_job_leadership",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static void clusterJobLeadershipLost(Handle cluster, String job, long term, long timeoutMillis) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterJobLeadershipLost.HANDLE.invokeExact(
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterJobLeadershipLost(
           raw,
-          Native.text(arena, "job", job),
+          Native.text("job", job),
           term,
           timeoutMillis,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+          stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterJobLeadershipLost {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_job_leadership_lost",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS));
   }
 
   static void clusterJobLeadershipResign(Handle cluster, String job, long term) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterJobLeadershipResign.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "job", job),
-          term,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterJobLeadershipResign(raw, Native.text("job", job), term, stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterJobLeadershipResign {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_job_leadership_resign",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS));
   }
 
   static boolean clusterJobIsLeader(Handle cluster, String job) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var result = (boolean) ClusterJobIsLeader.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "job", job));
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var result = Jni.clusterJobIsLeader(raw, Native.text("job", job), null);
+      return result != 0;
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterJobIsLeader {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_job_is_leader",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_BOOLEAN,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   record ClusterJobLeaseResult(boolean held, long term, long remainingMillis, int quality) {}
 
   static ClusterJobLeaseResult clusterJobLease(Handle cluster, String job) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var held = arena.allocate(ValueLayout.JAVA_BOOLEAN);
-      var term = arena.allocate(ValueLayout.JAVA_LONG);
-      var remainingMillis = arena.allocate(ValueLayout.JAVA_LONG);
-      var quality = arena.allocate(ValueLayout.JAVA_INT);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterJobLease.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "job", job),
-          held,
-          term,
-          remainingMillis,
-          quality,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return new ClusterJobLeaseResult(
-          held.get(ValueLayout.JAVA_BOOLEAN, 0),
-          term.get(ValueLayout.JAVA_LONG, 0),
-          remainingMillis.get(ValueLayout.JAVA_LONG, 0),
-          quality.get(ValueLayout.JAVA_INT, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[5];
+      var result = Jni.clusterJobLease(raw, Native.text("job", job), stored);
+      Native.check((int) result, stored[4]);
+      return new ClusterJobLeaseResult(stored[0] != 0, stored[1], stored[2], (int) stored[3]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterJobLease {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_job_lease",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   record ClusterLeadershipResult(long term, long remainingMillis, int quality) {}
@@ -3525,327 +1369,113 @@ final class C {
       long afterTerm,
       long timeoutMillis) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var term = arena.allocate(ValueLayout.JAVA_LONG);
-      var remainingMillis = arena.allocate(ValueLayout.JAVA_LONG);
-      var quality = arena.allocate(ValueLayout.JAVA_INT);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterLeadership.HANDLE.invokeExact(
-          raw,
-          afterTerm,
-          timeoutMillis,
-          term,
-          remainingMillis,
-          quality,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return new ClusterLeadershipResult(
-          term.get(ValueLayout.JAVA_LONG, 0),
-          remainingMillis.get(ValueLayout.JAVA_LONG, 0),
-          quality.get(ValueLayout.JAVA_INT, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[4];
+      var result = Jni.clusterLeadership(raw, afterTerm, timeoutMillis, stored);
+      Native.check((int) result, stored[3]);
+      return new ClusterLeadershipResult(stored[0], stored[1], (int) stored[2]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterLeadership {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_leadership",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   static void clusterLeadershipLost(Handle cluster, long term, long timeoutMillis) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterLeadershipLost.HANDLE.invokeExact(raw, term, timeoutMillis, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterLeadershipLost(raw, term, timeoutMillis, stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class ClusterLeadershipLost {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_leadership_lost",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS));
   }
 
   static void clusterLeadershipResign(Handle cluster, long term) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterLeadershipResign.HANDLE.invokeExact(raw, term, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[1];
+      var result = Jni.clusterLeadershipResign(raw, term, stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterLeadershipResign {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_leadership_resign",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS));
-  }
-
-  static MemorySegment clusterStats(Handle cluster) {
+  static long clusterStats(Handle cluster) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var stats = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) ClusterStats.HANDLE.invokeExact(raw, stats, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return stats.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterStats(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       cluster.release();
     }
   }
 
-  private static final class ClusterStats {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_cluster_stats",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
+  static long statsLength(long stats) {
+    var result = Jni.statsLength(stats, null);
+    return result;
   }
 
-  static long statsLength(MemorySegment stats) {
-    try {
-      var result = (long) StatsLength.HANDLE.invokeExact(stats);
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
+  static String statsName(long stats, long index) {
+    var result = Jni.statsName(stats, Arguments.notNegative("index", index), null);
+    return Native.readText(result);
   }
 
-  private static final class StatsLength {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_stats_length",
-            FunctionDescriptor.of(ValueLayout.JAVA_LONG, ValueLayout.ADDRESS));
+  static long statsValue(long stats, long index) {
+    var result = Jni.statsValue(stats, Arguments.notNegative("index", index), null);
+    return result;
   }
 
-  static String statsName(MemorySegment stats, long index) {
-    try {
-      var result = (MemorySegment) StatsName.HANDLE.invokeExact(
-          stats,
-          Arguments.notNegative("index", index));
-      return Native.readText(result);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class StatsName {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_stats_name",
-            FunctionDescriptor.of(ValueLayout.ADDRESS, ValueLayout.ADDRESS, ValueLayout.JAVA_LONG));
-  }
-
-  static long statsValue(MemorySegment stats, long index) {
-    try {
-      var result = (long) StatsValue.HANDLE.invokeExact(
-          stats,
-          Arguments.notNegative("index", index));
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class StatsValue {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_stats_value",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG));
-  }
-
-  static void statsFree(MemorySegment stats) {
-    try {
-      StatsFree.HANDLE.invokeExact(stats);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class StatsFree {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_stats_free",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
+  static void statsFree(long stats) {
+    Jni.statsFree(stats, null);
   }
 
   static void setLogLevel(int level) {
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) SetLogLevel.HANDLE.invokeExact(level, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class SetLogLevel {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_set_log_level",
-            FunctionDescriptor.of(ValueLayout.JAVA_INT, ValueLayout.JAVA_INT, ValueLayout.ADDRESS));
+    var stored = new long[1];
+    var result = Jni.setLogLevel(level, stored);
+    Native.check((int) result, stored[0]);
   }
 
   static int logLevel() {
-    try {
-      var result = (int) LogLevel.HANDLE.invokeExact();
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class LogLevel {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_log_level",
-            FunctionDescriptor.of(ValueLayout.JAVA_INT));
+    var result = Jni.logLevel(null);
+    return (int) result;
   }
 
   static void flushLog(long timeoutMillis) {
-    try {
-      FlushLog.HANDLE.invokeExact(timeoutMillis);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
+    Jni.flushLog(timeoutMillis, null);
   }
 
-  private static final class FlushLog {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_flush_log",
-            FunctionDescriptor.ofVoid(ValueLayout.JAVA_LONG));
+  static long flatReadNode(long node, ByteBuffer buffer) {
+    var result = Jni.flatReadNode(node, buffer, null);
+    return result;
   }
 
-  static long flatReadNode(MemorySegment node, MemorySegment buffer, long capacity) {
-    try {
-      var result = (long) FlatReadNode.HANDLE.invokeExact(
-          node,
-          buffer,
-          Arguments.notNegative("capacity", capacity));
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class FlatReadNode {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_flat_read_node",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG));
-  }
-
-  static long flatReadNodes(MemorySegment nodes, MemorySegment buffer, long capacity) {
-    try {
-      var result = (long) FlatReadNodes.HANDLE.invokeExact(
-          nodes,
-          buffer,
-          Arguments.notNegative("capacity", capacity));
-      return result;
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class FlatReadNodes {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_flat_read_nodes",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG));
+  static long flatReadNodes(long nodes, ByteBuffer buffer) {
+    var result = Jni.flatReadNodes(nodes, buffer, null);
+    return result;
   }
 
   static void flatWait(Handle events, long timeoutMillis) {
     var raw = events.acquire();
     try {
-      FlatWait.HANDLE.invokeExact(raw, timeoutMillis);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+      Jni.flatWait(raw, timeoutMillis, null);
     } finally {
       events.release();
     }
   }
 
-  private static final class FlatWait {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_flat_wait",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS, ValueLayout.JAVA_LONG));
-  }
-
-  static MemorySegment flatLogOfCluster(Handle cluster) {
+  static long flatLogOfCluster(Handle cluster) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var log = arena.allocate(ValueLayout.ADDRESS);
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) FlatLogOfCluster.HANDLE.invokeExact(raw, log, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-      return log.get(ValueLayout.ADDRESS, 0);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[2];
+      var result = Jni.flatLogOfCluster(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class FlatLogOfCluster {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_flat_log_of_cluster",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
   }
 
   record FlatLogNextOfClusterResult(
@@ -3855,125 +1485,49 @@ final class C {
       String node,
       String line) {}
 
-  static FlatLogNextOfClusterResult flatLogNextOfCluster(MemorySegment log) {
-    try (var arena = Arena.ofConfined()) {
-      var level = arena.allocate(ValueLayout.JAVA_INT);
-      var cluster = arena.allocate(ValueLayout.ADDRESS);
-      var node = arena.allocate(ValueLayout.ADDRESS);
-      var line = arena.allocate(ValueLayout.ADDRESS);
-      var result = (boolean) FlatLogNextOfCluster.HANDLE.invokeExact(
-          log,
-          level,
-          cluster,
-          node,
-          line);
-      return new FlatLogNextOfClusterResult(
-          result,
-          level.get(ValueLayout.JAVA_INT, 0),
-          Native.takeText(cluster.get(ValueLayout.ADDRESS, 0)),
-          Native.takeText(node.get(ValueLayout.ADDRESS, 0)),
-          Native.takeText(line.get(ValueLayout.ADDRESS, 0)));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
+  static FlatLogNextOfClusterResult flatLogNextOfCluster(long log) {
+    var stored = new long[4];
+    var result = Jni.flatLogNextOfCluster(log, stored);
+    return new FlatLogNextOfClusterResult(
+        result != 0,
+        (int) stored[0],
+        Native.takeText(stored[1]),
+        Native.takeText(stored[2]),
+        Native.takeText(stored[3]));
   }
 
-  private static final class FlatLogNextOfCluster {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_flat_log_next_of_cluster",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_BOOLEAN,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS));
-  }
-
-  static void flatLogFree(MemorySegment log) {
-    try {
-      FlatLogFree.HANDLE.invokeExact(log);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
-    }
-  }
-
-  private static final class FlatLogFree {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_flat_log_free",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS));
+  static void flatLogFree(long log) {
+    Jni.flatLogFree(log, null);
   }
 
   static void flatLeave(Handle cluster, long timeoutMillis) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) FlatLeave.HANDLE.invokeExact(raw, timeoutMillis, error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[1];
+      var result = Jni.flatLeave(raw, timeoutMillis, stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class FlatLeave {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_flat_leave",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS));
   }
 
   static void flatWorkReturned(Handle cluster, String job, long term) {
     var raw = cluster.acquire();
-    try (var arena = Arena.ofConfined()) {
-      var error = arena.allocate(ValueLayout.ADDRESS);
-      var result = (int) FlatWorkReturned.HANDLE.invokeExact(
-          raw,
-          Native.text(arena, "job", job),
-          term,
-          error);
-      Native.check(result, error.get(ValueLayout.ADDRESS, 0));
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+    try {
+      var stored = new long[1];
+      var result = Jni.flatWorkReturned(raw, Native.text("job", job), term, stored);
+      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
-  }
-
-  private static final class FlatWorkReturned {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_flat_work_returned",
-            FunctionDescriptor.of(
-                ValueLayout.JAVA_INT,
-                ValueLayout.ADDRESS,
-                ValueLayout.ADDRESS,
-                ValueLayout.JAVA_LONG,
-                ValueLayout.ADDRESS));
   }
 
   static void flatLeaveUnconfirmed(Handle group, boolean hasStopped) {
     var raw = group.acquire();
     try {
-      FlatLeaveUnconfirmed.HANDLE.invokeExact(raw, hasStopped);
-    } catch (Throwable thrown) {
-      throw Native.rethrow(thrown);
+      Jni.flatLeaveUnconfirmed(raw, hasStopped ? 1 : 0, null);
     } finally {
       group.release();
     }
-  }
-
-  private static final class FlatLeaveUnconfirmed {
-    static final MethodHandle HANDLE =
-        Library.function(
-            "seafoam_flat_leave_unconfirmed",
-            FunctionDescriptor.ofVoid(ValueLayout.ADDRESS, ValueLayout.JAVA_BOOLEAN));
   }
 }

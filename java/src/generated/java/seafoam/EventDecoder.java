@@ -8,7 +8,7 @@ final class EventDecoder {
   private EventDecoder() {}
 
   /** Returns the event whose record is at an offset, or null if its kind is unknown. */
-  static Event decode(Batch batch, long at) {
+  static Event decode(Batch batch, int at) {
     return switch (batch.kind(at)) {
       case 1 -> new StatusEvent(
           batch.node(at),

@@ -1,16 +1,9 @@
 package seafoam;
 
-import static java.lang.foreign.ValueLayout.JAVA_BYTE;
-import static java.lang.foreign.ValueLayout.JAVA_DOUBLE;
-import static java.lang.foreign.ValueLayout.JAVA_INT;
-import static java.lang.foreign.ValueLayout.JAVA_INT_UNALIGNED;
-import static java.lang.foreign.ValueLayout.JAVA_LONG;
-import static java.lang.foreign.ValueLayout.JAVA_SHORT;
-
-import java.lang.foreign.Arena;
-import java.lang.foreign.MemorySegment;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -36,18 +29,18 @@ final class Batch {
   private static final long DECODE_NANOS = 10_000_000_000L;
 
   /** A buffer is in use only while a batch is read, so a subscription needs none of its own. */
-  private static final Queue<MemorySegment> BUFFERS = new ArrayBlockingQueue<>(8);
+  private static final Queue<ByteBuffer> BUFFERS = new ArrayBlockingQueue<>(8);
 
-  private final MemorySegment memory;
+  private final ByteBuffer memory;
   private final Node[] nodes;
 
-  private Batch(MemorySegment memory) {
-    this.memory = memory;
+  private Batch(ByteBuffer memory) {
+    this.memory = memory.order(ByteOrder.nativeOrder());
     if (integer(0) != VERSION) {
       throw Library.mismatch("the layout " + VERSION + " of batches");
     }
     nodes = new Node[integer(16)];
-    Arrays.setAll(nodes, index -> readNode(integer(20) + (long) index * integer(24)));
+    Arrays.setAll(nodes, index -> readNode(integer(20) + index * integer(24)));
   }
 
   /** Takes the events that wait in a subscription. Returns null if there are none. */
@@ -60,23 +53,26 @@ final class Batch {
     }
   }
 
-  private static Event[] pull(Handle events, MemorySegment buffer, Recovery recovery) {
+  private static Event[] pull(Handle events, ByteBuffer buffer, Recovery recovery) {
     try {
-      var count = C.eventsNextFlat(events, 0, MOST_EVENTS, buffer, buffer.byteSize());
+      var count = C.eventsNextFlat(events, 0, MOST_EVENTS, buffer);
       return count == 0 ? null : decode(buffer, recovery);
     } catch (SeafoamException failure) {
       var isTooSmall = failure.code() == ErrorCode.INVALID_CONFIG;
-      if (!isTooSmall || buffer.byteSize() >= LARGEST_BUFFER_BYTES) {
+      if (!isTooSmall || buffer.capacity() >= LARGEST_BUFFER_BYTES) {
         throw failure;
       }
     }
-    try (var arena = Arena.ofConfined()) {
-      return pull(events, arena.allocate(4 * buffer.byteSize(), Long.BYTES), recovery);
+    var larger = Jni.allocateBuffer(4L * buffer.capacity());
+    try {
+      return pull(events, larger, recovery);
+    } finally {
+      Jni.freeBuffer(larger);
     }
   }
 
   /** The events have left their queue, so a reader that fails here would miss them unnoticed. */
-  private static Event[] decode(MemorySegment buffer, Recovery recovery) {
+  private static Event[] decode(ByteBuffer buffer, Recovery recovery) {
     var begin = System.nanoTime();
     while (true) {
       try {
@@ -92,30 +88,36 @@ final class Batch {
   }
 
   /** Returns the nodes that a function writes to a buffer. It returns the size that it needs. */
-  static List<Node> nodes(ToLongFunction<MemorySegment> write) {
+  static List<Node> nodes(ToLongFunction<ByteBuffer> write) {
     var buffer = borrow();
-    try (var arena = Arena.ofConfined()) {
+    try {
       var needed = write.applyAsLong(buffer);
-      var filled = buffer;
-      if (needed > buffer.byteSize()) {
-        filled = arena.allocate(needed, Long.BYTES);
-        write.applyAsLong(filled);
+      if (needed <= buffer.capacity()) {
+        return List.of(new Batch(buffer).nodes);
       }
-      return List.of(new Batch(filled).nodes);
+      var larger = Jni.allocateBuffer(needed);
+      try {
+        write.applyAsLong(larger);
+        return List.of(new Batch(larger).nodes);
+      } finally {
+        Jni.freeBuffer(larger);
+      }
     } finally {
       BUFFERS.offer(buffer);
     }
   }
 
-  private static MemorySegment borrow() {
+  private static ByteBuffer borrow() {
     var buffer = BUFFERS.poll();
-    return buffer != null ? buffer : Arena.ofAuto().allocate(BUFFER_BYTES, Long.BYTES);
+    return buffer != null
+        ? buffer
+        : ByteBuffer.allocateDirect(BUFFER_BYTES).alignedSlice(Long.BYTES);
   }
 
   private Event[] events() {
     var events = new Event[integer(4)];
     var count = 0;
-    long at = integer(8);
+    int at = integer(8);
     for (int index = 0, size = integer(12); index < events.length; index++, at += size) {
       var event = EventDecoder.decode(this, at);
       if (event != null) {
@@ -125,50 +127,50 @@ final class Batch {
     return count == events.length ? events : Arrays.copyOf(events, count);
   }
 
-  int kind(long event) {
+  int kind(int event) {
     return integer(event);
   }
 
   /** Returns null for an event without a node. */
-  Node node(long event) {
+  Node node(int event) {
     var index = integer(event + 4);
     return index < 0 ? null : nodes[index];
   }
 
-  long number(long event) {
-    return memory.get(JAVA_LONG, event + 8);
+  long number(int event) {
+    return memory.getLong(event + 8);
   }
 
-  int status(long event) {
+  int status(int event) {
     return integer(event + 16);
   }
 
-  int previous(long event) {
+  int previous(int event) {
     return integer(event + 20);
   }
 
-  String text(long event) {
+  String text(int event) {
     return string(event + 24);
   }
 
-  byte[] bytes(long event) {
+  byte[] bytes(int event) {
     return copy(integer(event + 32), integer(event + 36));
   }
 
-  List<String> textLines(long event) {
+  List<String> textLines(int event) {
     return lines(string(event + 24));
   }
 
-  List<String> byteLines(long event) {
+  List<String> byteLines(int event) {
     return lines(string(event + 32));
   }
 
   /** The library leaves out a label that consists of the origin's address and the index. */
-  String label(long event) {
+  String label(int event) {
     return integer(event + 28) == 0 ? node(event).address() + ":" + number(event) : text(event);
   }
 
-  Optional<SeafoamException> error(long event) {
+  Optional<SeafoamException> error(int event) {
     var code = (int) number(event);
     return code == 0
         ? Optional.empty()
@@ -179,23 +181,23 @@ final class Batch {
     return number < 0 ? OptionalInt.empty() : OptionalInt.of(number);
   }
 
-  private Node readNode(long at) {
+  private Node readNode(int at) {
     var tagsEnd = integer(at + 56) + integer(at + 60);
     return new Node(
         string(at + 32),
         string(at + 40),
-        ip(copy(at + 84, memory.get(JAVA_BYTE, at + 82))),
-        Short.toUnsignedInt(memory.get(JAVA_SHORT, at + 76)),
+        ip(copy(at + 84, memory.get(at + 82))),
+        Short.toUnsignedInt(memory.getShort(at + 76)),
         NodeStatus.of(integer(at + 68)),
         NodeRank.of(integer(at + 72)),
-        memory.get(JAVA_BYTE, at + 81) != 0,
-        Byte.toUnsignedInt(memory.get(JAVA_BYTE, at + 80)),
-        memory.get(JAVA_LONG, at),
+        memory.get(at + 81) != 0,
+        Byte.toUnsignedInt(memory.get(at + 80)),
+        memory.getLong(at),
         Integer.toUnsignedLong(integer(at + 64)),
-        memory.get(JAVA_DOUBLE, at + 24),
-        memory.get(JAVA_LONG, at + 8),
-        memory.get(JAVA_LONG, at + 16),
-        Short.toUnsignedInt(memory.get(JAVA_SHORT, at + 78)),
+        memory.getDouble(at + 24),
+        memory.getLong(at + 8),
+        memory.getLong(at + 16),
+        Short.toUnsignedInt(memory.getShort(at + 78)),
         string(at + 48),
         tags(integer(at + 56), tagsEnd),
         copy(tagsEnd, integer(at + 100)));
@@ -212,25 +214,25 @@ final class Batch {
   private Map<String, String> tags(int begin, int end) {
     var tags = new HashMap<String, String>();
     for (var at = begin; at < end; ) {
-      var name = memory.get(JAVA_INT_UNALIGNED, at);
-      var value = memory.get(JAVA_INT_UNALIGNED, at + 4);
+      var name = memory.getInt(at);
+      var value = memory.getInt(at + 4);
       tags.put(utf8(copy(at + 8, name)), utf8(copy(at + 8 + name, value)));
       at += 8 + name + value;
     }
     return tags;
   }
 
-  private int integer(long at) {
-    return memory.get(JAVA_INT, at);
+  private int integer(int at) {
+    return memory.getInt(at);
   }
 
-  private String string(long range) {
+  private String string(int range) {
     return utf8(copy(integer(range), integer(range + 4)));
   }
 
-  private byte[] copy(long at, int length) {
+  private byte[] copy(int at, int length) {
     var bytes = new byte[length];
-    MemorySegment.copy(memory, JAVA_BYTE, at, bytes, 0, length);
+    memory.get(at, bytes);
     return bytes;
   }
 

@@ -6,6 +6,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
@@ -17,6 +18,8 @@ import java.util.function.Supplier;
 final class Blocking {
   /** How long a wait without a timeout continues in C after an interrupt. */
   private static final long SLICE_MILLIS = 1000;
+
+  private static final ThreadFactory ASYNC = Threads.virtual("seafoam-async");
 
   private Blocking() {}
 
@@ -32,7 +35,7 @@ final class Blocking {
 
   /** Returns the result of a call that waits for one member. */
   static <T> T get(String member, Supplier<T> call) throws InterruptedException {
-    return get(member, Limits.WAIT_MILLIS, _ -> call.get());
+    return get(member, Limits.WAIT_MILLIS, left -> call.get());
   }
 
   /** The same for a call with a timeout. It gets the time that is left when it has its turn. */
@@ -88,7 +91,7 @@ final class Blocking {
 
   /** Returns the result of a short call that must finish. It does not wait for a turn. */
   static <T> T getUninterruptibly(Supplier<T> call) {
-    if (!Thread.currentThread().isVirtual()) {
+    if (!Threads.isCurrentVirtual()) {
       return call.get();
     }
     var result = begin(call::get);
@@ -115,33 +118,29 @@ final class Blocking {
   }
 
   static CompletableFuture<Void> runAsync(Wait wait) {
-    return runAsync(virtual(), wait);
+    return runAsync(ASYNC, wait);
   }
 
-  static CompletableFuture<Void> runAsync(Thread.Builder threads, Wait wait) {
+  static CompletableFuture<Void> runAsync(ThreadFactory threads, Wait wait) {
     Callable<Void> call =
         () -> {
           wait.run();
           return null;
         };
-    return getAsync(threads, call, _ -> {});
-  }
-
-  private static Thread.Builder virtual() {
-    return Thread.ofVirtual().name("seafoam-async");
+    return getAsync(threads, call, unused -> {});
   }
 
   static <T> CompletableFuture<T> getAsync(Callable<T> wait) {
-    return getAsync(wait, _ -> {});
+    return getAsync(wait, unused -> {});
   }
 
   /** Waits on a virtual thread. A result that comes after a cancellation goes to discard. */
   static <T> CompletableFuture<T> getAsync(Callable<T> wait, Consumer<T> discard) {
-    return getAsync(virtual(), wait, discard);
+    return getAsync(ASYNC, wait, discard);
   }
 
   private static <T> CompletableFuture<T> getAsync(
-      Thread.Builder threads, Callable<T> wait, Consumer<T> discard) {
+      ThreadFactory threads, Callable<T> wait, Consumer<T> discard) {
     var future = new CompletableFuture<T>();
     var isWaiting = new AtomicBoolean(true); // the actions of the future must not be interrupted
     Runnable task =
@@ -157,9 +156,9 @@ final class Blocking {
             fail(future, thrown);
           }
         };
-    var thread = threads.start(task);
+    var thread = Threads.start(threads, task);
     future.whenComplete(
-        (_, _) -> {
+        (result, thrown) -> {
           if (isWaiting.get()) {
             thread.interrupt();
           }
@@ -193,6 +192,15 @@ final class Blocking {
 
   /** Throws the failure of another thread, with the stack of the caller if it is ours. */
   private static AssertionError here(Throwable thrown) {
-    return Native.rethrow(thrown instanceof SeafoamException ? thrown.fillInStackTrace() : thrown);
+    if (thrown instanceof SeafoamException) {
+      thrown.fillInStackTrace();
+    }
+    if (thrown instanceof RuntimeException exception) {
+      throw exception;
+    }
+    if (thrown instanceof Error error) {
+      throw error;
+    }
+    return new AssertionError(thrown);
   }
 }

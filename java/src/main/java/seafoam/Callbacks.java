@@ -25,7 +25,7 @@ final class Callbacks {
 
     Callback(Consumer<BooleanSupplier> loop, Consumer<Thread> stop) {
       this.stop = stop;
-      thread = Threads.platform("seafoam-callback").unstarted(() -> run(loop));
+      thread = Threads.platform("seafoam-callback").newThread(() -> run(loop));
     }
 
     private void run(Consumer<BooleanSupplier> loop) {

@@ -1,6 +1,5 @@
 package seafoam;
 
-import java.lang.foreign.MemorySegment;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -25,7 +24,7 @@ public final class Cluster extends ClusterCalls implements Leadership, AutoClose
   private final RunningWork work;
   private Thread exitHook;
 
-  Cluster(MemorySegment pointer) {
+  Cluster(long pointer) {
     handle = new Handle(pointer, "the cluster", C::clusterFree);
     log = new Log(handle);
     recovery = new Recovery(log, this::close);
@@ -765,7 +764,7 @@ public final class Cluster extends ClusterCalls implements Leadership, AutoClose
   /** Claims a name for 1 s to 3650 days. See {@link #claim(String, Duration)}. */
   public boolean claim(String name, Duration remember, Duration timeout)
       throws InterruptedException {
-    if (!remember.isPositive()) {
+    if (remember.isNegative() || remember.isZero()) {
       throw Arguments.refused("remember", remember, "1 s to 3650 days");
     }
     return claim(name, Arguments.millis(remember), timeout);

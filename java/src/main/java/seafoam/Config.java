@@ -1,11 +1,10 @@
 package seafoam;
 
-import java.lang.foreign.MemorySegment;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.Function;
+import java.util.function.LongFunction;
 
 /**
  * The settings with which a node starts, such as {@code new Config().name("a").listenPort(0)}.
@@ -80,7 +79,7 @@ public final class Config extends ConfigKeys {
   }
 
   /** Calls a function with this configuration in C's form, which is valid during the call. */
-  <T> T lend(Function<MemorySegment, T> use) {
+  <T> T lend(LongFunction<T> use) {
     var config = C.configNew();
     try {
       if (ignoresEnvironment) {

@@ -1,6 +1,5 @@
 package seafoam;
 
-import java.lang.foreign.MemorySegment;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.Condition;
@@ -39,7 +38,7 @@ final class EventQueue {
     }
   }
 
-  EventQueue(MemorySegment pointer, Recovery recovery) {
+  EventQueue(long pointer, Recovery recovery) {
     this.recovery = recovery;
     handle = new Handle(pointer, "the subscription", C::eventsFree);
   }

@@ -1,6 +1,5 @@
 package seafoam;
 
-import java.lang.foreign.MemorySegment;
 import java.lang.ref.Cleaner;
 import java.lang.ref.Reference;
 import java.time.Duration;
@@ -16,15 +15,15 @@ import java.util.stream.StreamSupport;
 /**
  * A subscription: a bounded queue of events, whose last one is a {@link ClosedEvent}.
  *
- * {@snippet :
+ * <pre>{@code
  * try (var events = cluster.events()) {
  *   for (var event : events) {
- *     if (event instanceof StatusEvent(var node, var status, _, _)) {
- *       System.out.println(node.name() + " is " + status);
+ *     if (event instanceof StatusEvent change) {
+ *       System.out.println(change.node().name() + " is " + change.status());
  *     }
  *   }
  * }
- * }
+ * }</pre>
  *
  * <p>Several threads can read; each event goes to one of them. If the readers are too slow, the
  * queue drops the oldest broadcasts and messages, and a {@link LaggedEvent} has their number.
@@ -39,7 +38,7 @@ public final class Events implements Iterable<Event>, AutoCloseable {
   private final Cleaner.Cleanable cleanable;
   private final Workers workers = new Workers();
 
-  Events(MemorySegment pointer, Recovery recovery) {
+  Events(long pointer, Recovery recovery) {
     queue = new EventQueue(pointer, recovery);
     cleanable = CLEANER.register(this, queue::close);
   }

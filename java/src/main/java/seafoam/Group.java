@@ -1,6 +1,5 @@
 package seafoam;
 
-import java.lang.foreign.MemorySegment;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -32,8 +31,7 @@ public final class Group implements AutoCloseable {
   private final Outbox outbox = new Outbox();
   private final AtomicReference<Server> server = new AtomicReference<>();
 
-  Group(
-      String name, MemorySegment pointer, Events events, Set<Group> ofCluster, Recovery recovery) {
+  Group(String name, long pointer, Events events, Set<Group> ofCluster, Recovery recovery) {
     this.name = name;
     this.handle = new Handle(pointer, "the group " + name, C::groupFree);
     this.events = events;

@@ -1,27 +1,26 @@
 package seafoam;
 
-import java.lang.foreign.MemorySegment;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import java.util.function.Predicate;
 
 /** A pointer of the C library, which is freed when it is closed and no call uses it. */
 final class Handle {
-  private final MemorySegment pointer;
+  private final long pointer;
   private final String what;
-  private final Consumer<MemorySegment> free;
+  private final LongConsumer free;
   private final AtomicInteger users = new AtomicInteger(1);
   private final AtomicBoolean isClosed = new AtomicBoolean();
 
-  Handle(MemorySegment pointer, String what, Consumer<MemorySegment> free) {
+  Handle(long pointer, String what, LongConsumer free) {
     this.pointer = pointer;
     this.what = what;
     this.free = free;
   }
 
   /** Returns the pointer, which is valid until {@link #release}. */
-  MemorySegment acquire() {
+  long acquire() {
     if (users.getAndUpdate(count -> count == 0 ? 0 : count + 1) == 0) {
       throw closed();
     }

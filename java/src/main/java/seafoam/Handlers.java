@@ -6,17 +6,17 @@ import java.util.concurrent.Callable;
 /**
  * The functions that {@link Group#serve} calls. All are optional.
  *
- * {@snippet :
+ * <pre>{@code
  * group.serve(new Handlers()
  *     .onMessage(message -> cache.remove(message.text()))
  *     .onRequest(request -> cache.get(request.text())));
- * }
+ * }</pre>
  */
 public final class Handlers {
-  Handler<MessageEvent> message = _ -> {};
-  Handler<MemberEvent> member = _ -> {};
-  Handler<WorkEvent> work = _ -> {};
-  Merger merge = (_, _) -> {};
+  Handler<MessageEvent> message = event -> {};
+  Handler<MemberEvent> member = event -> {};
+  Handler<WorkEvent> work = event -> {};
+  Merger merge = (member, state) -> {};
   Callable<byte[]> state = () -> new byte[0];
   Responder request;
   Handler<LaggedEvent> lagged;

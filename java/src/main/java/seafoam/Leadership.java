@@ -7,13 +7,13 @@ import java.util.concurrent.CompletableFuture;
 /**
  * A role that at most one node has at a time: the lead of a {@link Cluster}, or a {@link Job}.
  *
- * {@snippet :
+ * <pre>{@code
  * try (var tenure = cluster.leadership()) {
  *   while (tenure.isHeld()) {
  *     store.write(work(), tenure.term());
  *   }
  * }
- * }
+ * }</pre>
  */
 public sealed interface Leadership permits Cluster, Job {
   /**

@@ -1,7 +1,6 @@
 package seafoam;
 
 import java.lang.System.Logger.Level;
-import java.lang.foreign.MemorySegment;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.Consumer;
@@ -20,7 +19,7 @@ final class Log {
   Log(Handle cluster) {
     this.cluster = cluster;
     var lines = C.flatLogOfCluster(cluster);
-    reader = Threads.platform("seafoam-logger").start(() -> read(lines));
+    reader = Threads.start(Threads.platform("seafoam-logger"), () -> read(lines));
   }
 
   static void setOfProcess(Consumer<LogLine> logger) {
@@ -31,7 +30,7 @@ final class Log {
     own = logger;
   }
 
-  private void read(MemorySegment lines) {
+  private void read(long lines) {
     try {
       for (var isOpen = true; isOpen; ) {
         try {
@@ -46,7 +45,7 @@ final class Log {
   }
 
   /** Waits for a line and passes it on. Returns false after the last one. */
-  private boolean passNext(MemorySegment lines) {
+  private boolean passNext(long lines) {
     var next = C.flatLogNextOfCluster(lines);
     if (next.result()) {
       var level = LogLevel.of(next.level());

@@ -1,10 +1,9 @@
 package seafoam;
 
-import java.lang.foreign.MemorySegment;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Optional;
-import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import java.util.function.LongFunction;
 import java.util.function.Supplier;
 import java.util.stream.LongStream;
@@ -13,20 +12,19 @@ import java.util.stream.LongStream;
 final class Results {
   private Results() {}
 
-  static Node node(MemorySegment node) {
+  static Node node(long node) {
     return taken(node, C::nodeFree, () -> borrowedNode(node));
   }
 
-  static Optional<Node> nodeIfAny(MemorySegment node) {
+  static Optional<Node> nodeIfAny(long node) {
     return Native.isNull(node) ? Optional.empty() : Optional.of(node(node));
   }
 
-  static List<Node> nodes(MemorySegment nodes) {
-    return taken(
-        nodes, C::nodesFree, () -> Batch.nodes(to -> C.flatReadNodes(nodes, to, to.byteSize())));
+  static List<Node> nodes(long nodes) {
+    return taken(nodes, C::nodesFree, () -> Batch.nodes(to -> C.flatReadNodes(nodes, to)));
   }
 
-  static Receipt receipt(MemorySegment it) {
+  static Receipt receipt(long it) {
     return taken(
         it,
         C::receiptFree,
@@ -37,7 +35,7 @@ final class Results {
                 list(C.receiptMissingLength(it), i -> borrowedNode(C.receiptMissing(it, i)))));
   }
 
-  static Joined joined(MemorySegment it) {
+  static Joined joined(long it) {
     LongFunction<JoinFailure> failure =
         i ->
             new JoinFailure(
@@ -53,7 +51,7 @@ final class Results {
                 list(C.joinedFailuresLength(it), failure)));
   }
 
-  static Validity validity(MemorySegment it) {
+  static Validity validity(long it) {
     return taken(
         it,
         C::validityFree,
@@ -66,7 +64,7 @@ final class Results {
                 list(C.validityMissingLength(it), i -> C.validityMissing(it, i))));
   }
 
-  static Why why(MemorySegment it) {
+  static Why why(long it) {
     var witnesses = C.whyWitnessesLength(it);
     return taken(
         it,
@@ -90,7 +88,7 @@ final class Results {
                 list(C.whyStuckGroupsLength(it), i -> C.whyStuckGroups(it, i))));
   }
 
-  static Stats stats(MemorySegment it) {
+  static Stats stats(long it) {
     return taken(
         it,
         C::statsFree,
@@ -103,11 +101,11 @@ final class Results {
         });
   }
 
-  static List<KeyInfo> keys(MemorySegment keys) {
+  static List<KeyInfo> keys(long keys) {
     return taken(keys, C::keysFree, () -> borrowedKeys(keys));
   }
 
-  static List<MemberKeys> keyReport(MemorySegment it) {
+  static List<MemberKeys> keyReport(long it) {
     LongFunction<MemberKeys> member =
         i ->
             new MemberKeys(
@@ -117,7 +115,7 @@ final class Results {
     return taken(it, C::keyReportFree, () -> list(C.keyReportLength(it), member));
   }
 
-  static byte[] answer(MemorySegment event) {
+  static byte[] answer(long event) {
     return taken(event, C::eventFree, () -> C.eventBytes(event));
   }
 
@@ -127,11 +125,11 @@ final class Results {
         : Optional.empty();
   }
 
-  private static Node borrowedNode(MemorySegment node) {
-    return Batch.nodes(to -> C.flatReadNode(node, to, to.byteSize())).getFirst();
+  private static Node borrowedNode(long node) {
+    return Batch.nodes(to -> C.flatReadNode(node, to)).get(0);
   }
 
-  private static List<KeyInfo> borrowedKeys(MemorySegment it) {
+  private static List<KeyInfo> borrowedKeys(long it) {
     return list(C.keysLength(it), i -> new KeyInfo(C.keysId(it, i), C.keysSeals(it, i)));
   }
 
@@ -139,7 +137,7 @@ final class Results {
     return LongStream.range(0, length).mapToObj(item).toList();
   }
 
-  private static <T> T taken(MemorySegment it, Consumer<MemorySegment> free, Supplier<T> read) {
+  private static <T> T taken(long it, LongConsumer free, Supplier<T> read) {
     try {
       return read.get();
     } finally {

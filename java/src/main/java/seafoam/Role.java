@@ -137,7 +137,7 @@ record Role(Handle cluster, String job, Callbacks callbacks, Log log, RunningWor
       try {
         var tenure = next.isPresent() ? next.get().workHere() : await();
         if (!hold(tenure, work, isRemoved, interrupter) && !isRemoved.getAsBoolean()) {
-          Thread.sleep(PAUSE_AFTER_FAILURE);
+          Thread.sleep(PAUSE_AFTER_FAILURE.toMillis());
         }
       } catch (InterruptedException removedOrLost) {
         // The condition of the loop tells which.

@@ -27,12 +27,12 @@ final class RunningWork {
 
   Held begin(Role role, long term) {
     var next = new Held(term, new Workers(), new TenureEnd(role, term));
-    var last = tenures.merge(key(role.job()), next, (old, _) -> old.term >= term ? old : next);
+    var last = tenures.merge(key(role.job()), next, (old, added) -> old.term >= term ? old : next);
     return last.term == term ? last : next;
   }
 
   void end(String job, long term) {
-    tenures.computeIfPresent(key(job), (_, held) -> held.term == term ? null : held);
+    tenures.computeIfPresent(key(job), (name, held) -> held.term == term ? null : held);
   }
 
   private static String key(String job) {
@@ -46,7 +46,7 @@ final class RunningWork {
   /** Leaves the cluster on this thread. The caller is the application's thread that waits. */
   void leave(Thread caller, long millis) {
     skipIdleWork(caller);
-    var checker = Threads.platform("seafoam-leave").start(() -> keepChecking(caller));
+    var checker = Threads.start(Threads.platform("seafoam-leave"), () -> keepChecking(caller));
     try {
       C.flatLeave(cluster, millis);
     } finally {
@@ -57,7 +57,7 @@ final class RunningWork {
   private void keepChecking(Thread caller) {
     try {
       while (true) {
-        Thread.sleep(CHECK_INTERVAL);
+        Thread.sleep(CHECK_INTERVAL.toMillis());
         SeafoamException.ignoring(() -> skipIdleWork(caller), ErrorCode.CLOSED);
       }
     } catch (InterruptedException hasLeft) {

@@ -9,12 +9,12 @@ import java.util.function.Consumer;
 /**
  * Starts clusters, and has the calls that concern the whole process.
  *
- * {@snippet :
+ * <pre>{@code
  * try (var cluster = Seafoam.start(new Config().name("a"))) {
  *   cluster.ready();
  *   cluster.broadcast("hello");
  * }
- * }
+ * }</pre>
  *
  * <p>The first call loads the native library, and throws an {@link UnsatisfiedLinkError} with the
  * reason if that fails.
@@ -34,14 +34,14 @@ public final class Seafoam {
    * @throws SeafoamException as {@link Cluster#start} does. Nothing is left running
    */
   public static Cluster start(Config config) {
-    return started(prepare(config), _ -> {});
+    return started(prepare(config), unused -> {});
   }
 
   /** Starts a node, as {@link #start(Config)} does. A cancellation stops it again. */
   public static CompletableFuture<Cluster> startAsync(Config config) {
     try {
       var cluster = prepare(config);
-      return Blocking.getAsync(() -> started(cluster, _ -> {}), Cluster::close);
+      return Blocking.getAsync(() -> started(cluster, unused -> {}), Cluster::close);
     } catch (SeafoamException refused) {
       return CompletableFuture.failedFuture(refused);
     }

@@ -34,10 +34,8 @@ final class Server {
 
   // A platform thread, because a handler that computes would keep a carrier from the requests.
   private final Lane inOrder =
-      new Lane(Executors.newSingleThreadExecutor(Threads.platform("seafoam-serve").factory()));
-  private final Lane answers =
-      new Lane(
-          Executors.newThreadPerTaskExecutor(Thread.ofVirtual().name("seafoam-answer").factory()));
+      new Lane(Executors.newSingleThreadExecutor(Threads.platform("seafoam-serve")));
+  private final Lane answers = new Lane(Threads.perTask("seafoam-answer"));
 
   // Used by the calling thread only.
   private CountDownLatch lastHandled = new CountDownLatch(0);
@@ -91,8 +89,8 @@ final class Server {
     var next = new Event[1];
     TimedWait read = nanos -> (next[0] = group.events().read(nanos)) != null;
     while (patiently(read)) {
-      if (next[0] instanceof ClosedEvent(var error)) {
-        return error;
+      if (next[0] instanceof ClosedEvent closed) {
+        return closed.error();
       }
       while (!tryDispatch(next[0])) {
         Recovery.pause();
@@ -135,7 +133,7 @@ final class Server {
   private void dispatch(Event event) {
     if (event instanceof RequestEvent request) {
       var earlier = lastHandled;
-      submit(answers, event, _ -> answer(request, earlier), () -> {});
+      submit(answers, event, unused -> answer(request, earlier), () -> {});
     } else {
       lastHandled = new CountDownLatch(1);
       submit(inOrder, event, this::handle, lastHandled::countDown);
@@ -143,7 +141,7 @@ final class Server {
   }
 
   private void submit(Lane lane, Event event, Handler<Event> handler, Runnable after) {
-    var bytes = Math.clamp(size(event), LEAST_BYTES, ROOM_BYTES);
+    var bytes = Math.min(Math.max(size(event), LEAST_BYTES), ROOM_BYTES);
     Runnable task =
         () -> {
           try {
@@ -180,12 +178,13 @@ final class Server {
   }
 
   private static int size(Event event) {
-    return switch (event) {
-      case MessageEvent message -> message.bytes().length;
-      case RequestEvent request -> request.bytes().length;
-      case StateEvent state -> state.bytes().length;
-      default -> 0;
-    };
+    if (event instanceof MessageEvent message) {
+      return message.bytes().length;
+    }
+    if (event instanceof RequestEvent request) {
+      return request.bytes().length;
+    }
+    return event instanceof StateEvent state ? state.bytes().length : 0;
   }
 
   private void handle(Event event) throws Exception {
@@ -194,27 +193,31 @@ final class Server {
     } else if (failure != null) {
       return;
     }
-    switch (event) {
-      case MessageEvent message -> handlers.message.handle(message);
-      case MemberEvent member -> handlers.member.handle(member);
-      case WorkEvent work -> {
-        handlers.work.handle(work);
-        reply(work.id(), new byte[0]);
+    if (event instanceof MessageEvent message) {
+      handlers.message.handle(message);
+    } else if (event instanceof MemberEvent member) {
+      handlers.member.handle(member);
+    } else if (event instanceof WorkEvent work) {
+      handlers.work.handle(work);
+      reply(work.id(), new byte[0]);
+    } else if (event instanceof StateEvent state) {
+      if (state.node().isPresent()) {
+        handlers.merge.merge(state.node().get(), state.bytes());
       }
-      case StateEvent(var member, var id, var isWanted, var state) -> {
-        if (member.isPresent()) {
-          handlers.merge.merge(member.get(), state);
-        }
-        reply(id, isWanted ? handlers.state.call() : new byte[0]);
-      }
-      case LaggedEvent lagged when handlers.lagged != null -> handlers.lagged.handle(lagged);
-      case LaggedEvent(var missed) -> {
-        var number = missed == 0 ? "an unknown number of" : Long.toString(missed);
-        var text = "group " + group.name() + ": this program missed " + number + " messages";
-        log.write(LogLevel.WARN, text, Optional.empty());
-      }
-      default -> {}
+      reply(state.id(), state.wanted() ? handlers.state.call() : new byte[0]);
+    } else if (event instanceof LaggedEvent lagged) {
+      handleLag(lagged);
     }
+  }
+
+  private void handleLag(LaggedEvent lagged) throws Exception {
+    if (handlers.lagged != null) {
+      handlers.lagged.handle(lagged);
+      return;
+    }
+    var number = lagged.missed() == 0 ? "an unknown number of" : Long.toString(lagged.missed());
+    var text = "group " + group.name() + ": this program missed " + number + " messages";
+    log.write(LogLevel.WARN, text, Optional.empty());
   }
 
   private void answer(RequestEvent request, CountDownLatch earlier) throws Exception {
@@ -238,27 +241,34 @@ final class Server {
 
   /** Logs and counts a failure, and refuses its event, so that no member waits. */
   private void report(Event event, Throwable thrown) {
-    var origin =
-        switch (event) {
-          case MessageEvent message -> " of " + message.sender().name();
-          case RequestEvent request -> " of " + request.sender().name();
-          case MemberEvent member -> " of " + member.node().name();
-          case StateEvent state -> state.node().map(node -> " of " + node.name()).orElse("");
-          default -> "";
-        };
+    var origin = origin(event).map(node -> " of " + node.name()).orElse("");
     var what = ": this program failed to handle a " + event.kind() + " event" + origin;
     log.error("group " + group.name() + what, thrown);
     group.countFailure();
-    switch (event) {
-      case RequestEvent request -> refuse(request.id(), thrown.toString());
-      case StateEvent state -> refuse(state.id(), thrown.toString());
-      case WorkEvent work -> refuse(work.id(), thrown.toString());
-      default -> {}
+    if (event instanceof RequestEvent request) {
+      refuse(request.id(), thrown.toString());
+    } else if (event instanceof StateEvent state) {
+      refuse(state.id(), thrown.toString());
+    } else if (event instanceof WorkEvent work) {
+      refuse(work.id(), thrown.toString());
     }
     if (handlers.stopsOnError && failure == null && !(event instanceof RequestEvent)) {
       failure = thrown;
       group.leave();
     }
+  }
+
+  private static Optional<Node> origin(Event event) {
+    if (event instanceof MessageEvent message) {
+      return Optional.of(message.sender());
+    }
+    if (event instanceof RequestEvent request) {
+      return Optional.of(request.sender());
+    }
+    if (event instanceof MemberEvent member) {
+      return Optional.of(member.node());
+    }
+    return event instanceof StateEvent state ? state.node() : Optional.empty();
   }
 
   /** Returns whether no work event can be handled while this thread waits. */
@@ -274,10 +284,16 @@ final class Server {
     }
     Runnable wait =
         () -> {
-          inOrder.threads.close();
+          while (!inOrder.threads.isTerminated()) {
+            try {
+              inOrder.threads.awaitTermination(1, TimeUnit.DAYS);
+            } catch (InterruptedException interrupted) {
+              // The action must not run beside a handler.
+            }
+          }
           action.run();
         };
-    Thread.ofVirtual().name("seafoam-serve").start(wait);
+    Threads.start(Threads.virtual("seafoam-serve"), wait);
   }
 
   void ended() {

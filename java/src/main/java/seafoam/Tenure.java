@@ -57,7 +57,7 @@ public final class Tenure implements AutoCloseable {
   public boolean isHeld() {
     workHere();
     return role.cluster()
-        .test(_ -> role.lease().filter(it -> it.term() == term).isPresent(), false);
+        .test(handle -> role.lease().filter(it -> it.term() == term).isPresent(), false);
   }
 
   /** Waits until this tenure has ended. */

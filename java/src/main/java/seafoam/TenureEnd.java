@@ -55,7 +55,7 @@ final class TenureEnd {
   }
 
   private CountDownLatch latch() {
-    return Thread.currentThread().isVirtual() ? endedForVirtual : ended;
+    return Threads.isCurrentVirtual() ? endedForVirtual : ended;
   }
 
   private synchronized void watch() {
@@ -84,7 +84,7 @@ final class TenureEnd {
   private synchronized void report() {
     ended.countDown();
     while (!listeners.isEmpty()) {
-      listeners.removeLast().run();
+      listeners.remove(listeners.size() - 1).run();
     }
   }
 }

@@ -36,7 +36,7 @@ final class Turn {
   static Turn take(String member, long millis) throws InterruptedException {
     var deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(millis);
     var turn = new Turn(member);
-    turn.line = LINES.compute(member, (_, line) -> enter(line == null ? new Line() : line));
+    turn.line = LINES.compute(member, (name, line) -> enter(line == null ? new Line() : line));
     try {
       turn.isOfLine = acquire(turn.line.turns, deadline);
       turn.isOfAll = turn.isOfLine && acquire(ALL, deadline);
@@ -68,6 +68,6 @@ final class Turn {
     if (isOfLine) {
       line.turns.release();
     }
-    LINES.computeIfPresent(member, (_, line) -> --line.calls == 0 ? null : line);
+    LINES.computeIfPresent(member, (name, line) -> --line.calls == 0 ? null : line);
   }
 }

@@ -36,7 +36,7 @@ final class Undeployment {
   private static void watch(Cluster cluster) {
     for (var failures = 0; failures < FAILURES; ) {
       try {
-        Thread.sleep(INTERVAL);
+        Thread.sleep(INTERVAL.toMillis());
         if (cluster.isClosed()) {
           return;
         }

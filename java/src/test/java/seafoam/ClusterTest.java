@@ -72,7 +72,7 @@ class ClusterTest extends Support {
     group.ready(2);
     var receipt = group.publishToAsync(List.of("b"), bytes("one"), PATIENCE).get();
     assertEquals(List.of("b"), names(receipt.confirmed()));
-    try (var _ = a.job("j").leadershipAsync(PATIENCE).get()) {
+    try (var unused = a.job("j").leadershipAsync(PATIENCE).get()) {
       var late = b.job("j").leadershipAsync(Duration.ofMillis(1));
       var failure = assertThrows(CompletionException.class, late::join).getCause();
       assertEquals(ErrorCode.TIMEOUT, ((SeafoamException) failure).code());
@@ -101,7 +101,7 @@ class ClusterTest extends Support {
     }
     assertEquals("b", a.owner("key", Map.of("role", "db")).orElseThrow().name());
     var owners = names(a.owners("key", 5, Map.of()));
-    assertEquals(owners.getFirst(), b.owner("key").orElseThrow().name());
+    assertEquals(owners.get(0), b.owner("key").orElseThrow().name());
   }
 
   @Test
@@ -115,7 +115,7 @@ class ClusterTest extends Support {
     assertEquals(List.of("b"), names(receipt.confirmed()));
     assertTrue(receipt.isComplete());
     assertEquals(receipt.label(), next(events, BroadcastEvent.class).label());
-    assertTrue(a.pingNode("b").isPositive());
+    assertTrue(a.pingNode("b").toNanos() > 0);
     assertEquals(2, a.stats().broadcastsSent());
   }
 
@@ -144,11 +144,11 @@ class ClusterTest extends Support {
     var file = Files.writeString(folder.resolve("keys"), Seafoam.generateKey());
     Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-------"));
     var keyring = start(config("a").keysFile(file)).keyring();
-    var old = keyring.list().getFirst();
+    var old = keyring.list().get(0);
     var id = keyring.install(Seafoam.generateKey());
     assertEquals(
         List.of(new MemberKeys("a", true, List.of(old.id(), id))), keyring.report(PATIENCE));
-    assertEquals(id, keyring.rotate(id, PATIENCE).getFirst().keys().getFirst());
+    assertEquals(id, keyring.rotate(id, PATIENCE).get(0).keys().get(0));
     assertFails(ErrorCode.BAD_KEY, () -> keyring.retire(id));
     keyring.useKey(old.id());
     keyring.retire(id);

@@ -12,9 +12,9 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Executors;
 import java.util.concurrent.Flow;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -26,8 +26,8 @@ class EventsTest extends Support {
     var in = start("b").group("g");
     out.ready(2);
     var numbers = new LinkedBlockingQueue<Integer>();
-    try (var readers = Executors.newVirtualThreadPerTaskExecutor();
-        var _ = in) {
+    var readers = Threads.perTask("test");
+    try (in) {
       for (var reader = 0; reader < 50; reader++) {
         readers.execute(
             () -> {
@@ -41,6 +41,8 @@ class EventsTest extends Support {
       IntStream.range(0, 3000).forEach(number -> out.post(Integer.toString(number)));
       eventually(() -> numbers.size() >= 3000);
     }
+    readers.shutdown();
+    assertTrue(readers.awaitTermination(PATIENCE.toSeconds(), TimeUnit.SECONDS));
     assertEquals(IntStream.range(0, 3000).boxed().toList(), numbers.stream().sorted().toList());
   }
 
@@ -50,7 +52,8 @@ class EventsTest extends Support {
     var events = start("b").events(EventKind.BROADCAST);
     var staysInterrupted = new CompletableFuture<Boolean>();
     var reader =
-        Thread.startVirtualThread(
+        Threads.start(
+            Threads.virtual("test"),
             () -> staysInterrupted.complete(!events.iterator().hasNext() && Thread.interrupted()));
     awaitParked(reader);
     reader.interrupt();
@@ -64,7 +67,7 @@ class EventsTest extends Support {
   void closingWakesAReader() throws Exception {
     var events = start("a").events(EventKind.BROADCAST);
     var read = new CompletableFuture<List<Event>>();
-    awaitParked(Thread.ofPlatform().start(() -> read.complete(events.stream().toList())));
+    awaitParked(Threads.start(Thread::new, () -> read.complete(events.stream().toList())));
     events.close();
     events.close();
     assertEquals(List.of(new ClosedEvent(Optional.empty())), read.get());
@@ -74,14 +77,14 @@ class EventsTest extends Support {
   @Test
   void droppedSubscriptionsAreClosed() throws Exception {
     var a = start("a");
-    var kept = IntStream.range(0, Limits.SUBSCRIPTIONS).mapToObj(_ -> a.events());
+    var kept = IntStream.range(0, Limits.SUBSCRIPTIONS).mapToObj(unused -> a.events());
     var all = new ArrayList<>(kept.toList());
     assertFails(ErrorCode.BUSY, a::events);
     all.clear();
     eventually(
         () -> {
           System.gc();
-          try (var _ = a.events()) {
+          try (var unused = a.events()) {
             return true;
           } catch (SeafoamException busy) {
             return false;
@@ -97,7 +100,7 @@ class EventsTest extends Support {
     b.setLogger(line -> line.thrown().ifPresent(errors::add));
     var thrown = new IOException("disk");
     b.onBroadcast(
-        _ -> {
+        unused -> {
           Thread.currentThread().interrupt();
           throw thrown;
         });
@@ -126,7 +129,7 @@ class EventsTest extends Support {
     var b = start("b");
     var closed = new CompletableFuture<Boolean>();
     b.onBroadcast(
-        _ -> {
+        unused -> {
           b.close();
           closed.complete(b.isClosed());
         });

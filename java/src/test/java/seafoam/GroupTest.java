@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
@@ -58,7 +59,7 @@ class GroupTest extends Support {
     new Random(1).nextBytes(large);
     server.serveAsync(new Handlers().onRequest(RequestEvent::bytes));
     assertArrayEquals(large, client.request("b", large, PATIENCE));
-    assertArrayEquals(large, client.ask(large, PATIENCE).toList().getFirst().bytes());
+    assertArrayEquals(large, client.ask(large, PATIENCE).toList().get(0).bytes());
   }
 
   @Test
@@ -72,12 +73,12 @@ class GroupTest extends Support {
 
   @Test
   void aFailingHandlerCostsOnlyItsEvent() throws Exception {
-    b.setLogger(line -> line.thrown().ifPresent(_ -> seen.add(line.text())));
+    b.setLogger(line -> line.thrown().ifPresent(unused -> seen.add(line.text())));
     server.serveAsync(
         new Handlers()
             .onMessage(message -> seen.add("got " + Integer.parseInt(message.text())))
             .onRequest(
-                _ -> {
+                unused -> {
                   throw new StackOverflowError("nul\0");
                 }));
     client.post("x");
@@ -122,11 +123,22 @@ class GroupTest extends Support {
           all.await();
           return request.bytes();
         };
-    server.serveAsync(new Handlers().onMessage(_ -> all.await()).onRequest(together));
+    server.serveAsync(new Handlers().onMessage(unused -> all.await()).onRequest(together));
     client.publish("blocks");
     var answers =
         IntStream.range(0, 20).mapToObj(i -> client.requestAsync("b", bytes("" + i), PATIENCE));
-    assertArrayEquals(bytes("19"), answers.toList().getLast().get());
+    assertArrayEquals(bytes("19"), answers.toList().get(19).get());
+  }
+
+  @Test
+  void requestsRunOnVirtualThreadsIfJavaHasThem() throws Exception {
+    var hasThem = Runtime.version().feature() >= 21;
+    Handlers.Responder describe =
+        request -> bytes(Threads.isCurrentVirtual() + " " + Thread.currentThread());
+    server.serveAsync(new Handlers().onRequest(describe));
+    var said = new String(client.request("b", new byte[0], PATIENCE), StandardCharsets.UTF_8);
+    assertTrue(said.startsWith(hasThem ? "true VirtualThread[" : "false Thread["), said);
+    assertTrue(said.contains("seafoam-answer"), said);
   }
 
   @Test
@@ -143,7 +155,8 @@ class GroupTest extends Support {
                 });
     var end = new CompletableFuture<Exception>();
     var thread =
-        Thread.startVirtualThread(
+        Threads.start(
+            Threads.virtual("test"),
             () -> end.complete(assertThrows(Exception.class, () -> server.serve(handlers))));
     server.share(List.of("k"));
     assertEquals("[k][]", next(seen));
@@ -171,14 +184,14 @@ class GroupTest extends Support {
   @Test
   void aHandlerCanCloseItsGroup() throws Exception {
     client.post("stop");
-    server.serve(new Handlers().onMessage(_ -> server.close()));
+    server.serve(new Handlers().onMessage(unused -> server.close()));
     assertFails(ErrorCode.CLOSED, () -> server.post("late"));
   }
 
   @Test
   void statesAreExchanged() throws Exception {
     var first = a.groupWithState("cache");
-    first.serveAsync(new Handlers().onState(() -> bytes("old"), (_, _) -> {}));
+    first.serveAsync(new Handlers().onState(() -> bytes("old"), (member, state) -> {}));
     first.ready(PATIENCE);
     var second = b.groupWithState("cache");
     Handlers.Merger merge = (member, state) -> seen.add(member.name() + state.length);

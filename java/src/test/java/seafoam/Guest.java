@@ -4,6 +4,8 @@ import java.io.IOException;
 import java.lang.ref.WeakReference;
 import java.net.URL;
 import java.net.URLClassLoader;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 
@@ -28,6 +30,14 @@ public final class Guest {
             Thread.sleep(100);
           }
         }
+        System.out.println(loadedLibraries() + " loaded");
+      }
+      case "three loaders" -> {
+        // This loader stays alive, so Java does not give the others the same path.
+        use(Seafoam.start(), 1);
+        runInOwnLoader("closed");
+        runInOwnLoader("closed");
+        System.out.println(loadedLibraries() + " loaded");
       }
       case "undeployed" -> {
         runInOwnLoader("shared");
@@ -50,10 +60,17 @@ public final class Guest {
   /** Returns while threads of the binding wait. */
   private static void use(Cluster cluster, int members) throws InterruptedException {
     cluster.ready(members);
-    cluster.onEvent(_ -> {});
+    cluster.onEvent(unused -> {});
     cluster.group("g").serveAsync(new Handlers());
     cluster.readyAsync(9, Duration.ofMinutes(9));
     cluster.events().poll(Duration.ofMillis(1));
+  }
+
+  /** Counts the different files of the library in the memory of this process. */
+  private static long loadedLibraries() throws IOException {
+    var lines = Files.readAllLines(Path.of("/proc/self/maps")).stream();
+    var inodes = lines.filter(it -> it.contains("libseafoam")).map(it -> it.split(" +")[4]);
+    return inodes.distinct().count();
   }
 
   /** Like that of Tomcat, it does not even ask its parent after it was closed. */

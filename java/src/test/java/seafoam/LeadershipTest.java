@@ -77,7 +77,7 @@ class LeadershipTest extends Support {
       throws InterruptedException {
     var registration =
         role.onLeadership(
-            _ -> {
+            unused -> {
               seen.add("began");
               try {
                 new CountDownLatch(1).await();
@@ -126,9 +126,11 @@ class LeadershipTest extends Support {
     var group = a.group("feeds");
     group.shareExclusively(List.of("feed"));
     next(group.events(), WorkEvent.class);
-    var exited = Thread.ofVirtual().start(() -> a.job("left").leadershipAsync().join().isHeld());
+    var exited =
+        Threads.start(
+            Threads.virtual("test"), () -> a.job("left").leadershipAsync().join().isHeld());
     exited.join();
-    try (var _ = a.job("mailer").leadership()) {
+    try (var unused = a.job("mailer").leadership()) {
       var began = System.nanoTime();
       a.close();
       assertTrue(System.nanoTime() - began < Duration.ofSeconds(10).toNanos());
@@ -166,6 +168,6 @@ class LeadershipTest extends Support {
   void aNodeThatCanNeverLeadFailsAtOnce() throws Exception {
     var a = start(config("a").fallback(true));
     assertFails(ErrorCode.NOT_VALID, a::leadership, "fallback");
-    assertFails(ErrorCode.NOT_VALID, () -> a.onLeadership(_ -> {}));
+    assertFails(ErrorCode.NOT_VALID, () -> a.onLeadership(unused -> {}));
   }
 }

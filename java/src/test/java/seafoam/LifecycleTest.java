@@ -22,7 +22,8 @@ class LifecycleTest extends Support {
     var events = start("a").events();
     var b = start("b");
     var staysInterrupted = new CompletableFuture<Boolean>();
-    Thread.startVirtualThread(
+    Threads.start(
+        Threads.virtual("test"),
         () -> {
           Thread.currentThread().interrupt();
           b.close();
@@ -39,8 +40,8 @@ class LifecycleTest extends Support {
   void closeEndsAllWaits() throws Exception {
     var a = start("a");
     var count = 4 * Runtime.getRuntime().availableProcessors();
-    var waits = IntStream.range(0, count).mapToObj(_ -> a.readyAsync(2, PATIENCE)).toList();
-    assertEquals("a", a.readyAsync(1, PATIENCE).thenApply(_ -> a.localNode().name()).get());
+    var waits = IntStream.range(0, count).mapToObj(unused -> a.readyAsync(2, PATIENCE)).toList();
+    assertEquals("a", a.readyAsync(1, PATIENCE).thenApply(unused -> a.localNode().name()).get());
     a.closeAsync().get();
     for (var wait : waits) {
       var failure = assertThrows(ExecutionException.class, wait::get).getCause();
@@ -50,7 +51,8 @@ class LifecycleTest extends Support {
 
   @Test
   void callsThatRaceWithCloseFailWithClosed() throws Exception {
-    try (var threads = Executors.newFixedThreadPool(3)) {
+    var threads = Executors.newFixedThreadPool(3);
+    try {
       for (var round = 0; round < 10; round++) {
         var cluster = Seafoam.start(config("a"));
         var group = cluster.group("g");
@@ -62,6 +64,8 @@ class LifecycleTest extends Support {
           loop.get();
         }
       }
+    } finally {
+      threads.shutdown();
     }
   }
 
@@ -86,7 +90,7 @@ class LifecycleTest extends Support {
             closed.complete(a.isClosed());
           }
         });
-    try (var _ = Seafoam.start(config("b").initialHosts(a.localNode().address()))) {
+    try (var unused = Seafoam.start(config("b").initialHosts(a.localNode().address()))) {
       assertTrue(closed.get());
     }
   }
@@ -96,8 +100,8 @@ class LifecycleTest extends Support {
     var a = start("a");
     var end = new CompletableFuture<Exception>();
     var thread =
-        Thread.ofPlatform()
-            .start(() -> end.complete(assertThrows(Exception.class, () -> a.ready(2))));
+        Threads.start(
+            Thread::new, () -> end.complete(assertThrows(Exception.class, () -> a.ready(2))));
     awaitParked(thread);
     thread.interrupt();
     assertInstanceOf(InterruptedException.class, end.get());

@@ -61,7 +61,7 @@ final class Play {
       assertTrue(stream(name).endsInOrder(deadline), name + " has " + stream(name).lines);
     }
     for (var names : requireNonNullElse(story.same(), List.<List<String>>of())) {
-      names.forEach(name -> assertEquals(stream(names.getFirst()).lines, stream(name).lines));
+      names.forEach(name -> assertEquals(stream(names.get(0)).lines, stream(name).lines));
     }
   }
 

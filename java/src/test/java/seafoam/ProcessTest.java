@@ -64,14 +64,44 @@ class ProcessTest extends Support {
 
   @Test
   void classLoadersAreCollectedAndShareOneLibrary() throws Exception {
-    assertTrue(run(0, "loaders").contains("INFO: "), "System.Logger gets the log");
+    var said = run(0, "loaders");
+    assertTrue(said.contains("INFO: "), "System.Logger gets the log");
+    assertTrue(said.contains("1 loaded"), said);
     assertEquals(1, files(home.resolve(".cache")).size());
+  }
+
+  @Test
+  void classLoadersThatLiveAtTheSameTimeShareOneLibrary() throws Exception {
+    var said = run(0, "three loaders");
+    assertTrue(said.contains("1 loaded"), said);
+    var library = files(home.resolve(".cache"));
+    assertEquals(1, library.size());
+    var chosen = "-Dseafoam.library=" + Files.move(library.get(0), home.resolve("libseafoam.so"));
+    said = run(0, "three loaders", chosen);
+    assertTrue(said.contains("1 loaded"), said);
+    assertEquals(List.of(), files(home.resolve(".cache")));
+  }
+
+  @Test
+  void aSecondClassLoaderWithoutAWritableDirectoryIsToldWhatToDo() throws Exception {
+    run(0, "version", "-Dseafoam.cache=" + home.resolve("lib"));
+    var chosen = "-Dseafoam.library=" + files(home.resolve("lib")).get(0);
+    var noDirectory = "-Djava.io.tmpdir=" + Files.createFile(home.resolve(".cache"));
+    var said = run(1, "three loaders", chosen, noDirectory);
+    assertTrue(said.contains("another class loader uses") && said.contains("seafoam.cache"), said);
+  }
+
+  @Test
+  void aLibraryWithoutTheNativeMethodsIsRejected() throws Exception {
+    var other = Path.of(System.getProperty("java.home"), "lib", System.mapLibraryName("syslookup"));
+    var said = run(1, "version", "-Dseafoam.library=" + other);
+    assertTrue(said.contains("different versions: only one has the native methods"), said);
   }
 
   @Test
   void aDamagedCopyOfTheLibraryIsReplaced() throws Exception {
     run(0, "version");
-    Files.writeString(files(home.resolve(".cache")).getFirst(), "damaged");
+    Files.writeString(files(home.resolve(".cache")).get(0), "damaged");
     assertEquals("version " + Seafoam.version(), run(0, "version").strip());
   }
 
@@ -93,7 +123,7 @@ class ProcessTest extends Support {
   @Test
   void withoutAWritableDirectoryTheLibraryPathIsSearched() throws Exception {
     run(0, "version", "-Dseafoam.cache=" + home.resolve("lib"));
-    var extracted = files(home.resolve("lib")).getFirst();
+    var extracted = files(home.resolve("lib")).get(0);
     var noDirectory = "-Djava.io.tmpdir=" + Files.createFile(home.resolve(".cache"));
     var said = run(1, "version", noDirectory);
     assertTrue(said.contains("cannot write to " + home.resolve(".cache/seafoam")), said);
@@ -123,7 +153,7 @@ class ProcessTest extends Support {
       start("logged");
       Seafoam.flushLog(PATIENCE);
     } finally {
-      Seafoam.setLogger(_ -> {});
+      Seafoam.setLogger(unused -> {});
       Seafoam.setLogLevel(before);
     }
     assertTrue(lines.contains("warn shown") && !lines.contains("debug hidden"), lines::toString);

@@ -28,7 +28,7 @@ abstract class Support {
   private final List<Cluster> started = new CopyOnWriteArrayList<>();
 
   static {
-    Seafoam.setLogger(_ -> {});
+    Seafoam.setLogger(unused -> {});
   }
 
   @AfterEach
@@ -48,7 +48,7 @@ abstract class Support {
   /** Starts a node that joins the first one, and waits until they have met. */
   Cluster start(Config config) throws InterruptedException {
     if (!started.isEmpty()) {
-      config.initialHosts(started.getFirst().localNode().address());
+      config.initialHosts(started.get(0).localNode().address());
     }
     var cluster = Seafoam.start(config);
     started.add(cluster);
@@ -76,7 +76,7 @@ abstract class Support {
   }
 
   static <E extends Event> E next(Events events, Class<E> kind) throws InterruptedException {
-    return next(events, kind, _ -> true);
+    return next(events, kind, unused -> true);
   }
 
   static <E extends Event> E next(Events events, Class<E> kind, Predicate<E> isWanted)

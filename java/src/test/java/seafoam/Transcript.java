@@ -36,7 +36,7 @@ final class Transcript {
   boolean until(Duration timeout, BooleanSupplier condition) throws InterruptedException {
     var deadline = System.nanoTime() + timeout.toNanos();
     while (!condition.getAsBoolean()) {
-      if (!lines.isEmpty() && lines.getLast().startsWith("closed")) {
+      if (isClosed()) {
         return false;
       }
       var event = events.poll(Duration.ofNanos(deadline - System.nanoTime()));
@@ -61,44 +61,59 @@ final class Transcript {
   boolean endsInOrder(Duration timeout) throws InterruptedException {
     until(timeout, () -> false);
     var hasMore = events != null && events.iterator().hasNext();
-    return !hasMore && lines.getLast().startsWith("closed");
+    return !hasMore && isClosed();
+  }
+
+  private boolean isClosed() {
+    return !lines.isEmpty() && lines.get(lines.size() - 1).startsWith("closed");
   }
 
   private void add(Event event) {
-    asked =
-        switch (event) {
-          case RequestEvent request -> request.id();
-          case StateEvent state -> state.id();
-          case WorkEvent work -> work.id();
-          default -> asked;
-        };
-    if (event instanceof WorkEvent(_, var added, var removed)) {
-      added.forEach(key -> lines.add("work " + key + " added"));
-      removed.forEach(key -> lines.add("work " + key + " removed"));
+    if (event instanceof RequestEvent request) {
+      asked = request.id();
+    } else if (event instanceof StateEvent state) {
+      asked = state.id();
+    }
+    if (event instanceof WorkEvent work) {
+      asked = work.id();
+      work.added().forEach(key -> lines.add("work " + key + " added"));
+      work.removed().forEach(key -> lines.add("work " + key + " removed"));
     } else {
       Stream.ofNullable(words(event)).forEach(it -> lines.add((event.kind() + " " + it).strip()));
     }
   }
 
   private static String words(Event event) {
-    return switch (event) {
-      case StatusEvent(var node, var now, var before, _) -> node.name() + " " + before + ">" + now;
-      case BroadcastEvent it -> it.origin().name() + " " + payload(it.bytes());
-      case MessageEvent it -> it.sender().name() + " " + payload(it.bytes());
-      case RequestEvent it -> it.sender().name() + " " + payload(it.bytes());
-      case AnswerEvent(var node, var bytes, var error) ->
-          node.name() + " " + error.map(Transcript::code).orElse(payload(bytes));
-      case StateEvent it -> it.node().map(Node::name).orElse("-") + " " + payload(it.bytes());
-      case MemberEvent(var node, var joined) -> node.name() + (joined ? " joined" : " gone");
-      case NodeEvent(var node) -> node.name() + " " + tags(node);
-      case ConflictEvent it -> it.node().name();
-      case DatacenterEvent(var number, var lost) -> number + (lost ? " lost" : " back");
-      case ValidityEvent it -> validity(it);
-      case LeaderEvent it -> it.leader().map(Node::name).orElse("-");
-      case LaggedEvent(var missed) -> Long.toString(missed);
-      case ClosedEvent(var error) -> error.map(Transcript::code).orElse("");
-      default -> null;
-    };
+    if (event instanceof StatusEvent it) {
+      return it.node().name() + " " + it.previous() + ">" + it.status();
+    } else if (event instanceof BroadcastEvent it) {
+      return it.origin().name() + " " + payload(it.bytes());
+    } else if (event instanceof MessageEvent it) {
+      return it.sender().name() + " " + payload(it.bytes());
+    } else if (event instanceof RequestEvent it) {
+      return it.sender().name() + " " + payload(it.bytes());
+    } else if (event instanceof AnswerEvent it) {
+      return it.node().name() + " " + it.error().map(Transcript::code).orElse(payload(it.bytes()));
+    } else if (event instanceof StateEvent it) {
+      return it.node().map(Node::name).orElse("-") + " " + payload(it.bytes());
+    } else if (event instanceof MemberEvent it) {
+      return it.node().name() + (it.joined() ? " joined" : " gone");
+    } else if (event instanceof NodeEvent it) {
+      return it.node().name() + " " + tags(it.node());
+    } else if (event instanceof ConflictEvent it) {
+      return it.node().name();
+    } else if (event instanceof DatacenterEvent it) {
+      return it.number() + (it.lost() ? " lost" : " back");
+    } else if (event instanceof ValidityEvent it) {
+      return validity(it);
+    } else if (event instanceof LeaderEvent it) {
+      return it.leader().map(Node::name).orElse("-");
+    } else if (event instanceof LaggedEvent it) {
+      return Long.toString(it.missed());
+    } else if (event instanceof ClosedEvent it) {
+      return it.error().map(Transcript::code).orElse("");
+    }
+    return null;
   }
 
   private static String validity(ValidityEvent event) {

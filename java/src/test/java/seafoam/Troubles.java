@@ -23,8 +23,8 @@ final class Troubles {
 
   /** The only carrier is taken, and the work never parks. */
   void busyCarrier() throws Exception {
-    Thread.startVirtualThread(Troubles::compute);
-    lead(_ -> compute());
+    Threads.start(Threads.virtual("test"), Troubles::compute);
+    lead(unused -> compute());
     var ended = tenure.get().onEnd();
     tenure.get().close();
     stopped.await();
@@ -36,10 +36,11 @@ final class Troubles {
     a.ready(2);
     var texts = new LinkedBlockingQueue<String>();
     a.onBroadcast(event -> texts.add(event.text()));
-    a.onEvent(_ -> texts.add("closed"), EventKind.CLOSED);
+    a.onEvent(unused -> texts.add("closed"), EventKind.CLOSED);
     var events = a.events(EventKind.BROADCAST);
-    Thread.startVirtualThread(() -> events.forEach(_ -> texts.add("of a virtual thread")));
-    lead(_ -> new CountDownLatch(1).await());
+    Threads.start(
+        Threads.virtual("test"), () -> events.forEach(unused -> texts.add("of a virtual thread")));
+    lead(unused -> new CountDownLatch(1).await());
     b.broadcast("before");
     texts.take();
     texts.take();
@@ -57,12 +58,12 @@ final class Troubles {
   void slowMember() throws Exception {
     var group = a.group("shop");
     var waiting = new CountDownLatch(1024);
-    var slow = new Handlers().onRequest(_ -> waitForEver(waiting));
+    var slow = new Handlers().onRequest(unused -> waitForEver(waiting));
     b.group("shop").serveAsync(slow);
     member("c").group("shop").serveAsync(new Handlers().onRequest(RequestEvent::bytes));
     group.serveAsync(new Handlers());
     group.ready(3);
-    lead(_ -> new CountDownLatch(1).await());
+    lead(unused -> new CountDownLatch(1).await());
     for (var count = 0; count < 1100; count++) {
       group.requestAsync("b", new byte[1], Duration.ofHours(1));
     }
