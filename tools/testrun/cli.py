@@ -15,7 +15,7 @@ from testrun import choice, records, report
 from testrun.counts import Counts
 from testrun.model import EACH_PUSH, MINUTE, Result, Step
 from testrun.runner import LOG_FOLDER, Run, step_environment
-from testrun.steps import STEPS
+from testrun.steps import QUICK_RELEASE, STEPS
 
 TREE = Path(__file__).resolve().parents[2]
 USAGE_ERROR = 2
@@ -128,7 +128,6 @@ def _run(tree: Path, part: str, steps: Sequence[Step], say: Callable[[str], None
     if any(step.nightly for step in steps):
         env["SLOW_TESTS"] = "1"
     elif env.get("CI"):
-        # Full optimisation takes longer than the quick tests of the bindings.
-        env.setdefault("CARGO_PROFILE_RELEASE_OPT_LEVEL", "1")
+        env = QUICK_RELEASE | env
     say(f"{f'part {part}: ' if part else ''}{len(steps)} steps; their output goes to {LOG_FOLDER}")
     return Run(tree, env, say).all(steps)

@@ -1,9 +1,17 @@
 #!/bin/sh
-# A RUSTC_WRAPPER that compiles test programs without optimisation. The libraries that they call stay
-# optimised. Cargo's profiles cannot express this, because they apply to whole packages.
+# A RUSTC_WRAPPER that compiles test programs, and the crates named in UNOPTIMISED_CRATES, without
+# optimisation. Cargo's profiles cannot express the first, because they apply to whole packages, and
+# its environment variables cannot express the second.
+previous=
 for argument; do
-  if [ "$argument" = --test ]; then
-    exec "$@" -Copt-level=0
-  fi
+  case $previous,$argument in
+    *,--test) exec "$@" -Copt-level=0 ;;
+    --crate-name,*)
+      case " ${UNOPTIMISED_CRATES-} " in
+        *" $argument "*) exec "$@" -Copt-level=0 ;;
+      esac
+      ;;
+  esac
+  previous=$argument
 done
 exec "$@"

@@ -53,6 +53,16 @@ _CARGO_TEST = (
     "-p seafoam-proto -p seafoam-os -p seafoam-cli -p seafoam-ffi -p seafoam-sim -p seafoam-fuzz"
 )
 _QUICK_RUSTC = Path(__file__).resolve().with_name("quick_rustc.sh")
+# For `make test` in CI, where full optimisation takes longer than the quick tests of the bindings.
+# As in the profile `dev`, only the engine and the ciphers are optimised.
+QUICK_RELEASE = {
+    "CARGO_PROFILE_RELEASE_OPT_LEVEL": "1",
+    "RUSTC_WRAPPER": str(_QUICK_RUSTC),
+    "UNOPTIMISED_CRATES": (
+        "seafoam seafoam_os seafoam_node _native agent_rust "
+        "futures_util http hyper napi pyo3 rustix simple_dns tokio"
+    ),
+}
 _ALL_FEATURES = "seafoam-node/bench,seafoam-ffi/bench,seafoam/tracing"
 # Keeps the tests in testing/compat from calling cargo for what earlier steps have built.
 _BUILT = {"BUILT": "1"}
@@ -129,22 +139,27 @@ _TEST_BUILD = Step(
     env={"RUSTC_WRAPPER": os.environ.get("RUSTC_WRAPPER") or str(_QUICK_RUSTC)},
 )
 
-# The benchmarks need a heap profiler that is slow to check. The part `gate` lints them.
-_CLIPPY = _clippy(f"--workspace --exclude seafoam-bench -F {_ALL_FEATURES}")
+# These packages have large dependencies of their own. The parts `gate` and `rust` lint them.
+_LINTED_NIGHTLY = "--exclude seafoam-bench --exclude seafoam-examples --exclude seafoam-model"
+_CLIPPY = _clippy(f"--workspace {_LINTED_NIGHTLY} -F {_ALL_FEATURES}")
 
 # No step waits for these and they keep every core busy, so they come last in their lane.
 _RUST_LINT = (
-    Step(
-        "engine without runtime",
-        "builds",
-        "cargo check --locked -p seafoam --no-default-features",
-        covers=_RUNTIME,
-    ),
     Step("engine trees", "builds", "python3 tools/checks/engine_tree.py", plain),
     _lint("clippy", _CLIPPY, *_RUST),
     replace(
         _compat("released names of rust", "lint", "names_rust", (*_RUST, "*Cargo.toml"), _SETUP),
         env={"CARGO_CHECK": _CLIPPY},
+    ),
+)
+
+# Each of these checks the engine again, with other features.
+_OTHER_FEATURES = (
+    Step(
+        "engine without runtime",
+        "builds",
+        "cargo check --locked -p seafoam --no-default-features",
+        covers=_RUNTIME,
     ),
     replace(
         _lint("rustdoc", "cargo doc --locked --no-deps -p seafoam -p seafoam-ffi", *_RUST),
@@ -214,7 +229,6 @@ _C_AND_CPP = (
     _c("event loops in c", _make("examples/c", "loops")),
     _c("c++", _make("ffi-c/cpp", "-j2 check"), _GXX),
     _c("c", _make("ffi-c/tests", "-j2 check")),
-    _c("c with sanitizers", _make("ffi-c/tests", "-j2 sanitize"), _GCC),
 )
 
 _IN_VIRTUAL_TIME = (
@@ -344,6 +358,11 @@ def _slow(name: str, after: tuple[str, ...] = ()) -> Step:
     return replace(quick, name=f"{name}, with slow tests", after=after or quick.after)
 
 
+def _on_java(version: int) -> Step:
+    command = _make("java", f"check-{version}")
+    return replace(_slow("java"), name=f"java {version}", command=command)
+
+
 def _long(name: str, words: str, *covers: str) -> Step:
     return Step(name, "unit", f"cargo test --locked --no-fail-fast {words}", cargo, covers)
 
@@ -408,6 +427,15 @@ _NIGHTLY = (
         _ciphers("arm64", "aarch64-unknown-linux-musl", "qemu-aarch64"),
     ),
     *_part(
+        "rust",
+        *_OTHER_FEATURES,
+        _lint(
+            "clippy for examples and models",
+            _clippy("-p seafoam-examples -p seafoam-model"),
+            *_RUST,
+        ),
+    ),
+    *_part(
         "gate",
         _lint("clippy for the benchmarks", _clippy("-p seafoam-bench"), *_RUST),
         _long("allocations", "-p seafoam-bench", *_RUNTIME, "testing/bench/*"),
@@ -441,9 +469,11 @@ _NIGHTLY = (
         ),
     ),
     *_part("go", _slow("go")),
+    *_part("java", *map(_on_java, (17, 21, 25))),
     *_part(
         "c",
-        *map(_slow, ("c", "c with sanitizers", "c++")),
+        *map(_slow, ("c", "c++")),
+        _c("c with sanitizers", _make("ffi-c/tests", "-j2 sanitize"), _GCC),
         _c("c++ with sanitizers", _make("ffi-c/cpp", "-j2 sanitize"), _GXX),
     ),
     *_part(
