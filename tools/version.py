@@ -32,6 +32,8 @@ PLACES = {
     "package.json": r'^  "version": "(.+)"',
     "node/package.json": r'^  "version": "(.+)"',
     "node/package-lock.json": r'^(?:  |      )"version": "(.+)"(?=,\n +"(?:lockfile|license))',
+    "java/spring/pom.xml": r"^  <version>(.+)</version>",
+    "examples/spring/pom.xml": r"seafoam-spring-boot-starter</artifactId>\n +<version>(.+)<",
     "include/seafoam-api.json": r'^  "version": "(.+)"',
     "include/seafoam.h": r'^#define SEAFOAM_VERSION "(.+)"$',
 }
@@ -65,7 +67,7 @@ def write(tree: Path, version: str) -> None:
         path = tree / name
         text = re.sub(
             pattern,
-            lambda match: match[0].replace(f'"{match[1]}"', f'"{version}"'),
+            lambda match: version.join(match[0].rsplit(match[1], 1)),
             path.read_text(encoding="utf-8"),
             flags=re.MULTILINE,
         )

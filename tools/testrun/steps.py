@@ -11,10 +11,11 @@ and should take at most 25 minutes on two cores in a clean clone.
 from __future__ import annotations
 
 import os
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
-from testrun.counts import cargo, go, junit, node, plain, pytest
+from testrun.counts import Counts, cargo, go, junit, node, plain, pytest
 from testrun.model import MINUTE, ON_DEMAND, ROOT, Need, Step, go_since, java, rust_target, tool
 
 # The sources of each product, with those of the products that it contains.
@@ -363,6 +364,11 @@ def _on_java(version: int) -> Step:
     return replace(_slow("java"), name=f"java {version}", command=command)
 
 
+def _spring(name: str, target: str, reads: Callable[[str], Counts | None]) -> Step:
+    command, covers = _make("java/spring", target), (*_JAVA, "examples/spring/*")
+    return Step(name, "bindings", command, reads, covers, ("jar for java",), needs=_JAVA_NEEDS)
+
+
 def _long(name: str, words: str, *covers: str) -> Step:
     return Step(name, "unit", f"cargo test --locked --no-fail-fast {words}", cargo, covers)
 
@@ -470,6 +476,11 @@ _NIGHTLY = (
     ),
     *_part("go", _slow("go")),
     *_part("java", *map(_on_java, (17, 21, 25))),
+    *_part(
+        "spring",
+        _spring("spring starter", "check", plain),
+        _spring("spring application in three processes", "example", pytest),
+    ),
     *_part(
         "c",
         *map(_slow, ("c", "c++")),

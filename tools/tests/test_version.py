@@ -19,7 +19,7 @@ def test_all_files_of_the_project_have_one_version() -> None:
 @pytest.mark.parametrize("new", ["0.2.0", "10.0.1-dev.20261222073312"])
 def test_a_new_version_is_in_all_files_and_nothing_else_changes(tmp_path: Path, new: str) -> None:
     for name in version.PLACES:
-        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(TREE / name, tmp_path / name)
     version.write(tmp_path, new)
     assert {each for name in version.PLACES for each in version.found(tmp_path, name)} == {new}

@@ -6,7 +6,7 @@ import re
 from pathlib import PurePath
 
 from codegen.calls import Call
-from codegen.java import functions, settings, source, values
+from codegen.java import functions, settings, source, spring, values
 from codegen.tree import HEADER, Sources
 from codegen.wrappers import java_methods
 
@@ -36,3 +36,4 @@ def write(sources: Sources, calls: list[Call]) -> None:
         sources.write(path, None)
     for name, body in bodies.items():
         sources.write(f"{_FOLDER}/{name}.java", source.file(body))
+    spring.write(sources)

@@ -23,6 +23,9 @@ _PLACES = (
     ("repository", "node/package.json", r'^    "url": "git\+(.+)\.git"'),
     ("python", "py/pyproject.toml", r'^name = "(.+)"'),
     ("maven_group", "docs/java.md", r"`([\w.-]+):seafoam:VERSION`"),
+    ("maven_group", "docs/spring.md", r"`([\w.-]+):seafoam-spring-boot-starter:"),
+    ("maven_group", "java/spring/pom.xml", r"^  <groupId>(.+)</groupId>"),
+    ("maven_group", "examples/spring/pom.xml", r"<groupId>(.+)</groupId>\n +<artifactId>seafoam-"),
 )
 # The manuals write URL until the repository has an address.
 _MANUALS = (

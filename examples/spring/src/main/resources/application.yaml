@@ -1,0 +1,8 @@
+spring:
+  application:
+    name: shop # also the name of the cluster
+seafoam:
+  listen-port: 9999-10010 # the first free one, so that several replicas fit on one machine
+management:
+  endpoint.health.show-details: always
+  endpoints.web.exposure.include: health, metrics

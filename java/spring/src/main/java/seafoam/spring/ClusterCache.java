@@ -1,0 +1,213 @@
+package seafoam.spring;
+
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicLongArray;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
+import org.springframework.cache.Cache;
+
+/**
+ * A local cache whose changes invalidate the copies in other processes.
+ *
+ * <p>A value that is loaded or stored while its key is invalidated may be the old one. Each
+ * invalidation therefore raises a version first, and whoever stores a value removes it again if the
+ * version has changed meanwhile.
+ */
+class ClusterCache implements Cache {
+  private static final int STRIPES = 256;
+
+  private final Cache local;
+  private final ClusterCacheManager manager;
+
+  // The version of a key is the sum of these two. Keys with the same hash share it.
+  private final AtomicLong clears;
+  private final AtomicLongArray evictions;
+
+  ClusterCache(Cache local, ClusterCacheManager manager) {
+    this.local = local;
+    this.manager = manager;
+    clears = new AtomicLong();
+    evictions = new AtomicLongArray(STRIPES);
+  }
+
+  private ClusterCache(ClusterCache original) {
+    local = original.local;
+    manager = original.manager;
+    clears = original.clears;
+    evictions = original.evictions;
+  }
+
+  /** Returns this cache for one call of a method with {@code @Cacheable}. */
+  Cache forLoad() {
+    return new Load(this);
+  }
+
+  /** Returns this cache for one call of a method with {@code @CachePut}. */
+  Cache forUpdate() {
+    return new Update(this);
+  }
+
+  /** Another process can write a newer value while the method runs, before its key is known. */
+  private static final class Update extends ClusterCache {
+    private final long seen = allVersions();
+
+    Update(ClusterCache cache) {
+      super(cache);
+    }
+
+    @Override
+    public void put(Object key, Object value) {
+      try {
+        super.put(key, value);
+      } finally {
+        if (allVersions() != seen + 1) {
+          removeHere(key);
+        }
+      }
+    }
+  }
+
+  /** Its {@code put} stores what was missing, so the other processes keep their copies. */
+  private static final class Load extends ClusterCache {
+    private volatile long seen = -1;
+
+    Load(ClusterCache cache) {
+      super(cache);
+    }
+
+    @Override
+    public ValueWrapper get(Object key) {
+      seen = version(key);
+      return super.get(key);
+    }
+
+    @Override
+    public CompletableFuture<?> retrieve(Object key) {
+      seen = version(key);
+      return super.retrieve(key);
+    }
+
+    @Override
+    public void put(Object key, Object value) {
+      store(key, value, seen);
+    }
+  }
+
+  @Override
+  public String getName() {
+    return local.getName();
+  }
+
+  @Override
+  public Object getNativeCache() {
+    return local.getNativeCache();
+  }
+
+  @Override
+  public ValueWrapper get(Object key) {
+    return local.get(key);
+  }
+
+  @Override
+  public <T> T get(Object key, Class<T> type) {
+    return local.get(key, type);
+  }
+
+  @Override
+  public <T> T get(Object key, Callable<T> loader) {
+    var seen = version(key);
+    var value = local.get(key, loader);
+    removeIfStale(key, seen);
+    return value;
+  }
+
+  @Override
+  public CompletableFuture<?> retrieve(Object key) {
+    return local.retrieve(key);
+  }
+
+  @Override
+  public <T> CompletableFuture<T> retrieve(Object key, Supplier<CompletableFuture<T>> loader) {
+    var seen = version(key);
+    return local.retrieve(key, loader).whenComplete((value, failure) -> removeIfStale(key, seen));
+  }
+
+  @Override
+  public void put(Object key, Object value) {
+    evictions.incrementAndGet(stripe(key));
+    store(key, value, version(key));
+    manager.send(new Invalidation(getName(), key));
+  }
+
+  @Override
+  public ValueWrapper putIfAbsent(Object key, Object value) {
+    var seen = version(key);
+    var present = local.putIfAbsent(key, value);
+    removeIfStale(key, seen);
+    return present;
+  }
+
+  @Override
+  public void evict(Object key) {
+    evictIfPresent(key);
+  }
+
+  @Override
+  public boolean evictIfPresent(Object key) {
+    var wasPresent = removeHere(key);
+    manager.send(new Invalidation(getName(), key));
+    return wasPresent;
+  }
+
+  @Override
+  public void clear() {
+    invalidate();
+  }
+
+  @Override
+  public boolean invalidate() {
+    return evictIfPresent(null);
+  }
+
+  /** Removes an entry in this process only, or all of them if the key is null. */
+  final boolean removeHere(Object key) {
+    if (key == null) {
+      clears.incrementAndGet();
+      return local.invalidate();
+    }
+    evictions.incrementAndGet(stripe(key));
+    return local.evictIfPresent(key);
+  }
+
+  final long version(Object key) {
+    return clears.get() + evictions.get(stripe(key));
+  }
+
+  final long allVersions() {
+    return clears.get() + IntStream.range(0, STRIPES).mapToLong(evictions::get).sum();
+  }
+
+  final void store(Object key, Object value, long seen) {
+    // The first check keeps readers from seeing the old value, and the second closes the race.
+    if (isCurrent(key, seen)) {
+      local.put(key, value);
+    }
+    removeIfStale(key, seen);
+  }
+
+  private void removeIfStale(Object key, long seen) {
+    if (!isCurrent(key, seen)) {
+      local.evictIfPresent(key);
+    }
+  }
+
+  private boolean isCurrent(Object key, long seen) {
+    return version(key) == seen && manager.isConnected();
+  }
+
+  private static int stripe(Object key) {
+    return Math.floorMod(key.hashCode(), STRIPES);
+  }
+}

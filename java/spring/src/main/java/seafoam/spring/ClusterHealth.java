@@ -1,0 +1,43 @@
+package seafoam.spring;
+
+import java.util.LinkedHashMap;
+import java.util.Map;
+import seafoam.Cluster;
+import seafoam.ErrorCode;
+import seafoam.SeafoamException;
+import seafoam.ValidityState;
+
+/**
+ * The health of a node, in the words of Spring Boot.
+ *
+ * <p>A missing quorum is UNKNOWN, which does not affect the health of the application. With DOWN,
+ * the failure of two voters would take every other replica out of its load balancer.
+ */
+record ClusterHealth(String status, Map<String, Object> details) {
+  static ClusterHealth of(Cluster cluster) {
+    try {
+      if (!cluster.isClosed()) {
+        return ofOpen(cluster);
+      }
+    } catch (SeafoamException failure) {
+      if (failure.code() != ErrorCode.CLOSED) {
+        throw failure;
+      }
+    }
+    return new ClusterHealth("DOWN", Map.of("reason", "the cluster is closed"));
+  }
+
+  private static ClusterHealth ofOpen(Cluster cluster) {
+    var details = new LinkedHashMap<String, Object>();
+    details.put("node", cluster.localNode().name());
+    details.put("members", cluster.healthyNodes().size());
+    cluster.leader().ifPresent(leader -> details.put("leader", leader.name()));
+    var quorum = cluster.validity();
+    if (quorum.state() == ValidityState.FORMING || quorum.state() == ValidityState.INVALID) {
+      details.put("reason", "no quorum of the voters, so nobody can lead");
+      details.put("missingVoters", quorum.missing());
+      return new ClusterHealth("UNKNOWN", details);
+    }
+    return new ClusterHealth("UP", details);
+  }
+}

@@ -1,0 +1,81 @@
+package seafoam.spring;
+
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.boot.autoconfigure.AutoConfiguration;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnBooleanProperty;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
+import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.cache.interceptor.CacheAspectSupport;
+import org.springframework.context.ApplicationContext;
+import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Configuration;
+import org.springframework.core.env.Environment;
+import seafoam.Cluster;
+import seafoam.Seafoam;
+
+/** Starts a cluster with the application, and connects it to the frameworks that are present. */
+@AutoConfiguration
+@ConditionalOnBooleanProperty(name = "seafoam.enabled", matchIfMissing = true)
+public final class SeafoamAutoConfiguration {
+  SeafoamAutoConfiguration() {}
+
+  /** It has no shutdown hook, which would run beside that of Spring. */
+  @Bean
+  @ConditionalOnMissingBean
+  Cluster seafoamCluster(Environment environment) {
+    return Seafoam.start(Settings.read(environment));
+  }
+
+  @Bean
+  Shutdown seafoamShutdown(Cluster cluster, ApplicationContext context) {
+    return new Shutdown(cluster, context);
+  }
+
+  @Bean
+  CacheOperations seafoamCacheOperations(ObjectProvider<CacheAspectSupport> aspects) {
+    return new CacheOperations(aspects);
+  }
+
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(name = "io.micrometer.core.instrument.binder.MeterBinder")
+  static final class Metrics {
+    @Bean
+    ClusterMetrics seafoamMetrics(Cluster cluster) {
+      return new ClusterMetrics(cluster);
+    }
+  }
+
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(name = "org.springframework.boot.actuate.health.HealthIndicator")
+  @ConditionalOnBooleanProperty(name = "management.health.seafoam.enabled", matchIfMissing = true)
+  static final class HealthOfBoot3 {
+    @Bean
+    @ConditionalOnMissingBean(name = "seafoamHealthIndicator")
+    org.springframework.boot.actuate.health.HealthIndicator seafoamHealthIndicator(
+        Cluster cluster) {
+      return () -> {
+        var health = ClusterHealth.of(cluster);
+        return org.springframework.boot.actuate.health.Health.status(health.status())
+            .withDetails(health.details())
+            .build();
+      };
+    }
+  }
+
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(name = "org.springframework.boot.health.contributor.HealthIndicator")
+  @ConditionalOnBooleanProperty(name = "management.health.seafoam.enabled", matchIfMissing = true)
+  static final class HealthOfBoot4 {
+    @Bean
+    @ConditionalOnMissingBean(name = "seafoamHealthIndicator")
+    org.springframework.boot.health.contributor.HealthIndicator seafoamHealthIndicator(
+        Cluster cluster) {
+      return () -> {
+        var health = ClusterHealth.of(cluster);
+        return org.springframework.boot.health.contributor.Health.status(health.status())
+            .withDetails(health.details())
+            .build();
+      };
+    }
+  }
+}

@@ -1,0 +1,49 @@
+package seafoam.spring;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.io.File;
+import java.nio.charset.StandardCharsets;
+import java.util.Arrays;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+import org.springframework.boot.SpringApplication;
+import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
+
+class BareTest {
+  @EnableAutoConfiguration
+  static class Application {
+    public static void main(String[] arguments) {
+      try (var context = SpringApplication.run(Application.class, arguments)) {
+        var names = Arrays.stream(context.getBeanDefinitionNames());
+        System.out.println(names.filter(it -> it.matches("seafoam\\w+")).sorted().toList());
+      }
+    }
+  }
+
+  @Test
+  void theStarterNeedsNoneOfTheOptionalFrameworks() throws Exception {
+    var path =
+        Arrays.stream(System.getProperty("java.class.path").split(File.pathSeparator))
+            .filter(
+                it ->
+                    !it.matches(
+                        ".*/(spring-boot-actuator|micrometer-core|spring-integration-core)/.*"))
+            .collect(Collectors.joining(File.pathSeparator));
+    var process =
+        new ProcessBuilder(
+                System.getProperty("java.home") + "/bin/java",
+                "-XX:TieredStopAtLevel=1",
+                "-Duser.home=" + System.getProperty("user.home"),
+                "-cp",
+                path,
+                Application.class.getName(),
+                "--seafoam.listen-port=0",
+                "--seafoam.multicast-enabled=false")
+            .redirectErrorStream(true)
+            .start();
+    var output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    assertThat(output).contains("[seafoamCacheOperations, seafoamCluster, seafoamShutdown]");
+    assertThat(process.waitFor()).isZero();
+  }
+}

@@ -1,0 +1,156 @@
+"""examples/spring as an executable jar in three processes, which are also the voters."""
+
+import itertools
+import json
+import os
+import re
+import shutil
+import socket
+import subprocess
+import time
+import urllib.request
+import uuid
+from collections.abc import Callable
+from contextlib import ExitStack
+from pathlib import Path
+from typing import TypeVar
+
+import pytest
+
+T = TypeVar("T")
+EXAMPLE = Path(__file__).resolve().parents[3] / "examples" / "spring"
+NAMES = ("a", "b", "c")
+WORK_TIMEOUT_SECONDS = 20  # a shutdown that takes this long has not stopped the work
+HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+
+def until(condition: Callable[[], T]) -> T:
+    deadline = time.monotonic() + 180
+    while True:
+        try:
+            if result := condition():
+                return result
+        except OSError:
+            pass  # the web server has not started yet
+        assert time.monotonic() < deadline, condition
+        time.sleep(0.1)
+
+
+def free_ports(count: int) -> list[int]:
+    with ExitStack() as held:
+        servers = [held.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(count)]
+        return [server.getsockname()[1] for server in servers]
+
+
+def build(boot: str, directory: Path) -> Path:
+    project = Path(shutil.copytree(EXAMPLE, directory / "project"))
+    pom, count = re.subn(
+        r"(starter-parent</artifactId>\s*<version>)[^<]+",
+        rf"\g<1>{boot}",
+        (project / "pom.xml").read_text(),
+    )
+    assert count == 1
+    (project / "pom.xml").write_text(pom)
+    repository = f"-Dmaven.repo.local={os.environ['MAVEN_REPOSITORY']}"
+    quick = {**os.environ, "MAVEN_OPTS": "-XX:TieredStopAtLevel=1"}
+    subprocess.run(["mvn", "-B", "-q", repository, "package"], cwd=project, env=quick, check=True)
+    return project / "target" / "shop.jar"
+
+
+class Shop:
+    def __init__(self, jar: Path, directory: Path) -> None:
+        self.jar, self.directory, self.name = jar, directory, uuid.uuid4().hex
+        ports = free_ports(6)
+        self.ports = dict(zip(NAMES, ports[:3], strict=True))
+        self.web_ports = dict(zip(NAMES, ports[3:], strict=True))
+        self.processes = {}
+
+    def start(self, name: str) -> None:
+        voters = ",".join(f"{each}=127.0.0.1:{port}" for each, port in self.ports.items())
+        properties = {
+            "server.address": "127.0.0.1",
+            "server.port": self.web_ports[name],
+            "shop.directory": self.directory / "prices",
+            "spring.application.name": self.name,
+            "seafoam.name": name,
+            "seafoam.listen-port": self.ports[name],
+            "seafoam.lighthouses": voters,
+            "seafoam.multicast-enabled": "false",
+            "seafoam.state-dir": self.directory / name,
+        }
+        java = [f"{os.environ['JAVA_HOME']}/bin/java", "-XX:TieredStopAtLevel=1"]
+        command = [*java, f"-Duser.home={self.directory}", "-jar", self.jar]
+        command += [f"--{key}={value}" for key, value in properties.items()]
+        with (self.directory / f"{name}.log").open("a") as log:
+            self.processes[name] = subprocess.Popen(command, stdout=log, stderr=log)
+
+    def ask(self, name: str, path: str, method: str = "GET") -> str:
+        url = f"http://127.0.0.1:{self.web_ports[name]}{path}"
+        with HTTP.open(urllib.request.Request(url, method=method), timeout=30) as response:
+            return response.read().decode()
+
+    def is_healthy(self, name: str) -> bool:
+        health = json.loads(self.ask(name, "/actuator/health"))["components"]["seafoam"]
+        return health["status"] == "UP" and health["details"]["members"] == len(NAMES)
+
+    def mail(self) -> list[tuple[int, int, str]]:
+        """Return the time, term and process of each mail, in order."""
+        return sorted(
+            (int(at), int(term), name)
+            for name in NAMES
+            for term, at in re.findall(
+                r"^mail sent in term (\d+) at (\d+)\n",
+                (self.directory / f"{name}.log").read_text(),
+                re.MULTILINE,
+            )
+        )
+
+    def mailer(self) -> str:
+        """Wait for new mail, and return who sent it."""
+        now = time.time() * 1000
+        return until(lambda: [it[2] for it in self.mail() if it[0] > now])[-1]
+
+    def check_caches(self, cents: int) -> None:
+        for name in NAMES:
+            self.ask(name, "/prices/1")
+        self.ask("a", f"/prices/1/{cents}", "PUT")
+        until(lambda: all(self.ask(name, "/prices/1") == str(cents) for name in NAMES))
+
+
+@pytest.mark.parametrize("boot", ["3.5.16", "4.2.0"])
+def test_one_mailer_and_fresh_prices_through_a_deployment_and_a_crash(
+    boot: str, tmp_path: Path
+) -> None:
+    shop = Shop(build(boot, tmp_path), tmp_path)
+    try:
+        for name in NAMES:
+            shop.start(name)
+        until(lambda: all(map(shop.is_healthy, NAMES)))
+        first = shop.mailer()
+        alive = json.loads(shop.ask("b", "/actuator/metrics/seafoam.members.alive"))
+        assert alive["measurements"][0]["value"] == len(NAMES)
+        shop.check_caches(100)
+        (tmp_path / "prices" / "1.txt").write_text("changed behind the caches")
+        assert [shop.ask(name, "/prices/1") for name in NAMES] == ["100"] * len(NAMES)
+
+        for cents, name in enumerate(NAMES):
+            shop.processes[name].terminate()
+            shop.processes[name].wait(WORK_TIMEOUT_SECONDS - 1)
+            shop.start(name)
+            until(lambda: all(map(shop.is_healthy, NAMES)))
+            shop.mailer()
+            shop.check_caches(cents)
+        assert {name for _, _, name in shop.mail()} > {first}
+
+        crashed = shop.mailer()
+        shop.processes[crashed].kill()
+        shop.processes[crashed].wait()
+        assert shop.mailer() != crashed
+    finally:
+        for process in shop.processes.values():
+            process.kill()
+            process.wait()
+    # If two had worked at the same time, a term would return after a higher one.
+    tenures = [key for key, _ in itertools.groupby(it[1:] for it in shop.mail())]
+    assert len(tenures) >= 3
+    assert all(old[0] < new[0] for old, new in itertools.pairwise(tenures)), tenures
