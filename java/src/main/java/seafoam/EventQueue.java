@@ -8,13 +8,15 @@ import java.util.concurrent.locks.ReentrantLock;
 /**
  * The reading end of a subscription in C. Readers pull batches themselves. While there is none,
  * they park, and one platform thread waits in C without reading.
+ *
+ * <p>A cleaner refers to this object, so it must keep no {@link Recovery}: that leads to the
+ * cluster, its groups and their subscriptions, which could then never be collected.
  */
 final class EventQueue {
   /** Ends a wait in C whose wake-up was used by a reader that was faster. */
   private static final long WATCH_MILLIS = 1000;
 
   private final Handle handle;
-  private final Recovery recovery;
   private final ReentrantLock lock = new ReentrantLock();
   private final Condition changed = lock.newCondition();
   private volatile Pulled pulled = new Pulled();
@@ -38,13 +40,12 @@ final class EventQueue {
     }
   }
 
-  EventQueue(long pointer, Recovery recovery) {
-    this.recovery = recovery;
+  EventQueue(long pointer) {
     handle = new Handle(pointer, "the subscription", C::eventsFree);
   }
 
   /** Returns the next event, or null after the timeout. Fails with CLOSED after the last one. */
-  Event read(long timeoutNanos) throws InterruptedException {
+  Event read(long timeoutNanos, Recovery recovery) throws InterruptedException {
     if (Thread.interrupted()) {
       throw new InterruptedException();
     }
@@ -55,7 +56,7 @@ final class EventQueue {
     var begin = System.nanoTime();
     for (var nanos = timeoutNanos; ; nanos = timeoutNanos - (System.nanoTime() - begin)) {
       try {
-        return refill(nanos);
+        return refill(nanos, recovery);
       } catch (OutOfMemoryError full) {
         if (nanos <= 0) {
           throw full;
@@ -65,7 +66,7 @@ final class EventQueue {
     }
   }
 
-  private Event refill(long timeoutNanos) throws InterruptedException {
+  private Event refill(long timeoutNanos, Recovery recovery) throws InterruptedException {
     lock.lockInterruptibly();
     try {
       for (var nanos = timeoutNanos; ; ) {
@@ -76,11 +77,11 @@ final class EventQueue {
         if (isEnded) {
           throw handle.closed();
         }
-        if (!pull()) {
+        if (!pull(recovery)) {
           if (nanos <= 0) {
             return null;
           }
-          watch();
+          watch(recovery);
           nanos = changed.awaitNanos(nanos);
         }
       }
@@ -89,7 +90,7 @@ final class EventQueue {
     }
   }
 
-  private boolean pull() {
+  private boolean pull(Recovery recovery) {
     var next = new Pulled(); // before any event is taken, which a full heap would lose
     var events = Batch.pull(handle, recovery);
     if (events == null) {
@@ -106,14 +107,14 @@ final class EventQueue {
     return true;
   }
 
-  private void watch() {
+  private void watch(Recovery recovery) {
     if (!isWatched) {
-      Threads.WAITERS.execute(this::awaitArrival);
+      Threads.WAITERS.execute(() -> awaitArrival(recovery));
       isWatched = true;
     }
   }
 
-  private void awaitArrival() {
+  private void awaitArrival(Recovery recovery) {
     try {
       C.flatWait(handle, WATCH_MILLIS);
     } catch (SeafoamException closed) {

@@ -35,11 +35,13 @@ public final class Events implements Iterable<Event>, AutoCloseable {
   private static final Cleaner CLEANER = Cleaner.create();
 
   private final EventQueue queue;
+  private final Recovery recovery;
   private final Cleaner.Cleanable cleanable;
   private final Workers workers = new Workers();
 
   Events(long pointer, Recovery recovery) {
-    queue = new EventQueue(pointer, recovery);
+    this.recovery = recovery;
+    queue = new EventQueue(pointer);
     cleanable = CLEANER.register(this, queue::close);
   }
 
@@ -69,7 +71,7 @@ public final class Events implements Iterable<Event>, AutoCloseable {
   /** Returns the next event, or null after the timeout. */
   Event read(long timeoutNanos) throws InterruptedException {
     try {
-      var event = queue.read(timeoutNanos);
+      var event = queue.read(timeoutNanos, recovery);
       if (event instanceof WorkEvent) {
         workers.addCurrent();
       }

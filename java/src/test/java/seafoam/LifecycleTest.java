@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.lang.ref.WeakReference;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
@@ -77,6 +78,24 @@ class LifecycleTest extends Support {
             call.run();
           }
         });
+  }
+
+  @Test
+  void aClosedClusterWithAnUnreadGroupIsCollected() throws Exception {
+    var closed = openAndClose();
+    eventually(
+        () -> {
+          System.gc();
+          return closed.get() == null;
+        });
+  }
+
+  private WeakReference<Cluster> openAndClose() {
+    try (var cluster = Seafoam.start(config("a"))) {
+      cluster.setLogger(line -> cluster.isClosed());
+      cluster.group("g");
+      return new WeakReference<>(cluster);
+    }
   }
 
   @Test
