@@ -64,7 +64,6 @@ QUICK_RELEASE = {
         "futures_util http hyper napi pyo3 rustix simple_dns tokio"
     ),
 }
-_ALL_FEATURES = "seafoam-node/bench,seafoam-ffi/bench,seafoam/tracing"
 # Keeps the tests in testing/compat from calling cargo for what earlier steps have built.
 _BUILT = {"BUILT": "1"}
 
@@ -140,9 +139,11 @@ _TEST_BUILD = Step(
     env={"RUSTC_WRAPPER": os.environ.get("RUSTC_WRAPPER") or str(_QUICK_RUSTC)},
 )
 
-# These packages have large dependencies of their own. The parts `gate` and `rust` lint them.
-_LINTED_NIGHTLY = "--exclude seafoam-bench --exclude seafoam-examples --exclude seafoam-model"
-_CLIPPY = _clippy(f"--workspace {_LINTED_NIGHTLY} -F {_ALL_FEATURES}")
+# These have large dependencies of their own, so the part `rust` lints them. `gate` lints the
+# benchmarks.
+_LINTED_NIGHTLY = ("seafoam-examples", "seafoam-model", "seafoam-node", "seafoam-py")
+_EXCLUDED = " ".join(f"--exclude {name}" for name in (*_LINTED_NIGHTLY, "seafoam-bench"))
+_CLIPPY = _clippy(f"--workspace {_EXCLUDED} -F seafoam-ffi/bench,seafoam/tracing")
 
 # No step waits for these and they keep every core busy, so they come last in their lane.
 _RUST_LINT = (
@@ -436,8 +437,8 @@ _NIGHTLY = (
         "rust",
         *_OTHER_FEATURES,
         _lint(
-            "clippy for examples and models",
-            _clippy("-p seafoam-examples -p seafoam-model"),
+            "clippy for the other packages",
+            _clippy(f"-p {' -p '.join(_LINTED_NIGHTLY)} -F seafoam-node/bench"),
             *_RUST,
         ),
     ),
