@@ -113,7 +113,9 @@ def test_java(release: Release, tree: Path, current: Path) -> None:
                 text.replace(method, f"@org.junit.jupiter.api.Disabled {method}")
             )
     tools = f"TOOLS={TREE / '.tools' / 'java'}"
-    run(tree / "java", "make", "check", tools, **made(release, current))
+    run(tree / "java", "make", "jar", **made(release, current))
+    # The released tests use a newer language than the jar.
+    run(tree / "java", "make", "check", "RELEASE=22", tools, **made(release, current))
 
 
 def test_c(release: Release, tree: Path, current: Path) -> None:
