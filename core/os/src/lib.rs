@@ -83,8 +83,8 @@ pub fn usual_stack_bytes() -> usize {
     system::stack_limit().unwrap_or(UNLIMITED).max(least.unwrap_or(LEAST)).max(LEAST)
 }
 
-/// Keeps the shared library that contains this function loaded until the process exits, because its
-/// threads can outlive whoever loaded it. Returns whether that succeeded.
+/// Prevents the shared library that contains this function from being unloaded, and returns whether
+/// that succeeded. Unloading it while the engine's threads run would crash the process.
 #[must_use]
 pub fn keep_library_loaded() -> bool {
     system::keep_library_loaded()
