@@ -101,7 +101,12 @@ impl Shared {
             match found {
                 Ok(mut addresses) if self.waits_for(text) => {
                     addresses.sort_unstable(); // resolvers rotate their answers, which is not a change
-                    self.feed(|engine, now| drop(engine.add_node(now, text, &addresses)));
+                    // Checked again under the engine's lock, so that it cannot undo a `remove_node`.
+                    self.feed(|engine, now| {
+                        if self.waits_for(text) {
+                            drop(engine.add_node(now, text, &addresses));
+                        }
+                    });
                     log.unanswered(&self.seeds, &addresses);
                 }
                 Ok(_) => {}
