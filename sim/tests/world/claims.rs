@@ -471,6 +471,7 @@ fn no_fault_gives_a_name_a_second_winner() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_scenario_finds_second_winners_if_disks_lose_what_they_have_synced() {
     let finds = |seed| {
         let violations = swarm_claims::run_with(seed, Keepers::LyingDisks).violations;

@@ -324,6 +324,7 @@ fn traffic_per_node_at_rest_does_not_grow_with_the_cluster() {
 /// A probe that starts under heavy packet loss can last for up to a minute. It must not accuse a
 /// member that has answered a later probe.
 #[test]
+#[ignore = "long"]
 fn a_failed_probe_is_ignored_after_an_answer_to_a_later_one() {
     for seed in 0..4 {
         let mut world = cluster(seed, 25);

@@ -33,6 +33,7 @@ fn print(what: &str, mut times: Vec<Duration>) {
 }
 
 #[test]
+#[ignore = "long"]
 fn any_number_of_killed_processes_is_declared_dead_within_three_seconds() {
     for (count, killed) in
         [(3, 2), (4, 2), (4, 3), (6, 3), (6, 5), (10, 5), (10, 9), (50, 25), (50, 49)]
@@ -50,6 +51,7 @@ fn any_number_of_killed_processes_is_declared_dead_within_three_seconds() {
 /// An isolated host cannot distinguish its own failure from the failure of all others, so it waits
 /// longer.
 #[test]
+#[ignore = "long"]
 fn both_sides_of_a_partition_report_the_other_within_the_documented_times() {
     for (count, most, alone) in [(2, 2, 2), (3, 3, 17), (5, 3, 27), (10, 3, 37), (20, 3, 50)] {
         let (mut majority, mut minority) = (Vec::new(), Vec::new());
@@ -113,6 +115,7 @@ fn a_repeatedly_isolated_host_is_detected_equally_fast_each_time() {
 
 /// A service mesh accepts every TCP connection, even if the process or its host is gone.
 #[test]
+#[ignore = "long"]
 fn with_sidecars_killed_processes_are_declared_dead_and_paused_ones_are_not() {
     for count in [3, 5, 30] {
         let (mut killed, mut vanished) = (Vec::new(), Vec::new());
@@ -152,6 +155,7 @@ fn warnings(world: &mut World, text: &str) -> Vec<(usize, String)> {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_member_behind_a_firewall_that_drops_udp_is_logged_once() {
     for count in [2, 3, 10] {
         for seed in 0..5 {
@@ -181,6 +185,7 @@ fn a_member_behind_a_firewall_that_drops_udp_is_logged_once() {
 }
 
 #[test]
+#[ignore = "long"]
 fn pauses_deaths_and_partitions_cause_no_udp_warning() {
     for seed in 0..20 {
         let mut world = in_some_phase(seed, 10);

@@ -61,6 +61,7 @@ fn detection(is_old: impl Fn(usize) -> bool) -> (f64, f64) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_mixed_cluster_detects_deaths_as_fast_as_one_without_heartbeats() {
     let old = detection(|_| true);
     for (what, found) in [

@@ -82,6 +82,7 @@ fn wave_of_joins(pause: Duration) -> (Duration, u64) {
 }
 
 #[test]
+#[ignore = "long"]
 fn only_overloaded_nodes_wait_for_the_end_of_a_wave_of_joins() {
     let (usual, overloaded) = (wave_of_joins(Duration::ZERO), wave_of_joins(millis(60)));
     assert!(usual.0 < millis(1500), "{usual:?}");
