@@ -26,8 +26,8 @@ func RememberFor(span time.Duration) ClaimOption {
 // The name has 1 to 1024 bytes. The result is true for the winner, and false for all other callers
 // while the claim is remembered, by default for 35 days. Two calls in one process are two callers.
 //
-// With voters, a majority of them decides. Without voters, the healthy members decide, and each
-// side of a network partition can have a winner.
+// The arbiter decides, or a majority of the voters. Without either, the healthy members decide, and
+// each side of a network partition can have a winner.
 //
 // The name stays claimed if the winner crashes. A call that is abandoned can still win, although no
 // caller gets true.

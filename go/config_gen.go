@@ -24,6 +24,7 @@ const (
 	KeyDatacenter                       = "datacenter"
 	KeyIsLighthouse                     = "is_lighthouse"
 	KeyLighthouses                      = "lighthouses"
+	KeyArbiter                          = "arbiter"
 	KeyValidityRule                     = "validity_rule"
 	KeyFallback                         = "fallback"
 	KeyLeaderEligible                   = "leader_eligible"
@@ -74,6 +75,7 @@ const (
 	EnvDatacenter                       = "SEAFOAM_DATACENTER"
 	EnvIsLighthouse                     = "SEAFOAM_IS_LIGHTHOUSE"
 	EnvLighthouses                      = "SEAFOAM_LIGHTHOUSES"
+	EnvArbiter                          = "SEAFOAM_ARBITER"
 	EnvValidityRule                     = "SEAFOAM_VALIDITY_RULE"
 	EnvFallback                         = "SEAFOAM_FALLBACK"
 	EnvLeaderEligible                   = "SEAFOAM_LEADER_ELIGIBLE"
@@ -124,6 +126,7 @@ const (
 	DefaultDatacenter                       = "255"
 	DefaultIsLighthouse                     = "false"
 	DefaultLighthouses                      = ""
+	DefaultArbiter                          = ""
 	DefaultValidityRule                     = "majority"
 	DefaultFallback                         = "false"
 	DefaultLeaderEligible                   = "true"
@@ -200,6 +203,7 @@ var configKeys = []ConfigKey{
 	{"datacenter", "SEAFOAM_DATACENTER", "255", "a whole number from 0 to 255", false, true, false, "Datacenter of this node. 255 means none."},
 	{"is_lighthouse", "SEAFOAM_IS_LIGHTHOUSE", "false", "true or false", false, true, false, "Whether this node is a lighthouse, that is a voter. Must agree with `lighthouses` if that is set."},
 	{"lighthouses", "SEAFOAM_LIGHTHOUSES", "", "a comma list of at most 15 of ip:port, [ipv6]:port or name=host:port, each name once, @datacenter behind it where wanted", true, true, false, "The lighthouses (voters) of the cluster: the same list on every node, in any order, each as `ip:port` or `name=host:port`. Nodes also join by them. The leader can add or remove one while the cluster runs."},
+	{"arbiter", "SEAFOAM_ARBITER", "", "a text of 1 to 8192 bytes", false, true, true, "The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. Only its kind is ever shown. It changes the defaults of `listen_ip`, `listen_port`, `multicast_enabled`, `leader_lease_millis` and `forget_dead_after_seconds`."},
 	{"validity_rule", "SEAFOAM_VALIDITY_RULE", "majority", "majority, all, any, or a number from 1 to 15", false, true, false, "Number of lighthouses that a side of a partition must reach to be valid, that is to have a quorum."},
 	{"fallback", "SEAFOAM_FALLBACK", "false", "true or false", false, true, false, "Membership only: no quorum and no leader."},
 	{"leader_eligible", "SEAFOAM_LEADER_ELIGIBLE", "true", "true or false", true, true, false, "Whether this node may become the leader."},
@@ -354,6 +358,13 @@ func WithIsLighthouse(value bool) Option {
 // Takes a comma list of at most 15 of ip:port, [ipv6]:port or name=host:port, each name once, @datacenter behind it where wanted.
 func WithLighthouses(values ...string) Option {
 	return With("lighthouses", joinTexts(values))
+}
+
+// WithArbiter sets arbiter. The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, kubernetes, or in-process for tests. Only its kind is ever shown. It changes the defaults of listen_ip, listen_port, multicast_enabled, leader_lease_millis and forget_dead_after_seconds.
+//
+// Takes a text of 1 to 8192 bytes.
+func WithArbiter(value string) Option {
+	return With("arbiter", value)
 }
 
 // WithValidityRule sets validity_rule. Number of lighthouses that a side of a partition must reach to be valid, that is to have a quorum.

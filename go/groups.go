@@ -359,7 +359,8 @@ func (g *Group) Share(keys []string, weight uint8) error {
 
 // ShareExclusively divides keys so that at most one member works on each, even in a partition.
 //
-// The leader of the cluster assigns the keys, so this needs voters, except on one Linux machine.
+// The leader of the cluster assigns the keys, so this needs an arbiter or voters, except on one
+// Linux machine.
 //
 // A WorkEvent reports changes. Other members get the removed keys when this application confirms
 // with [Group.Reply] that it has stopped working on them. A member that is lost loses its keys

@@ -69,8 +69,9 @@ func (c *Cluster) Lease() (*Lease, error) {
 
 // Resign gives up the lead.
 //
-// This node does not lead from the moment of the call. The call completes when a majority of the
-// voters has confirmed the resignation, so that another node can be elected immediately.
+// This node does not lead from the moment of the call. The call completes when the arbiter or a
+// majority of the voters has confirmed the resignation, so that another node can be elected
+// immediately.
 //
 // Errors: ErrNotLeader, ErrClosed, the context's error.
 func (c *Cluster) Resign(ctx context.Context) error {
@@ -113,9 +114,10 @@ func (c *Cluster) Validity() (*Validity, error) {
 
 // IsValid reports whether this node's side of a partition has a quorum at this instant.
 //
-// Each call reads the clock, so the result is correct even after the process was paused. Without
-// voters (lighthouses), it can only be true if validity_rule is a number. It is false if the
-// cluster is not running.
+// Each call reads the clock, so the result is correct even after the process was paused. With an
+// arbiter (arbiter), it is true while a member of this side leads. Without that or voters
+// (lighthouses), it can only be true if validity_rule is a number. It is false if the cluster is
+// not running.
 //
 // This is the view of one node. It does not prevent two nodes from acting at the same time: use the
 // leader's [Cluster.Lease] and its term for that.

@@ -180,10 +180,16 @@ type Stats struct {
 	WillsExecuted uint64
 	// Last wills ignored: malformed, not authentic, or too many. A counter.
 	WillsRefused uint64
-	// Claims that this node stores. A gauge.
+	// Claims that this node stores. With an arbiter, an estimate of the claims that it stores. A gauge.
 	Claims uint64
 	// Number of stored claims from which this node rejects new ones. A gauge.
 	ClaimsLimit uint64
+	// Requests of this node to the arbiter. A counter.
+	ArbiterRequests uint64
+	// Requests to the arbiter that failed or timed out. A counter.
+	ArbiterFailures uint64
+	// 1 while the requests of this node to the arbiter fail, otherwise 0. A gauge.
+	ArbiterFailing uint64
 }
 
 var statsRows = []statsRow{
@@ -275,6 +281,9 @@ var statsRows = []statsRow{
 	{StatsRow{"will_deposited", "1 while another member on this host keeps the last will of this node, otherwise 0.", false}, func(s *Stats) *uint64 { return &s.WillDeposited }},
 	{StatsRow{"wills_executed", "Last wills that this node sent, because a process on its host had ended.", true}, func(s *Stats) *uint64 { return &s.WillsExecuted }},
 	{StatsRow{"wills_refused", "Last wills ignored: malformed, not authentic, or too many.", true}, func(s *Stats) *uint64 { return &s.WillsRefused }},
-	{StatsRow{"claims", "Claims that this node stores.", false}, func(s *Stats) *uint64 { return &s.Claims }},
+	{StatsRow{"claims", "Claims that this node stores. With an arbiter, an estimate of the claims that it stores.", false}, func(s *Stats) *uint64 { return &s.Claims }},
 	{StatsRow{"claims_limit", "Number of stored claims from which this node rejects new ones.", false}, func(s *Stats) *uint64 { return &s.ClaimsLimit }},
+	{StatsRow{"arbiter_requests", "Requests of this node to the arbiter.", true}, func(s *Stats) *uint64 { return &s.ArbiterRequests }},
+	{StatsRow{"arbiter_failures", "Requests to the arbiter that failed or timed out.", true}, func(s *Stats) *uint64 { return &s.ArbiterFailures }},
+	{StatsRow{"arbiter_failing", "1 while the requests of this node to the arbiter fail, otherwise 0.", false}, func(s *Stats) *uint64 { return &s.ArbiterFailing }},
 }

@@ -83,8 +83,8 @@ func (t *Tenure) Keep() { t.kept = true }
 //		work(tenure.Context(), tenure.Term)
 //	}
 //
-// Errors: ErrNotValid, immediately, if this node can never lead, because it lacks voters or
-// fallback is set; ErrBusy if 1024 calls are waiting.
+// Errors: ErrNotValid, immediately, if this node can never lead, because it lacks an arbiter or
+// voters, or fallback is set; ErrBusy if 1024 calls are waiting.
 func (c *Cluster) Leadership(ctx context.Context) iter.Seq2[*Tenure, error] { return tenures(ctx, c) }
 
 func tenures(ctx context.Context, of role) iter.Seq2[*Tenure, error] {

@@ -450,6 +450,14 @@ enum {
 #define SEAFOAM_DEFAULT_LIGHTHOUSES ""
 
 /**
+ * The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. Only its kind is ever shown. It changes the defaults of `listen_ip`, `listen_port`, `multicast_enabled`, `leader_lease_millis` and `forget_dead_after_seconds`.
+ * Takes a text of 1 to 8192 bytes; fixed at start.
+ */
+#define SEAFOAM_KEY_ARBITER "arbiter"
+#define SEAFOAM_ENV_ARBITER "SEAFOAM_ARBITER"
+#define SEAFOAM_DEFAULT_ARBITER ""
+
+/**
  * Number of lighthouses that a side of a partition must reach to be valid, that is to have a quorum.
  * Takes majority, all, any, or a number from 1 to 15; fixed at start.
  */
@@ -1514,8 +1522,9 @@ seafoam_code seafoam_cluster_lease(const seafoam_cluster *cluster,
 /**
  * Gives up the lead.
  *
- * This node does not lead from the moment of the call. The call completes when a majority of the
- * voters has confirmed the resignation, so that another node can be elected immediately.
+ * This node does not lead from the moment of the call. The call completes when the arbiter or a
+ * majority of the voters has confirmed the resignation, so that another node can be elected
+ * immediately.
  *
  * Threads: any.
  *
@@ -1557,9 +1566,10 @@ seafoam_code seafoam_cluster_validity(const seafoam_cluster *cluster,
 /**
  * Returns whether this node's side of a partition has a quorum at this instant.
  *
- * Each call reads the clock, so the result is correct even after the process was paused. Without
- * voters (`lighthouses`), it can only be true if `validity_rule` is a number. It is false if the
- * cluster is not running.
+ * Each call reads the clock, so the result is correct even after the process was paused. With an
+ * arbiter (`arbiter`), it is true while a member of this side leads. Without that or voters
+ * (`lighthouses`), it can only be true if `validity_rule` is a number. It is false if the cluster
+ * is not running.
  *
  * This is the view of one node. It does not prevent two nodes from acting at the same time: use
  * the leader's `seafoam_cluster_lease` and its term for that.
@@ -2590,7 +2600,8 @@ seafoam_code seafoam_group_share(const seafoam_group *group,
 /**
  * Divides keys so that at most one member works on each, even in a partition.
  *
- * The leader of the cluster assigns the keys, so this needs voters, except on one Linux machine.
+ * The leader of the cluster assigns the keys, so this needs an arbiter or voters, except on one
+ * Linux machine.
  *
  * A `SEAFOAM_EVENT_WORK` event reports changes. Other members get the removed keys when this
  * application confirms with `seafoam_group_reply` that it has stopped working on them. A member
@@ -3687,8 +3698,8 @@ void seafoam_callback_remove(seafoam_callback *callback);
  * while the claim is remembered, by default for 35 days. `remember_millis` sets that time, 1 s to
  * 3650 days, if this call wins. Two calls in one process are two callers.
  *
- * With voters, a majority of them decides. Without voters, the healthy members decide, and each
- * side of a network partition can have a winner.
+ * The arbiter decides, or a majority of the voters. Without either, the healthy members decide,
+ * and each side of a network partition can have a winner.
  *
  * The name stays claimed if the winner crashes. A call that is abandoned can still win, although
  * no caller gets true.

@@ -1,5 +1,5 @@
 //! Cluster membership for services: a node finds the other members, notices within seconds when one
-//! of them fails, and exchanges broadcasts and messages with them. If you configure voters, the
+//! of them fails, and exchanges broadcasts and messages with them. With an arbiter or voters, the
 //! cluster also elects a leader.
 //!
 //! The failure detector is SWIM with the extensions of Lifeguard. Members can run in Rust, Python,
@@ -72,6 +72,8 @@
 //! fields `cluster` and `node` and the target `seafoam`. Without a subscriber, and for clusters and
 //! processes with a logger, nothing changes.
 //!
+//! `postgres` and `kubernetes` let these stores be the arbiter, which decides leaders, jobs and claims.
+//!
 //! `runtime` (default) provides everything above. Without it, the crate contains only the types that
 //! it shares with `seafoam-proto`, the engine without sockets, clock and threads.
 
@@ -89,6 +91,8 @@ mod about;
 mod admin;
 #[cfg(feature = "runtime")]
 mod any_event;
+#[cfg(feature = "runtime")]
+pub mod arbiter;
 #[cfg(feature = "runtime")]
 mod bench;
 #[cfg(feature = "runtime")]

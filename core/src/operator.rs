@@ -14,13 +14,18 @@ use crate::group;
 use crate::links::Links;
 use crate::pending::Pending;
 use crate::shared::calls::Call;
-use seafoam_proto::unstable::{EngineExt, VoterChange, VoterProgress, VoterReport};
+use seafoam_proto::unstable::{ArbiterTrouble, EngineExt, VoterChange, VoterProgress, VoterReport};
 use seafoam_proto::{WorkGauges, WorkQuery};
 
 impl Cluster {
     /// Returns the links that work in one direction only.
     pub(crate) fn links(&self) -> Result<Links> {
         self.shared.check().map(|()| self.shared.view.read().links.clone())
+    }
+
+    /// Returns what keeps this node from using its arbiter, if anything does.
+    pub(crate) fn arbiter_trouble(&self) -> Result<Option<ArbiterTrouble>> {
+        self.shared.check().map(|()| self.shared.engine.lock().arbiter_trouble())
     }
 
     /// Returns the term of the leader that was last announced.

@@ -2,12 +2,14 @@
 //! event.
 
 use std::fmt;
+use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
 use crate::api::config::Config;
 use crate::api::error::Result;
 use crate::api::event::EventKinds;
 use crate::api::node::{Node, NodeStatus};
+use crate::arbiter::{ArbiterKind, Store};
 use crate::callbacks::{Callback, CallbackHandle, broadcast_call, status_call};
 use crate::cluster::Cluster;
 use crate::events::{EventOptions, Events};
@@ -34,6 +36,8 @@ use crate::start::{Listeners, start};
 /// ```
 pub struct Prepared {
     config: Config,
+    /// Only passed on, so a panic cannot leave it half changed here.
+    store: Option<AssertUnwindSafe<Arc<dyn Store>>>,
     listeners: Arc<Listeners>,
 }
 
@@ -61,7 +65,14 @@ impl Cluster {
 
 impl Prepared {
     fn new(config: Config) -> Self {
-        Self { config, listeners: Arc::new(Listeners::new()) }
+        Self { config, store: None, listeners: Arc::new(Listeners::new()) }
+    }
+
+    /// Makes a [`Store`] of the application the arbiter, instead of the setting `arbiter`.
+    #[must_use]
+    pub fn with_store(self, store: impl Store) -> Self {
+        let config = self.config.arbiter(ArbiterKind::Custom.word());
+        Self { config, store: Some(AssertUnwindSafe(Arc::new(store))), listeners: self.listeners }
     }
 
     /// Opens a subscription that receives every event of the cluster.
@@ -143,7 +154,7 @@ impl Prepared {
     /// # Errors
     /// Those of [`Cluster::start`]; `busy` if the cluster is starting or running already, `forked`.
     pub fn start(&self) -> Pending<Cluster> {
-        start(&self.config, &self.listeners)
+        start(&self.config, self.store.as_deref().cloned(), &self.listeners)
     }
 }
 

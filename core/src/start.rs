@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use crate::api::config::{AllSettings, Config};
 use crate::api::error::Result;
+use crate::arbiter::{self, Store};
 use crate::callbacks::Callbacks;
 use crate::cluster::Cluster;
 use crate::fork::Home;
@@ -49,8 +50,12 @@ impl Drop for Attempt {
 }
 
 /// Starts a cluster on the engine thread of the process. Does not block, because host names are
-/// looked up there.
-pub(crate) fn start(config: &Config, listeners: &Arc<Listeners>) -> Pending<Cluster> {
+/// looked up there. `store` is the application's own arbiter.
+pub(crate) fn start(
+    config: &Config,
+    store: Option<Arc<dyn Store>>,
+    listeners: &Arc<Listeners>,
+) -> Pending<Cluster> {
     let Outlets { hub, log, .. } = &listeners.outlets;
     if let Err(error) = listeners.home.check().and_then(|()| hub.begin_attempt()) {
         return Pending::ready(Err(error));
@@ -59,17 +64,19 @@ pub(crate) fn start(config: &Config, listeners: &Arc<Listeners>) -> Pending<Clus
     let prepare = |mut settings: AllSettings| {
         log.set_cluster(&settings.cluster_name);
         let origins = prepare_settings(config, &mut settings);
-        Ok((settings, origins, EngineThread::acquire()?))
+        let store = arbiter::open(&settings, store)?;
+        Ok((settings, origins, store, EngineThread::acquire()?))
     };
-    let (settings, origins, thread) = match log.mark(|| config.resolve_all().and_then(prepare)) {
-        Ok(prepared) => prepared,
-        Err(error) => return Pending::ready(Err(error)),
-    };
+    let (settings, origins, store, thread) =
+        match log.mark(|| config.resolve_all().and_then(prepare)) {
+            Ok(prepared) => prepared,
+            Err(error) => return Pending::ready(Err(error)),
+        };
     let (promise, pending) = pending();
     let engine_thread = thread.handle().clone();
     let stand_ins = StandIns::of(config, &settings);
     engine_thread.spawn(log.mark_task(async move {
-        let started = bring_up(settings, origins, thread, attempt).await;
+        let started = bring_up(settings, origins, store, thread, attempt).await;
         if let (Ok(cluster), Some(stand_ins)) = (&started, stand_ins) {
             stand_ins.watch(&cluster.shared, start_stand_in);
         }
@@ -79,7 +86,7 @@ pub(crate) fn start(config: &Config, listeners: &Arc<Listeners>) -> Pending<Clus
 }
 
 fn start_stand_in(config: &Config) -> impl Future<Output = Result<(Arc<Shared>, Cluster)>> + use<> {
-    let starting = start(config, &Arc::new(Listeners::new()));
+    let starting = start(config, None, &Arc::new(Listeners::new()));
     async move { starting.await.map(|cluster| (Arc::clone(&**cluster.shared), cluster)) }
 }
 
@@ -87,11 +94,12 @@ fn start_stand_in(config: &Config) -> impl Future<Output = Result<(Arc<Shared>, 
 async fn bring_up(
     settings: AllSettings,
     origins: Origins,
+    store: Option<Arc<dyn Store>>,
     thread: EngineThread,
     attempt: Attempt,
 ) -> Result<Cluster> {
     let outlets = &attempt.0.outlets;
-    let mut launch = Launch::bind(settings, origins, &outlets.log).await?;
+    let mut launch = Launch::bind(settings, origins, store, &outlets.log).await?;
     let endpoint = admin::Prepared::new(&launch.settings)?;
     launch.settings.admin_address = endpoint.as_ref().map(admin::Prepared::address);
     let engine_thread = thread.handle().clone();

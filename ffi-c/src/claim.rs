@@ -13,8 +13,8 @@ use crate::error::{seafoam_code, seafoam_error};
 /// while the claim is remembered, by default for 35 days. `remember_millis` sets that time, 1 s to
 /// 3650 days, if this call wins. Two calls in one process are two callers.
 ///
-/// With voters, a majority of them decides. Without voters, the healthy members decide, and each
-/// side of a network partition can have a winner.
+/// The arbiter decides, or a majority of the voters. Without either, the healthy members decide,
+/// and each side of a network partition can have a winner.
 ///
 /// The name stays claimed if the winner crashes. A call that is abandoned can still win, although
 /// no caller gets true.

@@ -109,8 +109,9 @@ pub unsafe extern "C" fn seafoam_cluster_lease(
 
 /// Gives up the lead.
 ///
-/// This node does not lead from the moment of the call. The call completes when a majority of the
-/// voters has confirmed the resignation, so that another node can be elected immediately.
+/// This node does not lead from the moment of the call. The call completes when the arbiter or a
+/// majority of the voters has confirmed the resignation, so that another node can be elected
+/// immediately.
 ///
 /// Threads: any.
 ///
@@ -170,9 +171,10 @@ pub unsafe extern "C" fn seafoam_cluster_validity(
 
 /// Returns whether this node's side of a partition has a quorum at this instant.
 ///
-/// Each call reads the clock, so the result is correct even after the process was paused. Without
-/// voters (`lighthouses`), it can only be true if `validity_rule` is a number. It is false if the
-/// cluster is not running.
+/// Each call reads the clock, so the result is correct even after the process was paused. With an
+/// arbiter (`arbiter`), it is true while a member of this side leads. Without that or voters
+/// (`lighthouses`), it can only be true if `validity_rule` is a number. It is false if the cluster
+/// is not running.
 ///
 /// This is the view of one node. It does not prevent two nodes from acting at the same time: use
 /// the leader's `seafoam_cluster_lease` and its term for that.

@@ -425,8 +425,9 @@ public:
   }
   /// Gives up the lead.
   ///
-  /// This node does not lead from the moment of the call. The call completes when a majority of the
-  /// voters has confirmed the resignation, so that another node can be elected immediately.
+  /// This node does not lead from the moment of the call. The call completes when the arbiter or a
+  /// majority of the voters has confirmed the resignation, so that another node can be elected
+  /// immediately.
   ///
   /// Throws `not_leader`.
   void resign() const { detail::must(seafoam_cluster_resign, raw()); }
@@ -482,8 +483,8 @@ public:
   /// callers while the claim is remembered, by default for 35 days. `remember` sets that time, 1 s
   /// to 3650 days, if this call wins. Two calls in one process are two callers.
   ///
-  /// With voters, a majority of them decides. Without voters, the healthy members decide, and each
-  /// side of a network partition can have a winner.
+  /// The arbiter decides, or a majority of the voters. Without either, the healthy members decide,
+  /// and each side of a network partition can have a winner.
   ///
   /// The name stays claimed if the winner crashes. A call that is abandoned can still win, although
   /// no caller gets true.
@@ -515,8 +516,9 @@ public:
   }
   /// Returns whether this node's side of a partition has a quorum at this instant.
   ///
-  /// Each call reads the clock, so the result is correct even after the process was paused. Without
-  /// voters (`lighthouses`), it can only be true if `validity_rule` is a number. It is false if the
+  /// Each call reads the clock, so the result is correct even after the process was paused. With an
+  /// arbiter (`arbiter`), it is true while a member of this side leads. Without that or voters
+  /// (`lighthouses`), it can only be true if `validity_rule` is a number. It is false if the
   /// cluster is not running.
   ///
   /// This is the view of one node. It does not prevent two nodes from acting at the same time: use

@@ -133,6 +133,15 @@ public:
     return self().set("lighthouses", value.text());
   }
 
+  /// The store that decides leaders, jobs and claims instead of voters, and by which nodes find
+  /// each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. Only
+  /// its kind is ever shown. It changes the defaults of `listen_ip`, `listen_port`,
+  /// `multicast_enabled`, `leader_lease_millis` and `forget_dead_after_seconds`.
+  /// Takes a text of 1 to 8192 bytes; no default; fixed at start.
+  Self& arbiter(std::string_view value) {
+    return self().set("arbiter", value);
+  }
+
   /// Number of lighthouses that a side of a partition must reach to be valid, that is to have a
   /// quorum.
   /// Takes majority, all, any, or a number from 1 to 15; default `majority`; fixed at start.

@@ -40,6 +40,8 @@ export interface Settings {
   isLighthouse: boolean
   /** The lighthouses (voters) of the cluster: the same list on every node, in any order, each as `ip:port` or `name=host:port`. Nodes also join by them. The leader can add or remove one while the cluster runs. Environment: `SEAFOAM_LIGHTHOUSES`. Default: `not set`. Takes a comma list of at most 15 of ip:port, [ipv6]:port or name=host:port, each name once, @datacenter behind it where wanted. */
   lighthouses: string[]
+  /** The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. Only its kind is ever shown. It changes the defaults of `listen_ip`, `listen_port`, `multicast_enabled`, `leader_lease_millis` and `forget_dead_after_seconds`. Environment: `SEAFOAM_ARBITER`. Default: `not set`. Takes a text of 1 to 8192 bytes. */
+  arbiter: string
   /** Number of lighthouses that a side of a partition must reach to be valid, that is to have a quorum. Environment: `SEAFOAM_VALIDITY_RULE`. Default: `majority`. Takes majority, all, any, or a number from 1 to 15. */
   validityRule: string
   /** Membership only: no quorum and no leader. Environment: `SEAFOAM_FALLBACK`. Default: `false`. Takes true or false. */

@@ -207,8 +207,14 @@ export interface Stats {
   readonly willsExecuted: number
   /** Last wills ignored: malformed, not authentic, or too many. A counter. */
   readonly willsRefused: number
-  /** Claims that this node stores. */
+  /** Claims that this node stores. With an arbiter, an estimate of the claims that it stores. */
   readonly claims: number
   /** Number of stored claims from which this node rejects new ones. */
   readonly claimsLimit: number
+  /** Requests of this node to the arbiter. */
+  readonly arbiterRequests: number
+  /** Requests to the arbiter that failed or timed out. */
+  readonly arbiterFailures: number
+  /** 1 while the requests of this node to the arbiter fail, otherwise 0. */
+  readonly arbiterFailing: number
 }

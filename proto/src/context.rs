@@ -74,6 +74,8 @@ pub(crate) struct Context {
     pub(crate) traces: bool,
     /// Whether the driver can decrypt AES-256-GCM.
     pub(crate) accepts_aes: bool,
+    /// Whether an arbiter decides who leads.
+    pub(crate) has_arbiter: bool,
     /// Why this node cannot know yet whether other members exist. The driver sets it.
     pub(crate) unreached_seeds: Option<Arc<str>>,
     /// Why this node must not decide with its voter list now: other voters may decide without it.
@@ -103,6 +105,7 @@ impl Context {
             token: 0,
             traces: false,
             accepts_aes: false,
+            has_arbiter: false,
             unreached_seeds: None,
             list_conflict: None,
         }

@@ -11,7 +11,9 @@
 #![forbid(unsafe_code)]
 
 mod abouts;
+mod announcements;
 pub mod api;
+mod arbiter;
 mod broadcast;
 mod buffer_pool;
 pub mod claims;

@@ -99,6 +99,10 @@ pub(crate) enum Timer {
     Validity,
     /// Ends the wait for another process that may have this node's name.
     Name,
+    /// Reads, renews or takes the record of the arbiter, or continues the claims that it decides.
+    Arbiter,
+    /// Ends a call of `claim` that the arbiter has not decided: the index of its record, and its number.
+    StoreClaim(u8, u64),
 }
 
 #[derive(Default)]

@@ -6,12 +6,22 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+pub use crate::arbiter::address::{ArbiterAddress, ArbiterKind};
+pub use crate::arbiter::store::{Record, RecordWrite, Snapshot, StoreRequest, StoreResponse};
+pub use crate::arbiter::trouble::ArbiterTrouble;
 pub use crate::election::report::{Obstacle, OtherList, VoterReport, VoterStatus};
 pub use crate::election::vote_state::VoteState;
 pub use crate::machine::{LockHost, LockSockets};
 pub use crate::seed_evidence::SeedEvidence;
 pub use crate::wire::voter_change::{VoterChange, VoterProgress};
 use crate::{AllSettings, AllStats, Engine, Result, Time};
+
+/// The rules of the arbiter, for the model checker.
+pub mod arbiter_rules {
+    pub use crate::arbiter::rules::{
+        Contender, Entry, Expiry, Found, Stage, Tenure, Timing, Write,
+    };
+}
 
 /// Exports `pub(crate)` methods of the engine through a trait.
 macro_rules! engine_ext {
@@ -51,6 +61,10 @@ engine_ext! {
         fn key_mismatch(now: Time, name: &str) -> Option<String>;
         fn claims_copied() -> bool;
         fn is_stopping_work(now: Time) -> bool;
+        fn has_arbiter() -> bool;
+        fn has_store_request() -> bool;
+        fn keeps_store_connection() -> bool;
+        fn arbiter_trouble() -> Option<ArbiterTrouble>;
     }
     &mut self {
         fn apply_later_settings(settings: &AllSettings);
@@ -70,5 +84,8 @@ engine_ext! {
         fn leave_all_groups(now: Time);
         fn end_work_wait(now: Time, group: u64, has_stopped: bool);
         fn confirm_lost_jobs();
+        fn use_arbiter(now: Time);
+        fn poll_store() -> Option<StoreRequest>;
+        fn handle_store(now: Time, token: u64, response: StoreResponse);
     }
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use seafoam_proto::claims::ClaimWrite;
 use seafoam_proto::election::{ListFile, StoredTerm, TermFile};
+use seafoam_proto::unstable::{StoreRequest, StoreResponse};
 use seafoam_proto::{Engine, StreamFailure, TcpProbeResult, Time, Transmit};
 use seafoam_proto::{Node, NodeStatus};
 
@@ -70,6 +71,17 @@ pub(crate) enum Arrival {
     ClaimsWritten {
         run: u64,
         write: ClaimWrite,
+    },
+    /// A request of this host reaches the arbiter's store.
+    AtStore {
+        run: u64,
+        request: StoreRequest,
+    },
+    /// The response of the store, or the timeout.
+    FromStore {
+        run: u64,
+        token: u64,
+        response: StoreResponse,
     },
     /// The process learns that its host has a new address.
     Moved {

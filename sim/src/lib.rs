@@ -28,6 +28,7 @@ mod random;
 mod run;
 #[cfg(feature = "command")]
 pub mod scenario;
+mod store;
 #[cfg(feature = "command")]
 pub mod swarm;
 #[cfg(feature = "command")]
@@ -52,4 +53,6 @@ pub use happening::{Happened, Happening, Seen, SeenInGroup};
 pub use leaders::Tenure;
 pub use network::{Bandwidth, Bursts, Delay, Network};
 pub use random::Random;
+#[doc(hidden)]
+pub use store::Store;
 pub use world::World;

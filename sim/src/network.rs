@@ -125,7 +125,7 @@ pub struct Network {
     /// Loss of outgoing and incoming packets by host, per thousand.
     lossy: BTreeMap<usize, (u64, u64)>,
     uplinks: Vec<Uplink>,
-    random: Random,
+    pub(crate) random: Random,
     /// The random numbers of [`aside`](Self::aside).
     other_random: Random,
 }

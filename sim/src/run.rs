@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use seafoam_proto::election::StoredTerm;
+use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Change, Notice, StreamFailure, StreamKind, Time, Transmit, WorkNotice};
 use seafoam_proto::{Event, GroupEvent, limits};
 
@@ -143,6 +144,9 @@ impl World {
             self.answer_check(node, from, run, token); // by the kernel, even during a pause
             return;
         }
+        if let Arrival::AtStore { run, request } = arrival {
+            return self.serve_store(node, run, request);
+        }
         if let Arrival::Persisted { file, .. } = &arrival {
             host.disk.kept = StoredTerm::Found(*file); // even if the process has ended
         }
@@ -220,7 +224,13 @@ impl World {
                 engine.handle_claims_written(now, true);
             }
             Arrival::ClaimsWritten { .. } => {}
-            Arrival::TcpProbe { .. } | Arrival::Unreachable => {} // handled by the kernel
+            Arrival::FromStore { run, token, response } => {
+                if run == runs && host.exchanges.remove(&token) {
+                    engine.handle_store(now, token, response);
+                }
+            }
+            // Handled by the kernel, or by the store.
+            Arrival::TcpProbe { .. } | Arrival::Unreachable | Arrival::AtStore { .. } => {}
             Arrival::Moved { run } => {
                 if run == runs {
                     engine.move_to(now, address);
@@ -261,6 +271,8 @@ impl World {
             | Arrival::Persisted { .. }
             | Arrival::ListPersisted { .. }
             | Arrival::ClaimsWritten { .. }
+            | Arrival::AtStore { .. }
+            | Arrival::FromStore { .. }
             | Arrival::Moved { .. }
             | Arrival::Contact { .. } => {}
         }
@@ -402,6 +414,7 @@ impl World {
 
     fn finish_turn(&mut self, node: usize) {
         self.settle_claims(node);
+        self.send_store_requests(node);
         self.act_on_connections(node);
         self.act_on_watches(node);
         self.enter(node);

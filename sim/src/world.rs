@@ -19,6 +19,7 @@ use crate::happening::{Happened, Happening, Seen, SeenInGroup};
 use crate::host::{Arrival, Host};
 use crate::leaders::Leaders;
 use crate::network::Network;
+use crate::store::Store;
 use crate::trace::Trace;
 
 /// Wall clock time at which every world starts, in milliseconds since the epoch.
@@ -74,6 +75,7 @@ pub struct World {
     pub(crate) recorded: Option<Vec<(usize, usize, Vec<u8>)>>,
     pub(crate) happened: Option<Vec<Happened>>,
     pub(crate) leaders: Leaders,
+    pub(crate) store: Store,
     /// Whether hosts record when each member was last heard from.
     pub(crate) keeps_ages: bool,
     /// The last lines that nodes have logged, oldest first, or `None` if they are not kept.
@@ -121,6 +123,7 @@ impl World {
             recorded: None,
             happened: None,
             leaders: Leaders::default(),
+            store: Store::default(),
             keeps_ages: false,
             log: None,
             slim: false,
@@ -272,6 +275,9 @@ impl World {
         }
         let mut engine = Engine::new(host.clock.at(now), wall + host.gain_millis, &settings, me);
         engine.apply_later_settings(&settings);
+        if settings.arbiter.is_some() {
+            engine.use_arbiter(host.clock.at(now));
+        }
         let has_disk = host.disk.kept != StoredTerm::NoDisk;
         if has_disk {
             engine.restore_claims(host.clock.at(now), &host.disk.claims.read(now));

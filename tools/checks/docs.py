@@ -56,7 +56,7 @@ EXCERPT = "Excerpt from"
 # The configuration keys that most programs set, in the order of the manual.
 FIRST_KEYS = (
     *("cluster_name", "name", "listen_ip", "listen_port", "initial_hosts"),
-    *("keys_file", "lighthouses", "state_dir", "tags", "admin_address"),
+    *("keys_file", "arbiter", "lighthouses", "state_dir", "tags", "admin_address"),
 )
 
 Row = dict[str, Any]

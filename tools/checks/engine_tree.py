@@ -27,9 +27,9 @@ def packages(listing: str) -> set[str]:
     return {line.split()[0] for line in listing.splitlines() if line.strip()}
 
 
-def tree(package: str, shape: str) -> str:
+def tree(package: str, shape: str, *options: str) -> str:
     """Ask cargo for the normal dependencies of a package, a line for each."""
-    base = ["cargo", "tree", "--locked", "-p", package, "-e", "normal"]
+    base = ["cargo", "tree", "--locked", "-p", package, "-e", "normal", *options]
     command = [*base, "--prefix", "none", "--no-dedupe", "--format", shape]
     done = subprocess.run(command, cwd=TREE, capture_output=True, text=True, check=False)
     if done.returncode:
@@ -69,7 +69,7 @@ def problems(bare: set[str], full: set[str]) -> tuple[list[str], list[str]]:
 
 def main() -> int:
     """Print each problem, then the counts."""
-    of_engine = features(tree(PACKAGE, "{p}|{f}"))
+    of_engine = features(tree(PACKAGE, "{p}|{f}", "--features=kubernetes,postgres"))
     of_bindings = {name: features(tree(name, "{p}|{f}")) for name in BINDINGS}
     verdicts = (
         *problems(dependencies(ENGINE), dependencies(PACKAGE)),

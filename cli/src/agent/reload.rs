@@ -35,6 +35,9 @@ fn value(settings: &AllSettings, key: &ConfigKey) -> String {
         let entries = settings.lighthouse_entries();
         return entries.iter().map(LighthouseEntry::render).collect::<Vec<_>>().join(",");
     }
+    if let Some(arbiter) = settings.arbiter.as_ref().filter(|_| key.name == "arbiter") {
+        return arbiter.secret_text().to_owned(); // only compared: it cannot change at run time
+    }
     settings.get(key.name).unwrap_or_default()
 }
 
@@ -46,7 +49,7 @@ fn apply(cluster: &Cluster, key: &ConfigKey, text: &str) -> bool {
         return true;
     }
     if !key.live {
-        let cure = if key.secret { " (keys in a keys_file can be reloaded)" } else { "" };
+        let cure = if name == "keys" { " (keys in a keys_file can be reloaded)" } else { "" };
         log(LogLevel::Warn, &format!("reload: {name} has changed, but needs a restart{cure}"));
         return false;
     }

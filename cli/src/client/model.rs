@@ -272,3 +272,10 @@ pub struct Event {
     pub lost: bool,
     pub missed: u64,
 }
+
+impl Quorum {
+    /// Returns whether an arbiter stands in for the voters.
+    pub fn has_arbiter(&self) -> bool {
+        self.seen.iter().chain(&self.missing).any(|name| name == "(arbiter)")
+    }
+}

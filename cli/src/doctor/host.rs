@@ -99,7 +99,7 @@ fn multicast(subject: &Subject) -> Finding {
     let text = if subject.get("multicast_enabled") == "true" {
         "nodes on one network find each other by multicast, which most clouds do not carry"
     } else {
-        "multicast is off: nodes find each other only by initial_hosts and lighthouses"
+        "multicast is off: nodes find each other only by initial_hosts, lighthouses or the arbiter"
     };
     Finding::note("multicast", text)
 }

@@ -177,6 +177,9 @@ impl Doctor {
         let Targets { mut addresses, services, findings, .. } = self.targets(&subject, table).await;
         report.add([host::addresses(&subject, &addresses, false), host::port(settings)])?;
         report.add(host::settings(&subject).into_iter().chain(findings))?;
+        if settings.arbiter.is_some() && self.members.is_empty() {
+            return report.add(trial::check_arbiter(config, settings, self.time).await);
+        }
         if self.members.is_empty() && subject.seeds().is_empty() {
             report.add([Finding::problem(
                 "seeds",

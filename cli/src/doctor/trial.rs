@@ -12,6 +12,8 @@ use crate::member;
 
 /// Time to join. Seeds are tried at once, and again after 0.5, 1 and 2 s.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(4);
+/// Time for the arbiter to decide. A database that has scaled to zero needs some seconds.
+const ARBITER_TIMEOUT: Duration = Duration::from_secs(6);
 /// Difference between clocks that is not reported.
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(5);
 
@@ -23,12 +25,9 @@ pub async fn check(
     time: Duration,
 ) -> Vec<Finding> {
     let seeds = members.iter().map(SocketAddr::to_string).chain(services.iter().cloned());
-    let cluster = match member::start(of_trial(config, settings, seeds.collect())).await {
+    let cluster = match start(config, settings, seeds.collect()).await {
         Ok(cluster) => cluster,
-        Err(error) => {
-            let cure = "correct it; the node does not start with this configuration";
-            return vec![Finding::problem("start", error.message, cure)];
-        }
+        Err(finding) => return vec![finding],
     };
     let joined = cluster.ready(2, false, JOIN_TIMEOUT).await;
     let port = cluster.local_node().map_or(0, |node| node.port);
@@ -50,6 +49,46 @@ pub async fn check(
     }
     member::stop(&cluster).await;
     findings
+}
+
+/// Makes a claim at the arbiter, which needs all rights that a node needs, and joins the members that
+/// it lists.
+pub async fn check_arbiter(config: &Config, settings: &Settings, time: Duration) -> Vec<Finding> {
+    let cluster = match start(config, settings, Vec::new()).await {
+        Ok(cluster) => cluster,
+        Err(finding) => return vec![finding],
+    };
+    let name = format!("seafoam doctor {} {}", std::process::id(), seafoam::now_millis());
+    let claimed = cluster.claim_with(&name, Some(ARBITER_TIMEOUT * 2), Some(ARBITER_TIMEOUT)).await;
+    let mut findings = vec![match claimed {
+        Ok(_) => Finding::ok("arbiter", "the arbiter has decided a claim of the trial member"),
+        Err(error) => {
+            let why = error.message().split_once(" ms: ").map_or(error.message(), |(_, why)| why);
+            Finding::problem("arbiter", why, "check the store and the setting `arbiter`")
+        }
+    }];
+    let _ = cluster.settled(JOIN_TIMEOUT).await; // the members show how it has ended
+    if cluster.healthy_nodes().is_ok_and(|nodes| nodes.len() > 1) {
+        tokio::time::sleep(time).await;
+        let port = cluster.local_node().map_or(0, |node| node.port);
+        findings.extend(observed(&cluster, settings, port, time).await);
+    } else {
+        let text = "not tested: UDP and keys, because no other member was reached";
+        findings.push(Finding::note("untested", text));
+    }
+    member::stop(&cluster).await;
+    findings
+}
+
+async fn start(
+    config: &Config,
+    settings: &Settings,
+    seeds: Vec<String>,
+) -> Result<Cluster, Finding> {
+    member::start(of_trial(config, settings, seeds)).await.map_err(|error| {
+        let cure = "correct it; the node does not start with this configuration";
+        Finding::problem("start", error.message, cure)
+    })
 }
 
 /// Returns what the trial has learned as a member.

@@ -112,6 +112,14 @@ fn of_problem(Problem { state, title, detail, fix, .. }: &Problem) -> Headline {
 
 fn of_quorum(quorum: &Quorum) -> Option<Headline> {
     let Quorum { state, seen, needed, missing, .. } = quorum;
+    if quorum.has_arbiter() {
+        let (state, title) = match &**state {
+            "valid" => return None,
+            "forming" => (State::Warning, "Waiting for the first leader"),
+            _ => (State::Problem, "No member leads by the arbiter"),
+        };
+        return Some(Headline::new(state, title, ""));
+    }
     let (state, title) = match &**state {
         "invalid" if seen.len() >= *needed as usize => {
             (State::Warning, "The quorum is being restored".to_owned())

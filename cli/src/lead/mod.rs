@@ -113,9 +113,12 @@ impl Lead {
         // The guard and the command outlive a member that is killed.
         let Loaded { config, spare_endpoint, .. } = self.source.load()?;
         let config = config.last_will_awaits_children(true);
-        let millis = config.resolve()?.leader_lease_millis;
-        let lease = Duration::from_millis(millis.into());
-        let times = Times::of(lease, self.grace)?;
+        let settings = config.resolve_all()?;
+        let lease = settings.leader_lease();
+        let mut times = Times::of(lease, self.grace)?;
+        if settings.arbiter.is_some() && self.job.is_some() && self.grace.is_none() {
+            times = times.within(lease * 3 / 5); // the shortest permit while all is well
+        }
         let mut signals = Signals::open(&PASSED_ON)?;
         #[cfg(any(target_os = "linux", target_os = "android"))]
         rustix::process::set_child_subreaper(Some(rustix::process::getpid()))
@@ -201,14 +204,14 @@ async fn next_tenure(role: &Role, mut after: u64, pause: Duration) -> Outcome<Le
     }
 }
 
-/// Adapts this node's lease and times to the permit of a job, which lasts two leases of the leader.
+/// Adapts this node's lease and times to the permit of a job, which follows from the leader's lease.
 fn fit(lease: Duration, times: Times, permit: Duration) -> (Duration, Times) {
     let permit = permit.max(MIN_PERMIT);
     let fitted = times.within(permit);
     if fitted.grace < times.grace {
         let text = format!(
             "the permit for the job lasts only {} ms, so the command has {} ms instead of {} ms \
-             between SIGTERM and SIGKILL; give all nodes the same leader_lease_millis",
+             between SIGTERM and SIGKILL; give all nodes the same leader_lease_millis, or a higher one",
             permit.as_millis(),
             fitted.grace.as_millis(),
             times.grace.as_millis(),

@@ -146,7 +146,11 @@ impl Once {
             return endpoint::claim(&client, &claim).await;
         }
         let config = self.source.load()?.config;
-        let settings = config.resolve()?;
+        let settings = config.resolve_all()?;
+        // A running node does not reveal its arbiter, so it could have another one.
+        if settings.arbiter.is_some() {
+            return own_member::claim_at_arbiter(config, &claim, member).await;
+        }
         if endpoint::is_configured(&config, &settings) {
             return match endpoint::of_cluster(&settings, token_file).await? {
                 Some(client) => endpoint::claim(&client, &claim).await,

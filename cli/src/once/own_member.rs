@@ -79,6 +79,19 @@ pub async fn claim(
     }
 }
 
+/// Claims a name at the arbiter, which needs neither a disk nor another member.
+pub async fn claim_at_arbiter(
+    config: Config,
+    claim: &Claim<'_>,
+    member: &mut Option<OwnMember>,
+) -> Outcome<bool> {
+    let settings = config.resolve()?;
+    let config = with_any_port(short_lived(config, &settings)?, &settings)?;
+    let config = config.initial_hosts(settings.initial_hosts).state_dir("");
+    let own = member.insert(OwnMember { cluster: member::start(config).await? });
+    own.claim(claim, claim.time_left(), false).await
+}
+
 /// Returns whether nothing in the configuration asks to meet other members.
 fn is_private(config: &Config) -> Outcome<bool> {
     const KEYS: [&str; 4] = ["keys", "keys_file", "multicast_address", "multicast_port"];
@@ -124,18 +137,23 @@ fn prepare(mut config: Config) -> Outcome<(Config, Settings)> {
         config
             .set("state_dir", folder.as_deref().and_then(|it| it.to_str()).ok_or_else(missing)?)?;
     }
-    if !config.is_given("log_level") {
-        // Cron sends all output by mail, and voters that come and go cause warnings every night.
-        config = config.log_level(LogLevel::Error);
-    }
     if !has_voters(&settings) && settings.listen_ip.is_loopback() && !config.is_given("listen_port")
     {
         config = config.listen_port(0_u16); // leaves the default port to programs that stay
     }
+    Ok((short_lived(config, &settings)?, settings))
+}
+
+/// Returns the configuration of a member that neither leads nor has an endpoint.
+fn short_lived(mut config: Config, settings: &Settings) -> Outcome<Config> {
+    if !config.is_given("log_level") {
+        // Cron sends all output by mail, and voters that come and go cause warnings every night.
+        config = config.log_level(LogLevel::Error);
+    }
     let tags = settings.get("tags")?;
     let tags = [&*tags, &format!("{TAG}={WAITING}")].join(",");
     config.set("tags", tags.trim_start_matches(','))?;
-    Ok((config.leader_eligible(false).admin_address("").admin_token_file(""), settings))
+    Ok(config.leader_eligible(false).admin_address("").admin_token_file(""))
 }
 
 /// Returns the configuration of a member that does not collide with the configured one, and joins

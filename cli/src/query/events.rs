@@ -84,6 +84,9 @@ fn line(event: &Event, screen: Screen) -> String {
             None => format!("nobody leads since term {}", event.term),
         },
         "validity" => event.validity.as_ref().map_or_else(String::new, |quorum| {
+            if quorum.has_arbiter() {
+                return format!("{}, by the arbiter", printable(&quorum.state));
+            }
             let count = quorum.seen.len() + quorum.missing.len();
             let missing = if quorum.missing.is_empty() {
                 String::new()

@@ -1,9 +1,9 @@
-//! What a node finds wrong with the voters and with its claims. `seafoam status`, `seafoam doctor`
+//! What a node finds wrong with the voters, the arbiter and its claims. `seafoam status`, `seafoam doctor`
 //! and the live page all show these texts.
 
 use std::sync::Arc;
 
-use seafoam_proto::unstable::{OtherList, VoteState, VoterReport, VoterStatus};
+use seafoam_proto::unstable::{ArbiterTrouble, OtherList, VoteState, VoterReport, VoterStatus};
 
 use super::value::{ToJson, Value, object};
 use crate::api::error::Result;
@@ -51,7 +51,14 @@ pub(super) fn find(cluster: &Cluster) -> Result<Vec<Problem>> {
     let (stats, quorum) = (cluster.all_stats()?, cluster.validity()?);
     let voters = cluster.voter_report()?.map(|report| of_voters(&report, &quorum));
     let claims = of_claims(stats.claims, stats.claims_limit);
-    Ok(voters.into_iter().flatten().chain(claims).collect())
+    let is_led = cluster.leader()?.is_some();
+    let arbiter = cluster.arbiter_trouble()?.map(|trouble| of_arbiter(trouble, is_led));
+    Ok(voters.into_iter().flatten().chain(arbiter).chain(claims).collect())
+}
+
+fn of_arbiter(ArbiterTrouble { title, detail, fix }: ArbiterTrouble, is_led: bool) -> Problem {
+    let (title, fix) = (title.to_owned(), Some(fix.to_owned()));
+    Problem { check: "arbiter", is_severe: true, title, detail, fix, blocks_election: !is_led }
 }
 
 /// Leaves out what the quorum already shows: missing voters, and its own loss.

@@ -21,6 +21,7 @@ use crate::pending::{Pending, pending};
 use crate::shared::Shared;
 use crate::shared::calls::{Call, Reply};
 use crate::shared::holders::Sign;
+use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Engine, Time};
 
 pub(crate) use callbacks::LeadershipCallbacks;
@@ -30,8 +31,8 @@ use role::Role;
 
 /// **Leadership**
 ///
-/// A cluster with `lighthouses` (voters) elects one leader. On Linux, nodes that listen on loopback
-/// need none: a lock of the kernel decides among those whose programs wait for a tenure or share
+/// A cluster with an `arbiter` or `lighthouses` (voters) has one leader. On Linux, nodes on loopback
+/// need neither: a lock of the kernel decides among those whose programs wait for a tenure or share
 /// work exclusively. The leader holds a lease, which it renews. A *tenure* is one period of
 /// leadership of one node. Each tenure has a *term*, a number that is higher than the terms of all
 /// tenures before it. A store that rejects writes with a lower term than the highest one that it
@@ -120,8 +121,9 @@ impl Cluster {
 
     /// Gives up the lead.
     ///
-    /// This node does not lead from the moment of the call. The call completes when a majority of
-    /// the voters has confirmed the resignation, so that another node can be elected immediately.
+    /// This node does not lead from the moment of the call. The call completes when the arbiter or
+    /// a majority of the voters has confirmed the resignation, so that another node can be elected
+    /// immediately.
     ///
     /// # Errors
     /// `not_leader`, `closed`, `forked`.
@@ -179,7 +181,8 @@ impl Shared {
     pub(crate) fn can_lead(&self) -> Result<()> {
         self.check()?;
         let engine = self.engine.lock();
-        if engine.election_configuration().is_some() || engine.has_machine_lock() {
+        let has_voters = engine.election_configuration().is_some();
+        if has_voters || engine.has_machine_lock() || engine.has_arbiter() {
             return Ok(());
         }
         let settings = self.settings.read();

@@ -49,19 +49,21 @@ pub(crate) fn prepare_settings(config: &Config, settings: &mut AllSettings) -> O
 /// `seafoam` sets the others for the programs that it starts.
 const NO_SETTINGS: [&str; 4] = ["SEAFOAM_LIBRARY", "SEAFOAM_EVENT", "SEAFOAM_NODE", "SEAFOAM_TERM"];
 
-/// Ports of a node on loopback, or of a server's worker, whose `listen_port` is not given.
+/// Ports of a node whose `listen_port` is not given, if it is on loopback, is a server's worker, or has
+/// an arbiter.
 const DEFAULT_PORTS: RangeInclusive<u16> = 9999..=10_030;
 
 /// Lets such a node take another port if the default one is in use, and returns whether it may. The
 /// port stays fixed if `advertise_address` has one, and with lighthouses: they are often named by
 /// their address, so a process on the next port could become one by accident.
-fn widen_default_port(config: &Config, settings: &mut Settings) -> bool {
+fn widen_default_port(config: &Config, settings: &mut AllSettings) -> bool {
     let advertised = settings.advertise_address.as_deref().and_then(split_host);
     let is_fixed = config.is_given("listen_port")
         || advertised.is_some_and(|(_, port)| port.is_some())
         || settings.is_lighthouse
         || !settings.lighthouses.is_empty();
-    let widens = !is_fixed && (settings.listen_ip.is_loopback() || config.is_for_workers());
+    let is_shared = config.is_for_workers() || settings.arbiter.is_some();
+    let widens = !is_fixed && (settings.listen_ip.is_loopback() || is_shared);
     if widens {
         settings.listen_ports = DEFAULT_PORTS;
     }
@@ -185,12 +187,13 @@ mod tests {
             ("listen_port", "9999", 9999, 9999),
             ("listen_ip", "0.0.0.0", 9999, 10_030),
             ("lighthouses", "127.0.0.1:10000", 9999, 9999),
+            ("arbiter", "kubernetes", 10_030, 10_030),
             ("is_lighthouse", "true", 9999, 9999),
         ] {
             let mut config = Config::new().without_env().insecure(true);
             config.set(key, value).expect("it is accepted");
             for (config, last) in [(config.clone(), last), (config.for_workers(), last_of_worker)] {
-                let mut settings = config.resolve().expect("it is accepted");
+                let mut settings = config.resolve_all().expect("it is accepted");
                 assert_eq!(widen_default_port(&config, &mut settings), last > 9999);
                 assert_eq!(settings.listen_ports, 9999..=last, "{key} = {value}");
             }

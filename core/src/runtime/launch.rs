@@ -18,11 +18,13 @@ use super::state::StateDir;
 use super::stream::Acceptor;
 use super::udp::Sockets;
 use super::{
-    aes, claims, keys, learned, list, machine, peers, second_port, seeds, spawn, term, udp, will,
+    aes, arbiter, claims, keys, learned, list, machine, peers, second_port, seeds, spawn, term,
+    udp, will,
 };
 use crate::api::about::About;
 use crate::api::config::{AllSettings, Settings};
 use crate::api::error::{Error, ErrorCode, Result};
+use crate::arbiter::Store;
 use crate::limits;
 use crate::log::{ClusterLog, logged};
 use crate::shared::{Outlets, Shared, defect};
@@ -60,6 +62,7 @@ struct Resources {
     origins: Origins,
     dialer: Arc<Dialer>,
     follower: Follower,
+    store: Option<Arc<dyn Store>>,
 }
 
 /// A cluster whose tasks run.
@@ -73,6 +76,7 @@ impl Launch {
     pub(crate) async fn bind(
         settings: AllSettings,
         origins: Origins,
+        store: Option<Arc<dyn Store>>,
         log: &ClusterLog,
     ) -> Result<Self> {
         let (mut settings, state, claims) = from_disk(settings).await?;
@@ -99,7 +103,7 @@ impl Launch {
         let ports = settings.listen_ports.clone();
         let settings = as_they_are(settings, &me, listen);
         let resources =
-            Resources { sockets, state, multicast, seeds, ports, origins, dialer, follower };
+            Resources { sockets, state, multicast, seeds, ports, origins, dialer, follower, store };
         Ok(Self { settings, me, default_port, list, claims, resources })
     }
 
@@ -117,6 +121,9 @@ impl Launch {
         let mut engine =
             Engine::with_entropy(Time::ZERO, started, &settings, me.clone(), Box::new(System));
         engine.apply_later_settings(&settings);
+        if resources.store.is_some() {
+            engine.use_arbiter(Time::ZERO);
+        }
         engine.set_about(&describe(&settings, started));
         if engine.is_sealed() && aes::available().is_some() {
             engine.offer_aes();
@@ -134,10 +141,12 @@ impl Launch {
 
 impl Resources {
     fn spawn_tasks(self, shared: &Arc<Shared>) {
-        let Self { sockets, state, multicast, seeds, ports, origins, dialer, follower } = self;
+        let Self { sockets, state, multicast, seeds, ports, origins, dialer, follower, store } =
+            self;
         let listen = sockets.listen;
         let announced = multicast.as_ref().map(|_| shared.settings.read().heartbeat_millis);
-        shared.search.begin(seeds.len() + usize::from(state.is_some()), announced);
+        let sources = seeds.len() + usize::from(state.is_some()) + usize::from(store.is_some());
+        shared.search.begin(sources, announced);
         let udp = (sockets.udp, Arc::clone(&sockets.scope), sockets.alarm);
         let (heard, kept) = (multicast.clone(), state.clone());
         let (of, will) = (Arc::clone(shared), will::start(shared));
@@ -150,6 +159,9 @@ impl Resources {
             spawn(shared, second_port::listen(of, acceptor, at, ports.clone()));
         }
         machine::start(shared, state.as_ref());
+        if let Some(store) = store {
+            spawn(shared, arbiter::run(Arc::clone(shared), store));
+        }
         spawn(shared, expire_early_events(Arc::clone(shared)));
         if let Some(multicast) = multicast {
             spawn(shared, multicast.listen(Arc::clone(shared)));

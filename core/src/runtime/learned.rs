@@ -17,7 +17,7 @@ const SAVE_PAUSE: Duration = Duration::from_secs(1);
 /// Returns whether lighthouses are learned with this configuration.
 pub(super) fn learns(shared: &Shared) -> bool {
     let settings = shared.settings.read();
-    settings.lighthouses.is_empty() && !settings.fallback
+    settings.lighthouses.is_empty() && !settings.fallback && settings.arbiter.is_none()
 }
 
 /// Returns the lighthouses that an earlier process has saved.

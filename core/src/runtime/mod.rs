@@ -1,6 +1,7 @@
 //! The tasks around the engine of a cluster: sockets, name resolution and disk.
 
 mod aes;
+mod arbiter;
 mod channel;
 mod claims;
 mod dial;

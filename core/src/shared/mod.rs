@@ -97,6 +97,8 @@ pub(crate) struct Shared {
     pub(crate) calls: Calls,
     /// Notified when the engine has claims to write to disk.
     pub(crate) claims_changed: Notify,
+    /// Notified when the engine has a request for the arbiter.
+    pub(crate) store_requested: Notify,
     pub(crate) leases: LeaseTracker,
     pub(crate) jobs: JobTracker,
     pub(crate) leaving: Leaving,
@@ -164,6 +166,7 @@ impl Shared {
             waiters: Waiters::default(),
             calls: Calls::default(),
             claims_changed: Notify::new(),
+            store_requested: Notify::new(),
             machine: MachineSockets::default(),
             counters: Counters::default(),
             tasks,
@@ -330,7 +333,11 @@ impl Shared {
     pub(crate) fn check_waiters(&self) -> Deliveries {
         self.continue_leaving();
         self.check_tenures();
+        let has_arbiter = self.settings.read().arbiter.is_some();
         let seeds = || {
+            if has_arbiter {
+                return "the arbiter lists no other member that responds, or has failed".to_owned();
+            }
             self.seeds.explain(
                 self.advertised(),
                 &self.healthy_addresses(),
@@ -471,7 +478,7 @@ impl Shared {
     /// Fails with `not_valid` if `is_valid` can never return true with this configuration.
     fn can_be_valid(&self) -> Result<()> {
         let settings = self.settings.read();
-        let listed = !settings.lighthouses.is_empty();
+        let listed = !settings.lighthouses.is_empty() || settings.arbiter.is_some();
         let text = match settings.rule() {
             _ if settings.fallback => "fallback is set",
             ValidityRule::Majority | ValidityRule::All | ValidityRule::Any if !listed => {

@@ -60,6 +60,9 @@ impl Shared {
         if engine.has_claim_write() {
             self.claims_changed.notify_one();
         }
+        if engine.has_store_request() {
+            self.store_requested.notify_one();
+        }
         if engine.take_machine_change() {
             self.machine.wake.notify_one();
         }

@@ -13,11 +13,14 @@ use zeroize::Zeroizing;
 
 use crate::api::text::{bare, suggestion};
 use crate::api::value::{Accepts, Arg, LeaderScope, Meta, Profile, Setting};
+use crate::arbiter::address::{self, ArbiterAddress, ArbiterKind};
 use crate::limits;
 use crate::secure::KeyList;
 
 /// The key whose value is data of the program. It keeps its quotes and white space.
 const META: &str = "meta";
+const KEYS: &str = "keys";
+const ARBITER: &str = "arbiter";
 
 /// Describes one configuration key.
 #[doc(hidden)]
@@ -114,12 +117,15 @@ macro_rules! settings {
                 Ok(Self { base, $($later: resolved(stringify!($later), &text)?,)* })
             }
 
-            /// Returns the value of a key as text. For `keys`, the text describes the keys without
-            /// revealing them.
+            /// Returns the value of a key as text. For `keys` and `arbiter`, the text describes the
+            /// value without revealing it.
             ///
             /// # Errors
             /// `invalid_config` if there is no such key.
             pub fn get(&self, name: &str) -> Result<String> {
+                if name == ARBITER {
+                    return Ok(self.arbiter.as_ref().map_or("", |it| it.kind().word()).to_owned());
+                }
                 match name {
                     $(stringify!($later) => Ok(self.$later.render()),)*
                     _ => self.base.get(name),
@@ -134,7 +140,7 @@ macro_rules! settings {
             /// # Errors
             /// `invalid_config` if there is no such key, or if only [`AllSettings`] has it.
             pub fn get(&self, name: &str) -> Result<String> {
-                if find(name)?.secret {
+                if find(name)?.name == KEYS {
                     return Ok(self.keys.shown());
                 }
                 match name {
@@ -259,6 +265,8 @@ config_table! {
         "Whether this node is a lighthouse, that is a voter. Must agree with `lighthouses` if that is set.";
     lighthouses: Vec<String> = "", "SEAFOAM_LIGHTHOUSES", Accepts::Lighthouses(limits::LIGHTHOUSES), live, stands,
         "The lighthouses (voters) of the cluster: the same list on every node, in any order, each as `ip:port` or `name=host:port`. Nodes also join by them. The leader can add or remove one while the cluster runs.";
+    #[later] arbiter: Option<ArbiterAddress> = "", "SEAFOAM_ARBITER", Accepts::Bytes(1, address::MAX_BYTES), start, secret,
+        "The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. Only its kind is ever shown. It changes the defaults of `listen_ip`, `listen_port`, `multicast_enabled`, `leader_lease_millis` and `forget_dead_after_seconds`.";
     validity_rule: String = "majority", "SEAFOAM_VALIDITY_RULE", Accepts::Rule, start, stands,
         "Number of lighthouses that a side of a partition must reach to be valid, that is to have a quorum.";
     fallback: bool = "false", "SEAFOAM_FALLBACK", Accepts::Bool, start, stands,
@@ -386,7 +394,7 @@ impl Config {
     pub fn set(&mut self, name: &str, value: &str) -> Result<()> {
         let key = find(name)?;
         let text = value_of(name, value);
-        check_keys(key, key.name, text)?;
+        check_secret(key, key.name, text)?;
         let text = (key.canonical)(text, &key.accepts)
             .ok_or_else(|| refused(key.name, shown(key, value), &key.accepts))?;
         self.insert(key.name, value);
@@ -463,18 +471,23 @@ impl Config {
     /// `invalid_config` if a value is not accepted, `key_required` if the listen address requires a
     /// key.
     pub fn resolve_all(&self) -> Result<AllSettings> {
+        let given = |key: &ConfigKey| match self.values.get(key.name) {
+            Some(text) => Ok(Some(text.clone())),
+            None if self.ignores_environment => Ok(None),
+            None => read_environment(key),
+        };
+        let arbiter = given(find(ARBITER)?)?.map(Zeroizing::new);
+        let arbiter = arbiter.and_then(|text| ArbiterKind::of(&text));
         let mut settings = AllSettings::of(|key| {
-            let text = match self.values.get(key.name) {
-                Some(text) => text.clone(),
-                None if self.ignores_environment => key.default.to_owned(),
-                None => read_environment(key)?.unwrap_or_else(|| key.default.to_owned()),
-            };
+            let default = arbiter.and_then(|it| it.default_of(key.name)).unwrap_or(key.default);
+            let text = given(key)?.unwrap_or_else(|| default.to_owned());
             check(key, &text)?;
             Ok(text)
         })?;
         if let Some(bytes) = &self.binary_meta {
             settings.meta = Meta(bytes.clone());
         }
+        crate::api::rules::check_arbiter(&settings)?;
         crate::api::rules::check(&settings)?;
         crate::api::rules::check_meta(&settings, &settings.meta.0).map_err(|error| {
             Error::new(ErrorCode::InvalidConfig, format!("meta: {}", error.message()))
@@ -546,7 +559,7 @@ fn read_environment(key: &ConfigKey) -> Result<Option<String>> {
         return Ok(None);
     };
     let label = environment::label(key, &name);
-    check_keys(key, &label, &text)?;
+    check_secret(key, &label, &text)?;
     let value = (key.canonical)(bare(&text), &key.accepts);
     value.map(Some).ok_or_else(|| refused(&label, shown(key, &text), &key.accepts))
 }
@@ -556,9 +569,13 @@ fn wrapped_variable(key: &ConfigKey) -> Option<Zeroizing<String>> {
     (bare(&text) != *text).then_some(text)
 }
 
-/// Checks a list of keys. The error names the position of a bad key, never its text.
-fn check_keys(key: &ConfigKey, label: &str, text: &str) -> Result<()> {
-    if !key.secret {
+/// Checks a list of keys, or the address of an arbiter. The error never has their text.
+fn check_secret(key: &ConfigKey, label: &str, text: &str) -> Result<()> {
+    if key.name == ARBITER && !text.is_empty() && ArbiterKind::of(bare(text)).is_none() {
+        let text = format!("{label} is not accepted: it takes {}", address::ACCEPTED);
+        return Err(Error::new(ErrorCode::InvalidConfig, text));
+    }
+    if key.name != KEYS {
         return Ok(());
     }
     KeyList::parse(text)
@@ -567,7 +584,7 @@ fn check_keys(key: &ConfigKey, label: &str, text: &str) -> Result<()> {
 }
 
 fn check(key: &ConfigKey, text: &str) -> Result<()> {
-    check_keys(key, key.name, text)?;
+    check_secret(key, key.name, text)?;
     (key.canonical)(text, &key.accepts)
         .map(drop)
         .ok_or_else(|| refused(key.name, shown(key, text), &key.accepts))

@@ -3,11 +3,12 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::time::Duration;
 
-use crate::api::config::Settings;
+use crate::api::config::{AllSettings, Settings};
 use crate::api::endpoint::Address;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::lighthouses::{LighthouseEntry, ValidityRule};
 use crate::api::value::{LeaderScope, Profile, split_host};
+use crate::arbiter::address::ArbiterKind;
 use crate::secure::LONG_OVERHEAD_BYTES;
 use crate::wire::{Candidacy, SHORT_NAME_BYTES};
 
@@ -70,6 +71,29 @@ pub(super) fn check(settings: &Settings) -> Result<()> {
         )));
     }
     check_lighthouses(settings)
+}
+
+/// Rejects settings with which something else than the arbiter could decide too.
+pub(super) fn check_arbiter(settings: &AllSettings) -> Result<()> {
+    let Some(arbiter) = &settings.arbiter else { return Ok(()) };
+    let other = if !settings.lighthouses.is_empty() {
+        "lighthouses"
+    } else if settings.is_lighthouse {
+        "is_lighthouse"
+    } else if settings.fallback {
+        "fallback"
+    } else if settings.leader_scope != LeaderScope::Global {
+        "leader_scope = datacenter"
+    } else if arbiter.kind() == ArbiterKind::InProcess && !settings.listen_ip.is_loopback() {
+        return Err(invalid(format!(
+            "arbiter = in-process decides among the nodes of one process, so listen_ip = {} is not \
+             accepted: use a loopback address, or another arbiter",
+            settings.listen_ip
+        )));
+    } else {
+        return Ok(());
+    };
+    Err(invalid(format!("arbiter and {other} are both set: use one of them")))
 }
 
 /// Requires a token if other hosts can reach the admin endpoint, because it can change the cluster.

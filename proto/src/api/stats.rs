@@ -150,6 +150,9 @@ stats! {
     wills_refused: counter, "Last wills ignored: malformed, not authentic, or too many.";
     // Applications construct and destructure `Stats`, so new rows belong below this marker.
     [later]
-    claims: gauge, "Claims that this node stores.";
+    claims: gauge, "Claims that this node stores. With an arbiter, an estimate of the claims that it stores.";
     claims_limit: gauge, "Number of stored claims from which this node rejects new ones.";
+    arbiter_requests: counter, "Requests of this node to the arbiter.";
+    arbiter_failures: counter, "Requests to the arbiter that failed or timed out.";
+    arbiter_failing: gauge, "1 while the requests of this node to the arbiter fail, otherwise 0.";
 }

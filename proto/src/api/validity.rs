@@ -7,6 +7,9 @@ use std::sync::Arc;
 use crate::api::node::Node;
 use crate::api::words::words;
 
+/// Stands for the arbiter in the lists of a [`Validity`]. No node can have this name.
+pub(crate) const ARBITER: &str = "(arbiter)";
+
 words! {
     /// Whether this side of a partition has a quorum of the lighthouses.
     ValidityState {
@@ -70,6 +73,14 @@ impl Validity {
             missing: Vec::new(),
         }
     }
+
+    /// Returns the validity of a cluster with an arbiter, which counts as its only voter.
+    pub(crate) fn of_arbiter(state: ValidityState) -> Self {
+        let (arbiter, nobody) = (vec![Arc::from(ARBITER)], Vec::new());
+        let is_valid = state == ValidityState::Valid;
+        let (seen, missing) = if is_valid { (arbiter, nobody) } else { (nobody, arbiter) };
+        Self { state, basis: ValidityBasis::Listed, seen, needed: 1, missing }
+    }
 }
 
 /// Writes one sentence with the state and the names of the lighthouses.
@@ -77,6 +88,10 @@ impl fmt::Display for Validity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.state == ValidityState::Fallback {
             return f.write_str("fallback: plain membership, without lighthouses");
+        }
+        if self.seen.iter().chain(&self.missing).any(|name| **name == *ARBITER) {
+            let who = if self.missing.is_empty() { "a member" } else { "no member" };
+            return write!(f, "{}: {who} leads by the arbiter", self.state);
         }
         let count = self.seen.len() + self.missing.len();
         let Self { state, needed, seen, missing, .. } = self;

@@ -12,6 +12,7 @@ use crate::api::lighthouses::LighthouseEntry;
 use crate::api::seed::SeedSource;
 use crate::api::text::{bare, quoted, trimmed};
 use crate::api::words::words;
+use crate::arbiter::address::ArbiterAddress;
 use crate::secure::KeyList;
 
 /// Accepted values of a configuration key. Its `Display` text appears in error messages and in the
@@ -407,6 +408,12 @@ impl From<u16> for Arg<RangeInclusive<u16>> {
 }
 
 impl From<String> for Arg<KeyList> {
+    fn from(value: String) -> Self {
+        Self::new(value)
+    }
+}
+
+impl From<String> for Arg<Option<ArbiterAddress>> {
     fn from(value: String) -> Self {
         Self::new(value)
     }

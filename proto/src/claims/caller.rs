@@ -118,12 +118,8 @@ impl Claims {
         (name, ticket): (&str, u64),
         (remember, timeout): (Duration, Duration),
     ) -> Result<()> {
-        check(name, remember)?;
-        if self.calls.calls.len() >= limits::CLAIM_CALLS {
-            let text = format!("{} claims are undecided, which is the limit", limits::CLAIM_CALLS);
-            return Err(Error::new(ErrorCode::Busy, text));
-        }
-        let (caller, timeout) = (self.new_caller(ctx), timeout.min(limits::WAIT));
+        let timeout = check_call(name, (remember, timeout), self.calls.calls.len())?;
+        let caller = self.new_caller(ctx);
         let call = Call {
             ticket,
             name: name.into(),
@@ -162,8 +158,7 @@ impl Claims {
     pub(super) fn abandon_calls(&mut self, ctx: &mut Context, now: Time) {
         self.calls.queued.clear();
         for (caller, call) in std::mem::take(&mut self.calls.calls) {
-            let text = format!("{:?} was not claimed: this node has left the cluster", call.name);
-            let error = Error::new(ErrorCode::Closed, text);
+            let error = not_decided_before_leave(&call.name);
             self.finish(ctx, now, (caller, &call), Err(error), Duration::ZERO);
         }
     }
@@ -403,9 +398,7 @@ impl Claims {
             None if !call.is_active => "earlier claims of this node are undecided".to_owned(),
             None => format!("it needs {} votes: {states}", tally.quorum),
         };
-        let (name, millis) = (&call.name, call.timeout.as_millis());
-        let text = format!("the claim {name:?} was not decided within {millis} ms: {why}");
-        Error::new(ErrorCode::Timeout, text)
+        not_decided(&call.name, call.timeout, &why)
     }
 
     fn describe(&self, ctx: &Context, answer: Option<ClaimAnswer>, is_healthy: bool) -> String {
@@ -442,15 +435,36 @@ fn running_caller(ctx: &Context, bid: Bid) -> Option<&Member> {
     ctx.members.get(ctx.members.by_short_id(bid.caller as u32)?).filter(|it| !has_exited(it))
 }
 
-fn check(name: &str, remember: Duration) -> Result<()> {
+pub(crate) fn not_decided(name: &str, timeout: Duration, why: &str) -> Error {
+    let text =
+        format!("the claim {name:?} was not decided within {} ms: {why}", timeout.as_millis());
+    Error::new(ErrorCode::Timeout, text)
+}
+
+pub(crate) fn not_decided_before_leave(name: &str) -> Error {
+    Error::new(
+        ErrorCode::Closed,
+        format!("{name:?} was not claimed: this node has left the cluster"),
+    )
+}
+
+/// Checks a new call while `open` others are undecided. Returns the timeout that applies.
+pub(crate) fn check_call(
+    name: &str,
+    (remember, timeout): (Duration, Duration),
+    open: usize,
+) -> Result<Duration> {
     let (range, most) = (limits::CLAIM_REMEMBER_RANGE, limits::CLAIM_NAME_BYTES);
     let text = if name.is_empty() || name.len() > most {
         format!("the name of a claim has {} bytes; it must have 1 to {most}", name.len())
     } else if !range.contains(&remember) {
         let (least, days) = (range.start(), range.end().as_secs() / 86_400);
         format!("remember = {remember:?}: a claim is remembered for {least:?} to {days} days")
+    } else if open >= limits::CLAIM_CALLS {
+        let text = format!("{} claims are undecided, which is the limit", limits::CLAIM_CALLS);
+        return Err(Error::new(ErrorCode::Busy, text));
     } else {
-        return Ok(());
+        return Ok(timeout.min(limits::WAIT));
     };
     Err(Error::new(ErrorCode::InvalidConfig, text))
 }

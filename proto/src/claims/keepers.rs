@@ -96,7 +96,7 @@ pub(super) fn candidates_without(ctx: &Context, excluded: &[u32]) -> Vec<u32> {
 
 /// Returns whether the process of a member is known to have exited. A member that is DEAD without a
 /// refused connection may only be cut off.
-pub(super) fn has_exited(member: &Member) -> bool {
+pub(crate) fn has_exited(member: &Member) -> bool {
     let was_refused = member.suspicion_report().is_some_and(|report| {
         report.own_hint == Hint::Gone
             || report.confirmations.iter().any(|it| it.evidence == Evidence::Gone)

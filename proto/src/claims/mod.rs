@@ -19,6 +19,8 @@ mod table;
 use std::collections::VecDeque;
 use std::time::Duration;
 
+pub(crate) use caller::{check_call, not_decided, not_decided_before_leave};
+pub(crate) use keepers::has_exited;
 pub use table::{ClaimWrite, Memory, StoredClaims};
 
 use crate::context::Context;

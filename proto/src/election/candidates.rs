@@ -21,7 +21,7 @@ const JITTER_MICROS: u64 = 50_000;
 /// its score of rendezvous hashing, which gives different clusters different leaders.
 type Key = (Reverse<bool>, Reverse<u8>, usize, Reverse<u64>, Arc<str>);
 
-pub(super) fn key(ctx: &Context, member: &Member) -> Key {
+pub(crate) fn key(ctx: &Context, member: &Member) -> Key {
     let preferred = &ctx.settings.prefer_datacenters;
     let position = preferred.iter().position(|number| *number == member.datacenter);
     let score = hash::score(ctx.settings.cluster_name.as_bytes(), &member.identity.name);

@@ -31,6 +31,7 @@ mod tests;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
+pub(crate) use candidates::key as candidate_key;
 pub(crate) use lighthouse_list::refused;
 pub use list_file::{AcceptedList, ListFile};
 pub(crate) use messages::own_owner;
@@ -41,6 +42,7 @@ pub(crate) use transfer::not_leader;
 pub use view::{ElectionView, VoterView};
 pub(crate) use vote_state::VoteState;
 
+use crate::announcements::LeaderAnnouncements;
 use crate::api::config::Settings;
 use crate::api::lighthouses::LighthouseEntry;
 use crate::api::value::LeaderScope;
@@ -51,7 +53,6 @@ use crate::limits::TERMS_PER_MILLI;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::{ElectionMessage, NO_DATACENTER};
-use announcement::LeaderAnnouncements;
 use campaign::Campaign;
 use conflict::Conflict;
 use ended::EndedProcesses;
@@ -159,7 +160,7 @@ impl Election {
             unknown_list: None,
             voter: index_of(&voters, &me.name).map(|index| Voter::new(now, index, &timing)),
             campaign: Campaign::new(now),
-            announcements: LeaderAnnouncements::default(),
+            announcements: LeaderAnnouncements::new(timing.lease),
             ended: EndedProcesses::default(),
             own_messages: VecDeque::new(),
             list: LighthouseList::new(now, entries),

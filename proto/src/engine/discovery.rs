@@ -121,6 +121,7 @@ impl Engine {
         *search = if reason.is_none() { SeedSearch::Settled } else { SeedSearch::Open };
         self.ctx.unreached_seeds = reason;
         self.with_claims(now, |_, _| ());
+        self.update_arbiter(now);
     }
 
     /// Returns why this node cannot know yet whether other members exist.

@@ -44,6 +44,9 @@ impl Leaving {
 impl Engine {
     pub(super) fn leave_now(&mut self, now: Time) {
         self.with_claims(now, |claims, ctx| claims.end_handover(ctx, now));
+        if let Some(arbiter) = &mut self.arbiter {
+            arbiter.abandon_claims(&mut self.ctx);
+        }
         self.groups.repeat_last_answers(&mut self.ctx, now, None);
         let incarnation = self.ctx.me().incarnation.saturating_add(1);
         self.set_status(now, SELF, Status::Left, incarnation, 0);
@@ -127,6 +130,9 @@ impl Engine {
         let heard = leaving.heard();
         let all = !open && (heard > 0 || !self.syncs.any_under_way());
         if heard >= HEARD || all {
+            if self.arbiter.as_ref().is_some_and(|arbiter| arbiter.has_unfinished_writes()) {
+                return;
+            }
             self.leaving = Some(Leaving { done: true, ..Leaving::default() });
             self.ctx.notices.push_back(Notice::Left);
         } else if !self.probing.waiting.values().any(|probe| probe.kind == ProbeKind::Leave) {

@@ -50,6 +50,7 @@ use crate::abouts::Abouts;
 use crate::api::config::Settings;
 use crate::api::node::with_meta;
 use crate::api::stats::Stats;
+use crate::arbiter::Arbiter;
 use crate::broadcast::Broadcasts;
 use crate::claims::Claims;
 use crate::context::Context;
@@ -140,6 +141,8 @@ pub struct Engine {
     wills: Option<Box<Wills>>,
     /// `None` unless a lock of the kernel decides who leads.
     machine: Option<Box<MachineLock>>,
+    /// `None` unless a store decides who leads.
+    arbiter: Option<Box<Arbiter>>,
     /// `None` if there is no election.
     election: Option<Box<Election>>,
     /// The two members that were heard last, newest first, and when. Two are enough to tell when
@@ -216,6 +219,7 @@ impl Engine {
             voter_requests: VoterRequests::default(),
             wills: None,
             machine: None,
+            arbiter: None,
             election,
             heard: [(SELF, Time::ZERO); 2],
             no_verdicts_until: Time::ZERO,
@@ -254,6 +258,7 @@ impl Engine {
     }
 
     /// Handles all deadlines that have passed.
+    #[expect(clippy::too_many_lines, reason = "one arm for each timer")]
     pub fn handle_timeout(&mut self, now: Time) {
         if let Some(channel) = &mut self.channel {
             channel.set_time(now);
@@ -322,6 +327,8 @@ impl Engine {
                 Timer::PendingLeave => self.pending_leave_timer(now),
                 Timer::Validity => self.update_quorum(now),
                 Timer::Name => self.name_timer(now),
+                Timer::Arbiter => self.update_arbiter(now),
+                Timer::StoreClaim(index, caller) => self.time_out_claim(now, (index, caller)),
             }
         }
     }

@@ -4,6 +4,7 @@
 use super::Engine;
 use super::discovery::ASKED;
 use crate::api::stats::AllStats;
+use crate::arbiter::Arbiter;
 use crate::limits;
 
 /// Limits of the remaining timers: of key surveys and links, those that exist once, and those of
@@ -32,8 +33,17 @@ impl Engine {
     /// Returns [`stats`](Self::stats) and the later gauges.
     #[must_use]
     pub(crate) fn all_stats(&self) -> AllStats {
-        let (claims, claims_limit) = (self.claims.sizes().0 as u64, limits::CLAIMS as u64);
-        AllStats { base: self.stats(), claims, claims_limit }
+        let arbiter = self.arbiter.as_deref();
+        let claims = arbiter.map_or(self.claims.sizes().0, Arbiter::stored_claims);
+        let (arbiter_requests, arbiter_failures) = arbiter.map_or((0, 0), |it| it.counts);
+        AllStats {
+            base: self.stats(),
+            claims: claims as u64,
+            claims_limit: limits::CLAIMS as u64,
+            arbiter_requests,
+            arbiter_failures,
+            arbiter_failing: arbiter.is_some_and(Arbiter::is_failing).into(),
+        }
     }
 
     /// Returns every table and queue whose size depends on received packets.

@@ -46,6 +46,11 @@ pub(super) fn name_hash(name: &str) -> u64 {
     score(name.as_bytes(), "")
 }
 
+/// Returns the term of the tenure that an encoded note describes.
+pub(crate) fn term_of_note(mut note: &[u8]) -> Option<u64> {
+    take(&mut note).map(u64::from_le_bytes)
+}
+
 impl Note {
     /// Encodes the note of the tenure with this term. Times become durations from `now` on, rounded up.
     pub(super) fn into_bytes(mut self, now: Time, term: u64) -> Vec<u8> {

@@ -21,7 +21,7 @@ const MAX_GROUPS: usize = 1024;
 const MAX_ENDED: usize = 256;
 
 /// Returns the duration of a permit. Work goes on while another leader is elected.
-pub(crate) fn permit_of(lease: Duration) -> Duration {
+fn permit_of(lease: Duration) -> Duration {
     lease * 2
 }
 
@@ -29,6 +29,25 @@ pub(crate) fn permit_of(lease: Duration) -> Duration {
 /// to stop its work, which also covers clocks that run at different speeds.
 pub(crate) fn hold_of(lease: Duration) -> Duration {
     lease * 7 / 3
+}
+
+/// The duration of a permit, and the time after which the leader regards it as expired.
+#[derive(Clone, Copy)]
+pub(crate) struct PermitTimes {
+    pub(crate) permit: Duration,
+    pub(crate) hold: Duration,
+}
+
+impl Context {
+    /// Returns the times of the permits that this node gives as the leader.
+    pub(crate) fn permit_times(&self) -> PermitTimes {
+        let lease = self.settings.leader_lease();
+        match self.has_arbiter {
+            // They expire within the lease, so the work of a crashed leader moves as soon as its lead.
+            true => PermitTimes { permit: lease * 7 / 10, hold: lease * 9 / 10 },
+            false => PermitTimes { permit: permit_of(lease), hold: hold_of(lease) },
+        }
+    }
 }
 
 struct Table {
@@ -57,18 +76,16 @@ pub(crate) struct Leader {
 }
 
 impl Leader {
-    /// Begins a tenure. Without the `note` of the predecessor, any worker may hold a permit. `unknown` is
-    /// the time for which permits can outlast that: those of a leader with a longer lease.
+    /// Begins a tenure. Without the `note` of the predecessor, any worker may hold a permit until `expiry`.
     pub(crate) fn begin(
         &mut self,
         now: Time,
-        (term, lease): (u64, Duration),
+        (term, PermitTimes { permit, hold }): (u64, PermitTimes),
         note: Option<&[u8]>,
-        unknown: Duration,
+        expiry: Time,
     ) {
-        let (permit, hold) = (permit_of(lease), hold_of(lease));
         let note = note.and_then(|note| Note::from_bytes(now, note));
-        let note = note.unwrap_or(Note { ready: now + hold.max(unknown), groups: Vec::new() });
+        let note = note.unwrap_or(Note { ready: expiry, groups: Vec::new() });
         self.end();
         self.tenure = Some(Tenure { term, permit, hold, ready: note.ready });
         (self.inherited, self.is_waiting) = (note.groups, now < note.ready);
@@ -267,7 +284,8 @@ mod tests {
     use super::*;
     use crate::groups::assignment::{KeySet, Offer};
 
-    const LEASE: Duration = Duration::from_secs(3);
+    const TIMES: PermitTimes =
+        PermitTimes { permit: Duration::from_secs(6), hold: Duration::from_secs(7) };
 
     fn at(seconds: u64) -> Time {
         Time(seconds * 1_000_000)
@@ -284,7 +302,7 @@ mod tests {
     #[test]
     fn a_leader_forgets_groups_without_workers_but_not_their_versions() {
         let (ctx, mut leader) = (Context::for_test(&[]), Leader::default());
-        leader.begin(at(0), (5, LEASE), None, Duration::ZERO);
+        leader.begin(at(0), (5, TIMES), None, at(7));
         for number in 0..MAX_GROUPS {
             assert_eq!(ask(&mut leader, &ctx, at(1), &format!("group-{number}")), Some(0));
         }
@@ -298,9 +316,9 @@ mod tests {
     #[test]
     fn leaders_that_follow_each_other_wait_only_once_for_unknown_permits() {
         let (ctx, mut leader) = (Context::for_test(&[]), Leader::default());
-        leader.begin(at(0), (5, LEASE), None, Duration::ZERO);
+        leader.begin(at(0), (5, TIMES), None, at(7));
         let note = leader.note(at(5));
-        leader.begin(at(5), (9000, LEASE), note.as_deref(), Duration::ZERO);
+        leader.begin(at(5), (9000, TIMES), note.as_deref(), at(12));
         assert_eq!(ask(&mut leader, &ctx, at(6), "jobs"), Some(0));
         assert!(ask(&mut leader, &ctx, at(7), "jobs") > Some(0));
     }
@@ -308,7 +326,7 @@ mod tests {
     #[test]
     fn a_leader_waits_for_the_permits_of_a_longer_lease() {
         let (ctx, mut leader) = (Context::for_test(&[]), Leader::default());
-        leader.begin(at(0), (5, LEASE), None, Duration::from_secs(20));
+        leader.begin(at(0), (5, TIMES), None, at(20));
         assert_eq!(ask(&mut leader, &ctx, at(19), "jobs"), Some(0));
         assert!(ask(&mut leader, &ctx, at(20), "jobs") > Some(0));
     }
@@ -316,7 +334,7 @@ mod tests {
     #[test]
     fn the_revision_rises_with_each_new_holder_and_a_process_that_has_ended_gets_nothing() {
         let (ctx, mut leader) = (Context::for_test(&[]), Leader::default());
-        leader.begin(at(0), (5, LEASE), Some(&Leader::empty_note()), Duration::ZERO);
+        leader.begin(at(0), (5, TIMES), Some(&Leader::empty_note()), at(7));
         let before = leader.revision();
         assert!(ask(&mut leader, &ctx, at(1), "#mailer") > Some(0));
         assert!(leader.revision() > before);

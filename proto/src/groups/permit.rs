@@ -5,7 +5,6 @@ use std::time::Duration;
 use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::groups::assignment::{Ask, Assignment, Change, Offer, Worker};
-use crate::groups::leader::permit_of;
 use crate::groups::work_wire::has_room_for_exceptions;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -31,7 +30,7 @@ impl Permit {
     /// Returns the permit of a worker that begins at this moment. [`Timer::GroupLease`] with this id
     /// renews it.
     pub(super) fn new(ctx: &Context, now: Time, id: u64) -> Self {
-        let length = permit_of(ctx.settings.leader_lease());
+        let length = ctx.permit_times().permit;
         Self { worker: Worker::new(now), timer: Timer::GroupLease(id), length, urgent: None }
     }
 
@@ -114,7 +113,8 @@ impl Permit {
 
 fn warn_of_other_lease(ctx: &mut Context, permit: Duration) {
     let own = ctx.settings.leader_lease();
-    if permit != permit_of(own) {
+    // With an arbiter, the length of a permit varies, and nodes can have different leases.
+    if permit != ctx.permit_times().permit && !ctx.has_arbiter {
         let text = format!(
             "leader_lease_millis is {} here and {} at the leader: exclusive work and jobs use the \
              leader's value; give all nodes the same",

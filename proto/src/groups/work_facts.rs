@@ -10,7 +10,7 @@ use crate::groups::assignment::{KeySet, MAX_EXCEPTIONS, Record, SLOTS, token_of}
 use crate::groups::entry::Entry;
 use crate::groups::jobs::{Job, job_of};
 use crate::groups::key_lists::MAX_LISTS;
-use crate::groups::{Group, Groups, hold_of, permit_of};
+use crate::groups::{Group, Groups};
 use crate::hash::score;
 use crate::time::Time;
 use crate::wire::report::{Assigning, Fact, Held, Permit, Share, Statement, digest};
@@ -194,9 +194,9 @@ fn has_too_many_lists(ctx: &Context, group: &str) -> bool {
 
 /// Returns the time since the last question of a worker, if it has missed one.
 fn silence(ctx: &Context, now: Time, record: &Record) -> Option<Duration> {
-    let lease = ctx.settings.leader_lease();
-    let silence = hold_of(lease).saturating_sub(record.until.since(now));
-    (silence > permit_of(lease) / 4).then_some(silence)
+    let times = ctx.permit_times();
+    let silence = times.hold.saturating_sub(record.until.since(now));
+    (silence > times.permit / 4).then_some(silence)
 }
 
 fn held_job(job: &Job, now: Time) -> Option<Held> {

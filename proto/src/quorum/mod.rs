@@ -147,6 +147,28 @@ impl Quorum {
         self.update(ctx, now, false)
     }
 
+    /// Lets the arbiter stand in for the lighthouses.
+    pub(crate) fn use_arbiter(&mut self) {
+        (self.enabled, self.basis) = (false, ValidityBasis::Listed);
+        self.validity = Arc::new(Validity::of_arbiter(ValidityState::Forming));
+    }
+
+    /// Sets until when this side has the holder of the arbiter's record. Returns whether the state has
+    /// changed.
+    pub(crate) fn follow_arbiter(&mut self, now: Time, until: Time) -> bool {
+        self.enough_until = until;
+        let state = match self.validity.state {
+            _ if now < until => ValidityState::Valid,
+            ValidityState::Valid | ValidityState::Invalid => ValidityState::Invalid,
+            ValidityState::Fallback | ValidityState::Forming => ValidityState::Forming,
+        };
+        let has_changed = state != self.validity.state;
+        if has_changed {
+            self.validity = Arc::new(Validity::of_arbiter(state));
+        }
+        has_changed
+    }
+
     /// Whether the local node is a lighthouse.
     pub(crate) const fn is_lighthouse(&self) -> bool {
         self.is_lighthouse

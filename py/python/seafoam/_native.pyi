@@ -644,9 +644,10 @@ class ClusterBase:
     def is_valid(self) -> bool:
         """Return whether this node's side of a partition has a quorum at this instant.
 
-        Each call reads the clock, so the result is correct even after the process was paused.
-        Without voters (`lighthouses`), it can only be true if `validity_rule` is a number. It is
-        false if the cluster is not running.
+        Each call reads the clock, so the result is correct even after the process was paused. With
+        an arbiter (`arbiter`), it is true while a member of this side leads. Without that or voters
+        (`lighthouses`), it can only be true if `validity_rule` is a number. It is false if the
+        cluster is not running.
 
         This is the view of one node. It does not prevent two nodes from acting at the same time:
         use the leader's `lease` and its term for that.

@@ -122,6 +122,14 @@ class Options(TypedDict, total=False):
 
     Environment: SEAFOAM_LIGHTHOUSES.
     """
+    arbiter: str | None
+    """The store that decides leaders, jobs and claims instead of voters, and by which nodes find
+    each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. Only
+    its kind is ever shown. It changes the defaults of `listen_ip`, `listen_port`,
+    `multicast_enabled`, `leader_lease_millis` and `forget_dead_after_seconds`.
+
+    Environment: SEAFOAM_ARBITER.
+    """
     validity_rule: int | str | None
     """Number of lighthouses that a side of a partition must reach to be valid, that is to have a
     quorum.

@@ -312,8 +312,9 @@ class Cluster(OwnLogger, LiveSetters):
     def resign(self) -> None:
         """Give up the lead.
 
-        This node does not lead from the moment of the call. The call completes when a majority of
-        the voters has confirmed the resignation, so that another node can be elected immediately.
+        This node does not lead from the moment of the call. The call completes when the arbiter or
+        a majority of the voters has confirmed the resignation, so that another node can be elected
+        immediately.
 
         Raises `not_leader`.
         """
@@ -388,8 +389,8 @@ class Cluster(OwnLogger, LiveSetters):
         callers while the claim is remembered, by default for 35 days. `remember` sets that time,
         1 s to 3650 days, if this call wins. Two calls in one process are two callers.
 
-        With voters, a majority of them decides. Without voters, the healthy members decide, and
-        each side of a network partition can have a winner.
+        The arbiter decides, or a majority of the voters. Without either, the healthy members
+        decide, and each side of a network partition can have a winner.
 
         The name stays claimed if the winner crashes. A call that is abandoned can still win,
         although no caller gets true.

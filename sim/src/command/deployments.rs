@@ -1,4 +1,4 @@
-//! `--scenario deployments`: runs many seeds of deployments, and prints what each checker has counted.
+//! `--scenario deployments` and `arbiter`: runs many seeds, and prints what each checker has counted.
 
 use std::time::Instant;
 
@@ -12,6 +12,8 @@ pub(super) fn run(asked: &Asked) -> bool {
     let is_single = seeds.end - seeds.start == 1;
     let mut options = Options::default();
     (options.only, options.logs) = (asked.only.clone(), asked.verbose && is_single);
+    let scenario = &asked.scenario;
+    options.has_arbiter = scenario == "arbiter";
     let only =
         if asked.only.is_empty() { String::new() } else { format!(" --only {}", asked.only) };
     let work = |seed| deployments::run(seed, &options);
@@ -23,7 +25,7 @@ pub(super) fn run(asked: &Asked) -> bool {
             outcome.story.iter().for_each(|line| say!("{line}"));
         }
         if !outcome.violations.is_empty() {
-            say!("FAILED: seafoam-sim run --scenario deployments --seed {seed}{only}");
+            say!("FAILED: seafoam-sim run --scenario {scenario} --seed {seed}{only}");
             outcome.violations.iter().for_each(|violation| say!("  {violation}"));
         }
         if asked.verbose {

@@ -36,6 +36,7 @@ Scenarios that look for errors
   members     the same for groups whose programs fail, hang, come and go: it harms only themselves
   deployments updates, scaling and changes of the voters with late DNS: never a second leader, worker
               or winner, and progress afterwards
+  arbiter     the same with an arbiter, and with kills, pauses, and a store that fails or loses writes
 
 Scenarios that measure
   crash       killed processes whose hosts still answer: seconds until all others report DEAD
@@ -72,7 +73,7 @@ Options
   --trials N     number of trials in each cluster
   --jobs N       number of clusters that run in parallel (default: number of cores)
   --only TEXT    only cases whose names contain TEXT (pause, partition, failover, tenures), or only these
-                 checkers (members) or kinds of deployments (deployments)
+                 checkers (members) or kinds of deployments (deployments, arbiter)
   --record       traces: store the hashes before a change; run without it afterwards to compare
   --insecure     measure without encryption
   --json FILE    write the figures to a file (swarm, programs and measurements); traces: file of the hashes
@@ -193,7 +194,7 @@ pub fn run(asked: &Asked) -> Result<bool, Failure> {
             Ok(true)
         }
         "traces" => traces::run(asked),
-        "deployments" => Ok(deployments::run(asked)),
+        "deployments" | "arbiter" => Ok(deployments::run(asked)),
         "swarm" | "programs" => seeds::run(asked),
         "leaders" | "workers" | "claims" | "members" => rules::run(asked),
         name => match measure::SCENARIOS.iter().find(|scenario| scenario.0 == name) {

@@ -8,7 +8,7 @@ use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{GroupEvent, Time};
 
 use super::checkers::{Report, Work};
-use super::drawn::{Control, Drawn};
+use super::drawn::{Control, Drawn, Mode};
 use crate::world::World;
 
 pub(super) const JOBS: [&str; 2] = ["mailer", "reports"];
@@ -33,7 +33,8 @@ pub(super) struct Application {
     group: u64,
     /// Time that it needs to stop its work.
     stop_time: Duration,
-    /// The same after a permit has expired. The manual allows a third of a lease.
+    /// The same after a permit has expired. The manual allows a third of a lease, or a fifth with an
+    /// arbiter.
     urgent_stop_time: Duration,
     confirms_early: bool,
     /// The events with their times. Like `serve`, it handles one after the other.
@@ -68,7 +69,8 @@ impl Application {
             // After an error the work gets no worker, which the checker of progress reports.
             group: group.and_then(Result::ok).unwrap_or_default(),
             stop_time,
-            urgent_stop_time: stop_time.min(drawn.lease / 4),
+            urgent_stop_time: stop_time
+                .min(drawn.lease / if drawn.mode == Mode::Arbiter { 7 } else { 4 }),
             confirms_early: drawn.has(Control::ConfirmsEarly),
             events: VecDeque::new(),
             stopped_at: None,
@@ -107,9 +109,10 @@ impl Application {
     }
 
     /// Returns when [`run`](Self::run) must be called next.
-    pub(super) fn next(&self) -> Time {
+    pub(super) fn next(&self, world: &World) -> Time {
         let stops = self.jobs.values().filter_map(|job| job.stopped_at).chain(self.stopped_at);
-        if self.has_news { Time::ZERO } else { stops.fold(Time::NEVER, Time::min) }
+        let next = if self.has_news { Time::ZERO } else { stops.fold(Time::NEVER, Time::min) };
+        next.max(world.hosts[self.node].paused_until.unwrap_or_default())
     }
 
     /// Returns whether it has handled all events and works on no job.

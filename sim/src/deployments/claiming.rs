@@ -45,6 +45,9 @@ impl Caller {
 impl Platform {
     pub(super) fn claim(&mut self, node: usize, name: &str) {
         let Some(pod) = self.pods.get_mut(&node).filter(|_| self.world.runs(node)) else { return };
+        if self.world.is_held_up(node) {
+            return;
+        }
         let is_short = pod.role != Role::Command && self.random.chance(500);
         let timeout = Duration::from_secs(if is_short { 2 } else { 30 });
         let ticket = self.claims.called(node, name);

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::Options;
 use crate::random::Random;
 
 /// Which members decide about leaders and claims.
@@ -14,10 +15,12 @@ pub enum Mode {
     Memory,
     /// No voters. The applications only make claims.
     NoVoters,
+    /// A store decides, and is the only seed.
+    Arbiter,
 }
 
 impl Mode {
-    /// All modes.
+    /// All modes without an arbiter.
     pub const ALL: [Self; 3] = [Self::Disks, Self::Memory, Self::NoVoters];
 
     /// Returns the name for reports.
@@ -27,6 +30,7 @@ impl Mode {
             Self::Disks => "voters with disks",
             Self::Memory => "voters without disks",
             Self::NoVoters => "no voters",
+            Self::Arbiter => "arbiter",
         }
     }
 }
@@ -47,6 +51,8 @@ pub enum Control {
     HiddenWins,
     /// No packet arrives.
     DeadNetwork,
+    /// The store of the arbiter loses writes without revealing it.
+    HiddenFailover,
 }
 
 /// What stays the same during a seed.
@@ -87,22 +93,26 @@ pub(super) struct Drawn {
     /// Value of `max_datagram_bytes`. Small datagrams make copies slower.
     pub(super) datagram_bytes: u32,
     pub(super) waits_for_name: bool,
+    /// Number of consecutive pods that keep each other's last wills.
+    pub(super) nodes_per_machine: usize,
     pub(super) control: Option<Control>,
 }
 
 impl Drawn {
-    pub(super) fn new(seed: u64, random: &mut Random, control: Option<Control>) -> Self {
-        let mode = Mode::ALL[(seed % 3) as usize];
-        let has_voters = mode != Mode::NoVoters;
+    pub(super) fn new(seed: u64, random: &mut Random, options: &Options) -> Self {
+        let &Options { has_arbiter, control, .. } = options;
+        let mode = if has_arbiter { Mode::Arbiter } else { Mode::ALL[(seed % 3) as usize] };
+        let has_voters = matches!(mode, Mode::Disks | Mode::Memory);
+        let leases = if has_arbiter { [2000, 5000, 10_000] } else { [1000, 3000, 3000] };
         let mut one_of = |values: &[u64]| random.pick(values).copied().unwrap_or_default();
         Self {
             mode,
             voters: if has_voters { one_of(&[1, 3, 3, 3, 3, 5]) as usize } else { 0 },
             voters_work: one_of(&[0, 1]) == 1,
             changes_by_call: mode == Mode::Disks && one_of(&[0, 1, 1]) == 1,
-            service_is_seed: !has_voters || one_of(&[0, 1]) == 1,
+            service_is_seed: !has_arbiter && (!has_voters || one_of(&[0, 1]) == 1),
             replicas: one_of(&[1, 2, 3, 3, 4]) as usize,
-            lease: Duration::from_millis(one_of(&[1000, 3000, 3000])),
+            lease: Duration::from_millis(one_of(&leases)),
             loss_permille: one_of(&[0, 0, 10, 30]),
             delay: Duration::from_millis(one_of(&[1, 5, 30])),
             dns_late: Duration::from_secs(one_of(&[0, 1, 6])),
@@ -115,6 +125,7 @@ impl Drawn {
             ballast: one_of(&[0, 0, 0, 0, 200, 200, 200, 4000]) as usize,
             datagram_bytes: one_of(&[512, 1400]) as u32,
             waits_for_name: one_of(&[0, 1]) == 1,
+            nodes_per_machine: if has_arbiter { one_of(&[0, 0, 3, 1000]) as usize } else { 0 },
             control,
         }
     }

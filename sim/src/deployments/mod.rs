@@ -7,6 +7,7 @@
 //! This module is public only for the command and the tests of this crate. Any release can change it.
 
 mod application;
+mod arbiter;
 mod checkers;
 mod claiming;
 mod dns;
@@ -38,6 +39,8 @@ pub struct Options {
     pub only: String,
     /// A fault outside of the guarantees, which a checker must report.
     pub control: Option<Control>,
+    /// Whether all seeds have the mode [`Mode::Arbiter`].
+    pub has_arbiter: bool,
     /// Whether the story includes the log lines of the nodes.
     pub logs: bool,
 }
@@ -62,11 +65,11 @@ pub struct Outcome {
     pub trace: u64,
 }
 
-/// Runs one seed. The seed modulo 3 selects the mode, in the order of [`Mode::ALL`].
+/// Runs one seed. Without an arbiter, the seed modulo 3 selects the mode, in the order of [`Mode::ALL`].
 #[must_use]
 pub fn run(seed: u64, options: &Options) -> Outcome {
     let mut random = Random::new(seed);
-    let drawn = Drawn::new(seed, &mut random, options.control);
+    let drawn = Drawn::new(seed, &mut random, options);
     let mut platform = Platform::new(seed, drawn, random, options.logs);
     let mut deployments = Vec::new();
     let mut next = Some(Kind::FirstStart);

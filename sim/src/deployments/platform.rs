@@ -93,6 +93,8 @@ impl Platform {
         world.log = logs.then(VecDeque::new);
         world.network.delay = Delay::Uniform(drawn.delay / 10, drawn.delay);
         world.network.loss_permille = drawn.loss_permille;
+        world.store.loss_permille = drawn.loss_permille / 3;
+        world.share_machines(drawn.nodes_per_machine);
         Self {
             world,
             random,
@@ -105,7 +107,7 @@ impl Platform {
             next_tick: Time::ZERO,
             report: Report::default(),
             leaders: Leaders::default(),
-            work: Work::new(drawn.lease),
+            work: Work::new(drawn.lease, drawn.mode == Mode::Arbiter),
             claims: Claims::default(),
             drawn,
         }
@@ -215,7 +217,12 @@ impl Platform {
         let tags = (pod.role == Role::Command).then(|| (SHORT_LIVED.to_owned(), String::new()));
         let config =
             config.tags(BTreeMap::from_iter(tags)).wait_for_name(self.drawn.waits_for_name);
-        self.world.configure(config.lighthouses(entries(&pod.list)));
+        let has_arbiter = self.drawn.mode == Mode::Arbiter;
+        let config = match has_arbiter {
+            true => config.arbiter("custom").leader_eligible(pod.role != Role::Command),
+            false => config.lighthouses(entries(&pod.list)),
+        };
+        self.world.configure(config);
         self.world.start_as(node, &pod.name, &[]);
         let is_sole_voter = voters_of(&self.world, node) == [pod.name.clone()];
         pod.predecessor = is_sole_voter.then(|| {
@@ -227,7 +234,7 @@ impl Platform {
         pod.seeds.follow(&mut self.world, &mut self.dns, node);
         let works = pod.role == Role::Replica || pod.role == Role::Voter && self.drawn.voters_work;
         let stop_time = self.random.span(Duration::ZERO, self.drawn.stop_time);
-        pod.application = (works && !pod.list.is_empty())
+        pod.application = (works && (has_arbiter || !pod.list.is_empty()))
             .then(|| Application::start(&mut self.world, node, &self.drawn, stop_time));
         (pod.started, pod.fails_at) = (self.world.now, Time::NEVER);
         pod.caller = Caller::new(works);
@@ -242,6 +249,7 @@ impl Platform {
         let Some(pod) = self.pods.get_mut(&node).filter(|it| it.terminated.is_none()) else {
             return;
         };
+        self.world.resume(node);
         pod.terminated = Some(now);
         self.dns.withdraw(node, now + self.random.span(Duration::ZERO, self.drawn.dns_stale));
         pod.application.iter_mut().for_each(|it| it.begin_leaving(&mut self.world));
@@ -277,6 +285,9 @@ impl Platform {
         self.note(format_args!("node {node} exits"));
         self.note_loss_of_memory(node);
         self.claims.exited(node);
+        if self.world.engine(node).is_some_and(|it| it.all_stats().arbiter_failing > 0) {
+            self.claims.exited_without_store(node);
+        }
         self.work.exited(node);
         self.world.crash(node);
     }
@@ -336,7 +347,7 @@ impl Platform {
                 return;
             }
             let applications = self.pods.values().filter_map(|pod| pod.application.as_ref());
-            let due = applications.map(Application::next).min().unwrap_or(end).min(end);
+            let due = applications.map(|it| it.next(&self.world)).min().unwrap_or(end).min(end);
             let tenures = self.world.tenures().len();
             self.world.run_until(due.since(self.world.now), |world| {
                 has_outputs(world) || world.tenures().len() > tenures
@@ -373,7 +384,9 @@ impl Platform {
             self.on_claim_result(ticket, result);
         }
         for pod in self.pods.values_mut() {
-            if let Some(application) = pod.application.as_mut().filter(|it| it.next() <= now) {
+            if let Some(application) =
+                pod.application.as_mut().filter(|it| it.next(&self.world) <= now)
+            {
                 application.run(&mut self.world, &mut self.work, &mut self.report);
             }
         }
@@ -393,6 +406,9 @@ impl Platform {
             self.claims.observe(&self.world, &members.collect::<Vec<_>>());
         }
         for node in self.pods.keys().copied().collect::<Vec<_>>() {
+            if self.world.is_held_up(node) {
+                continue;
+            }
             self.follow_wall_clock(node);
             self.continue_leaving(node);
             self.look_for_predecessor(node);

@@ -39,6 +39,14 @@ pub enum Kind {
     VotersByConfiguration,
     /// The same with a list whose majorities need not overlap with the old ones. The manual forbids it.
     MistakenVoters,
+    /// With an arbiter: processes are killed and replaced.
+    Kills,
+    /// With an arbiter: processes are paused for up to three leases.
+    Pauses,
+    /// The store rejects requests, stalls, or is out of one node's reach.
+    StoreOutage,
+    /// The store loses the record of the leader, or its last writes.
+    LostRecord,
 }
 
 impl Platform {
@@ -47,7 +55,10 @@ impl Platform {
         let mut kinds =
             vec![Kind::Rolling, Kind::BlueGreen, Kind::Scale, Kind::Overlap, Kind::Commands];
         kinds.push(Kind::RestartAll);
-        if self.drawn.mode != Mode::NoVoters {
+        if self.drawn.mode == Mode::Arbiter {
+            let of_store = [Kind::StoreOutage, Kind::LostRecord];
+            kinds.extend([Kind::Outage, Kind::Kills, Kind::Pauses].into_iter().chain(of_store));
+        } else if self.drawn.mode != Mode::NoVoters {
             kinds.extend([Kind::RollingVoters, Kind::Outage]);
             kinds.extend(match self.drawn.changes_by_call {
                 true => [Kind::VotersByCall; 2],
@@ -75,6 +86,10 @@ impl Platform {
             Kind::VotersByCall => self.change_voters_by_call(),
             Kind::VotersByConfiguration => self.change_voters_by_configuration(),
             Kind::MistakenVoters => self.change_voters_by_mistake(),
+            Kind::Kills => self.repeat(Self::kill),
+            Kind::Pauses => self.repeat(Self::pause),
+            Kind::StoreOutage => self.repeat(Self::interrupt_store),
+            Kind::LostRecord => self.repeat(Self::lose_record),
         }
         self.claim_again(8);
         self.check_progress();

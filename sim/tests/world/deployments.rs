@@ -4,15 +4,17 @@ use seafoam_sim::deployments::{self, Check, Control, Mode, Options, Summary};
 use seafoam_sim::parallel;
 
 /// Runs seeds, and asserts that no checker has found anything and that each has judged cases.
-fn assert_safe(seeds: std::ops::Range<u64>) -> Summary {
+fn assert_safe(seeds: std::ops::Range<u64>, has_arbiter: bool) -> Summary {
+    let mut options = Options::default();
+    options.has_arbiter = has_arbiter;
     let (mut summary, mut failures) = (Summary::default(), Vec::new());
-    let run = |seed| deployments::run(seed, &Options::default());
+    let run = |seed| deployments::run(seed, &options);
     parallel::each_seed(seeds, parallel::cores(), run, |seed, outcome| {
         summary.add(&outcome);
         failures.extend(outcome.violations.iter().map(|it| format!("seed {seed}: {it}")));
     });
     assert!(failures.is_empty(), "{}\n{summary}", failures.join("\n"));
-    for mode in Mode::ALL {
+    for &mode in if has_arbiter { &[Mode::Arbiter][..] } else { &Mode::ALL } {
         let concerns_claims = [Check::OneWinner, Check::FailedClaims, Check::Progress];
         let checks = if mode == Mode::NoVoters { &concerns_claims[..] } else { &Check::ALL };
         for check in checks {
@@ -25,20 +27,28 @@ fn assert_safe(seeds: std::ops::Range<u64>) -> Summary {
 
 #[test]
 fn a_few_deployments_keep_the_guarantees() {
-    assert_safe(0..12);
+    assert_safe(0..12, false);
+}
+
+#[test]
+fn a_few_deployments_with_an_arbiter_keep_the_guarantees() {
+    assert_safe(0..6, true);
 }
 
 #[test]
 #[ignore = "long"]
 fn five_thousand_deployments_keep_the_guarantees() {
-    let summary = assert_safe(0..840);
-    assert!(summary.deployments() >= 5000, "{summary}");
+    for has_arbiter in [false, true] {
+        let summary = assert_safe(0..840, has_arbiter);
+        assert!(summary.deployments() >= 5000, "{summary}");
+    }
 }
 
 /// Asserts that a checker reports a fault in one of these seeds.
 fn assert_found(control: Control, only: &str, seeds: [u64; 3], checks: &[Check]) {
     let mut options = Options::default();
     (options.control, options.only) = (Some(control), only.to_owned());
+    options.has_arbiter = control == Control::HiddenFailover;
     let is_found = seeds.into_iter().any(|seed| {
         let violations = deployments::run(seed, &options).violations;
         checks.iter().all(|check| violations.iter().any(|violation| violation.check == *check))
@@ -75,4 +85,9 @@ fn a_failed_call_that_takes_the_name_is_found() {
 #[test]
 fn a_cluster_that_never_decides_is_found() {
     assert_found(Control::DeadNetwork, "none", [0, 3, 6], &[Check::Progress]);
+}
+
+#[test]
+fn a_store_that_hides_its_failover_is_found() {
+    assert_found(Control::HiddenFailover, "lostrecord", [0, 1, 2], &[Check::OneLeader]);
 }

@@ -6,6 +6,7 @@
 mod support;
 
 mod absence;
+mod arbiter;
 mod broadcasts;
 mod claims;
 mod cluster;

@@ -1,9 +1,10 @@
 //! Explores all states of a model.
 
 use std::fmt;
+use std::hash::Hash;
 use std::time::{Duration, Instant};
 
-use stateright::{Checker, Model};
+use stateright::{Checker, Expectation, HasDiscoveries, Model};
 
 use crate::bounds::Bounds;
 use crate::catalogue::Case;
@@ -39,6 +40,25 @@ pub fn explore(bounds: &Bounds) -> Found {
         fault: found.and_then(|(fault, steps)| fault.map(|fault| (fault, steps))),
         took: begun.elapsed(),
     }
+}
+
+/// Explores a model. Returns the number of its states and the names of the properties that do not hold.
+pub(crate) fn violated_properties<M>(model: M, is_broken: bool) -> (usize, Vec<&'static str>)
+where
+    M: Model + Send + Sync + 'static,
+    M::State: Clone + Hash + PartialEq + Send + Sync + 'static,
+    M::Action: Clone + PartialEq,
+{
+    // A broken rule needs only one violation.
+    let enough = if is_broken { HasDiscoveries::AnyFailures } else { HasDiscoveries::All };
+    let properties = model.properties();
+    let checker = model.checker().finish_when(enough).spawn_bfs().join();
+    let found = checker.discoveries();
+    // A discovery is an example of "sometimes", and a violation of "always".
+    let violated = properties.into_iter().filter(|property| {
+        found.contains_key(property.name) == matches!(property.expectation, Expectation::Always)
+    });
+    (checker.unique_state_count(), violated.map(|property| property.name).collect())
 }
 
 impl Case {

@@ -1,4 +1,4 @@
-//! Explores the rules of the election, and those of exclusive work, in every order of events, within
+//! Explores the rules of the election, the arbiter and exclusive work, in every order of events, within
 //! given limits.
 //!
 //! The model calls the production code (`seafoam_proto::election::rules`) step by step. It covers
@@ -13,6 +13,7 @@
 //! Adding a fourth voter before another one is removed needs more than 20 GB, so only the simulator
 //! covers it. The model of claims restates their rules, without expiry or changes of the list.
 
+mod arbiter;
 mod bounds;
 mod catalogue;
 mod change;
@@ -24,6 +25,7 @@ mod state;
 mod will;
 mod work;
 
+pub use arbiter::{Arbiter, ArbiterState, ArbiterStep, BrokenArbiterRule, Mishap};
 pub use bounds::{Bounds, Change};
 pub use catalogue::{Case, broken, broken_at_length, rules, rules_at_length};
 pub use claims::{BrokenClaimRule, Claim, ClaimState, ClaimStep};

@@ -4,7 +4,8 @@
 use std::process::ExitCode;
 
 use seafoam_model::{
-    Incident, Wills, Work, broken, broken_at_length, explore, rules, rules_at_length,
+    Arbiter, Incident, Mishap, Wills, Work, broken, broken_at_length, explore, rules,
+    rules_at_length,
 };
 
 #[expect(clippy::print_stdout, reason = "its output is its purpose")]
@@ -39,5 +40,28 @@ fn main() -> ExitCode {
         failed += u32::from(!violated.is_empty());
         println!("model: last wills: {violated:?} of the properties fail in {states} states");
     }
+    let is_chosen = only.is_empty() || only.iter().any(|word| "arbiter".contains(word.as_str()));
+    for model in arbiters().into_iter().filter(|_| is_chosen) {
+        let Arbiter { nodes, requests, mishaps, .. } = &model;
+        let name = format!("arbiter, {nodes} nodes, {requests} requests, {mishaps:?}");
+        println!("model: {name} ...");
+        let (states, violated) = model.explore();
+        failed += u32::from(!violated.is_empty());
+        println!("model: {name}: {violated:?} of the properties fail in {states} states");
+    }
     if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}
+
+/// Returns each mishap in a longer run and with three nodes, and each pair of them.
+fn arbiters() -> Vec<Arbiter> {
+    use Mishap::{Deletion, Failover, Release, Timeout, Will};
+    let (all, mut models) = ([Timeout, Release, Deletion, Failover, Will], Vec::new());
+    let model =
+        |nodes, ticks, requests, mishaps| Arbiter { nodes, ticks, requests, mishaps, broken: None };
+    for (index, first) in all.into_iter().enumerate() {
+        models.extend([model(2, 5, 6, vec![first]), model(3, 4, 5, vec![first])]);
+        let seconds = all[index..].iter().filter(|second| (first, **second) != (Will, Will));
+        models.extend(seconds.map(|second| model(2, 4, 5, vec![first, *second])));
+    }
+    models
 }

@@ -8,7 +8,7 @@ use seafoam_proto::Time;
 use seafoam_proto::assignment::{
     Ask, Assigner, Assignment, KeySet, Offer, TERM_STEP, Tenure, Worker,
 };
-use stateright::{Checker, HasDiscoveries, Model, Property};
+use stateright::{Model, Property};
 
 const WORKERS: usize = 2;
 /// Duration of a permit, and the time after which the leader regards it as expired.
@@ -292,16 +292,6 @@ impl Work {
     /// Explores all states. Returns their number and the names of the properties that do not hold.
     #[must_use]
     pub fn explore(self) -> (usize, Vec<&'static str>) {
-        // A broken rule needs only one violation.
-        let enough =
-            if self.broken.is_some() { HasDiscoveries::AnyFailures } else { HasDiscoveries::All };
-        let checker = self.checker().finish_when(enough).spawn_bfs().join();
-        let found = checker.discoveries();
-        let violated = self.properties().into_iter().filter(|property| {
-            // A discovery is an example of "sometimes", and a violation of "always".
-            let is_always = matches!(property.expectation, stateright::Expectation::Always);
-            found.contains_key(property.name) == is_always
-        });
-        (checker.unique_state_count(), violated.map(|property| property.name).collect())
+        crate::explore::violated_properties(self, self.broken.is_some())
     }
 }

@@ -2,7 +2,7 @@
 
 import { button, byId, fill, h, mark, setText } from './dom.js'
 import { problems, wellness } from './health.js'
-import { clock, count, duration, short, time } from './words.js'
+import { ARBITER, clock, count, duration, short, time } from './words.js'
 
 /**
  * Returns what interrupts the data, or null if the page is live. `seenAt` is the time of the data.
@@ -38,7 +38,9 @@ function writeFacts(element, { leader, quorum }, open) {
     const voters = `${seen.length} of ${count(marks.length, 'voter')}`
     return [
       fact('Leader', leader ? link(leader.name) : 'nobody', h('span', { id: 'tenure' })),
-      fact('Quorum', voters, ...marks, ...(absent.length ? absent : [`${needed} needed`])),
+      [...seen, ...missing].includes(ARBITER)
+        ? fact('Quorum', 'by the arbiter', ...marks)
+        : fact('Quorum', voters, ...marks, ...(absent.length ? absent : [`${needed} needed`])),
     ]
   })
   if (state === 'fallback') return

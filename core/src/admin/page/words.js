@@ -2,6 +2,8 @@
 
 /** Datacenter number of a member without a datacenter. */
 export const NO_DATACENTER = 255
+/** Stands for the arbiter among the voters of a quorum. */
+export const ARBITER = '(arbiter)'
 
 /** A shorter time without a leader is a handover, not an outage. */
 export const HANDOVER_MILLIS = 2000
@@ -88,6 +90,10 @@ export const LINK = {
 
 /** @type {(quorum: Quorum) => Headline} */
 export function quorumWords({ state, seen, needed, missing }) {
+  if (seen.includes(ARBITER)) return { tone: 'good', title: 'A member leads by the arbiter', detail: '' }
+  if (missing.includes(ARBITER) && state === 'forming')
+    return { tone: 'warn', title: 'Waiting for the first leader', detail: '' }
+  if (missing.includes(ARBITER)) return { tone: 'bad', title: 'No member leads by the arbiter', detail: '' }
   const absent = missing.length ? ` Missing: ${list(missing, 5)}.` : ''
   const detail = `${seen.length} of ${count(seen.length + missing.length, 'voter')} can be reached, ${needed} needed.${absent}`
   if (state === 'invalid' && seen.length >= needed)

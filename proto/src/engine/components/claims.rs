@@ -42,14 +42,23 @@ impl Engine {
             let text = "this node has left the cluster: start a new one to claim a name";
             return Err(Error::new(ErrorCode::Closed, text));
         }
-        self.with_claims(now, |claims, ctx| {
-            claims.call(ctx, now, (name, ticket), (remember, timeout))
-        })
+        let (call, times) = ((name, ticket), (remember, timeout));
+        let Some(arbiter) = &mut self.arbiter else {
+            return self.with_claims(now, |claims, ctx| claims.call(ctx, now, call, times));
+        };
+        arbiter.claim(&mut self.ctx, now, call, times).map(|()| self.update_arbiter(now))
+    }
+
+    pub(in crate::engine) fn time_out_claim(&mut self, now: Time, id: (u8, u64)) {
+        if let Some(arbiter) = &mut self.arbiter {
+            arbiter.time_out_claim(&mut self.ctx, id);
+            self.update_arbiter(now);
+        }
     }
 
     /// Returns the ticket and the result of the next call of [`claim`](Self::claim) that has ended.
     pub fn poll_claim(&mut self) -> Option<(u64, Result<bool>)> {
-        self.claims.poll_result()
+        self.claims.poll_result().or_else(|| self.arbiter.as_mut()?.poll_claim())
     }
 
     /// Returns whether this node is a voter that has copied the claims that it needs to vote.

@@ -5,8 +5,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::announcements::LeaderAnnouncements;
 use crate::api::error::Result;
 use crate::api::lighthouses::LighthouseEntry;
+use crate::arbiter::Arbiter;
 use crate::context::Context;
 use crate::election::{
     Effects, Election, ElectionView, ListFile, LocalState, StoredTerm, TermFile, VoterReport,
@@ -90,12 +92,19 @@ impl Engine {
         if let Some(election) = &mut self.election {
             election.on_member_changed(&mut self.ctx, now, id);
         }
+        if let Some(arbiter) = &self.arbiter {
+            arbiter.on_member_changed(&mut self.ctx, now, id);
+        }
     }
 
     /// Ends the tenure of this node, because exclusive work has used most of its numbers.
     pub(super) fn renew_term(&mut self, now: Time) {
         self.with_election(now, |election, ctx, local| election.renew_term(ctx, now, local));
         self.renew_machine_term(now);
+        if let Some(arbiter) = &mut self.arbiter {
+            arbiter.renew_term();
+            self.update_arbiter(now);
+        }
     }
 
     fn local_state(&self) -> LocalState {
@@ -111,10 +120,7 @@ impl Engine {
     /// Returns the name of the leader that this node knows, and its term.
     #[must_use]
     pub fn leader(&self) -> Option<(Arc<str>, u64)> {
-        match &self.machine {
-            Some(machine) => machine.leader(&self.ctx),
-            None => self.election.as_ref()?.leader(&self.ctx),
-        }
+        self.decider()?.leader(&self.ctx)
     }
 
     /// Returns the digest of everything that must be equal on all nodes for their votes to count
@@ -226,7 +232,8 @@ impl Engine {
         let call = |election: &mut Election, ctx: &mut Context, local| {
             election.resign(ctx, now, local, ticket)
         };
-        self.ask_election(now, call).unwrap_or_else(|| self.resign_machine(now, None, ticket))
+        self.ask_election(now, call)
+            .unwrap_or_else(|| self.resign_without_voters(now, None, ticket))
     }
 
     /// Gives the leadership up in favour of a member. [`Notice::Resigned`](crate::Notice::Resigned)
@@ -238,7 +245,18 @@ impl Engine {
         let call = |election: &mut Election, ctx: &mut Context, local| {
             election.transfer_leadership(ctx, now, local, node, ticket)
         };
-        self.ask_election(now, call).unwrap_or_else(|| self.resign_machine(now, Some(node), ticket))
+        self.ask_election(now, call)
+            .unwrap_or_else(|| self.resign_without_voters(now, Some(node), ticket))
+    }
+
+    fn resign_without_voters(&mut self, now: Time, node: Option<&str>, ticket: u64) -> Result<()> {
+        self.update_arbiter(now);
+        let Some(arbiter) = &mut self.arbiter else {
+            return self.resign_machine(now, node, ticket);
+        };
+        arbiter.resign(&mut self.ctx, now, node, ticket)?;
+        self.update_arbiter(now);
+        Ok(())
     }
 
     /// Adds one lighthouse to the list, or removes one, in the whole cluster. Only the leader can
@@ -287,6 +305,7 @@ impl Engine {
             election.on_candidacy_changed(ctx, now, local)
         });
         self.update_machine(now);
+        self.update_arbiter(now);
     }
 
     pub(in crate::engine) fn election_tick(&mut self, now: Time) {
@@ -327,6 +346,10 @@ impl Engine {
         self.with_election(now, |election, ctx, local| {
             election.on_announcement(ctx, now, local, announcement)
         });
+        let arbiter = self.arbiter.as_mut();
+        if arbiter.is_some_and(|it| it.on_announcement(&mut self.ctx, now, announcement)) {
+            self.update_arbiter(now);
+        }
     }
 
     /// Handles the announcement of a leader whose lease lasts this number of seconds.
@@ -336,11 +359,13 @@ impl Engine {
         announcement: LeaderAnnouncement,
         lease_seconds: u32,
     ) {
-        self.with_election(now, |election, ctx, local| {
-            let effects = election.on_announcement(ctx, now, local, announcement);
+        self.on_announcement(now, announcement);
+        if let Some(election) = &mut self.election {
             election.note_announced_lease(announcement, lease_seconds);
-            effects
-        });
+        }
+        if let Some(arbiter) = &mut self.arbiter {
+            arbiter.announcements_mut().note_lease(announcement.term, lease_seconds);
+        }
     }
 
     /// Sends the list of lighthouses to a member after a table exchange, in case one of the two
@@ -353,14 +378,19 @@ impl Engine {
         }
     }
 
+    fn announcements(&self) -> Option<&LeaderAnnouncements> {
+        let of_arbiter = self.arbiter.as_deref().map(Arbiter::announcements);
+        of_arbiter.or(self.election.as_deref().map(Election::announcements))
+    }
+
     /// Returns true if the announcement of a new leader waits for datagrams.
     pub(in crate::engine) fn has_announcement(&self) -> bool {
-        self.election.as_ref().is_some_and(|election| election.has_announcement())
+        self.announcements().is_some_and(LeaderAnnouncements::needs_gossip)
     }
 
     /// Returns true if a node at rest must ping a member for a later announcement of the leader.
     pub(in crate::engine) fn misses_announcement(&self, now: Time) -> bool {
-        self.election.as_ref().is_some_and(|election| election.misses_announcement(now))
+        self.announcements().is_some_and(|announcements| announcements.is_expiring(now))
     }
 
     /// Adds the leader announcement to a packet for a member of `datacenter`, if it is due.
@@ -370,9 +400,12 @@ impl Engine {
         datacenter: u8,
         packet: &mut PacketWriter<'_>,
     ) {
-        let is_at_rest = self.election.is_some() && self.is_at_rest();
-        if let Some(election) = &mut self.election {
-            election.write_announcement(now, datacenter, is_at_rest, packet);
+        let is_at_rest = self.announcements().is_some() && self.is_at_rest();
+        let of_election = self.election.as_mut().and_then(|it| it.announcements_for(datacenter));
+        if let Some(all) =
+            of_election.or(self.arbiter.as_deref_mut().map(Arbiter::announcements_mut))
+        {
+            all.write(now, is_at_rest, packet);
         }
     }
 }

@@ -23,9 +23,10 @@ impl Engine {
     pub fn use_machine_lock(&mut self) -> bool {
         let settings = &self.ctx.settings;
         let is_local = settings.listen_ip.is_loopback() && self.ctx.me().address.ip().is_loopback();
-        let has_voters = !settings.lighthouses.is_empty() || settings.is_lighthouse;
+        let has_decider =
+            !settings.lighthouses.is_empty() || settings.is_lighthouse || self.arbiter.is_some();
         let is_global = settings.leader_scope == LeaderScope::Global;
-        if is_local && is_global && !has_voters && !settings.fallback {
+        if is_local && is_global && !has_decider && !settings.fallback {
             let machine = self.machine.insert(Box::default());
             machine.set_keys(&settings.keys);
             // Only children that are started after the slot was taken inherit it.
@@ -124,8 +125,9 @@ impl Engine {
              SEAFOAM_LIGHTHOUSES=a=HOST_A:9999,b=HOST_B:9999,c=HOST_C:9999  # survives the loss of \
              one; the voters set SEAFOAM_NAME to a, b and c\n  \
              SEAFOAM_LIGHTHOUSES={own}  # this node is the only voter of all nodes\n\
-             Replicas that each list their own address would all lead. If the replicas are \
-             identical, run `seafoam agent` as the voters."
+             Replicas that each list their own address would all lead. Identical replicas \
+             need no voters if they have a database or run on Kubernetes:\n  \
+             SEAFOAM_ARBITER=postgres://user:password@host/database  # or: kubernetes"
         )
     }
 

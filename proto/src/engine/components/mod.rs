@@ -2,8 +2,10 @@
 //! effects that it applies. The rules are in the components themselves.
 
 mod abouts;
+mod arbiter;
 mod broadcasts;
 mod claims;
+mod decider;
 mod election;
 pub(super) mod encryption;
 mod groups;

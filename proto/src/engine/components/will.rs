@@ -21,7 +21,7 @@ impl Engine {
     /// `place` is equal for the processes that can connect to each other's local sockets, and
     /// differs for all others.
     pub fn enable_wills(&mut self, place: &str) -> Option<String> {
-        if !self.ctx.settings.last_will || self.election.is_none() {
+        if !self.ctx.settings.last_will || (self.election.is_none() && self.arbiter.is_none()) {
             return None;
         }
         let place = Place(place.to_owned());
@@ -109,8 +109,12 @@ impl Engine {
     }
 
     pub(in crate::engine) fn send_wills(&mut self, now: Time) {
-        if let (Some(wills), Some(election)) = (&mut self.wills, &self.election) {
-            let receivers = election.receivers_of_wills(&self.ctx);
+        let receivers = match (&self.election, &self.arbiter) {
+            (Some(election), _) => election.receivers_of_wills(&self.ctx),
+            (None, Some(arbiter)) => arbiter.receivers_of_wills(&self.ctx),
+            (None, None) => return,
+        };
+        if let Some(wills) = &mut self.wills {
             wills.executions.send(&mut self.ctx, now, &receivers);
         }
     }
@@ -147,6 +151,10 @@ impl Engine {
             return;
         }
         self.with_election(now, |election, ctx, local| election.on_will(ctx, now, local, will));
+        if let Some(arbiter) = &mut self.arbiter {
+            arbiter.on_will(now, will);
+            self.update_arbiter(now);
+        }
         self.on_process_ended(now, will.short_id);
     }
 }

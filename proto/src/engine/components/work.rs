@@ -9,7 +9,7 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::engine::Engine;
 use crate::groups::assignment::{Ask, Assignment, KeySet, token_of};
 use crate::groups::work_view::LocalWork;
-use crate::groups::{Leader, permit_of, work_wire};
+use crate::groups::{Leader, work_wire};
 use crate::members::{MemberId, SELF};
 use crate::output::WorkNotice;
 use crate::time::Time;
@@ -137,7 +137,8 @@ impl Engine {
         note: Option<&[u8]>,
         unknown: Duration,
     ) {
-        self.groups.leader.begin(now, (term, self.work_lease()), note, unknown);
+        let times = self.ctx.permit_times();
+        self.groups.leader.begin(now, (term, times), note, now + times.hold.max(unknown));
     }
 
     /// Stops to assign work. Returns the note for the next leader.
@@ -162,18 +163,12 @@ impl Engine {
 
     /// Returns the member that assigns work, as far as this node knows, and its term.
     pub(in crate::engine) fn work_leader(&self) -> Option<(MemberId, u64)> {
-        match &self.machine {
-            Some(machine) => machine.assigner(&self.ctx),
-            None => self.election.as_ref()?.cluster_leader(&self.ctx),
-        }
+        self.decider()?.assigner(&self.ctx)
     }
 
     /// Returns the term if this node may assign work at this moment.
     pub(in crate::engine) fn work_tenure(&self, now: Time) -> Option<u64> {
-        match &self.machine {
-            Some(machine) => machine.work_tenure(now),
-            None => self.election.as_ref()?.leads_cluster(now),
-        }
+        self.decider()?.work_tenure(now)
     }
 
     /// Returns whether a leader can be elected on this side of the network.
@@ -181,13 +176,9 @@ impl Engine {
         self.work_leader().is_some() || self.is_valid()
     }
 
-    fn work_lease(&self) -> Duration {
-        self.ctx.settings.leader_lease()
-    }
-
     fn check_work_leader(&self, code: ErrorCode, what: &str) -> Result<()> {
         let is_elected = self.election.as_ref().is_some_and(|election| election.is_for_cluster());
-        if is_elected || self.has_machine_lock() {
+        if is_elected || self.has_machine_lock() || self.has_arbiter() {
             return Ok(());
         }
         let code = if self.machine.is_some() { ErrorCode::NotValid } else { code };
@@ -233,7 +224,7 @@ impl Engine {
         } else if let Message::WorkTell { to, sent, version, .. } = *message
             && to == me
         {
-            let permit = permit_of(self.work_lease());
+            let permit = self.ctx.permit_times().permit;
             match work_wire::read_answer((sent, version), piece, details, permit) {
                 Some((name, answer)) => self.on_work_answer(now, name, &answer),
                 None => self.ctx.stats.dropped_malformed += 1,
@@ -254,7 +245,10 @@ impl Engine {
         let term = self.work_tenure(now).filter(|term| Some(*term) == self.groups.leader.term());
         let (Some(_), Some((_, id))) = (term, self.work_receiver(worker)) else { return };
         let answer = self.groups.leader.assign(&self.ctx, now, id, (name, ask));
-        if let Some(answer) = answer {
+        if let Some(mut answer) = answer {
+            if let Some(arbiter) = &self.arbiter {
+                answer.permit = answer.permit.min(arbiter.longest_permit(now));
+            }
             self.tell_worker(now, worker, name, &answer);
         }
         self.wake_workers(now, name);

@@ -12,7 +12,7 @@ use crate::world::World;
 const MAJORITY_RESTARTED: &str = "a majority of the voters had lost its memory";
 const MEMBERS_GONE: &str = "all members had left before a new one joined";
 const STALE_SEED: &str = "all addresses of a stale seed refused, so a node began a second cluster";
-const CALLER_KILLED: &str = "a process exited during its call";
+const CALLER_KILLED: &str = "a process exited before it could withdraw its call";
 
 /// Time that two clusters get to exchange their claims after they have met.
 const MERGING: Duration = Duration::from_secs(5);
@@ -30,6 +30,8 @@ struct Name {
     win: Option<Win>,
     /// The node and the error of the last call that failed.
     failure: Option<(usize, String)>,
+    /// All nodes whose calls have failed.
+    failed_at: BTreeSet<usize>,
     /// Whether a call has returned false.
     is_taken: bool,
     /// Whether a process has exited during a call.
@@ -73,6 +75,13 @@ impl Claims {
             self.names.entry(call.name.clone()).or_default().is_abandoned = true;
         }
         self.calls.retain(|_, call| call.node != node);
+    }
+
+    /// Records that a process exits while it cannot withdraw its failed calls from the arbiter.
+    pub(crate) fn exited_without_store(&mut self, node: usize) {
+        for name in self.names.values_mut().filter(|name| name.failed_at.contains(&node)) {
+            name.is_abandoned = true;
+        }
     }
 
     pub(crate) const fn majority_restarts(&mut self) {
@@ -142,7 +151,10 @@ impl Claims {
         match result {
             Ok(true) => state.win = Some(Win { at: now, node, restarts }),
             Ok(false) => state.is_taken = true,
-            Err(error) => state.failure = Some((node, format!("at {}, {error}", seconds(now)))),
+            Err(error) => {
+                state.failure = Some((node, format!("at {}, {error}", seconds(now))));
+                state.failed_at.insert(node);
+            }
         }
         Some((node, name))
     }

@@ -8,7 +8,8 @@ use seafoam_proto::Time;
 use super::{Check, Report, Verdict, seconds};
 use crate::world::World;
 
-const CUT_OFF: &str = "a worker without a leader took more than a third of a lease to stop";
+const CUT_OFF: &str = "a worker without a leader took longer to stop than the manual allows";
+const PAUSED: &str = "the earlier worker was paused, so only its token protects";
 
 /// A key or job.
 #[derive(Default)]
@@ -24,30 +25,50 @@ struct Unit {
 struct Contact {
     /// Last time at which it knew a leader and could reach it.
     last: Time,
-    /// Last time at which it had been without one for a lease, so that a permit could expire.
+    /// Last time at which it had been without one for so long that a permit could expire.
     lost: Option<Time>,
+    /// End of its last pause.
+    resumes: Option<Time>,
 }
 
 pub(crate) struct Work {
     lease: Duration,
+    has_arbiter: bool,
     units: BTreeMap<String, Unit>,
     contacts: BTreeMap<usize, Contact>,
 }
 
 impl Work {
-    pub(crate) const fn new(lease: Duration) -> Self {
-        Self { lease, units: BTreeMap::new(), contacts: BTreeMap::new() }
+    pub(crate) const fn new(lease: Duration, has_arbiter: bool) -> Self {
+        Self { lease, has_arbiter, units: BTreeMap::new(), contacts: BTreeMap::new() }
+    }
+
+    /// Returns the time that the manual gives an application to stop after its permit has expired.
+    fn grace(&self) -> Duration {
+        self.lease / if self.has_arbiter { 5 } else { 3 }
+    }
+
+    pub(crate) fn paused(&mut self, node: usize, until: Time) {
+        let contact = self.contacts.entry(node).or_default();
+        contact.resumes = contact.resumes.max(Some(until));
     }
 
     /// Records which nodes can reach a leader. Call this several times per lease.
     pub(crate) fn observe(&mut self, world: &World, nodes: impl Iterator<Item = usize>) {
-        let leader =
-            world.tenures().last().map(|it| it.node).filter(|it| world.leads(*it).is_some());
+        // With an arbiter, a leader renews permits only for two fifths of its lease.
+        let spare = if self.has_arbiter { self.lease * 3 / 5 } else { Duration::ZERO };
+        let renews = |node: &usize| {
+            let host = &world.hosts[*node];
+            host.lease.is_some_and(|(_, until)| host.clock.at(world.now) + spare < until)
+        };
+        let leader = world.tenures().last().map(|it| it.node).filter(renews);
+        let patience = if self.has_arbiter { self.lease / 5 } else { self.lease };
         for node in nodes {
             let contact = self.contacts.entry(node).or_default();
-            if leader.is_some_and(|leader| leader == node || world.network.reaches(node, leader)) {
+            let reaches = |leader| leader == node || world.network.reaches(node, leader);
+            if leader.is_some_and(reaches) && !world.is_held_up(node) {
                 contact.last = world.now;
-            } else if world.now.since(contact.last) >= self.lease {
+            } else if world.now.since(contact.last) >= patience {
                 contact.lost = Some(world.now);
             }
         }
@@ -67,6 +88,7 @@ impl Work {
         let mut workers = self.units.get(name).into_iter().flat_map(|unit| &unit.workers);
         let verdict = match workers.find(|(other, _)| **other != node) {
             None => Verdict::Held,
+            Some((other, _)) if self.was_paused(now, *other) => Verdict::Excused(PAUSED),
             Some((other, Some(since))) if self.is_late(now, *other, *since) => {
                 Verdict::Excused(CUT_OFF)
             }
@@ -92,11 +114,16 @@ impl Work {
         unit.workers.insert(node, None);
     }
 
+    fn was_paused(&self, now: Time, node: usize) -> bool {
+        let resumes = self.contacts.get(&node).and_then(|contact| contact.resumes);
+        resumes.is_some_and(|at| now <= at + self.grace())
+    }
+
     /// Returns whether a node that began to stop at `since` could not renew its permit, and has used up
     /// the time that the manual gives it in this case.
     fn is_late(&self, now: Time, node: usize, since: Time) -> bool {
         let lost = self.contacts.get(&node).and_then(|contact| contact.lost);
-        now.since(since) > self.lease / 3 && lost.is_some_and(|at| at + self.lease * 2 >= since)
+        now.since(since) > self.grace() && lost.is_some_and(|at| at + self.lease * 2 >= since)
     }
 
     /// Records that an application has begun to stop its work, unless it has done so before.

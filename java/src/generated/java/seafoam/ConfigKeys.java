@@ -192,6 +192,18 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
+   * The store that decides leaders, jobs and claims instead of voters, and by which nodes find each
+   * other: the URL of a PostgreSQL database, <code>kubernetes</code>, or <code>in-process</code>
+   * for tests. Only its kind is ever shown. It changes the defaults of <code>listen_ip</code>,
+   * <code>listen_port</code>, <code>multicast_enabled</code>, <code>leader_lease_millis</code> and
+   * <code>forget_dead_after_seconds</code>. Takes a text of 1 to 8192 bytes. Variable:
+   * <code>SEAFOAM_ARBITER</code>.
+   */
+  public Config arbiter(String value) {
+    return set("arbiter", value);
+  }
+
+  /**
    * Number of lighthouses that a side of a partition must reach to be valid, that is to have a
    * quorum. Takes majority, all, any, or a number from 1 to 15. Default: <code>majority</code>.
    * Variable: <code>SEAFOAM_VALIDITY_RULE</code>.

@@ -487,7 +487,10 @@ public final class Stats {
     return values.get("wills_refused");
   }
 
-  /** Claims that this node stores. A gauge. */
+  /**
+   * Claims that this node stores. With an arbiter, an estimate of the claims that it stores. A
+   * gauge.
+   */
   public long claims() {
     return values.get("claims");
   }
@@ -495,6 +498,21 @@ public final class Stats {
   /** Number of stored claims from which this node rejects new ones. A gauge. */
   public long claimsLimit() {
     return values.get("claims_limit");
+  }
+
+  /** Requests of this node to the arbiter. A counter. */
+  public long arbiterRequests() {
+    return values.get("arbiter_requests");
+  }
+
+  /** Requests to the arbiter that failed or timed out. A counter. */
+  public long arbiterFailures() {
+    return values.get("arbiter_failures");
+  }
+
+  /** 1 while the requests of this node to the arbiter fail, otherwise 0. A gauge. */
+  public long arbiterFailing() {
+    return values.get("arbiter_failing");
   }
 
   @Override

@@ -669,8 +669,9 @@ public final class Cluster extends ClusterCalls implements Leadership, AutoClose
   /**
    * Gives up the lead.
    *
-   * <p>This node does not lead from the moment of the call. The call completes when a majority of
-   * the voters has confirmed the resignation, so that another node can be elected immediately.
+   * <p>This node does not lead from the moment of the call. The call completes when the arbiter or
+   * a majority of the voters has confirmed the resignation, so that another node can be elected
+   * immediately.
    *
    * @throws SeafoamException {@code NOT_LEADER}.
    */
@@ -715,9 +716,10 @@ public final class Cluster extends ClusterCalls implements Leadership, AutoClose
   /**
    * Returns whether this node's side of a partition has a quorum at this instant.
    *
-   * <p>Each call reads the clock, so the result is correct even after the process was paused.
-   * Without voters ({@code lighthouses}), it can only be true if {@code validity_rule} is a number.
-   * It is false if the cluster is not running.
+   * <p>Each call reads the clock, so the result is correct even after the process was paused. With
+   * an arbiter ({@code arbiter}), it is true while a member of this side leads. Without that or
+   * voters ({@code lighthouses}), it can only be true if {@code validity_rule} is a number. It is
+   * false if the cluster is not running.
    *
    * <p>This is the view of one node. It does not prevent two nodes from acting at the same time:
    * use the leader's {@link #lease} and its term for that.
@@ -747,8 +749,8 @@ public final class Cluster extends ClusterCalls implements Leadership, AutoClose
    * callers while the claim is remembered, by default for 35 days. Two calls in one process are two
    * callers.
    *
-   * <p>With voters, a majority of them decides. Without voters, the healthy members decide, and
-   * each side of a network partition can have a winner.
+   * <p>The arbiter decides, or a majority of the voters. Without either, the healthy members
+   * decide, and each side of a network partition can have a winner.
    *
    * <p>The name stays claimed if the winner crashes. A call that is abandoned can still win,
    * although no caller gets true.

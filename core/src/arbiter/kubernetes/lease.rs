@@ -1,0 +1,113 @@
+//! A record as an object of the kind Lease: its name and its JSON.
+//!
+//! <https://kubernetes.io/docs/reference/kubernetes-api/cluster-resources/lease-v1/>
+
+use std::collections::BTreeMap;
+use std::fmt::Write;
+use std::io;
+
+use json_event_parser::{JsonEvent, SliceJsonParser, WriterJsonSerializer};
+
+use crate::arbiter::{Record, RecordWrite};
+
+/// The annotation with the value of the record. The fields of a Lease have no room for it.
+const ANNOTATION: &str = "seafoam-record";
+/// Maximum length of the part of a cluster's name that is used.
+const NAME_BYTES: usize = 63;
+
+/// Returns the common start of the names of a cluster's Leases. A name that is no DNS label is shortened
+/// to one, and gets a hash.
+pub(super) fn prefix_of(cluster: &str) -> String {
+    let is_allowed = |it: &char| it.is_ascii_lowercase() || it.is_ascii_digit() || *it == '-';
+    let label: String =
+        cluster.to_lowercase().chars().filter(is_allowed).take(NAME_BYTES).collect();
+    let label = label.trim_matches('-');
+    let mut prefix = format!("seafoam.{}.", if label.is_empty() { "x" } else { label });
+    if label != cluster {
+        let hash = ring::digest::digest(&ring::digest::SHA256, cluster.as_bytes());
+        for byte in hash.as_ref().iter().take(8) {
+            let _ = write!(prefix, "{byte:02x}"); // a string takes everything
+        }
+        prefix.push('.');
+    }
+    prefix
+}
+
+/// Returns the body that creates or replaces a Lease.
+pub(super) fn encode(name: &str, write: &RecordWrite) -> io::Result<String> {
+    let (name, value) = (quoted(name)?, quoted(&write.value)?);
+    let holder = quoted(write.holder.as_deref().unwrap_or_default())?;
+    // Without the uid, the server would create a deleted Lease again, whatever the version.
+    let condition = match write.expected.as_ref().and_then(|version| version.split_once('/')) {
+        Some((uid, version)) => {
+            format!(r#""uid":{},"resourceVersion":{},"#, quoted(uid)?, quoted(version)?)
+        }
+        None => String::new(),
+    };
+    Ok(format!(
+        r#"{{"apiVersion":"coordination.k8s.io/v1","kind":"Lease","metadata":{{"name":{name},{condition}"labels":{{"app.kubernetes.io/managed-by":"seafoam"}},"annotations":{{"{ANNOTATION}":{value}}}}},"spec":{{"holderIdentity":{holder}}}}}"#
+    ))
+}
+
+/// Returns `None` if the JSON is no object of the API.
+pub(super) fn decode(json: &[u8]) -> Option<Record> {
+    let mut texts = texts(json)?;
+    let version =
+        format!("{}/{}", texts.get("metadata uid")?, texts.get("metadata resourceVersion")?);
+    let value = texts.remove(&format!("metadata annotations {ANNOTATION}")).unwrap_or_default();
+    Some(Record::new(version, value))
+}
+
+/// Returns the message of an object of the kind Status.
+pub(super) fn message_of(json: &[u8]) -> Option<String> {
+    texts(json)?.remove("message")
+}
+
+fn quoted(text: &str) -> io::Result<String> {
+    let mut writer = WriterJsonSerializer::new(Vec::new());
+    writer.serialize_event(JsonEvent::String(text.into()))?;
+    String::from_utf8(writer.finish()?).map_err(io::Error::other)
+}
+
+/// Returns the texts of a document by their paths, whose parts are separated by spaces.
+#[allow(clippy::wildcard_enum_match_arm)] // other values are of no interest
+fn texts(json: &[u8]) -> Option<BTreeMap<String, String>> {
+    let (mut path, mut texts) = (Vec::<String>::new(), BTreeMap::new());
+    for event in SliceJsonParser::new(json) {
+        match event.ok()? {
+            JsonEvent::StartObject | JsonEvent::StartArray => path.push(String::new()),
+            JsonEvent::EndObject | JsonEvent::EndArray => drop(path.pop()),
+            JsonEvent::ObjectKey(name) => *path.last_mut()? = name.into_owned(),
+            JsonEvent::String(text) if path.len() <= 3 => {
+                texts.insert(path.join(" "), text.into_owned());
+            }
+            _ => {}
+        }
+    }
+    Some(texts)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn different_clusters_get_different_valid_names() {
+        assert_eq!(prefix_of("shop-1"), "seafoam.shop-1.");
+        assert_eq!(prefix_of("Shop_1"), "seafoam.shop1.f26b25d20f5af80c.");
+        assert_eq!(prefix_of("../ü"), "seafoam.x.6f8833cf607c6ff8.");
+        let long = |last: char| prefix_of(&format!("{}{last}", "a".repeat(254)));
+        assert!(long('a') != long('b') && long('a').len() < 100);
+    }
+
+    #[test]
+    fn only_the_metadata_of_the_object_counts() {
+        let json =
+            br#"{"metadata":{"uid":"u","resourceVersion":"7","ownerReferences":[{"uid":"o"}],
+            "annotations":{"seafoam-record":"a \"b\"","uid":"x"}},"spec":{"uid":"y"}}"#;
+        let record = decode(json).expect("a record");
+        assert_eq!((&*record.version, &*record.value), ("u/7", "a \"b\""));
+        assert_eq!(decode(&json[..json.len() - 1]), None);
+        assert_eq!(decode(br#"{"kind":"Status"}"#), None);
+    }
+}

@@ -1,0 +1,63 @@
+//! The task that passes the requests of the engine to the arbiter's store.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use seafoam_proto::unstable::{EngineExt, StoreRequest, StoreResponse};
+use tokio::time::timeout;
+
+use crate::arbiter::Store;
+use crate::shared::Shared;
+
+/// Time without a request after which a node closes its connections, unless it may have to lead next.
+const IDLE: Duration = Duration::from_secs(1);
+
+pub(super) async fn run(shared: Arc<Shared>, store: Arc<dyn Store>) {
+    let (mut is_first, mut is_connected) = (true, false);
+    // Each request in flight has a reference.
+    let requests = Arc::new(());
+    loop {
+        let request = shared.engine.lock().poll_store();
+        if let Some(request) = request {
+            let (of, store, count) =
+                (Arc::clone(&shared), Arc::clone(&store), Arc::clone(&requests));
+            // The first request reads the addresses of the members.
+            let is_search = std::mem::take(&mut is_first);
+            super::spawn(&shared, async move {
+                let response = perform(&*store, &request).await;
+                of.feed(|engine, now| engine.handle_store(now, request.token, response));
+                if is_search {
+                    of.search.tried();
+                    of.check_waiters().deliver();
+                }
+                drop(count);
+            });
+            is_connected = true;
+        } else if !is_connected {
+            shared.store_requested.notified().await;
+        } else if timeout(IDLE, shared.store_requested.notified()).await.is_err()
+            && Arc::strong_count(&requests) == 1
+            && !shared.engine.lock().keeps_store_connection()
+        {
+            store.close_idle();
+            is_connected = false;
+        }
+    }
+}
+
+async fn perform(store: &dyn Store, request: &StoreRequest) -> StoreResponse {
+    let response = async {
+        let Some(write) = &request.write else {
+            return store.read(&request.name).await.map(StoreResponse::Read);
+        };
+        let version = store.write(&request.name, write).await?;
+        Ok(version.map_or(StoreResponse::Conflict, StoreResponse::Written))
+    };
+    match timeout(request.timeout, response).await {
+        Ok(response) => response.unwrap_or_else(StoreResponse::Failed),
+        Err(_) => {
+            store.close_idle(); // after a failover, they hang too
+            StoreResponse::TimedOut
+        }
+    }
+}

@@ -1,0 +1,136 @@
+//! The record `leader`, as text: `name=value` pairs that are separated by spaces. Readers ignore unknown
+//! names. `docs/internals/arbiter.md` lists the fields.
+
+use std::fmt::Display;
+use std::net::SocketAddr;
+use std::str::FromStr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use base64ct::{Base64Unpadded, Encoding};
+
+use super::rules::{Entry, Expiry};
+use crate::wire::is_valid_name;
+
+/// Maximum number of members that a record lists.
+pub(super) const ADDRESSES: usize = 8;
+/// Longest wait that a record can demand: twice the longest lease.
+const LONGEST_WAIT: Duration = Duration::from_secs(1200);
+/// The first term that JSON cannot represent.
+const TERM_LIMIT: u64 = 1 << 53;
+
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(super) struct LeaderRecord {
+    pub(super) entry: Entry,
+    /// Name of the member that wrote the record.
+    pub(super) name: Arc<str>,
+    /// Short id of the holder. In a released record, that of the successor, or 0.
+    pub(super) short_id: u32,
+    /// Whether the application has chosen that successor.
+    pub(super) is_transfer: bool,
+    /// Ids of the writer's keys. They are in the unencrypted part of each packet too.
+    pub(super) keys: Vec<u16>,
+    /// Addresses of healthy members, by which a new node joins.
+    pub(super) addresses: Vec<SocketAddr>,
+    /// In a released record, the handover note, or nothing.
+    pub(super) note: Vec<u8>,
+}
+
+/// Returns whether a later version has written this value in a format that this one cannot read.
+pub(super) fn has_later_format(value: &str) -> bool {
+    field(value, "format").is_some_and(|format| format != "1")
+}
+
+impl LeaderRecord {
+    pub(super) fn encode(&self) -> String {
+        let Entry { term, sequence, owner, leads, waits } = self.entry;
+        let millis = |wait: Duration| wait.as_micros().div_ceil(1000);
+        format!(
+            "format=1 term={term} sequence={sequence} owner={} writer={} member={} leads={leads} \
+             transfer={} waits={} keys={} addresses={} note={}",
+            join(owner.as_slice()),
+            self.name,
+            self.short_id,
+            self.is_transfer,
+            join(&[waits.authority, waits.lead, waits.permits].map(millis)),
+            join(&self.keys),
+            join(&self.addresses),
+            Base64Unpadded::encode_string(&self.note),
+        )
+    }
+
+    /// Returns `None` if the text is malformed.
+    pub(super) fn decode(text: &str) -> Option<Self> {
+        let get = |name| field(text, name);
+        get("format").filter(|format| *format == "1")?;
+        let waits = list::<u64>(get("waits")?, 3)?.into_iter().map(Duration::from_millis);
+        let waits: Vec<_> = waits.filter(|wait| *wait <= LONGEST_WAIT).collect();
+        let [authority, lead, permits] = waits[..] else { return None };
+        let entry = Entry {
+            term: get("term")?.parse().ok().filter(|term| *term < TERM_LIMIT)?,
+            sequence: get("sequence")?.parse().ok()?,
+            owner: list(get("owner")?, 1)?.pop(),
+            leads: get("leads")?.parse().ok()?,
+            waits: Expiry { authority, lead, permits },
+        };
+        Some(Self {
+            entry,
+            name: get("writer").filter(|name| is_valid_name(name))?.into(),
+            short_id: get("member")?.parse().ok()?,
+            is_transfer: get("transfer")?.parse().ok()?,
+            keys: list(get("keys")?, crate::limits::KEYS)?,
+            addresses: list(get("addresses")?, ADDRESSES)?,
+            note: Base64Unpadded::decode_vec(get("note")?).ok()?,
+        })
+    }
+}
+
+/// Returns the value of a field.
+pub(super) fn field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+    text.split_ascii_whitespace().find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))
+}
+
+fn join(items: &[impl Display]) -> String {
+    items.iter().map(ToString::to_string).collect::<Vec<_>>().join(",")
+}
+
+fn list<T: FromStr>(text: &str, most: usize) -> Option<Vec<T>> {
+    text.split_terminator(',').take(most).map(|item| item.parse().ok()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const HELD: &str = "format=1 term=4096 sequence=7 owner=99 writer=10.0.0.1:9999 member=12 \
+        leads=true transfer=false waits=2025,5031,5031 keys=513 \
+        addresses=10.0.0.1:9999,[fd00::2]:9999 note=";
+
+    #[test]
+    fn format_1_has_the_documented_text() {
+        let record = LeaderRecord::decode(HELD).expect("a record");
+        assert_eq!((record.entry.owner, record.entry.waits.lead.as_millis()), (Some(99), 5031));
+        assert_eq!(record.encode(), HELD);
+        assert_eq!(LeaderRecord::decode(&format!("{HELD} later=1")), Some(record.clone()));
+        let entry = Entry { owner: None, ..record.entry };
+        let released = LeaderRecord { entry, note: vec![0, 255, 7], ..record };
+        assert_eq!(LeaderRecord::decode(&released.encode()), Some(released));
+    }
+
+    #[test]
+    fn a_damaged_record_is_not_mistaken_for_a_released_one() {
+        for (good, bad) in [
+            ("owner=99", "owner=9x"),
+            ("format=1", "format=2"),
+            ("term=4096", "term=18446744073709551615"),
+            ("2025,", ""),
+            ("2025", "99999999"),
+            ("writer=10", "writer=\u{1b}10"),
+        ] {
+            assert_eq!(LeaderRecord::decode(&HELD.replace(good, bad)), None, "{bad}");
+        }
+        for length in 0..HELD.len() {
+            assert_eq!(LeaderRecord::decode(&HELD[..length]), None, "{length}");
+        }
+    }
+}

@@ -1,0 +1,188 @@
+//! What the engine asks of a store, and the state of one sequence of such requests.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::time::Time;
+
+/// Upper bound for a request's timeout, unless the lease is longer. A database that has scaled to zero
+/// needs several seconds for its first connection.
+const LONGEST_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// A request to the store. The driver reports exactly one result for each, within `timeout`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct StoreRequest {
+    /// Id of the request.
+    pub token: u64,
+    /// Name of the record: `leader`, or `claims-00` to `claims-63`.
+    pub name: Arc<str>,
+    /// `None` for a read.
+    pub write: Option<RecordWrite>,
+    /// Time after which the request has failed.
+    pub timeout: Duration,
+}
+
+/// A write that takes effect only if the record has the expected version.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct RecordWrite {
+    /// The version to replace. With `None`, the record must not exist.
+    pub expected: Option<String>,
+    /// The new value: ASCII text of at most 100 kB. It differs from the present value.
+    pub value: String,
+    /// Name of the member that holds the record, which a store can show to operators.
+    pub holder: Option<Arc<str>>,
+}
+
+/// A record as the store has it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Record {
+    /// Changes with each write, and never recurs, even after the record was deleted.
+    pub version: String,
+    /// The value of the last write.
+    pub value: String,
+    /// Whether the store may have lost later writes, as after a failover. The version must then differ
+    /// from all that the store returned before.
+    pub may_be_stale: bool,
+}
+
+impl Record {
+    /// Returns a record that is not stale.
+    #[must_use]
+    pub const fn new(version: String, value: String) -> Self {
+        Self { version, value, may_be_stale: false }
+    }
+}
+
+/// The result of a read.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Snapshot {
+    /// `None` if the record does not exist.
+    pub record: Option<Record>,
+    /// The store's wall clock, as the time since the Unix epoch. Claims expire by it.
+    pub clock: Duration,
+    /// By how much `clock` can be behind because it was rounded down.
+    pub clock_resolution: Duration,
+}
+
+impl Snapshot {
+    /// Returns a snapshot with these fields.
+    #[must_use]
+    pub const fn new(record: Option<Record>, clock: Duration, clock_resolution: Duration) -> Self {
+        Self { record, clock, clock_resolution }
+    }
+}
+
+/// The result of a request.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum StoreResponse {
+    /// The result of a read.
+    Read(Snapshot),
+    /// The write has succeeded, with this new version.
+    Written(String),
+    /// The write has found another version, and changed nothing.
+    Conflict,
+    /// The request has failed for this reason. A write may have taken effect, or may still do so.
+    Failed(String),
+    /// The same after the timeout.
+    TimedOut,
+}
+
+/// Requests that are sent one after the other, with backoff after failures.
+#[derive(Default)]
+pub(super) struct Lane {
+    /// The request that the driver has yet to take.
+    pub(super) output: Option<StoreRequest>,
+    /// The token, the start and the timeout of the request in flight, and whether it writes.
+    in_flight: Option<(u64, Time, Duration, bool)>,
+    /// Why the last request failed, and whether it was a write.
+    failure: Option<(Arc<str>, bool)>,
+    /// Number of failures since the last success.
+    pub(super) failures: u32,
+    timeouts: u32,
+    /// When the last request ended.
+    pub(super) ended: Time,
+}
+
+impl Lane {
+    pub(super) const fn is_idle(&self) -> bool {
+        self.in_flight.is_none()
+    }
+
+    pub(super) fn failure(&self) -> Option<&Arc<str>> {
+        self.failure.as_ref().map(|(reason, _)| reason)
+    }
+
+    pub(super) fn clear_failure(&mut self) {
+        (self.failure, self.failures) = (None, 0);
+    }
+
+    pub(super) fn clear_write_failure(&mut self) {
+        if !self.needs_read() {
+            self.clear_failure();
+        }
+    }
+
+    /// Returns whether a read has failed, so that only another one can show that the store is back.
+    pub(super) fn needs_read(&self) -> bool {
+        self.failure.as_ref().is_some_and(|(_, was_write)| !was_write)
+    }
+
+    /// Returns the earliest time of the next request. The pause after a failure doubles up to `longest`.
+    pub(super) fn ready_at(&self, first: Duration, longest: Duration) -> Time {
+        match self.failures {
+            _ if !self.is_idle() => Time::NEVER,
+            0 => Time::ZERO,
+            count => self.ended + first.saturating_mul(1 << (count - 1).min(16)).min(longest),
+        }
+    }
+
+    /// Starts a request. The first timeout leaves time to renew a lease on a new connection. It doubles
+    /// with each timeout, so that a slow store is still usable.
+    pub(super) fn send(
+        &mut self,
+        (now, token, lease): (Time, u64, Duration),
+        name: Arc<str>,
+        write: Option<RecordWrite>,
+    ) {
+        let timeout = (lease * 3 / 10).saturating_mul(1 << self.timeouts.min(16));
+        let timeout = timeout.min(lease.max(LONGEST_TIMEOUT));
+        self.in_flight = Some((token, now, timeout, write.is_some()));
+        self.output = Some(StoreRequest { token, name, write, timeout });
+    }
+
+    /// Ends the request with this token, and returns when it began. Returns `None` for another token.
+    pub(super) fn finish(
+        &mut self,
+        now: Time,
+        token: u64,
+        response: &StoreResponse,
+    ) -> Option<Time> {
+        let (_, began, timeout, is_write) = self.in_flight.take_if(|(own, ..)| *own == token)?;
+        self.ended = now;
+        match response {
+            StoreResponse::Failed(reason) => self.fail(reason, is_write),
+            StoreResponse::TimedOut => {
+                self.timeouts += 1;
+                self.fail(&format!("no response within {} ms", timeout.as_millis()), is_write);
+            }
+            StoreResponse::Read(_) | StoreResponse::Written(_) | StoreResponse::Conflict => {
+                // A store that rejects writes can still serve reads.
+                if is_write || self.needs_read() {
+                    self.clear_failure();
+                }
+                if now.since(began) < timeout / 4 {
+                    self.timeouts = self.timeouts.saturating_sub(1);
+                }
+            }
+        }
+        Some(began)
+    }
+
+    pub(super) fn fail(&mut self, reason: &str, is_write: bool) {
+        self.failure = Some((reason.into(), is_write));
+        self.failures = self.failures.saturating_add(1);
+    }
+}

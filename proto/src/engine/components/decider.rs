@@ -1,0 +1,75 @@
+//! Who decides: voters, the lock of one machine, or an arbiter. Leadership, jobs and exclusive work ask
+//! through one interface.
+
+use std::sync::Arc;
+
+use crate::arbiter::Arbiter;
+use crate::context::Context;
+use crate::election::Election;
+use crate::engine::Engine;
+use crate::machine::MachineLock;
+use crate::members::MemberId;
+use crate::time::Time;
+
+/// A source of the cluster's lease.
+pub(in crate::engine) trait Decider {
+    /// Returns the name and the term of the leader that the application knows.
+    fn leader(&self, ctx: &Context) -> Option<(Arc<str>, u64)>;
+    /// Returns the member that workers ask, and its term.
+    fn assigner(&self, ctx: &Context) -> Option<(MemberId, u64)>;
+    /// Returns the term if this node may assign work at this moment.
+    fn work_tenure(&self, now: Time) -> Option<u64>;
+}
+
+impl Engine {
+    pub(in crate::engine) fn decider(&self) -> Option<&dyn Decider> {
+        match (&self.arbiter, &self.machine) {
+            (Some(arbiter), _) => Some(&**arbiter),
+            (None, Some(machine)) => Some(&**machine),
+            (None, None) => self.election.as_deref().map(|election| election as _),
+        }
+    }
+}
+
+impl Decider for Election {
+    fn leader(&self, ctx: &Context) -> Option<(Arc<str>, u64)> {
+        self.leader(ctx)
+    }
+
+    fn assigner(&self, ctx: &Context) -> Option<(MemberId, u64)> {
+        self.cluster_leader(ctx)
+    }
+
+    fn work_tenure(&self, now: Time) -> Option<u64> {
+        self.leads_cluster(now)
+    }
+}
+
+impl Decider for MachineLock {
+    fn leader(&self, ctx: &Context) -> Option<(Arc<str>, u64)> {
+        self.leader(ctx)
+    }
+
+    fn assigner(&self, ctx: &Context) -> Option<(MemberId, u64)> {
+        self.assigner(ctx)
+    }
+
+    fn work_tenure(&self, now: Time) -> Option<u64> {
+        self.work_tenure(now)
+    }
+}
+
+impl Decider for Arbiter {
+    fn leader(&self, ctx: &Context) -> Option<(Arc<str>, u64)> {
+        let (short_id, term) = self.announcements().reported()?;
+        Some((ctx.members.name_of(short_id), term))
+    }
+
+    fn assigner(&self, ctx: &Context) -> Option<(MemberId, u64)> {
+        self.assigner(ctx)
+    }
+
+    fn work_tenure(&self, now: Time) -> Option<u64> {
+        self.work_tenure(now)
+    }
+}

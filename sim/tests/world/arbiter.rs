@@ -1,0 +1,238 @@
+//! Clusters whose only seed and only judge is a store: how long things take, and what they cost.
+
+use std::time::Duration;
+
+use seafoam_proto::unstable::EngineExt;
+use seafoam_proto::{Config, Time, ValidityState};
+use seafoam_sim::World;
+
+use crate::support::{millis, plain, seconds};
+
+const LEASE: Duration = Duration::from_secs(5);
+const JOB: &str = "mailer";
+
+fn config() -> Config {
+    plain().arbiter("custom")
+}
+
+fn start(world: &mut World) -> usize {
+    let node = world.start(&[]);
+    world.command(node, |engine, now| engine.want_job(now, JOB, true)).unwrap().unwrap();
+    node
+}
+
+fn running(seed: u64, count: usize) -> World {
+    let mut world = World::new(seed, config());
+    for _ in 0..count {
+        start(&mut world);
+    }
+    time_until(&mut world, |it| it.is_whole() && leader(it).is_some() && worker(it).is_some());
+    world.run(seconds(3) + millis(seed * 137));
+    world
+}
+
+fn leader(world: &World) -> Option<usize> {
+    world.leading().next().map(|(node, _)| node)
+}
+
+fn term_of_job(world: &World, node: usize, job: &str) -> Option<u64> {
+    world.engine(node)?.job_term(world.now, job)
+}
+
+fn worker(world: &World) -> Option<usize> {
+    world.running().find(|node| term_of_job(world, *node, JOB).is_some())
+}
+
+#[track_caller]
+fn time_until(world: &mut World, done: impl FnMut(&World) -> bool) -> Duration {
+    let began = world.now;
+    assert!(world.run_until(seconds(60), done), "it never happened");
+    assert_eq!(world.leader_violations(), [""; 0]);
+    world.now.since(began)
+}
+
+fn leave(world: &mut World, node: usize) {
+    world.command(node, |engine, now| engine.leave(now));
+    time_until(world, |world| world.has_left(node));
+    world.crash(node);
+}
+
+fn trouble(world: &World, node: usize) -> Option<&'static str> {
+    Some(world.engine(node)?.arbiter_trouble()?.title)
+}
+
+#[test]
+fn the_first_start_waits_a_lease_and_later_ones_do_not() {
+    let mut world = World::new(1, config());
+    start(&mut world);
+    let first = time_until(&mut world, |world| worker(world).is_some());
+    assert!((LEASE..LEASE + millis(500)).contains(&first), "{first:?}");
+    leave(&mut world, 0);
+    world.run(millis(200));
+    start(&mut world);
+    let later = time_until(&mut world, |world| worker(world) == Some(1));
+    assert!(later < millis(100), "{later:?}");
+}
+
+#[test]
+fn the_lead_and_the_job_of_a_node_that_leaves_move_immediately() {
+    for seed in 0..4 {
+        let mut world = running(seed, 4);
+        for _ in 0..3 {
+            let (old, began) = (leader(&world).unwrap(), world.now);
+            leave(&mut world, old);
+            time_until(&mut world, |world| leader(world).is_some() && worker(world).is_some());
+            assert!(
+                world.now.since(began) < millis(200),
+                "seed {seed}: {:?}",
+                world.now.since(began)
+            );
+            world.run(seconds(1));
+        }
+    }
+}
+
+#[test]
+fn after_a_crash_the_work_of_the_leader_moves_within_a_lease_and_other_work_continues() {
+    for seed in 0..8 {
+        let mut world = running(seed, 4);
+        let (old, other) = (leader(&world).unwrap(), (leader(&world).unwrap() + 1) % 4);
+        let want = |world: &mut World, node, job| {
+            world.command(node, |engine, now| engine.want_job(now, job, true));
+            world.run(seconds(1));
+        };
+        want(&mut world, old, "own");
+        want(&mut world, other, "own");
+        want(&mut world, other, "other");
+        let kept = term_of_job(&world, other, "other").unwrap();
+        world.vanish(old);
+        let took = time_until(&mut world, |world| term_of_job(world, other, "own").is_some());
+        assert!(took < LEASE + millis(200) && leader(&world).is_some(), "seed {seed}: {took:?}");
+        assert_eq!(term_of_job(&world, other, "other"), Some(kept), "seed {seed}");
+    }
+}
+
+#[test]
+fn a_last_will_moves_the_lead_and_the_job_immediately() {
+    let mut world = World::new(1, config());
+    world.share_machines(3);
+    for _ in 0..3 {
+        start(&mut world);
+    }
+    world.run(seconds(10));
+    for _ in 0..2 {
+        world.crash(leader(&world).unwrap());
+        let took = time_until(&mut world, |it| leader(it).is_some() && worker(it).is_some());
+        assert!(took < millis(200), "{took:?}");
+        world.run(seconds(5));
+    }
+}
+
+#[test]
+fn the_load_on_the_store_does_not_grow_with_the_cluster() {
+    let mut world = running(1, 25);
+    world.run(seconds(10));
+    let before = world.store().requests;
+    world.run(seconds(30));
+    let requests = world.store().requests - before;
+    assert!(requests <= 45, "{requests} in 30 s");
+    let connected =
+        world.running().filter(|it| world.engine(*it).unwrap().keeps_store_connection());
+    assert_eq!(connected.count(), 3);
+}
+
+#[test]
+fn the_leader_outlasts_a_stall_of_70_percent_of_its_lease_and_a_deleted_record() {
+    for seed in 0..8 {
+        let mut world = running(seed, 3);
+        world.store().stalls_until = world.now + LEASE * 7 / 10;
+        world.run(LEASE * 2);
+        world.store().delete_leader();
+        world.run(LEASE * 2);
+        assert!(world.tenures().len() == 1 && leader(&world).is_some(), "seed {seed}");
+    }
+}
+
+#[test]
+fn without_the_store_nothing_is_decided_and_the_members_stay_together() {
+    let mut world = running(1, 3);
+    world.store().down_until = Time::NEVER;
+    let took = time_until(&mut world, |world| leader(world).is_none() && worker(world).is_none());
+    assert!(took <= LEASE, "{took:?}");
+    world.command(0, |engine, now| engine.claim(now, "a", (seconds(60), seconds(3)), 1));
+    world.run(seconds(10));
+    let error = world.claimed.pop().unwrap().1.unwrap_err();
+    assert!(error.message().ends_with("the arbiter has failed: connection refused"), "{error}");
+    for node in 0..3 {
+        assert_eq!(trouble(&world, node), Some("The arbiter has failed"));
+        assert_eq!(world.engine(node).unwrap().validity().state, ValidityState::Invalid);
+    }
+    assert!(world.is_whole());
+    world.store().down_until = Time::ZERO;
+    let took = time_until(&mut world, |world| leader(world).is_some() && worker(world).is_some());
+    assert!(took < LEASE + seconds(1), "{took:?}");
+    time_until(&mut world, |world| (0..3).all(|node| trouble(world, node).is_none()));
+}
+
+#[test]
+fn a_leader_that_loses_the_store_is_replaced() {
+    let mut world = running(1, 3);
+    let old = leader(&world).unwrap();
+    world.store().unreachable_from.insert(old);
+    let took = time_until(&mut world, |world| leader(world).is_some_and(|node| node != old));
+    assert!(took < LEASE + millis(200), "{took:?}");
+    let took = time_until(&mut world, |world| worker(world).is_some());
+    assert!(took < millis(500), "{took:?}");
+}
+
+#[test]
+fn a_node_that_reaches_only_the_store_says_so_and_returns_through_it() {
+    let mut world = running(1, 3);
+    let lonely = (leader(&world).unwrap() + 1) % 3;
+    world.network.partition(&[lonely], &[0, 1, 2]);
+    world.run(seconds(700)); // both sides forget each other
+    assert_eq!(trouble(&world, lonely), Some("This node cannot reach the leader"));
+    assert!(!world.engine(lonely).unwrap().is_valid() && world.tenures().len() == 1);
+    world.network.heal();
+    let took = time_until(&mut world, |it| it.is_whole() && trouble(it, lonely).is_none());
+    assert!(took < LEASE * 2, "{took:?}");
+}
+
+#[test]
+fn frequent_handovers_do_not_let_the_terms_run_ahead_of_the_clocks() {
+    let mut world = World::new(1, config());
+    for node in 0..2 {
+        start(&mut world);
+        world.set_wall(node, 40 * node as i64);
+        world.restart(node, &[]);
+    }
+    for _ in 0..50 {
+        time_until(&mut world, |world| leader(world).is_some());
+        world.command(leader(&world).unwrap(), |engine, now| engine.resign(now, 0));
+    }
+    let term_millis = world.tenures().last().unwrap().term / 16;
+    assert!(term_millis < world.wall_millis() + 200);
+}
+
+/// The steps of `docs/arbiter.md`: the replicas are replaced first, and the voters stop last.
+#[test]
+fn a_migration_from_voters_never_has_two_leaders() {
+    let voters = Vec::from_iter((0..3).map(|node| World::address(node).to_string()));
+    let mut world = World::new(1, plain().lighthouses(voters));
+    world.start_many(3);
+    world.run(seconds(15));
+    world.configure(config());
+    for _ in 0..2 {
+        let node = world.start(&[0]);
+        world.command(node, |engine, now| engine.set_unreached_seeds(now, Some("seeds".into())));
+        time_until(&mut world, World::is_whole);
+        world.command(node, |engine, now| engine.set_unreached_seeds(now, None));
+        world.command(node, |engine, now| engine.want_job(now, JOB, true));
+    }
+    world.run(LEASE * 3);
+    assert!(leader(&world) < Some(3) && worker(&world).is_some());
+    assert_eq!(trouble(&world, 3), Some("The arbiter decides nothing while there are voters"));
+    (0..3).for_each(|node| leave(&mut world, node));
+    let took = time_until(&mut world, |world| leader(world) >= Some(3) && worker(world).is_some());
+    assert!(took < LEASE * 6, "{took:?}");
+}
