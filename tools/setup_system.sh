@@ -9,7 +9,7 @@ needed=(cargo cc python3 node npm git)
 wanted=(valgrind:valgrind clang:clang g++:g++ cmake:cmake pkg-config:pkg-config abidw:abigail-tools chromium:chromium mvn:maven)
 # Only `make nightly` and `make packages` use these.
 if [[ -n ${SLOW_TESTS:-} ]]; then
-  wanted+=(nginx:nginx-light haproxy:haproxy qemu-aarch64:qemu-user)
+  wanted+=(nginx:nginx-light haproxy:haproxy pgbouncer:pgbouncer qemu-aarch64:qemu-user)
   wanted+=(x86_64-w64-mingw32-gcc:gcc-mingw-w64-x86-64 wine:wine wineserver:wine64 gpg:gnupg)
 fi
 
@@ -34,7 +34,7 @@ for pair in "${wanted[@]}"; do
 done
 # A library for an example of event loops.
 pkg-config --exists libuv 2>/dev/null || missing+=(libuv1-dev)
-# A database, and its library, for an example of fencing.
+# A database for the tests of the arbiter, and its library for an example of fencing.
 compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing+=(postgresql)
 pkg-config --exists libpq 2>/dev/null || missing+=(libpq-dev)
 if [[ ${#missing[@]} -eq 0 ]]; then

@@ -1,8 +1,9 @@
 """A program of the tests of leadership on one machine, configured by SEAFOAM_...
 
-    contender.py BOOK lead|work [--resign] [--fork] [--close] [--child] [--job=NAME] [--user=ID]
+    contender.py BOOK lead|work|all [--resign] [--fork] [--close] [--child] [--job=NAME] [--user=ID]
 
-It leads, or works on KEYS exclusively. Whenever it finds that it may act, it appends a line to
+It leads, or works on KEYS exclusively. With `all`, it does both, leads the job `mailer`, claims
+each half second, and leaves on SIGTERM. Whenever it finds that it may act, it appends a line to
 BOOK: subject, process, number, and the times before and after the check.
 
 --resign ends each tenure after a moment. --fork starts a child that does nothing and outlives the
@@ -14,6 +15,7 @@ program. With --close, SIGTERM closes the node, but the program goes on with its
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import os
 import signal
 import subprocess
@@ -27,6 +29,7 @@ import seafoam
 KEYS = tuple(f"key-{number}" for number in range(24))
 TICK_S = 0.01
 SHORT_TENURE_S = 0.03
+CLAIM_S = 0.5
 LATE_S = 0.3
 CHILD = 'read -r _; sleep 1; now=$(date +%s%N); echo "$0" $now $now >>"$BOOK"'
 
@@ -103,6 +106,28 @@ async def work(cluster: seafoam.Cluster, book: int, options: tuple[str, ...]) ->
     serving.cancel()
 
 
+async def claim(cluster: seafoam.Cluster, book: int) -> None:
+    """Claim the number of each period."""
+    while True:
+        number = int(time.time() / CLAIM_S)
+        with contextlib.suppress(seafoam.SeafoamError):
+            if await cluster.claim(str(number), timeout=CLAIM_S):
+                os.write(book, f"claim {os.getpid()} {number} 0 {time.time_ns()}\n".encode())
+        await asyncio.sleep(CLAIM_S - time.time() % CLAIM_S)
+
+
+async def everything(cluster: seafoam.Cluster, book: int, options: tuple[str, ...]) -> None:
+    """Do all kinds of work until SIGTERM."""
+    job, ending = lead(cluster, book, ("--job=mailer",)), asyncio.Event()
+    parts = (lead(cluster, book, options), job, work(cluster, book, options), claim(cluster, book))
+    tasks = [asyncio.create_task(part) for part in parts]
+    asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, ending.set)
+    await ending.wait()
+    await cluster.leave()
+    for task in tasks:
+        task.cancel()
+
+
 async def main(path: str, kind: str, *options: str) -> None:
     """Start the node, and lead or work."""
     book = os.open(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT, 0o600)
@@ -110,7 +135,7 @@ async def main(path: str, kind: str, *options: str) -> None:
     if user := value_of("--user", options):
         os.setuid(int(user))
     async with cluster:
-        await {"lead": lead, "work": work}[kind](cluster, book, options)
+        await {"lead": lead, "work": work, "all": everything}[kind](cluster, book, options)
 
 
 if __name__ == "__main__":

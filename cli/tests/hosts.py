@@ -199,7 +199,7 @@ def repair(hosts: Hosts, leader: str) -> None:
 @contextlib.contextmanager
 def hosts(folder: Path, *options: str, job: str | None = None) -> Iterator[Hosts]:
     """Run three hosts, and check at the end that no two commands ran at once."""
-    with _relay() as network:
+    with relay(HOSTS) as network:
         made = Hosts(folder, network, options, job)
         try:
             for host in HOSTS:
@@ -211,14 +211,14 @@ def hosts(folder: Path, *options: str, job: str | None = None) -> Iterator[Hosts
 
 
 @contextlib.contextmanager
-def _relay() -> Iterator[Relay]:
+def relay(names: tuple[str, ...]) -> Iterator[Relay]:
     """Run the network on a thread of its own."""
     loop = asyncio.new_event_loop()
     thread = threading.Thread(target=loop.run_forever)
     thread.start()
     network = Relay()
     try:
-        asyncio.run_coroutine_threadsafe(network.open(HOSTS), loop).result(10)
+        asyncio.run_coroutine_threadsafe(network.open(names), loop).result(10)
         yield network
     finally:
         asyncio.run_coroutine_threadsafe(network.close(), loop).result(10)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Processes that lead and work on one machine without voters, and the check that no two do at once.
+"""Processes that lead and work on one machine, and the check that no two do at once.
 
     python3 cli/tests/machine.py [TRIALS]
 
@@ -23,7 +23,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from contender import KEYS
-from program import PROGRAM, environment, until
+from program import LONG_S, PROGRAM, environment, until
 from seafoam import blocking
 
 CONTENDER = Path(__file__).with_name("contender.py")
@@ -50,6 +50,8 @@ class Machine:
     folder: Path
     variables: dict[str, str]
     processes: dict[int, subprocess.Popen[bytes]] = field(default_factory=dict)
+    _spans: dict[tuple[int, int, str], Span] = field(default_factory=dict)
+    _bytes_read: int = 0
 
     @property
     def book(self) -> Path:
@@ -81,15 +83,19 @@ class Machine:
 
     def spans(self) -> dict[str, list[Span]]:
         """Return the spans of each subject, ordered by number."""
-        spans: dict[tuple[int, int, str], Span] = {}
-        for line in self.book.read_text().split("\n")[:-1]:
-            subject, *numbers = line.split()
+        with self.book.open("rb") as book:
+            book.seek(self._bytes_read)
+            lines = book.read().split(b"\n")[:-1]
+        for line in lines:
+            self._bytes_read += len(line) + 1
+            subject, *numbers = line.decode().split()
             process, number, before, after = map(int, numbers)
-            span = Span(process, number, after, before)
-            spans.setdefault((number, process, subject), span).end = before
+            earlier = self._spans.get((number, process, subject))
+            begin = earlier.begin if earlier else after
+            self._spans[number, process, subject] = Span(process, number, begin, before)
         subjects = defaultdict(list)
-        for (_, _, subject), span in sorted(spans.items(), key=lambda item: item[0]):
-            subjects[subject].append(span)
+        for key in sorted(self._spans):
+            subjects[key[2]].append(self._spans[key])
         return subjects
 
     def latest(self, subject: str = "lead", after: Span | None = None) -> Span:
@@ -118,6 +124,13 @@ class Machine:
         self.processes[process].wait()
         return before
 
+    def terminate(self, process: int) -> int:
+        """Send SIGTERM, wait for the end, and return the time before that."""
+        before = time.time_ns()
+        self.processes[process].terminate()
+        self.processes[process].wait(LONG_S)
+        return before
+
     def overlaps(self) -> list[str]:
         """Describe the spans of one subject that overlap, or whose numbers do not rise."""
         return [
@@ -141,14 +154,33 @@ def machine(folder: Path, **variables: str) -> Iterator[Machine]:
             "SEAFOAM_LISTEN_PORT": "0",
             "SEAFOAM_INITIAL_HOSTS": seed.local_node().address,
         }
-        made = Machine(folder, {**own, **variables})
-        made.book.write_text("")
-        try:
+        with _running(Machine(folder, {**own, **variables})) as made:
             yield made
-        finally:
-            for process in made.processes.values():
-                process.kill()
-                process.communicate()
+
+
+def replicas(
+    folder: Path, arbiter: str, **variables: str
+) -> contextlib.AbstractContextManager[Machine]:
+    """Return a new cluster that has no seed but its arbiter."""
+    own = {
+        "SEAFOAM_ARBITER": arbiter,
+        "SEAFOAM_CLUSTER_NAME": f"replicas-{uuid.uuid4()}",
+        "SEAFOAM_LISTEN_IP": "127.0.0.1",
+        "SEAFOAM_LISTEN_PORT": "0",
+        "SEAFOAM_LEADER_LEASE_MILLIS": "1500",
+    }
+    return _running(Machine(folder, {**own, **variables}))
+
+
+@contextlib.contextmanager
+def _running(made: Machine) -> Iterator[Machine]:
+    made.book.write_text("")
+    try:
+        yield made
+    finally:
+        for process in made.processes.values():
+            process.kill()
+            process.communicate()
 
 
 def succession(made: Machine, spans: dict[str, Span], victim: int) -> float:

@@ -12,12 +12,18 @@ groups:
         expr: seafoam_valid == 0
         for: 1m
         annotations:
-          summary: "{{ $labels.instance }} reaches too few lighthouses"
+          summary: "{{ $labels.instance }} reaches too few lighthouses, or no leader of its arbiter"
       - alert: SeafoamNoLeader
         expr: sum by (job) (seafoam_leader) == 0
         for: 1m
         annotations:
           summary: "{{ $labels.job }} has had no leader for a minute"
+      - alert: SeafoamArbiterFailing
+        expr: seafoam_arbiter_failing > 0
+        for: 1m
+        annotations:
+          summary: "the requests of {{ $labels.instance }} to the arbiter fail"
+          description: "`seafoam status` and the log give the store's reason."
       - alert: SeafoamVoterCannotVote
         expr: max by (job, voter, state) (seafoam_voter_unable) > 0
         for: 2m

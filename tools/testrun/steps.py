@@ -55,13 +55,16 @@ _CARGO_TEST = (
 )
 _QUICK_RUSTC = Path(__file__).resolve().with_name("quick_rustc.sh")
 # For `make test` in CI, where full optimisation takes longer than the quick tests of the bindings.
-# As in the profile `dev`, only the engine and the ciphers are optimised.
+# Only the ciphers and small libraries are optimised, and the engine a little.
 QUICK_RELEASE = {
     "CARGO_PROFILE_RELEASE_OPT_LEVEL": "1",
     "RUSTC_WRAPPER": str(_QUICK_RUSTC),
+    "BARELY_OPTIMISED_CRATE": "seafoam_proto",
     "UNOPTIMISED_CRATES": (
         "seafoam seafoam_os seafoam_node _native agent_rust "
-        "futures_util http hyper napi pyo3 rustix simple_dns tokio"
+        "futures_util http hyper napi pyo3 rustix simple_dns tokio "
+        "postgres_protocol rustls rustls_native_certs rustls_pki_types stringprep webpki "
+        "unicode_bidi unicode_normalization unicode_properties"
     ),
 }
 # Keeps the tests in testing/compat from calling cargo for what earlier steps have built.
@@ -194,7 +197,7 @@ _LINT = (
     _types("tools", "--exclude", "^tools/packaging/"),
     *map(_types, ("tools/packaging", "py/python", "py/tests", "py/frameworks", "py/bench")),
     *map(_types, ("examples/python", "examples/mixed", "testing/lab", "testing/compat")),
-    *map(_types, ("cli/tests", "ffi-c/cpp")),
+    *map(_types, ("cli/tests", "ffi-c/cpp", "examples/tutorial")),
     _types("ffi-c", "--exclude", "^ffi-c/cpp/"),
     _types("examples/fenced/run_job.py", "examples/fenced/run_crawler.py"),
     replace(_types(f"{_PAGE}/test"), env={"MYPYPATH": f"{_PAGE}/test"}),
@@ -263,7 +266,7 @@ _ON_SOCKETS = (
     Step(
         "command",
         "network",
-        "pytest -n 4 --maxschedchunk 1 cli/tests",
+        "pytest -n 4 --dist loadgroup cli/tests --ignore cli/tests/test_kubernetes.py",
         pytest,
         (*_COMMAND, *_PAGES),
         (*_MODULE, *_COMPILED),
@@ -370,6 +373,16 @@ def _spring(name: str, target: str, reads: Callable[[str], Counts | None]) -> St
     return Step(name, "bindings", command, reads, covers, ("jar for java",), needs=_JAVA_NEEDS)
 
 
+def _with_stores(
+    name: str,
+    command: str,
+    reads: Callable[[str], Counts | None] | None,
+    after: tuple[str, ...] = ("servers of kubernetes", *_MODULE, *_PROGRAM),
+) -> Step:
+    covers = (*_COMMAND, "examples/deploy/*")
+    return Step(name, "network", command, reads, covers, after, env={"PYTHONPATH": "testing/lab"})
+
+
 def _long(name: str, words: str, *covers: str) -> Step:
     return Step(name, "unit", f"cargo test --locked --no-fail-fast {words}", cargo, covers)
 
@@ -474,6 +487,12 @@ _NIGHTLY = (
             _RUNTIME,
             (*_MODULE, *_PROGRAM),
         ),
+    ),
+    *_part(
+        "arbiter",
+        _with_stores("servers of kubernetes", "tools/setup_kubernetes.sh", None, _SETUP),
+        _with_stores("kubernetes", "pytest -m slow cli/tests/test_kubernetes.py", pytest),
+        _with_stores("rounds", "cli/tests/rounds.py 500", plain),
     ),
     *_part("go", _slow("go")),
     *_part("java", *map(_on_java, (17, 21, 25))),

@@ -42,6 +42,18 @@ def test_compose_has_a_service_and_a_volume_for_each_voter() -> None:
         assert services[name]["volumes"] == [f"{name}:{services[name]['command'][-1]}"]
 
 
+def test_the_examples_with_an_arbiter_set_it_and_a_key() -> None:
+    account, _, binding, pods = documents("deployment.yaml")
+    pod = pods["spec"]["template"]["spec"]
+    assert (
+        pod["serviceAccountName"] == account["metadata"]["name"] == binding["subjects"][0]["name"]
+    )
+    (compose,) = documents("compose-postgres.yaml")
+    of_pod = {row["name"] for row in pod["containers"][0]["env"]}
+    for names in (of_pod, set(compose["services"]["shop"]["environment"])):
+        assert {"SEAFOAM_ARBITER", "SEAFOAM_KEYS"} <= names <= VARIABLES
+
+
 def test_the_probes_and_the_budget_protect_the_quorum() -> None:
     _, pods, budget = documents("kubernetes.yaml")
     assert budget["spec"] == {"maxUnavailable": 1, "selector": pods["spec"]["selector"]}

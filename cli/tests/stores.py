@@ -1,0 +1,330 @@
+"""Real servers for the tests of the arbiter. They listen on loopback only."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+import pwd
+import random
+import secrets
+import shutil
+import signal
+import socket
+import subprocess
+import tempfile
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from program import LONG_S, TOP, until
+
+PASSWORD = "s3cret/@pass word"
+ENCODED_PASSWORD = "s3cret%2F%40pass%20word"
+POSTGRES = max(Path("/usr/lib/postgresql").glob("*/bin"), default=None)
+# No program may fall back to a cluster in which the tests themselves run, or to a proxy.
+ENVIRONMENT = {"PATH": f"{TOP}/.tools/kubernetes/bin:{os.environ['PATH']}:/usr/sbin", "LC_ALL": "C"}
+
+
+def find(program: str) -> str | None:
+    """Return the path of a server's program, if it is installed."""
+    return shutil.which(program, path=ENVIRONMENT["PATH"])
+
+
+def call(*words: str | Path, stdin: str = "", cwd: Path | None = None) -> str:
+    """Run a program that must succeed, and return its output. In `cwd`, it does not run as root."""
+    done = subprocess.run(
+        words,
+        input=stdin,
+        capture_output=True,
+        text=True,
+        check=False,
+        timeout=LONG_S,
+        env=ENVIRONMENT,
+        cwd=cwd,
+        **(unprivileged() if cwd else {}),
+    )
+    if done.returncode != 0:
+        raise ChildProcessError(f"{words[0]}: {done.stderr.strip()}")
+    return str(done.stdout).strip()
+
+
+def succeeds(*words: str | Path) -> bool:
+    """Return whether a program ends with 0."""
+    with contextlib.suppress(ChildProcessError):
+        call(*words)
+        return True
+    return False
+
+
+def free_port() -> int:
+    """Return a free port below those that the kernel gives to outgoing connections."""
+    for port in random.sample(range(20_000, 32_000), 100):
+        with socket.socket() as probe, contextlib.suppress(OSError):
+            probe.bind(("127.0.0.1", port))
+            return port
+    raise AssertionError("no port is free")
+
+
+def unprivileged() -> dict[str, Any]:
+    """Return how to run a server that refuses to be root."""
+    if os.geteuid() != 0:
+        return {}
+    user = pwd.getpwnam("nobody")
+    return {"user": user.pw_uid, "group": user.pw_gid, "extra_groups": []}
+
+
+@dataclass
+class Servers:
+    """A directory with certificates, and the processes that run in it."""
+
+    folder: Path
+    processes: dict[str, subprocess.Popen[bytes]] = field(default_factory=dict)
+
+    def certificate(self, name: str, *extensions: str, issuer: str | None = "ca") -> None:
+        """Write NAME.crt and NAME.key."""
+        words = ["openssl", "req", "-x509", "-nodes", "-days", "2", "-subj", f"/CN={name}"]
+        words += ["-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256"]
+        words += ["-keyout", f"{name}.key", "-out", f"{name}.crt"]
+        if issuer:
+            words += ["-CA", f"{issuer}.crt", "-CAkey", f"{issuer}.key", "-sha384"]
+            extensions += ("basicConstraints=CA:FALSE",)
+        words += [word for extension in extensions for word in ("-addext", extension)]
+        call(*words, cwd=self.folder)
+
+    def start(self, name: str, words: Sequence[str | Path], *, rejects_root: bool = False) -> None:
+        """Start a server, which does not get the signals of the terminal."""
+        with (self.folder / f"{name}.log").open("ab") as log:
+            self.processes[name] = subprocess.Popen(
+                words,
+                stdout=log,
+                stderr=log,
+                cwd=self.folder,
+                env=ENVIRONMENT,
+                start_new_session=True,
+                **(unprivileged() if rejects_root else {}),
+            )
+
+    def stop(self, name: str, how: signal.Signals = signal.SIGKILL) -> None:
+        """End a server, and wait for it."""
+        process = self.processes.pop(name)
+        process.send_signal(signal.SIGCONT)
+        process.send_signal(how)
+        process.wait(LONG_S)
+
+    @contextlib.contextmanager
+    def paused(self, name: str) -> Iterator[None]:
+        """Pause a server and its children during a block."""
+        pid = self.processes[name].pid
+        os.kill(pid, signal.SIGSTOP)
+        children = [*map(int, Path(f"/proc/{pid}/task/{pid}/children").read_text().split())]
+        try:
+            for child in children:
+                os.kill(child, signal.SIGSTOP)
+            yield
+        finally:
+            for each in (*children, pid):
+                os.kill(each, signal.SIGCONT)
+
+
+@contextlib.contextmanager
+def servers() -> Iterator[Servers]:
+    """Yield a directory with an authority and a certificate for 127.0.0.1."""
+    with tempfile.TemporaryDirectory(prefix="stores-") as name:
+        if rights := unprivileged():
+            os.chown(name, rights["user"], rights["group"])
+        made = Servers(Path(name))
+        try:
+            made.certificate("ca", issuer=None)
+            made.certificate("server", "subjectAltName=IP:127.0.0.1")
+            yield made
+        finally:
+            for server in list(made.processes):
+                # Only PostgreSQL itself can end its children.
+                made.stop(server, signal.SIGQUIT if "postgres" in server else signal.SIGKILL)
+
+
+@dataclass
+class Postgres:
+    """A server with TLS, and the database `shop` of an ordinary role with that name."""
+
+    servers: Servers
+    name: str = "postgres"
+    port: int = field(default_factory=free_port)
+
+    def create(self) -> Postgres:
+        """Create the files, and start the server."""
+        initdb = (f"{POSTGRES}/initdb", "-D", self.name, "-U", "admin", "-A", "trust", "--no-sync")
+        call(*initdb, cwd=self.servers.folder)
+        (self.servers.folder / self.name / "pg_hba.conf").write_text(
+            "local all all trust\nlocal replication all trust\n"
+            "host all by_md5 127.0.0.1/32 md5\nhost all by_text 127.0.0.1/32 password\n"
+            "hostssl all by_cert 127.0.0.1/32 cert\nhost all all 127.0.0.1/32 scram-sha-256\n"
+        )
+        self.start()
+        self.ask(f"CREATE ROLE shop LOGIN PASSWORD '{PASSWORD}'", "postgres")
+        self.ask("CREATE DATABASE shop OWNER shop", "postgres")
+        return self
+
+    def start(self) -> None:
+        """Start the server, and wait until it accepts connections."""
+        folder = self.servers.folder
+        files = {"cert": "server.crt", "key": "server.key", "ca": "ca.crt"}
+        settings = [f"--ssl_{kind}_file={folder / file}" for kind, file in files.items()]
+        words = [f"{POSTGRES}/postgres", "-D", self.name, "-k", str(folder), "-h", "127.0.0.1"]
+        words += [f"--port={self.port}", "--ssl=on", "--shared_buffers=16MB", *settings]
+        self.servers.start(self.name, words, rejects_root=True)
+        ready = (f"{POSTGRES}/pg_isready", "-h", folder, "-p", str(self.port), "-U", "admin")
+        until("PostgreSQL is ready", lambda: succeeds(*ready, "-d", "postgres"))
+
+    def stop(self) -> None:
+        """End the server as in a crash."""
+        self.servers.stop(self.name, signal.SIGQUIT)
+
+    def replica(self, name: str) -> Postgres:
+        """Start a copy that follows this server asynchronously."""
+        backup = (
+            f"{POSTGRES}/pg_basebackup",
+            *self._client(),
+            "-D",
+            name,
+            "-R",
+            "-N",
+            "-c",
+            "fast",
+        )
+        call(*backup, cwd=self.servers.folder)
+        replica = Postgres(self.servers, name)
+        replica.start()
+        return replica
+
+    def _client(self) -> tuple[str, ...]:
+        return ("-h", str(self.servers.folder), "-p", str(self.port), "-U", "admin")
+
+    def ask(self, sql: str, database: str = "shop") -> str:
+        """Run statements as the administrator, and return what they select."""
+        return call(f"{POSTGRES}/psql", "-XAtq", *self._client(), "-d", database, "-c", sql)
+
+    def url(self, query: str | None = None, user: str = "shop", hosts: str | None = None) -> str:
+        """Return a value for `arbiter`. By default, it checks the server's certificate."""
+        verified = f"sslmode=verify-full&sslrootcert={self.servers.folder}/ca.crt"
+        where = f"{user}:{ENCODED_PASSWORD}@{hosts or f'127.0.0.1:{self.port}'}"
+        return f"postgres://{where}/shop?{verified if query is None else query}"
+
+    def pooler(self) -> str:
+        """Start PgBouncer in transaction mode, and return the URL for it."""
+        folder, port = self.servers.folder, free_port()
+        (folder / "users").write_text(f'"shop" "{PASSWORD}"\n')
+        (folder / "pooler.ini").write_text(
+            f"[databases]\nshop = host=127.0.0.1 port={self.port}\n[pgbouncer]\n"
+            f"listen_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\n"
+            "auth_type = scram-sha-256\nauth_file = users\npool_mode = transaction\n"
+            "default_pool_size = 2\nserver_round_robin = 1\nserver_reset_query_always = 1\n"
+        )
+        self.servers.start("pooler", ["pgbouncer", "pooler.ini"], rejects_root=True)
+        return self.url("pgbouncer=true", hosts=f"127.0.0.1:{port}")
+
+    def delete_leader(self) -> None:
+        """Delete the record of the leader of each cluster."""
+        self.ask("DELETE FROM seafoam_records WHERE name = 'leader'")
+
+
+@dataclass
+class Kubernetes:
+    """An API server with the objects of the example Deployment. No controller runs."""
+
+    servers: Servers
+    name: str = "kube-apiserver"
+    port: int = field(default_factory=free_port)
+    etcd: str = field(default_factory=lambda: f"http://127.0.0.1:{free_port()}")
+
+    @property
+    def account(self) -> Path:
+        """The directory that a pod of the example has."""
+        return self.servers.folder / "account"
+
+    def create(self) -> Kubernetes:
+        """Start etcd and the API server, and apply the example."""
+        folder, token = self.servers.folder, secrets.token_hex(16)
+        urls = (f"--listen-client-urls={self.etcd}", f"--advertise-client-urls={self.etcd}")
+        peers = f"--listen-peer-urls=http://127.0.0.1:{free_port()}"
+        self.servers.start("etcd", ["etcd", "--data-dir=etcd", *urls, peers])
+        (folder / "tokens.csv").write_text(f"{token},admin,1,system:masters\n")
+        call("openssl", "genrsa", "-out", folder / "accounts.key", "2048")
+        cluster = {"server": f"https://127.0.0.1:{self.port}", "certificate-authority": "ca.crt"}
+        context = {"cluster": "it", "user": "it", "namespace": "shop"}
+        config = {
+            "clusters": [{"name": "it", "cluster": cluster}],
+            "users": [{"name": "it", "user": {"token": token}}],
+            "contexts": [{"name": "it", "context": context}],
+            "current-context": "it",
+        }
+        (folder / "kubeconfig").write_text(json.dumps(config))
+        self.start()
+        self.kubectl("create", "namespace", "shop")
+        self.kubectl("label", "namespace", "shop", "pod-security.kubernetes.io/warn=restricted")
+        self.apply("deployment.yaml")
+        self.account.mkdir()
+        shutil.copy(folder / "ca.crt", self.account)
+        (self.account / "namespace").write_text("shop")
+        self.renew_token()
+        return self
+
+    def start(self) -> None:
+        """Start the API server, and wait until it is ready."""
+        flags = {
+            "etcd-servers": self.etcd,
+            "bind-address": "127.0.0.1",
+            "secure-port": self.port,
+            # It accepts loopback as its address only without the reconciler.
+            "advertise-address": "127.0.0.1",
+            "endpoint-reconciler-type": "none",
+            "service-cluster-ip-range": "10.96.0.0/24",
+            "tls-cert-file": "server.crt",
+            "tls-private-key-file": "server.key",
+            "token-auth-file": "tokens.csv",
+            "authorization-mode": "RBAC",
+            "service-account-issuer": "https://issuer.invalid",
+            "service-account-key-file": "accounts.key",
+            "service-account-signing-key-file": "accounts.key",
+        }
+        words = [self.name, *(f"--{name}={value}" for name, value in flags.items())]
+        self.servers.start(self.name, words)
+        ready = (*self._kubectl(), "get", "--raw=/readyz")
+        until("the API server is ready", lambda: succeeds(*ready), 2 * LONG_S)
+
+    def stop(self) -> None:
+        """Kill the API server."""
+        self.servers.stop(self.name)
+
+    def _kubectl(self) -> tuple[str, ...]:
+        folder = self.servers.folder
+        return ("kubectl", f"--kubeconfig={folder}/kubeconfig", f"--cache-dir={folder}/cache")
+
+    def kubectl(self, *words: str, stdin: str = "") -> str:
+        """Run kubectl as the administrator."""
+        return call(*self._kubectl(), *words, stdin=stdin)
+
+    def apply(self, example: str, *options: str) -> str:
+        """Apply a manifest of the examples. It must meet the Pod Security level `restricted`."""
+        file = str(TOP / "examples" / "deploy" / example)
+        return self.kubectl(
+            "apply", "--warnings-as-errors", "--validate=strict", *options, "-f", file
+        )
+
+    def renew_token(self, account: str = "shop") -> None:
+        """Replace the token file, as the kubelet does."""
+        (self.account / "new").write_text(self.kubectl("create", "token", account, "--duration=2h"))
+        (self.account / "new").replace(self.account / "token")
+
+    def url(self) -> str:
+        """Return a value for `arbiter`."""
+        return f"kubernetes://127.0.0.1:{self.port}?account={self.account}"
+
+    def delete_leader(self) -> None:
+        """Delete the record of the leader of each cluster."""
+        names = self.kubectl("get", "leases", "--output=name").split()
+        for name in names:
+            if name.endswith(".leader"):
+                self.kubectl("delete", name, "--wait=false")

@@ -1,0 +1,160 @@
+#!/usr/bin/env python3
+"""Measures the arbiter with its default leases, beside client-go's election and etcd's lock.
+
+    succession.py [TRIALS]
+
+Each trial has three processes, and ends the one that leads. No last will shortens the wait.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import random
+import signal
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from pathlib import Path
+
+from machine import Machine, replicas
+from program import until
+from seafoam import blocking
+from stores import ENVIRONMENT, Kubernetes, Postgres, servers
+
+Trial = Callable[[], float]
+SETTLE_S = 3.0
+REPLICAS, JOBS, REST_S = 100, 20, 30.0
+
+
+def settle() -> None:
+    """Let the processes find each other, and end at a random moment between two renewals."""
+    time.sleep(SETTLE_S + random.uniform(0, 2))
+
+
+@contextlib.contextmanager
+def cluster(url: str) -> Iterator[Machine]:
+    """Yield a cluster with the default lease."""
+    settings = {"SEAFOAM_LAST_WILL": "false", "SEAFOAM_LEADER_LEASE_MILLIS": ""}
+    with tempfile.TemporaryDirectory() as folder, replicas(Path(folder), url, **settings) as made:
+        yield made
+        assert not made.overlaps(), made.overlaps()
+
+
+def seafoam(url: str, subject: str, how: signal.Signals) -> float:
+    """Return the seconds from a signal to the process that has everything, to its successor."""
+    with cluster(url) as made:
+        made.program("all")
+        first = made.latest(subject)
+        for _ in range(2):
+            made.program("all")
+        settle()
+        assert made.latest().process == made.latest("mailer").process == first.process
+        sent = time.time_ns()
+        made.processes[first.process].send_signal(how)
+        time.sleep(0.5)  # reading the book would compete with the successor for a processor
+        return (made.latest(subject, after=first).begin - sent) / 1e9
+
+
+def from_zero(url: str) -> float:
+    """Return the seconds from the start of a process to its job, after all others have left."""
+    with cluster(url) as made:
+        old = made.program("all")
+        first = made.latest("mailer")
+        made.terminate(old)
+        time.sleep(1)
+        started = time.time_ns()
+        made.program("all")
+        time.sleep(0.5)
+        return (made.latest("mailer", after=first).begin - started) / 1e9
+
+
+def rival(words: list[str], sign: str, how: signal.Signals) -> float:
+    """The same for a program that prints `sign` when it leads."""
+    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
+        logs = [Path(folder, str(number)) for number in range(3)]
+
+        def start(log: Path) -> subprocess.Popen[bytes]:
+            out = stack.enter_context(log.open("wb"))
+            process = subprocess.Popen(words, stdout=out, stderr=out, env=ENVIRONMENT)
+            stack.enter_context(process)
+            stack.callback(process.kill)
+            return process
+
+        first = start(logs[0])
+        until("the first one leads", lambda: sign in logs[0].read_text())
+        for log in logs[1:]:
+            start(log)
+        settle()
+        sent = time.monotonic()
+        first.send_signal(how)
+        until("another one leads", lambda: any(sign in log.read_text() for log in logs[1:]))
+        return time.monotonic() - sent
+
+
+def client_go(kubernetes: Kubernetes, how: signal.Signals) -> float:
+    """kube-controller-manager elects with client-go's defaults, and does not release its lease."""
+    config = f"--kubeconfig={kubernetes.servers.folder}/kubeconfig"
+    name = f"--leader-elect-resource-name=trial-{time.time_ns()}"
+    words = ["kube-controller-manager", config, name, "--secure-port=0", "--controllers=ttl"]
+    return rival(words, "uccessfully acquired lease", how)
+
+
+def etcd(kubernetes: Kubernetes, how: signal.Signals) -> float:
+    """etcdctl holds a lock with a lease as long as that of PostgreSQL."""
+    name = f"trial-{time.time_ns()}"
+    return rival(["etcdctl", f"--endpoints={kubernetes.etcd}", "lock", "--ttl=5", name], name, how)
+
+
+def load(url: str) -> float:
+    """Return the requests per second of many replicas at rest. They run in this process."""
+    name = f"load-{time.time_ns()}"
+    with contextlib.ExitStack() as stack:
+        nodes = [
+            stack.enter_context(
+                blocking.Cluster(
+                    arbiter=url, cluster_name=name, listen_ip="127.0.0.1", listen_port=0
+                )
+            )
+            for _ in range(REPLICAS)
+        ]
+        nodes[0].ready(REPLICAS, timeout=60)
+        for number, node in enumerate(nodes[:JOBS]):
+            stack.enter_context(node.leadership(job=f"job-{number}"))
+        time.sleep(REST_S / 3)
+        before = sum(node.stats()["arbiter_requests"] for node in nodes)
+        time.sleep(REST_S)
+        return (sum(node.stats()["arbiter_requests"] for node in nodes) - before) / REST_S
+
+
+def rows(postgres: Postgres, kubernetes: Kubernetes) -> Iterable[tuple[str, Trial]]:
+    """Yield each case with its name."""
+    for how in (signal.SIGTERM, signal.SIGKILL):
+        for store in (postgres, kubernetes):
+            for subject in ("lead", "mailer"):
+                name = f"{how.name}, {type(store).__name__}, {subject}"
+                yield name, partial(seafoam, store.url(), subject, how)
+        yield f"{how.name}, client-go", partial(client_go, kubernetes, how)
+        yield f"{how.name}, etcd", partial(etcd, kubernetes, how)
+    for store in (postgres, kubernetes):
+        yield f"start from zero, {type(store).__name__}", partial(from_zero, store.url())
+
+
+def main(trials: str = "6") -> None:
+    """Print a table."""
+    with servers() as running, ThreadPoolExecutor(2) as pool:
+        postgres, kubernetes = Postgres(running).create(), Kubernetes(running).create()
+        print("| case | median s | max s |\n| --- | --- | --- |")
+        for name, trial in rows(postgres, kubernetes):
+            times = [it.result() for it in [pool.submit(trial) for _ in range(int(trials))]]
+            print(f"| {name} | {statistics.median(times):.2f} | {max(times):.2f} |", flush=True)
+        for store in (postgres, kubernetes):
+            print(f"{type(store).__name__}: {load(store.url()):.1f} requests/s at rest", flush=True)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

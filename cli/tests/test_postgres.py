@@ -1,0 +1,197 @@
+"""PostgreSQL as the arbiter, with a real server."""
+
+from __future__ import annotations
+
+import json
+import re
+import uuid
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import pytest
+from fleet import Agents
+from machine import replicas
+from program import environment, run, until
+from stores import POSTGRES, Postgres, find, free_port, servers
+
+# One worker runs all of these tests, so that one server suffices.
+pytestmark = [
+    pytest.mark.skipif(POSTGRES is None, reason="PostgreSQL is not installed"),
+    pytest.mark.xdist_group("postgres"),
+]
+
+
+@pytest.fixture(scope="module")
+def postgres() -> Iterator[Postgres]:
+    with servers() as made:
+        yield Postgres(made).create()
+
+
+def settings(url: str, **more: str) -> dict[str, str]:
+    own = {"SEAFOAM_ARBITER": url, "SEAFOAM_CLUSTER_NAME": f'it\'s "{uuid.uuid4()}"; --'}
+    return {**own, "SEAFOAM_LISTEN_IP": "127.0.0.1", **more}
+
+
+def once(url: str, timeout: str = "20", **more: str) -> str:
+    """Claim a new name, and return "ran" or the error."""
+    env = environment(**settings(url, **more))
+    _, output, errors = run("once", "job", f"--timeout={timeout}", "--", "echo", "ran", env=env)
+    assert "s3cret" not in errors
+    return (output + errors).strip()
+
+
+def test_replicas_need_only_the_url_and_survive_a_deployment_and_a_crash(
+    postgres: Postgres, tmp_path: Path
+) -> None:
+    with replicas(tmp_path, postgres.url(), SEAFOAM_LAST_WILL="false") as made:
+        old = made.program("all")
+        first = made.latest()
+        new = [made.program("all") for _ in range(2)]
+        made.workers(3)
+        made.terminate(old)
+        second = made.latest(after=first)
+        assert second.process in new
+        made.kill(second.process)
+        made.latest(after=second)
+        made.workers(1)
+        until("the job runs", lambda: made.latest("mailer").process not in (old, second.process))
+        made.latest("claim")
+    assert not made.overlaps()
+    assert "s3cret" not in made.log.read_text()
+
+
+def test_one_of_several_commands_runs(postgres: Postgres) -> None:
+    cluster = {"SEAFOAM_CLUSTER_NAME": "night"}
+    with ThreadPoolExecutor() as pool:
+        outputs = pool.map(lambda _: once(postgres.url(), **cluster), range(5))
+    assert sorted(outputs) == ["", "", "", "", "ran"]
+
+
+def test_each_way_to_connect_and_to_log_in_works(postgres: Postgres) -> None:
+    folder = postgres.servers.folder
+    postgres.servers.certificate("by_cert")
+    password = "PASSWORD 's3cret/@pass word'"
+    postgres.ask(
+        f"CREATE ROLE by_text LOGIN IN ROLE shop {password};"
+        "CREATE ROLE by_cert LOGIN IN ROLE shop;"
+        f"SET password_encryption = md5; CREATE ROLE by_md5 LOGIN IN ROLE shop {password};"
+        'CREATE SCHEMA "My ""app""" AUTHORIZATION shop'
+    )
+    for url in (
+        postgres.url(""),
+        postgres.url("sslmode=disable"),
+        postgres.url("sslmode=require&channel_binding=require"),
+        postgres.url(f"sslrootcert={folder}/ca.crt", hosts=f"localhost:{postgres.port}"),
+        postgres.url("schema=My%20%22app%22&connection_limit=1"),
+        postgres.url("options=-c%20default_transaction_isolation%3Dserializable"),
+        postgres.url(hosts=f"127.0.0.1:{free_port()},127.0.0.1:{postgres.port}"),
+        postgres.url(user="by_md5"),
+        postgres.url(user="by_text"),
+        postgres.url(f"sslcert={folder}/by_cert.crt&sslkey={folder}/by_cert.key", user="by_cert"),
+        f"postgresql+psycopg://shop@/shop?host={folder}&port={postgres.port}",
+    ):
+        assert once(url) == "ran", url
+    assert postgres.ask('SELECT count(*) FROM "My ""app""".seafoam_records') == "1"
+    system = postgres.url("sslmode=verify-full")
+    assert once(system, SSL_CERT_FILE=f"{folder}/ca.crt") == "ran"
+
+
+def test_a_failure_names_its_cause(postgres: Postgres) -> None:
+    postgres.servers.certificate("other", issuer=None)
+    wrong_name = postgres.url(hosts=f"localhost:{postgres.port}")
+    causes = {
+        postgres.url().replace("s3cret", "s3cret2"): "password authentication failed",
+        postgres.url().replace("ca.crt", "other.crt"): "UnknownIssuer",
+        postgres.url().replace("ca.crt", "none.crt"): "none.crt: No such file",
+        wrong_name: 'not valid for name "localhost"',
+        postgres.url("sslmode=disable&channel_binding=require"): "channel_binding is required",
+        postgres.url(hosts=f"127.0.0.1:{free_port()}"): "Connection refused",
+        postgres.url("sslmode=strict"): "sslmode takes disable",
+        "mysql://shop:s3cret@127.0.0.1/shop": "it takes a PostgreSQL URL",
+    }
+    for url, cause in causes.items():
+        # A busy machine can need longer for the first attempt.
+        until(cause, lambda: cause in once(url, timeout="0.5"))  # noqa: B023
+
+
+def test_a_role_that_cannot_create_the_table_is_told_the_statements(postgres: Postgres) -> None:
+    postgres.ask(
+        "CREATE ROLE limited LOGIN PASSWORD 's3cret/@pass word';"
+        "CREATE SCHEMA locked; GRANT USAGE ON SCHEMA locked TO limited"
+    )
+    url = postgres.url("schema=locked", user="limited")
+    found = until("the hint", lambda: re.search('run: (CREATE .*"limited")', once(url, "0.5")))
+    assert found
+    postgres.ask(found[1])
+    assert once(url) == "ran"
+
+
+def test_status_and_doctor_show_an_outage_and_its_end(postgres: Postgres, made: Agents) -> None:
+    variables = settings(postgres.url(), SEAFOAM_LEADER_LEASE_MILLIS="1000")
+    made.start("north", **variables)
+    until("it leads", lambda: made.ask("status")[0] == 0)
+    postgres.stop()
+    try:
+        until("the outage shows", lambda: "Connection refused" in made.ask("status")[1])
+        until("nobody leads", lambda: json.loads(made.ask("status", "--json")[1])["leader"] is None)
+        code, doctor, _ = made.ask("doctor")
+        assert (code, "The arbiter has failed" in doctor) == (1, True), doctor
+    finally:
+        postgres.start()
+    until("it leads again", lambda: made.ask("status")[0] == 0)
+    fresh = environment(**variables, SEAFOAM_LISTEN_PORT="0", SEAFOAM_NAME="new")
+    trial = run("doctor", "--time=0.1", env=fresh)[1]
+    assert "has decided a claim" in trial
+    assert "no member has suspected the trial member" in trial
+    assert "The arbiter has failed" in made.log("north")
+    assert "s3cret" not in made.log("north") + doctor + trial
+
+
+@pytest.mark.slow
+def test_two_environments_with_one_name_are_told_so(postgres: Postgres, made: Agents) -> None:
+    variables = settings(postgres.url(), SEAFOAM_LEADER_LEASE_MILLIS="1000")
+    made.start("north", **variables, SEAFOAM_KEYS="11" * 32)
+    made.addresses.clear()
+    until("it leads", lambda: made.ask("status")[0] == 0)
+    made.start("south", **variables, SEAFOAM_KEYS="22" * 32)
+    until("the hint", lambda: "Another cluster uses" in made.ask("status", node="south")[1])
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not find("pgbouncer"), reason="PgBouncer is not installed")
+def test_a_pooler_in_transaction_mode_works(postgres: Postgres, tmp_path: Path) -> None:
+    with replicas(tmp_path, postgres.pooler()) as made:
+        for _ in range(4):
+            made.program("all")
+        made.workers(4)
+        first = made.latest()
+        made.terminate(first.process)
+        made.latest(after=first)
+        made.latest("claim", after=made.latest("claim"))
+    assert not made.overlaps()
+
+
+@pytest.mark.slow
+def test_a_failover_that_loses_writes_gives_no_second_leader(tmp_path: Path) -> None:
+    with servers() as running:
+        primary = Postgres(running).create()
+        replica = primary.replica("postgres-replica")
+        url = primary.url(hosts=f"127.0.0.1:{replica.port},127.0.0.1:{primary.port}")
+        with replicas(tmp_path, url, SEAFOAM_LEADER_LEASE_MILLIS="6000") as made:
+            old = made.program("all")
+            first = made.latest()
+            made.terminate(old)
+            released = "SELECT count(*) FROM seafoam_records WHERE value LIKE '% owner= %'"
+            until("the replica has the release", lambda: replica.ask(released) == "1")
+            replica.ask("ALTER SYSTEM SET primary_conninfo = ''")
+            replica.ask("SELECT pg_reload_conf()")
+            until("it lags", lambda: not primary.ask("SELECT pid FROM pg_stat_replication"))
+            made.program("lead", SEAFOAM_ARBITER=primary.url())
+            second = made.latest(after=first)
+            primary.stop()
+            replica.ask("SELECT pg_promote()")
+            # It finds a released record, while the leader that the replica has missed still leads.
+            made.program("lead")
+            made.latest(after=second)
+        assert not made.overlaps()
