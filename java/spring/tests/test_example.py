@@ -1,4 +1,4 @@
-"""examples/spring as an executable jar in three processes, which are also the voters."""
+"""examples/spring as an executable jar in three processes, with voters or with an arbiter."""
 
 import itertools
 import json
@@ -10,12 +10,13 @@ import subprocess
 import time
 import urllib.request
 import uuid
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path
 from typing import TypeVar
 
 import pytest
+from stores import PASSWORD, Postgres, servers
 
 T = TypeVar("T")
 EXAMPLE = Path(__file__).resolve().parents[3] / "examples" / "spring"
@@ -58,7 +59,8 @@ def build(boot: str, directory: Path) -> Path:
 
 
 class Shop:
-    def __init__(self, jar: Path, directory: Path) -> None:
+    def __init__(self, jar: Path, directory: Path, database: Postgres | None) -> None:
+        self.database = database
         self.jar, self.directory, self.name = jar, directory, uuid.uuid4().hex
         ports = free_ports(6)
         self.ports = dict(zip(NAMES, ports[:3], strict=True))
@@ -72,12 +74,23 @@ class Shop:
             "server.port": self.web_ports[name],
             "shop.directory": self.directory / "prices",
             "spring.application.name": self.name,
-            "seafoam.name": name,
+            "seafoam.listen-ip": "127.0.0.1",
             "seafoam.listen-port": self.ports[name],
-            "seafoam.lighthouses": voters,
-            "seafoam.multicast-enabled": "false",
-            "seafoam.state-dir": self.directory / name,
         }
+        if self.database:
+            properties |= {
+                "seafoam.arbiter": "datasource",
+                "spring.datasource.url": f"jdbc:postgresql://127.0.0.1:{self.database.port}/shop",
+                "spring.datasource.username": "shop",
+                "spring.datasource.password": PASSWORD,
+            }
+        else:
+            properties |= {
+                "seafoam.name": name,
+                "seafoam.lighthouses": voters,
+                "seafoam.multicast-enabled": "false",
+                "seafoam.state-dir": self.directory / name,
+            }
         java = [f"{os.environ['JAVA_HOME']}/bin/java", "-XX:TieredStopAtLevel=1"]
         command = [*java, f"-Duser.home={self.directory}", "-jar", self.jar]
         command += [f"--{key}={value}" for key, value in properties.items()]
@@ -117,11 +130,19 @@ class Shop:
         until(lambda: all(self.ask(name, "/prices/1") == str(cents) for name in NAMES))
 
 
-@pytest.mark.parametrize("boot", ["3.5.16", "4.2.0"])
+@pytest.fixture
+def database(request: pytest.FixtureRequest) -> Iterator[Postgres | None]:
+    with servers() as running:
+        yield Postgres(running).create() if request.param == "arbiter" else None
+
+
+@pytest.mark.parametrize(
+    ("boot", "database"), [("3.5.16", "voters"), ("4.2.0", "arbiter")], indirect=["database"]
+)
 def test_one_mailer_and_fresh_prices_through_a_deployment_and_a_crash(
-    boot: str, tmp_path: Path
+    boot: str, database: Postgres | None, tmp_path: Path
 ) -> None:
-    shop = Shop(build(boot, tmp_path), tmp_path)
+    shop = Shop(build(boot, tmp_path), tmp_path, database)
     try:
         for name in NAMES:
             shop.start(name)

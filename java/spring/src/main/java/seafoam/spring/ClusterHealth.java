@@ -34,8 +34,12 @@ record ClusterHealth(String status, Map<String, Object> details) {
     cluster.leader().ifPresent(leader -> details.put("leader", leader.name()));
     var quorum = cluster.validity();
     if (quorum.state() == ValidityState.FORMING || quorum.state() == ValidityState.INVALID) {
-      details.put("reason", "no quorum of the voters, so nobody can lead");
-      details.put("missingVoters", quorum.missing());
+      if (cluster.get("arbiter").isEmpty()) {
+        details.put("reason", "no quorum of the voters, so nobody can lead");
+        details.put("missingVoters", quorum.missing());
+      } else {
+        details.put("reason", "no member leads by the arbiter");
+      }
       return new ClusterHealth("UNKNOWN", details);
     }
     return new ClusterHealth("UP", details);

@@ -26,6 +26,7 @@ final class Manifest {
           new Settings.Key("datacenter", Settings.Shape.TEXT),
           new Settings.Key("is_lighthouse", Settings.Shape.TEXT),
           new Settings.Key("lighthouses", Settings.Shape.LIST),
+          new Settings.Key("arbiter", Settings.Shape.TEXT),
           new Settings.Key("validity_rule", Settings.Shape.TEXT),
           new Settings.Key("fallback", Settings.Shape.TEXT),
           new Settings.Key("leader_eligible", Settings.Shape.TEXT),
@@ -145,8 +146,11 @@ final class Manifest {
           new ClusterMetrics.Statistic("will_deposited", false, "1 while another member on this host keeps the last will of this node, otherwise 0."),
           new ClusterMetrics.Statistic("wills_executed", true, "Last wills that this node sent, because a process on its host had ended."),
           new ClusterMetrics.Statistic("wills_refused", true, "Last wills ignored: malformed, not authentic, or too many."),
-          new ClusterMetrics.Statistic("claims", false, "Claims that this node stores."),
-          new ClusterMetrics.Statistic("claims_limit", false, "Number of stored claims from which this node rejects new ones."));
+          new ClusterMetrics.Statistic("claims", false, "Claims that this node stores. With an arbiter, an estimate of the claims that it stores."),
+          new ClusterMetrics.Statistic("claims_limit", false, "Number of stored claims from which this node rejects new ones."),
+          new ClusterMetrics.Statistic("arbiter_requests", true, "Requests of this node to the arbiter."),
+          new ClusterMetrics.Statistic("arbiter_failures", true, "Requests to the arbiter that failed or timed out."),
+          new ClusterMetrics.Statistic("arbiter_failing", false, "1 while the requests of this node to the arbiter fail, otherwise 0."));
 
   private Manifest() {}
 }

@@ -1,9 +1,13 @@
 package seafoam.spring;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.net.URLEncoder;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
@@ -20,6 +24,14 @@ final class Settings {
 
   /** The switch of the starter, and the system properties of the binding. */
   private static final Set<String> NO_KEYS = Set.of("enabled", "library", "cache");
+
+  /** Parameters of a database URL, and the properties that have their values. */
+  private static final Map<String, String> PARAMETERS =
+      new TreeMap<>(
+          Map.of(
+              "user", "spring.datasource.username",
+              "password", "spring.datasource.password",
+              "schema", "spring.datasource.hikari.schema"));
 
   enum Shape {
     TEXT,
@@ -43,6 +55,9 @@ final class Settings {
     text(binder, "spring.application.name").ifPresent(config::clusterName);
     for (var key : Manifest.KEYS) {
       var text = text(binder, key.property());
+      if (key.name().equals("arbiter") && text.equals(Optional.of("datasource"))) {
+        text = Optional.of(urlOfDataSource(binder));
+      }
       switch (key.shape()) {
         case TEXT -> text.ifPresent(value -> config.set(key.name(), value));
         // YAML reads the log level off as a boolean.
@@ -63,6 +78,24 @@ final class Settings {
     // The engine rejects each of these, and suggests the key that was probably meant.
     unknownKeys(environment).forEach(name -> config.set(name, ""));
     return config;
+  }
+
+  /** Returns the URL of the application's database, with its user, password and schema. */
+  private static String urlOfDataSource(Binder binder) {
+    var url = new StringBuilder(text(binder, "spring.datasource.url").orElse(""));
+    if (url.indexOf("jdbc:postgresql://") != 0) {
+      throw new IllegalStateException(
+          "seafoam.arbiter=datasource needs a spring.datasource.url that begins with"
+              + " jdbc:postgresql://");
+    }
+    PARAMETERS.forEach(
+        (name, property) ->
+            text(binder, property)
+                // The engine reads a plus sign literally.
+                .map(value -> URLEncoder.encode(value, UTF_8).replace("+", "%20"))
+                .ifPresent(
+                    value -> url.append((url.indexOf("?") < 0 ? "?" : "&") + name + "=" + value)));
+    return url.toString();
   }
 
   private static Optional<String> text(Binder binder, String property) {

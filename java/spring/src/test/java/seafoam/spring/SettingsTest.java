@@ -77,6 +77,13 @@ class SettingsTest extends Support {
   }
 
   @Test
+  void aDataSourceOfAnotherKindIsNoArbiter() {
+    var properties = new String[] {"seafoam.arbiter=datasource", "spring.datasource.url=jdbc:h2:a"};
+    assertThatThrownBy(() -> run(application().properties(properties)))
+        .hasMessageContaining("begins with jdbc:postgresql://");
+  }
+
+  @Test
   void theStarterCanBeSwitchedOff() {
     var context = run(application().properties("seafoam.enabled=false"));
     assertThat(context.getBeansOfType(Cluster.class)).isEmpty();
