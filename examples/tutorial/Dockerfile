@@ -1,0 +1,9 @@
+# The image of docs/tutorial.md. `make wheels` builds the package that it installs.
+
+FROM python:3.12-slim
+COPY --from=wheels . /tmp/wheels
+RUN pip install --no-cache-dir --no-index --find-links /tmp/wheels seafoam \
+    && pip install --no-cache-dir "psycopg[binary]"
+COPY billing.py .
+USER 65534
+CMD ["python", "billing.py"]

@@ -1,0 +1,2 @@
+CREATE TABLE invoices (last_number bigint NOT NULL, fence bigint NOT NULL);
+INSERT INTO invoices VALUES (0, 0);
