@@ -36,7 +36,7 @@ count "make wheels" $?
 [[ ! -e $clone/.venv && ! -e $clone/node/node_modules ]]
 count "make wheels installs no developers' tools" $?
 
-SLOW_TESTS=1 SEAFOAM_WHEEL=$(echo "$clone"/dist/*.whl) pytest -q py/tests/test_wheel.py -k 'not small'
+SLOW_TESTS=1 SEAFOAM_WHEEL=$(echo "$clone"/dist/*.whl) pytest -q py/tests/test_wheel.py
 count "the wheel" $?
 SLOW_TESTS=1 PACKAGES_DIR=$clone/dist node --test --test-reporter=dot node/test/package.test.mjs
 count "the packages for Node" $?
