@@ -47,7 +47,7 @@ class Span:
 class Machine:
     """The processes of one cluster."""
 
-    folder: Path
+    directory: Path
     variables: dict[str, str]
     processes: dict[int, subprocess.Popen[bytes]] = field(default_factory=dict)
     _spans: dict[tuple[int, int, str], Span] = field(default_factory=dict)
@@ -56,12 +56,12 @@ class Machine:
     @property
     def book(self) -> Path:
         """Where the processes write."""
-        return self.folder / "book"
+        return self.directory / "book"
 
     @property
     def log(self) -> Path:
         """The output of all processes."""
-        return self.folder / "log"
+        return self.directory / "log"
 
     def _start(self, command: list[str | Path], variables: dict[str, str]) -> int:
         with self.log.open("ab") as log:
@@ -142,7 +142,7 @@ class Machine:
 
 
 @contextlib.contextmanager
-def machine(folder: Path, **variables: str) -> Iterator[Machine]:
+def machine(directory: Path, **variables: str) -> Iterator[Machine]:
     """Yield a new cluster. Its seed is a node of this process, which takes no part."""
     name = f"machine-{uuid.uuid4()}"
     keys = variables.get("SEAFOAM_KEYS")
@@ -154,12 +154,12 @@ def machine(folder: Path, **variables: str) -> Iterator[Machine]:
             "SEAFOAM_LISTEN_PORT": "0",
             "SEAFOAM_INITIAL_HOSTS": seed.local_node().address,
         }
-        with _running(Machine(folder, {**own, **variables})) as made:
+        with _running(Machine(directory, {**own, **variables})) as made:
             yield made
 
 
 def replicas(
-    folder: Path, arbiter: str, **variables: str
+    directory: Path, arbiter: str, **variables: str
 ) -> contextlib.AbstractContextManager[Machine]:
     """Return a new cluster that has no seed but its arbiter."""
     own = {
@@ -169,7 +169,7 @@ def replicas(
         "SEAFOAM_LISTEN_PORT": "0",
         "SEAFOAM_LEADER_LEASE_MILLIS": "1500",
     }
-    return _running(Machine(folder, {**own, **variables}))
+    return _running(Machine(directory, {**own, **variables}))
 
 
 @contextlib.contextmanager
@@ -198,7 +198,7 @@ def succession(made: Machine, spans: dict[str, Span], victim: int) -> float:
 def trials(kind: str, count: int) -> Iterable[float]:
     """Yield the time to the successor, with three processes of which one is killed each time."""
     for _ in range(count):
-        with tempfile.TemporaryDirectory() as folder, machine(Path(folder)) as made:
+        with tempfile.TemporaryDirectory() as directory, machine(Path(directory)) as made:
             role = "lead" if kind == "leader" else "work"
             first = made.command() if kind == "seafoam lead" else made.program(role)
             made.latest(KEYS[0] if "worker" in kind else "lead")

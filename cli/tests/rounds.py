@@ -120,7 +120,7 @@ class Platform:
         until("all work is done", is_working)
 
     def deploy(self) -> None:
-        """Replace a replica in order."""
+        """Replace a replica gracefully."""
         old = self.victim()
         self.start()
         time.sleep(self.random.uniform(0, 0.5))
@@ -184,10 +184,10 @@ class Platform:
 def platform(kind: str, seed: int) -> Iterator[Platform]:
     """Yield a store and a network without replicas."""
     variables = {"SEAFOAM_LEADER_LEASE_MILLIS": f"{LEASE_S * 1000:.0f}", "SEAFOAM_KEYS": "11" * 32}
-    with servers() as running, relay(HOSTS) as network, tempfile.TemporaryDirectory() as folder:
+    with servers() as running, relay(HOSTS) as network, tempfile.TemporaryDirectory() as directory:
         store = (Postgres(running) if kind == "postgres" else Kubernetes(running)).create()
         cables = {host: Cable(store.port) for host in HOSTS}
-        with replicas(Path(folder), store.url(), **variables) as made:
+        with replicas(Path(directory), store.url(), **variables) as made:
             try:
                 yield Platform(made, store, network, cables, random.Random(seed))
             except AssertionError:

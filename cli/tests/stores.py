@@ -79,7 +79,7 @@ def unprivileged() -> dict[str, Any]:
 class Servers:
     """A directory with certificates, and the processes that run in it."""
 
-    folder: Path
+    directory: Path
     processes: dict[str, subprocess.Popen[bytes]] = field(default_factory=dict)
 
     def certificate(self, name: str, *extensions: str, issuer: str | None = "ca") -> None:
@@ -91,16 +91,16 @@ class Servers:
             words += ["-CA", f"{issuer}.crt", "-CAkey", f"{issuer}.key", "-sha384"]
             extensions += ("basicConstraints=CA:FALSE",)
         words += [word for extension in extensions for word in ("-addext", extension)]
-        call(*words, cwd=self.folder)
+        call(*words, cwd=self.directory)
 
     def start(self, name: str, words: Sequence[str | Path], *, rejects_root: bool = False) -> None:
         """Start a server, which does not get the signals of the terminal."""
-        with (self.folder / f"{name}.log").open("ab") as log:
+        with (self.directory / f"{name}.log").open("ab") as log:
             self.processes[name] = subprocess.Popen(
                 words,
                 stdout=log,
                 stderr=log,
-                cwd=self.folder,
+                cwd=self.directory,
                 env=ENVIRONMENT,
                 start_new_session=True,
                 **(unprivileged() if rejects_root else {}),
@@ -156,8 +156,8 @@ class Postgres:
     def create(self) -> Postgres:
         """Create the files, and start the server."""
         initdb = (f"{POSTGRES}/initdb", "-D", self.name, "-U", "admin", "-A", "trust", "--no-sync")
-        call(*initdb, cwd=self.servers.folder)
-        (self.servers.folder / self.name / "pg_hba.conf").write_text(
+        call(*initdb, cwd=self.servers.directory)
+        (self.servers.directory / self.name / "pg_hba.conf").write_text(
             "local all all trust\nlocal replication all trust\n"
             "host all by_md5 127.0.0.1/32 md5\nhost all by_text 127.0.0.1/32 password\n"
             "hostssl all by_cert 127.0.0.1/32 cert\nhost all all 127.0.0.1/32 scram-sha-256\n"
@@ -169,13 +169,13 @@ class Postgres:
 
     def start(self) -> None:
         """Start the server, and wait until it accepts connections."""
-        folder = self.servers.folder
+        directory = self.servers.directory
         files = {"cert": "server.crt", "key": "server.key", "ca": "ca.crt"}
-        settings = [f"--ssl_{kind}_file={folder / file}" for kind, file in files.items()]
-        words = [f"{POSTGRES}/postgres", "-D", self.name, "-k", str(folder), "-h", "127.0.0.1"]
+        settings = [f"--ssl_{kind}_file={directory / file}" for kind, file in files.items()]
+        words = [f"{POSTGRES}/postgres", "-D", self.name, "-k", str(directory), "-h", "127.0.0.1"]
         words += [f"--port={self.port}", "--ssl=on", "--shared_buffers=16MB", *settings]
         self.servers.start(self.name, words, rejects_root=True)
-        ready = (f"{POSTGRES}/pg_isready", "-h", folder, "-p", str(self.port), "-U", "admin")
+        ready = (f"{POSTGRES}/pg_isready", "-h", directory, "-p", str(self.port), "-U", "admin")
         until("PostgreSQL is ready", lambda: succeeds(*ready, "-d", "postgres"))
 
     def stop(self) -> None:
@@ -194,13 +194,13 @@ class Postgres:
             "-c",
             "fast",
         )
-        call(*backup, cwd=self.servers.folder)
+        call(*backup, cwd=self.servers.directory)
         replica = Postgres(self.servers, name)
         replica.start()
         return replica
 
     def _client(self) -> tuple[str, ...]:
-        return ("-h", str(self.servers.folder), "-p", str(self.port), "-U", "admin")
+        return ("-h", str(self.servers.directory), "-p", str(self.port), "-U", "admin")
 
     def ask(self, sql: str, database: str = "shop") -> str:
         """Run statements as the administrator, and return what they select."""
@@ -208,15 +208,15 @@ class Postgres:
 
     def url(self, query: str | None = None, user: str = "shop", hosts: str | None = None) -> str:
         """Return a value for `arbiter`. By default, it checks the server's certificate."""
-        verified = f"sslmode=verify-full&sslrootcert={self.servers.folder}/ca.crt"
+        verified = f"sslmode=verify-full&sslrootcert={self.servers.directory}/ca.crt"
         where = f"{user}:{ENCODED_PASSWORD}@{hosts or f'127.0.0.1:{self.port}'}"
         return f"postgres://{where}/shop?{verified if query is None else query}"
 
     def pooler(self) -> str:
         """Start PgBouncer in transaction mode, and return the URL for it."""
-        folder, port = self.servers.folder, free_port()
-        (folder / "users").write_text(f'"shop" "{PASSWORD}"\n')
-        (folder / "pooler.ini").write_text(
+        directory, port = self.servers.directory, free_port()
+        (directory / "users").write_text(f'"shop" "{PASSWORD}"\n')
+        (directory / "pooler.ini").write_text(
             f"[databases]\nshop = host=127.0.0.1 port={self.port}\n[pgbouncer]\n"
             f"listen_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\n"
             "auth_type = scram-sha-256\nauth_file = users\npool_mode = transaction\n"
@@ -242,16 +242,16 @@ class Kubernetes:
     @property
     def account(self) -> Path:
         """The directory that a pod of the example has."""
-        return self.servers.folder / "account"
+        return self.servers.directory / "account"
 
     def create(self) -> Kubernetes:
         """Start etcd and the API server, and apply the example."""
-        folder, token = self.servers.folder, secrets.token_hex(16)
+        directory, token = self.servers.directory, secrets.token_hex(16)
         urls = (f"--listen-client-urls={self.etcd}", f"--advertise-client-urls={self.etcd}")
         peers = f"--listen-peer-urls=http://127.0.0.1:{free_port()}"
         self.servers.start("etcd", ["etcd", "--data-dir=etcd", *urls, peers])
-        (folder / "tokens.csv").write_text(f"{token},admin,1,system:masters\n")
-        call("openssl", "genrsa", "-out", folder / "accounts.key", "2048")
+        (directory / "tokens.csv").write_text(f"{token},admin,1,system:masters\n")
+        call("openssl", "genrsa", "-out", directory / "accounts.key", "2048")
         cluster = {"server": f"https://127.0.0.1:{self.port}", "certificate-authority": "ca.crt"}
         context = {"cluster": "it", "user": "it", "namespace": "shop"}
         config = {
@@ -260,13 +260,13 @@ class Kubernetes:
             "contexts": [{"name": "it", "context": context}],
             "current-context": "it",
         }
-        (folder / "kubeconfig").write_text(json.dumps(config))
+        (directory / "kubeconfig").write_text(json.dumps(config))
         self.start()
         self.kubectl("create", "namespace", "shop")
         self.kubectl("label", "namespace", "shop", "pod-security.kubernetes.io/warn=restricted")
         self.apply("deployment.yaml")
         self.account.mkdir()
-        shutil.copy(folder / "ca.crt", self.account)
+        shutil.copy(directory / "ca.crt", self.account)
         (self.account / "namespace").write_text("shop")
         self.renew_token()
         return self
@@ -299,8 +299,8 @@ class Kubernetes:
         self.servers.stop(self.name)
 
     def _kubectl(self) -> tuple[str, ...]:
-        folder = self.servers.folder
-        return ("kubectl", f"--kubeconfig={folder}/kubeconfig", f"--cache-dir={folder}/cache")
+        directory = self.servers.directory
+        return ("kubectl", f"--kubeconfig={directory}/kubeconfig", f"--cache-dir={directory}/cache")
 
     def kubectl(self, *words: str, stdin: str = "") -> str:
         """Run kubectl as the administrator."""

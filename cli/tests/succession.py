@@ -40,7 +40,10 @@ def settle() -> None:
 def cluster(url: str) -> Iterator[Machine]:
     """Yield a cluster with the default lease."""
     settings = {"SEAFOAM_LAST_WILL": "false", "SEAFOAM_LEADER_LEASE_MILLIS": ""}
-    with tempfile.TemporaryDirectory() as folder, replicas(Path(folder), url, **settings) as made:
+    with (
+        tempfile.TemporaryDirectory() as directory,
+        replicas(Path(directory), url, **settings) as made,
+    ):
         yield made
         assert not made.overlaps(), made.overlaps()
 
@@ -75,8 +78,8 @@ def from_zero(url: str) -> float:
 
 def rival(words: list[str], sign: str, how: signal.Signals) -> float:
     """The same for a program that prints `sign` when it leads."""
-    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
-        logs = [Path(folder, str(number)) for number in range(3)]
+    with tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as stack:
+        logs = [Path(directory, str(number)) for number in range(3)]
 
         def start(log: Path) -> subprocess.Popen[bytes]:
             out = stack.enter_context(log.open("wb"))
@@ -98,7 +101,7 @@ def rival(words: list[str], sign: str, how: signal.Signals) -> float:
 
 def client_go(kubernetes: Kubernetes, how: signal.Signals) -> float:
     """kube-controller-manager elects with client-go's defaults, and does not release its lease."""
-    config = f"--kubeconfig={kubernetes.servers.folder}/kubeconfig"
+    config = f"--kubeconfig={kubernetes.servers.directory}/kubeconfig"
     name = f"--leader-elect-resource-name=trial-{time.time_ns()}"
     words = ["kube-controller-manager", config, name, "--secure-port=0", "--controllers=ttl"]
     return rival(words, "uccessfully acquired lease", how)

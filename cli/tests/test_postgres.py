@@ -69,7 +69,7 @@ def test_one_of_several_commands_runs(postgres: Postgres) -> None:
 
 
 def test_each_way_to_connect_and_to_log_in_works(postgres: Postgres) -> None:
-    folder = postgres.servers.folder
+    directory = postgres.servers.directory
     postgres.servers.certificate("by_cert")
     password = "PASSWORD 's3cret/@pass word'"
     postgres.ask(
@@ -82,19 +82,21 @@ def test_each_way_to_connect_and_to_log_in_works(postgres: Postgres) -> None:
         postgres.url(""),
         postgres.url("sslmode=disable"),
         postgres.url("sslmode=require&channel_binding=require"),
-        postgres.url(f"sslrootcert={folder}/ca.crt", hosts=f"localhost:{postgres.port}"),
+        postgres.url(f"sslrootcert={directory}/ca.crt", hosts=f"localhost:{postgres.port}"),
         postgres.url("schema=My%20%22app%22&connection_limit=1"),
         postgres.url("options=-c%20default_transaction_isolation%3Dserializable"),
         postgres.url(hosts=f"127.0.0.1:{free_port()},127.0.0.1:{postgres.port}"),
         postgres.url(user="by_md5"),
         postgres.url(user="by_text"),
-        postgres.url(f"sslcert={folder}/by_cert.crt&sslkey={folder}/by_cert.key", user="by_cert"),
-        f"postgresql+psycopg://shop@/shop?host={folder}&port={postgres.port}",
+        postgres.url(
+            f"sslcert={directory}/by_cert.crt&sslkey={directory}/by_cert.key", user="by_cert"
+        ),
+        f"postgresql+psycopg://shop@/shop?host={directory}&port={postgres.port}",
     ):
         assert once(url) == "ran", url
     assert postgres.ask('SELECT count(*) FROM "My ""app""".seafoam_records') == "1"
     system = postgres.url("sslmode=verify-full")
-    assert once(system, SSL_CERT_FILE=f"{folder}/ca.crt") == "ran"
+    assert once(system, SSL_CERT_FILE=f"{directory}/ca.crt") == "ran"
 
 
 def test_a_failure_names_its_cause(postgres: Postgres) -> None:

@@ -32,7 +32,7 @@ PREPARATION = ("make wheels", "python3 -m venv", "cd examples/tutorial")
 class Reader:
     """Does what each command of the page would do, and checks what the page says will follow."""
 
-    folder: Path
+    directory: Path
     stack: contextlib.ExitStack
     database: Postgres
     key: str = ""
@@ -40,8 +40,8 @@ class Reader:
     paused: subprocess.Popen[bytes] | None = None
 
     def start(self, program: Path, variables: dict[str, str]) -> Path:
-        log = self.folder / f"{uuid.uuid4()}.log"
-        own = {"SEAFOAM_CLUSTER_NAME": str(self.folder), "SEAFOAM_LISTEN_IP": "127.0.0.1"}
+        log = self.directory / f"{uuid.uuid4()}.log"
+        own = {"SEAFOAM_CLUSTER_NAME": str(self.directory), "SEAFOAM_LISTEN_IP": "127.0.0.1"}
         env = environment(**own, **variables, SEAFOAM_LISTEN_PORT="0")
         out = self.stack.enter_context(log.open("wb"))
         process = subprocess.Popen([sys.executable, program], stdout=out, stderr=out, env=env)

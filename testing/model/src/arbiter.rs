@@ -36,7 +36,7 @@ pub enum BrokenArbiterRule {
 
 /// What can happen in a run, besides requests and time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mishap {
+pub enum ArbiterFault {
     /// A request times out. A write can still take effect.
     Timeout,
     /// A node gives the record up.
@@ -59,7 +59,7 @@ pub struct Arbiter {
     /// Number of requests of all nodes, besides their first read.
     pub requests: u8,
     /// What happens once each, in any order.
-    pub mishaps: Vec<Mishap>,
+    pub faults: Vec<ArbiterFault>,
     /// The rule that is broken, if any.
     pub broken: Option<BrokenArbiterRule>,
 }
@@ -93,7 +93,7 @@ pub struct ArbiterState {
     /// Writes whose senders have stopped waiting.
     abandoned: Vec<Write<u8>>,
     requests_left: u8,
-    /// A bit for each mishap that has happened.
+    /// A bit for each fault that has happened.
     happened: u8,
     /// The node whose will all others have.
     will: Option<u8>,
@@ -117,8 +117,8 @@ pub enum ArbiterStep {
     Deliver(u8),
     /// An abandoned write reaches the store.
     LateWrite(usize),
-    /// The mishap with this index happens to a node.
-    Mishap(usize, u8),
+    /// The fault with this index happens to a node.
+    Fault(usize, u8),
 }
 
 impl ArbiterState {
@@ -209,20 +209,20 @@ impl Arbiter {
         Some(())
     }
 
-    fn suffer(&self, state: &mut ArbiterState, mishap: Mishap, index: u8) -> Option<()> {
+    fn suffer(&self, state: &mut ArbiterState, fault: ArbiterFault, index: u8) -> Option<()> {
         let node = &mut state.nodes[usize::from(index)];
-        match mishap {
-            Mishap::Timeout => match node.request.take()? {
+        match fault {
+            ArbiterFault::Timeout => match node.request.take()? {
                 Request::Sent(write) => state.abandoned.push(write),
                 Request::Done(..) => {}
                 Request::Read(..) => return None, // it changes nothing
             },
-            Mishap::Release if node.rules.is_holding() => node.rules.end(),
-            Mishap::Deletion if index == 0 => drop(state.store(None, false)),
-            Mishap::Failover if index == 0 => {
+            ArbiterFault::Release if node.rules.is_holding() => node.rules.end(),
+            ArbiterFault::Deletion if index == 0 => drop(state.store(None, false)),
+            ArbiterFault::Failover if index == 0 => {
                 state.store(state.previous, !self.breaks(BrokenArbiterRule::HiddenFailover));
             }
-            Mishap::Will if index == 0 => {
+            ArbiterFault::Will if index == 0 => {
                 node.has_exited = !self.breaks(BrokenArbiterRule::FalseWill);
                 if let Some(Request::Sent(write)) = node.request.take() {
                     state.abandoned.push(write);
@@ -230,7 +230,10 @@ impl Arbiter {
                 state.will = Some(index);
                 state.nodes[1..].iter_mut().for_each(|it| it.rules.note_exit(index.into()));
             }
-            Mishap::Release | Mishap::Deletion | Mishap::Failover | Mishap::Will => return None,
+            ArbiterFault::Release
+            | ArbiterFault::Deletion
+            | ArbiterFault::Failover
+            | ArbiterFault::Will => return None,
         }
         Some(())
     }
@@ -275,8 +278,8 @@ impl Model for Arbiter {
         steps.extend((state.now.0 < self.ticks).then_some(ArbiterStep::Tick));
         steps.extend((0..state.abandoned.len()).map(ArbiterStep::LateWrite));
         for (index, node) in (0..).zip(&state.nodes) {
-            let mishaps = (0..self.mishaps.len()).filter(|it| state.happened & 1 << it == 0);
-            steps.extend(mishaps.map(|mishap| ArbiterStep::Mishap(mishap, index)));
+            let faults = (0..self.faults.len()).filter(|it| state.happened & 1 << it == 0);
+            steps.extend(faults.map(|fault| ArbiterStep::Fault(fault, index)));
             if node.request.is_some() {
                 steps.push(ArbiterStep::Deliver(index));
             } else if state.requests_left > 0 && !node.has_exited {
@@ -303,9 +306,9 @@ impl Model for Arbiter {
                 let write = state.abandoned.remove(index);
                 self.apply(&mut state, &write)?;
             }
-            ArbiterStep::Mishap(mishap, index) => {
-                self.suffer(&mut state, self.mishaps[mishap], index)?;
-                state.happened |= 1 << mishap;
+            ArbiterStep::Fault(fault, index) => {
+                self.suffer(&mut state, self.faults[fault], index)?;
+                state.happened |= 1 << fault;
             }
         }
         state.give_permits();
@@ -323,9 +326,9 @@ impl Model for Arbiter {
             }),
             // Without this, a model in which nothing happens would pass.
             Property::sometimes(
-                "a second leader follows all mishaps",
+                "a second leader follows all faults",
                 |model: &Self, it: &ArbiterState| {
-                    let has_all = it.happened.count_ones() as usize == model.mishaps.len();
+                    let has_all = it.happened.count_ones() as usize == model.faults.len();
                     has_all && it.leaders() == 1 && it.earlier_permits > Time::ZERO
                 },
             ),

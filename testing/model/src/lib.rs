@@ -25,7 +25,7 @@ mod state;
 mod will;
 mod work;
 
-pub use arbiter::{Arbiter, ArbiterState, ArbiterStep, BrokenArbiterRule, Mishap};
+pub use arbiter::{Arbiter, ArbiterFault, ArbiterState, ArbiterStep, BrokenArbiterRule};
 pub use bounds::{Bounds, Change};
 pub use catalogue::{Case, broken, broken_at_length, rules, rules_at_length};
 pub use claims::{BrokenClaimRule, Claim, ClaimState, ClaimStep};

@@ -4,7 +4,7 @@
 use std::process::ExitCode;
 
 use seafoam_model::{
-    Arbiter, Incident, Mishap, Wills, Work, broken, broken_at_length, explore, rules,
+    Arbiter, ArbiterFault, Incident, Wills, Work, broken, broken_at_length, explore, rules,
     rules_at_length,
 };
 
@@ -42,8 +42,8 @@ fn main() -> ExitCode {
     }
     let is_chosen = only.is_empty() || only.iter().any(|word| "arbiter".contains(word.as_str()));
     for model in arbiters().into_iter().filter(|_| is_chosen) {
-        let Arbiter { nodes, requests, mishaps, .. } = &model;
-        let name = format!("arbiter, {nodes} nodes, {requests} requests, {mishaps:?}");
+        let Arbiter { nodes, requests, faults, .. } = &model;
+        let name = format!("arbiter, {nodes} nodes, {requests} requests, {faults:?}");
         println!("model: {name} ...");
         let (states, violated) = model.explore();
         failed += u32::from(!violated.is_empty());
@@ -52,12 +52,12 @@ fn main() -> ExitCode {
     if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-/// Returns each mishap in a longer run and with three nodes, and each pair of them.
+/// Returns each fault in a longer run and with three nodes, and each pair of them.
 fn arbiters() -> Vec<Arbiter> {
-    use Mishap::{Deletion, Failover, Release, Timeout, Will};
+    use ArbiterFault::{Deletion, Failover, Release, Timeout, Will};
     let (all, mut models) = ([Timeout, Release, Deletion, Failover, Will], Vec::new());
     let model =
-        |nodes, ticks, requests, mishaps| Arbiter { nodes, ticks, requests, mishaps, broken: None };
+        |nodes, ticks, requests, faults| Arbiter { nodes, ticks, requests, faults, broken: None };
     for (index, first) in all.into_iter().enumerate() {
         models.extend([model(2, 5, 6, vec![first]), model(3, 4, 5, vec![first])]);
         let seconds = all[index..].iter().filter(|second| (first, **second) != (Will, Will));

@@ -1,22 +1,21 @@
 //! Checks the rules of the arbiter, and that breaking any of them does harm.
 
-use seafoam_model::Mishap::{Deletion, Failover, Release, Timeout, Will};
+use seafoam_model::ArbiterFault::{Deletion, Failover, Release, Timeout, Will};
 use seafoam_model::{Arbiter, BrokenArbiterRule};
 
 #[test]
 fn one_node_at_most_leads_or_assigns_work() {
-    for mishap in [Timeout, Release, Deletion, Failover, Will] {
-        let model =
-            Arbiter { nodes: 2, ticks: 4, requests: 5, mishaps: vec![mishap], broken: None };
+    for fault in [Timeout, Release, Deletion, Failover, Will] {
+        let model = Arbiter { nodes: 2, ticks: 4, requests: 5, faults: vec![fault], broken: None };
         let (states, violated) = model.explore();
-        println!("{mishap:?}: {states} states");
-        assert!(violated.is_empty(), "{mishap:?}: {violated:?}");
+        println!("{fault:?}: {states} states");
+        assert!(violated.is_empty(), "{fault:?}: {violated:?}");
     }
 }
 
 #[test]
 fn each_broken_rule_lets_two_nodes_lead_or_assign_work() {
-    for (broken, mishap) in [
+    for (broken, fault) in [
         (BrokenArbiterRule::NoCondition, Timeout),
         (BrokenArbiterRule::LateStart, Timeout),
         (BrokenArbiterRule::ShortWait, Timeout),
@@ -24,8 +23,8 @@ fn each_broken_rule_lets_two_nodes_lead_or_assign_work() {
         (BrokenArbiterRule::HiddenFailover, Failover),
         (BrokenArbiterRule::FalseWill, Will),
     ] {
-        let (mishaps, broken) = (vec![mishap], Some(broken));
-        let (_, violated) = Arbiter { nodes: 2, ticks: 4, requests: 5, mishaps, broken }.explore();
+        let (faults, broken) = (vec![fault], Some(broken));
+        let (_, violated) = Arbiter { nodes: 2, ticks: 4, requests: 5, faults, broken }.explore();
         assert!(violated.iter().any(|name| name.starts_with("one ")), "{broken:?}: {violated:?}");
     }
 }
