@@ -441,6 +441,10 @@ _NIGHTLY = (
         _target("all states of the models", "model", (*_ENGINE, "testing/model/*")),
     ),
     *_part(
+        "arbiter-model",
+        _target("all states of the arbiter", "model ARGS=arbiter", (*_ENGINE, "testing/model/*")),
+    ),
+    *_part(
         "ciphers",
         _ciphers("x86-64 without AES", "x86_64-unknown-linux-gnu", "qemu-x86_64 -cpu core2duo"),
         _ciphers("x86-64 with AVX2", "x86_64-unknown-linux-gnu", "qemu-x86_64 -cpu Broadwell"),

@@ -1,4 +1,4 @@
-//! The long run of all models, for `make model`. It prints one line for each model, and fails if a
+//! The long run of the models, for `make model`. It prints one line for each model, and fails if a
 //! result is not the expected one.
 
 use std::process::ExitCode;
@@ -40,7 +40,8 @@ fn main() -> ExitCode {
         failed += u32::from(!violated.is_empty());
         println!("model: last wills: {violated:?} of the properties fail in {states} states");
     }
-    let is_chosen = only.is_empty() || only.iter().any(|word| "arbiter".contains(word.as_str()));
+    // These take as long as all the others together, so they run only on request.
+    let is_chosen = only.iter().any(|word| word == "arbiter");
     for model in arbiters().into_iter().filter(|_| is_chosen) {
         let Arbiter { nodes, requests, faults, .. } = &model;
         let name = format!("arbiter, {nodes} nodes, {requests} requests, {faults:?}");
