@@ -18,8 +18,9 @@ LONG_S = 60.0
 
 T = TypeVar("T")
 
-# If the tests run under nohup, the program would inherit that this signal is ignored.
+# Under nohup or in a shell's background job, child processes would inherit that these are ignored.
 signal.signal(signal.SIGHUP, signal.SIG_DFL)
+signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
 def environment(**more: str) -> dict[str, str]:

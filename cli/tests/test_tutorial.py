@@ -44,9 +44,7 @@ class Reader:
         own = {"SEAFOAM_CLUSTER_NAME": str(self.directory), "SEAFOAM_LISTEN_IP": "127.0.0.1"}
         env = environment(**own, **variables, SEAFOAM_LISTEN_PORT="0")
         out = self.stack.enter_context(log.open("wb"))
-        # A shell ignores SIGINT in its background jobs, and their children inherit that.
-        words = ["env", "--default-signal=INT", sys.executable, str(program)]
-        process = subprocess.Popen(words, stdout=out, stderr=out, env=env)
+        process = subprocess.Popen([sys.executable, program], stdout=out, stderr=out, env=env)
         self.replicas[log] = self.stack.enter_context(process)
         self.stack.callback(process.kill)
         return log
