@@ -52,7 +52,8 @@ class Worker:
 
     def read(self) -> None:
         assert self.process.stdout is not None
-        self.lines.extend(iter(self.process.stdout.readline, ""))
+        # A kill can cut the last line short.
+        self.lines.extend(line for line in self.process.stdout if line.endswith("\n"))
 
     def stop(self, seconds: float) -> None:
         """Stop the process for some time."""
