@@ -37,7 +37,7 @@ pub(super) fn prefix_of(cluster: &str) -> String {
 pub(super) fn encode(name: &str, write: &RecordWrite) -> io::Result<String> {
     let (name, value) = (quoted(name)?, quoted(&write.value)?);
     let holder = quoted(write.holder.as_deref().unwrap_or_default())?;
-    // Without the uid, the server would create a deleted Lease again, whatever the version.
+    // The uid makes an update of a deleted Lease fail. With only resourceVersion, the server recreates it.
     let condition = match write.expected.as_ref().and_then(|version| version.split_once('/')) {
         Some((uid, version)) => {
             format!(r#""uid":{},"resourceVersion":{},"#, quoted(uid)?, quoted(version)?)

@@ -189,7 +189,7 @@ impl Connection {
         self.stream.write_all(&std::mem::take(&mut self.output)).await?;
         self.stream.flush().await?;
         loop {
-            // The parser reserves whatever length the header states.
+            // Check the length first, because the parser allocates as much as the header states.
             let length = self.input.get(1..).and_then(<[u8]>::first_chunk).copied();
             if length.is_some_and(|it| u32::from_be_bytes(it) as usize > MESSAGE_BYTES) {
                 return Err(unexpected());

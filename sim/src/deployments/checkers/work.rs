@@ -25,7 +25,7 @@ struct Unit {
 struct Contact {
     /// Last time at which it knew a leader and could reach it.
     last: Time,
-    /// Last time at which it had been without one for so long that a permit could expire.
+    /// Last time at which the node had no reachable leader for long enough that a permit could expire.
     lost: Option<Time>,
     /// End of its last pause.
     resumes: Option<Time>,
