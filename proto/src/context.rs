@@ -123,7 +123,11 @@ impl Context {
     }
 
     pub(crate) const fn wall_millis(&self, now: Time) -> u64 {
-        self.wall_offset_micros.saturating_add(now.0) / 1000
+        self.wall_micros(now) / 1000
+    }
+
+    pub(crate) const fn wall_micros(&self, now: Time) -> u64 {
+        self.wall_offset_micros.saturating_add(now.0)
     }
 
     /// A random number below `bound`, or 0 if `bound` is 0. The bias of the remainder is below 2^-32 for
@@ -155,7 +159,7 @@ impl Context {
         self.transmits.push_back(Transmit::Datagram { to, bytes });
     }
 
-    /// Sends a message with a payload of at most 320 bytes, which fits into the smallest datagrams.
+    /// Sends a message with a payload that fits into the smallest datagrams: 320 bytes always do.
     pub(crate) fn send_piece(&mut self, to: SocketAddr, message: &Message, payload: Vec<u8>) {
         let most = self.settings.max_datagram_bytes as usize;
         let mut bytes = self.spare.take();

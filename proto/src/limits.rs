@@ -209,6 +209,28 @@ pub const CLAIM_ANSWERS: usize = 4096;
 /// Maximum number of members whose claims a node copies at the same time.
 pub const CLAIM_COPIES: usize = 32;
 
+/// Maximum length of the name of a task, in bytes.
+pub const TASK_NAME_BYTES: usize = 100;
+/// Default grace period of a task.
+pub const TASK_GRACE: Duration = Duration::from_secs(60);
+/// Range of the grace period of a task.
+pub const TASK_GRACE_RANGE: std::ops::RangeInclusive<Duration> =
+    Duration::from_secs(1)..=Duration::from_secs(30 * 86_400);
+/// Maximum number of retries of one occurrence of a task.
+pub const TASK_RETRIES: u32 = 100;
+/// Time for which the record of a task outlives its last change. It exceeds every grace period.
+pub const TASK_REMEMBER: Duration = Duration::from_secs(35 * 86_400);
+/// Default timeout of an attempt to acquire a lock.
+pub const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
+/// Upper bound for the minimum and maximum hold times of a lock.
+pub const LOCK_HOLD: Duration = Duration::from_secs(30 * 86_400);
+/// Number of tasks and locks from which a node rejects new ones. A lock counts until 5 s after its hold.
+pub const REGISTERS: usize = 10_000;
+/// Maximum number of tasks and locks in a table, including those that other nodes have decided.
+pub const REGISTER_ROWS: usize = 2 * REGISTERS;
+/// Maximum number of open calls for tasks and locks on one node, including the locks that it holds.
+pub const RUN_CALLS: usize = 4096;
+
 /// Maximum number of connections to the admin endpoint.
 pub const ADMIN_CONNECTIONS: usize = 256;
 /// Maximum number of event streams that clients of the admin endpoint read at the same time.

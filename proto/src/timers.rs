@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
 use crate::members::MemberId;
+use crate::tasks::RunId;
 use crate::time::Time;
+use crate::wire::ClaimKey;
 
 /// What to do at a deadline. Each timer has at most one deadline; setting it again replaces the
 /// earlier one. The handler checks whether there is still something to do.
@@ -103,6 +105,12 @@ pub(crate) enum Timer {
     Arbiter,
     /// Ends a call of `claim` that the arbiter has not decided: the index of its record, and its number.
     StoreClaim(u8, u64),
+    /// Continues a call for a task or lock.
+    Run(RunId),
+    /// Retransmits a request to the keepers of a register, or begins the next round.
+    Register(ClaimKey),
+    /// Sends the next request about registers to the arbiter.
+    StoreRegisters,
 }
 
 #[derive(Default)]

@@ -6,6 +6,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use crate::api::task::{LockOptions, TaskOptions, TaskRecord};
 pub use crate::arbiter::address::{ArbiterAddress, ArbiterKind};
 pub use crate::arbiter::store::{Record, RecordWrite, Snapshot, StoreRequest, StoreResponse};
 pub use crate::arbiter::trouble::ArbiterTrouble;
@@ -13,6 +14,9 @@ pub use crate::election::report::{Obstacle, OtherList, VoterReport, VoterStatus}
 pub use crate::election::vote_state::VoteState;
 pub use crate::machine::{LockHost, LockSockets};
 pub use crate::seed_evidence::SeedEvidence;
+pub use crate::tasks::registers::Finding;
+pub use crate::tasks::{Grant, RunId, RunStatus};
+pub use crate::wire::registers::RegisterRow;
 pub use crate::wire::voter_change::{VoterChange, VoterProgress};
 use crate::{AllSettings, AllStats, Engine, Result, Time};
 
@@ -21,6 +25,11 @@ pub mod arbiter_rules {
     pub use crate::arbiter::rules::{
         Contender, Entry, Expiry, Found, Stage, Tenure, Timing, Write,
     };
+}
+
+/// The rules of the registers of keepers, for the model checker.
+pub mod register_rules {
+    pub use crate::register::{Ballot, Content, Reading, Register, RegisterState};
 }
 
 /// Exports `pub(crate)` methods of the engine through a trait.
@@ -65,6 +74,8 @@ engine_ext! {
         fn has_store_request() -> bool;
         fn keeps_store_connection() -> bool;
         fn arbiter_trouble() -> Option<ArbiterTrouble>;
+        fn is_run_working(id: RunId) -> bool;
+        fn kept_tasks(now: Time) -> Vec<TaskRecord>;
     }
     &mut self {
         fn apply_later_settings(settings: &AllSettings);
@@ -87,5 +98,20 @@ engine_ext! {
         fn use_arbiter(now: Time);
         fn poll_store() -> Option<StoreRequest>;
         fn handle_store(now: Time, token: u64, response: StoreResponse);
+        fn restore_registers(now: Time, rows: &[RegisterRow]);
+        fn take_register_write() -> Vec<RegisterRow>;
+        fn begin_task(now: Time, name: &str, scheduled_millis: Option<u64>, options: TaskOptions) -> Result<RunId>;
+        fn begin_lock(now: Time, name: &str, options: LockOptions) -> Result<RunId>;
+        fn run_status(now: Time, id: RunId) -> RunStatus;
+        fn poll_run_change() -> Option<RunId>;
+        fn start_run(now: Time, id: RunId) -> Option<Grant>;
+        fn end_run(now: Time, id: RunId, failure: Option<&str>);
+        fn remove_run(now: Time, id: RunId);
+        fn detach_run(now: Time, id: RunId);
+        fn cancel_run(now: Time, id: RunId);
+        fn drain_tasks(now: Time);
+        fn list_tasks(now: Time, ticket: u64) -> Result<()>;
+        fn inspect_claim(now: Time, name: &str, releases: bool, ticket: u64) -> Result<()>;
+        fn poll_finding() -> Option<(u64, Result<Finding>)>;
     }
 }

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use seafoam_proto::Time;
 use seafoam_proto::claims::{ClaimWrite, Memory, StoredClaims};
-use seafoam_proto::wire::{ClaimRow, RowId};
+use seafoam_proto::unstable::{EngineExt, RegisterRow};
+use seafoam_proto::wire::{ClaimKey, ClaimRow, RowId};
 
 use crate::host::Arrival;
 use crate::world::World;
@@ -15,6 +16,8 @@ pub(crate) struct ClaimFile {
     /// `None` if the file does not exist.
     memory: Option<Memory>,
     rows: BTreeMap<RowId, (u32, Time)>,
+    /// The encoded registers, each with the time of its write.
+    registers: BTreeMap<ClaimKey, (Vec<u8>, Time)>,
 }
 
 impl ClaimFile {
@@ -28,10 +31,18 @@ impl ClaimFile {
         StoredClaims { memory, rows: self.rows.iter().map(row).collect() }
     }
 
-    pub(crate) fn write(&mut self, now: Time, write: &ClaimWrite) {
+    pub(crate) fn read_registers(&self, now: Time) -> Vec<RegisterRow> {
+        self.registers
+            .values()
+            .filter_map(|(row, at)| RegisterRow::decode(row, now.since(*at)))
+            .collect()
+    }
+
+    pub(crate) fn write(&mut self, now: Time, (write, registers): &(ClaimWrite, Vec<RegisterRow>)) {
         if write.replaces {
-            *self = Self { memory: Some(write.claims.memory), rows: BTreeMap::new() };
+            *self = Self { memory: Some(write.claims.memory), ..Self::default() };
         }
+        self.registers.extend(registers.iter().map(|row| (row.key, (row.encode(), now))));
         for row in &write.claims.rows {
             self.rows.insert(row.id, (row.attempt, now + row.remaining));
         }
@@ -47,6 +58,7 @@ impl World {
         let Some(engine) = &mut host.engine else { return };
         self.claimed.extend(std::iter::from_fn(|| engine.poll_claim()));
         if let Some(write) = engine.poll_claim_write(now) {
+            let write = (write, engine.take_register_write());
             let at = self.now + self.leaders.disk_time;
             self.post(at, node, Arrival::ClaimsWritten { run, write });
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use seafoam_proto::claims::ClaimWrite;
 use seafoam_proto::election::{ListFile, StoredTerm, TermFile};
-use seafoam_proto::unstable::{StoreRequest, StoreResponse};
+use seafoam_proto::unstable::{RegisterRow, StoreRequest, StoreResponse};
 use seafoam_proto::{Engine, StreamFailure, TcpProbeResult, Time, Transmit};
 use seafoam_proto::{Node, NodeStatus};
 
@@ -70,7 +70,7 @@ pub(crate) enum Arrival {
     /// Claims have been written to disk.
     ClaimsWritten {
         run: u64,
-        write: ClaimWrite,
+        write: (ClaimWrite, Vec<RegisterRow>),
     },
     /// A request of this host reaches the arbiter's store.
     AtStore {

@@ -280,6 +280,7 @@ impl World {
         }
         let has_disk = host.disk.kept != StoredTerm::NoDisk;
         if has_disk {
+            engine.restore_registers(host.clock.at(now), &host.disk.claims.read_registers(now));
             engine.restore_claims(host.clock.at(now), &host.disk.claims.read(now));
         }
         engine.restore_list(has_disk, host.disk.list.as_ref());

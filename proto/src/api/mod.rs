@@ -27,6 +27,7 @@ pub mod rules;
 #[doc(hidden)]
 pub mod seed;
 pub mod stats;
+pub mod task;
 #[doc(hidden)]
 pub mod text;
 pub mod validity;

@@ -18,6 +18,7 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::claims::{check_call, has_exited, not_decided, not_decided_before_leave};
 use crate::context::Context;
 use crate::hash;
+use crate::tasks::registers::Finding;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::ClaimKey;
@@ -56,11 +57,21 @@ struct Settlement {
     has_won: bool,
 }
 
+/// A request of an operator to look up a claim.
+struct Lookup {
+    ticket: u64,
+    key: ClaimKey,
+    releases: bool,
+    /// The row that it releases, and the time that this had left. A later winner keeps its own.
+    found: Option<(Row, Duration)>,
+}
+
 /// Everything that concerns one record.
 #[derive(Default)]
 struct Queue {
     calls: BTreeMap<u64, Call>,
     settlements: Vec<Settlement>,
+    lookups: Vec<Lookup>,
     not_before: Time,
     pause: Duration,
 }
@@ -79,6 +90,7 @@ pub(super) struct StoreClaims {
     queues: BTreeMap<u8, Queue>,
     operation: Option<Operation>,
     results: VecDeque<(u64, Result<bool>)>,
+    pub(super) findings: VecDeque<(u64, Result<Finding>)>,
     /// The number of claims in the record that was read last.
     pub(super) last_rows: usize,
 }
@@ -113,6 +125,36 @@ impl StoreClaims {
             queue.not_before.min(now + FIRST_PAUSE * u32::from(!queue.pause.is_zero()));
         ctx.timers.arm(now + timeout, Timer::StoreClaim(index, caller));
         Ok(())
+    }
+
+    pub(super) fn inspect(&mut self, ticket: u64, key: ClaimKey, releases: bool) {
+        let queue = self.queues.entry(bucket::index_of(&key)).or_default();
+        queue.lookups.push(Lookup { ticket, key, releases, found: None });
+    }
+
+    pub(super) fn lookups(&self) -> usize {
+        self.queues.values().map(|queue| queue.lookups.len()).sum()
+    }
+
+    /// Completes the lookups of a record, or removes the rows that they release. Returns whether it has
+    /// removed any.
+    fn look_up(&mut self, index: u8, bucket: &mut Bucket, clock: Duration) -> bool {
+        let Some(queue) = self.queues.get_mut(&index) else { return false };
+        queue.lookups.retain_mut(|it| {
+            let row = bucket.rows.get(&it.key).copied();
+            let left = |row: Row| (row, Duration::from_millis(row.expires).saturating_sub(clock));
+            it.found = it.found.or(row.map(left));
+            let is_same =
+                row.zip(it.found).is_some_and(|(row, (found, _))| row.expires == found.expires);
+            if it.releases && is_same {
+                bucket.rows.remove(&it.key);
+            } else {
+                self.findings
+                    .push_back((it.ticket, Ok(Finding::Claim(it.found.map(|(_, left)| left)))));
+            }
+            it.releases && is_same
+        });
+        !queue.lookups.is_empty()
     }
 
     /// Fails a call at its deadline. `obstacle` is why this node does not use the store.
@@ -155,11 +197,13 @@ impl StoreClaims {
 
     /// Reads the record that has waited longest. Returns the time of the next thing to do.
     pub(super) fn update(&mut self, ctx: &mut Context, now: Time, may_decide: bool) -> Time {
-        self.queues.retain(|_, queue| !queue.calls.is_empty() || !queue.settlements.is_empty());
+        let needs_store =
+            |queue: &Queue| !queue.settlements.is_empty() || !queue.lookups.is_empty();
+        self.queues.retain(|_, queue| !queue.calls.is_empty() || needs_store(queue));
         if self.queues.is_empty() {
             self.lane.clear_failure();
         }
-        let queues = self.queues.iter().filter(|(_, it)| may_decide || !it.settlements.is_empty());
+        let queues = self.queues.iter().filter(|(_, it)| may_decide || needs_store(it));
         let Some((due, index)) = queues.map(|(index, it)| (it.not_before, *index)).min() else {
             return Time::NEVER;
         };
@@ -214,6 +258,11 @@ impl StoreClaims {
 
     fn back_off(&mut self, ctx: &mut Context, now: Time, index: u8) {
         let Some(queue) = self.queues.get_mut(&index) else { return };
+        if let Some(failure) = self.lane.failure() {
+            let error =
+                Error::new(ErrorCode::Timeout, format!("the arbiter has failed: {failure}"));
+            self.findings.extend(queue.lookups.drain(..).map(|it| (it.ticket, Err(error.clone()))));
+        }
         queue.pause = (queue.pause * 2).clamp(FIRST_PAUSE, LONGEST_PAUSE);
         let jitter = Duration::from_micros(ctx.below(queue.pause.as_micros() as u64 / 2));
         queue.not_before = now + queue.pause / 2 + jitter;
@@ -240,7 +289,7 @@ impl StoreClaims {
         };
         bucket.rows.retain(|_, row| u128::from(row.expires) > clock.as_millis());
         self.last_rows = bucket.rows.len();
-        let mut has_added = false;
+        let mut has_changed = self.look_up(index, &mut bucket, clock);
         self.settle(index, &mut bucket);
         let calls = self.queues.get_mut(&index).filter(|_| may_decide).map(|it| &mut it.calls);
         let mut results = Vec::new();
@@ -257,7 +306,7 @@ impl StoreClaims {
                     let end = (clock + clock_resolution + call.remember).as_micros().div_ceil(1000);
                     let expires = u64::try_from(end).unwrap_or(u64::MAX);
                     bucket.rows.insert(call.key, Row { expires, caller: Some(*caller) });
-                    (call.written, call.rival, has_added) = (Some((expires, began)), None, true);
+                    (call.written, call.rival, has_changed) = (Some((expires, began)), None, true);
                     None
                 }
             };
@@ -267,7 +316,7 @@ impl StoreClaims {
             self.finish(ctx, (index, caller), result);
         }
         let settled = self.settle(index, &mut bucket);
-        if settled == 0 && !has_added {
+        if settled == 0 && !has_changed {
             return self.back_off(ctx, now, index);
         }
         // Even without a change, the write keeps a late one of a failed call from succeeding.

@@ -9,6 +9,7 @@ mod bucket;
 mod claims;
 mod holder;
 mod record;
+mod registers;
 pub(crate) mod rules;
 mod standby;
 pub(crate) mod store;
@@ -25,13 +26,15 @@ use crate::api::event::Event;
 use crate::context::Context;
 use crate::limits::{self, TERMS_PER_MILLI};
 use crate::members::{MemberId, SELF};
+use crate::tasks::registers::{Finding, Inspection, Registers, Request, Response};
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::will::Will;
-use crate::wire::{LeaderAnnouncement, NO_DATACENTER};
+use crate::wire::{ClaimKey, LeaderAnnouncement, NO_DATACENTER};
 use claims::StoreClaims;
 use holder::Holder;
 use record::{LeaderRecord, has_later_format};
+use registers::StoreRegisters;
 use rules::{Contender, Found, Timing, Write};
 use store::{Lane, Snapshot, StoreRequest, StoreResponse};
 use trouble::Watch;
@@ -84,6 +87,7 @@ pub(crate) struct Arbiter {
     /// The wills of processes that have exited, and when they arrived.
     wills: VecDeque<(Will, Time)>,
     claims: StoreClaims,
+    registers: StoreRegisters,
     watch: Watch,
     contacts: Vec<SocketAddr>,
     /// Whether this node needs the store often enough to keep a connection.
@@ -110,6 +114,7 @@ impl Arbiter {
             holder: Holder::default(),
             wills: VecDeque::new(),
             claims: StoreClaims::default(),
+            registers: StoreRegisters::default(),
             watch: Watch::default(),
             contacts: Vec::new(),
             is_standby: false,
@@ -139,8 +144,12 @@ impl Arbiter {
         heard_at.map_or(Time::ZERO, |at| at + self.announcements.lifetime())
     }
 
-    pub(crate) const fn is_failing(&self) -> bool {
-        self.lane.failures > 0 || self.claims.lane.failures > 0
+    const fn lanes(&self) -> [&Lane; 3] {
+        [&self.lane, &self.claims.lane, &self.registers.lane]
+    }
+
+    pub(crate) fn is_failing(&self) -> bool {
+        self.lanes().iter().any(|lane| lane.failures > 0)
     }
 
     pub(crate) const fn keeps_connection(&self) -> bool {
@@ -153,12 +162,13 @@ impl Arbiter {
         holds || (!self.claims.is_idle() && self.claims.lane.failure().is_none())
     }
 
-    pub(crate) const fn has_request(&self) -> bool {
-        self.lane.output.is_some() || self.claims.lane.output.is_some()
+    pub(crate) fn has_request(&self) -> bool {
+        self.lanes().iter().any(|lane| lane.output.is_some())
     }
 
     pub(crate) fn poll_request(&mut self) -> Option<StoreRequest> {
-        self.lane.output.take().or_else(|| self.claims.lane.output.take())
+        let lanes = [&mut self.lane, &mut self.registers.lane, &mut self.claims.lane];
+        lanes.into_iter().find_map(|lane| lane.output.take())
     }
 
     /// Starts a call of `claim`. [`advance`](Self::advance) must follow.
@@ -202,6 +212,14 @@ impl Arbiter {
         self.counts.1 += u64::from(has_failed);
         if let Some(began) = self.claims.lane.finish(now, token, &response) {
             return self.claims.on_response(ctx, (began, now), response, self.watch.may_decide());
+        }
+        if let Some(began) = self.registers.lane.finish(now, token, &response) {
+            return self.registers.on_response(
+                ctx,
+                (began, now),
+                response,
+                self.watch.may_decide(),
+            );
         }
         if self.lane.finish(now, token, &response).is_none() {
             return;
@@ -354,6 +372,55 @@ impl Arbiter {
     /// between two attempts.
     fn step(&self) -> Duration {
         (self.timing.lease / 20).min(Duration::from_millis(250))
+    }
+}
+
+impl Registers for Arbiter {
+    fn submit(&mut self, _: &mut Context, now: Time, key: ClaimKey, request: Request) {
+        self.registers.submit(now, key, request);
+    }
+
+    fn cancel(&mut self, _: &mut Context, key: ClaimKey, caller: u64) -> bool {
+        self.registers.cancel(key, caller)
+    }
+
+    fn explain(&self, _: &Context, _: Time, _: ClaimKey) -> String {
+        match (self.watch.barrier(), self.registers.lane.failure()) {
+            (Some(barrier), _) => barrier.to_owned(),
+            (None, Some(failure)) => format!("the arbiter has failed: {failure}"),
+            (None, None) => {
+                "the arbiter has not responded yet, or this process was paused".to_owned()
+            }
+        }
+    }
+
+    fn poll_response(&mut self, ctx: &mut Context, now: Time) -> Option<Response> {
+        let response = self.registers.responses.pop_front();
+        if response.is_none() {
+            match self.registers.update(ctx, now, self.watch.may_decide()) {
+                Time::NEVER => ctx.timers.disarm(Timer::StoreRegisters),
+                next => ctx.timers.arm(next, Timer::StoreRegisters),
+            }
+        }
+        response
+    }
+
+    fn inspect(&mut self, ctx: &mut Context, now: Time, ticket: u64, inspection: Inspection) {
+        match inspection {
+            Inspection::Tasks => self.registers.list(ticket),
+            Inspection::Claim { key, releases } => {
+                self.claims.inspect(ticket, key, releases);
+                ctx.timers.arm(now, Timer::Arbiter);
+            }
+        }
+    }
+
+    fn poll_finding(&mut self) -> Option<(u64, Result<Finding>)> {
+        self.registers.findings.pop_front().or_else(|| self.claims.findings.pop_front())
+    }
+
+    fn inspections(&self) -> usize {
+        self.registers.listings() + self.claims.lookups()
     }
 }
 

@@ -14,7 +14,7 @@ const LONGEST_TIMEOUT: Duration = Duration::from_secs(10);
 pub struct StoreRequest {
     /// Id of the request.
     pub token: u64,
-    /// Name of the record: `leader`, or `claims-00` to `claims-63`.
+    /// Name of the record: `leader`, `claims-00` to `claims-63`, or `tasks-00` to `tasks-31`.
     pub name: Arc<str>,
     /// `None` for a read.
     pub write: Option<RecordWrite>,

@@ -115,7 +115,7 @@ impl Arbiter {
                 "stop all voters, and remove dead ones with `seafoam forget`",
             );
         }
-        if let Some(failure) = self.lane.failure().or(self.claims.lane.failure()) {
+        if let Some(failure) = self.lanes().into_iter().find_map(|lane| lane.failure()) {
             return found(
                 "The arbiter has failed",
                 failure.to_string(),
@@ -143,7 +143,7 @@ impl Arbiter {
     pub(super) fn log_trouble(&mut self, ctx: &mut Context, now: Time) {
         let name = || ctx.me().identity.name;
         // One failure is normal after the store has closed an idle connection.
-        let is_brief = self.lane.failures.max(self.claims.lane.failures) == 1;
+        let is_brief = self.lanes().iter().map(|lane| lane.failures).max() == Some(1);
         match (self.trouble(), self.watch.warned) {
             (Some(_), _) if is_brief => {}
             (Some(it), Some((title, at))) if it.title == title && now < at + WARNING_INTERVAL => {}

@@ -231,7 +231,7 @@ impl Claims {
     }
 
     /// Returns the reason why this node cannot know which members decide.
-    fn obstacle<'a>(&self, ctx: &'a Context, now: Time) -> Option<&'a str> {
+    pub(super) fn obstacle<'a>(&self, ctx: &'a Context, now: Time) -> Option<&'a str> {
         if ctx.list_conflict.is_some() || self.voters.exist() {
             return ctx.list_conflict.as_deref();
         }

@@ -125,7 +125,7 @@ impl Claims {
         }
         let uncopied = self.uncopied_voters(ctx, now);
         let ignores = |voter: &&Member| self.pulls.is_ignored_by(now, voter);
-        if self.table.len() == 0 && !uncopied.is_empty() && uncopied.iter().all(ignores) {
+        if self.table.is_empty() && !uncopied.is_empty() && uncopied.iter().all(ignores) {
             self.catch_up.is_needed = false; // their version has no claims
             return;
         }

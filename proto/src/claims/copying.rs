@@ -1,10 +1,12 @@
 //! The receiver of a copy: it pulls the rows of another keeper page by page.
 //!
 //! The first page comes in a datagram, and is usually the only one. Further pages come over a stream,
-//! or in datagrams too if that fails or the source has version 0.1.0.
+//! or in datagrams too if that fails or the source has version 0.1.0. The registers follow the last page,
+//! and always come over streams.
 
 use std::time::Duration;
 
+use super::registers::next_page;
 use super::{Claims, RESEND, request};
 use crate::context::Context;
 use crate::limits;
@@ -13,7 +15,8 @@ use crate::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::claims::{Page, RowsRequest};
-use crate::wire::{ClaimMessage, RowId, Status};
+use crate::wire::registers::RegisterRow;
+use crate::wire::{ClaimKey, ClaimMessage, RowId, Status};
 
 /// Time without a page after which a copy is given up.
 pub(super) const ABANDON: Duration = Duration::from_secs(10);
@@ -36,6 +39,8 @@ pub(super) struct Pull {
     /// Token of the exchange that fetches the next page.
     stream: Option<u64>,
     avoids_streams: bool,
+    /// The last page without its rows, while the registers are fetched.
+    last_page: Option<Page>,
 }
 
 /// The copies in progress, by the short id of the source.
@@ -111,6 +116,7 @@ impl Claims {
             progress: now,
             stream: None,
             avoids_streams: false,
+            last_page: None,
         };
         self.pulls.0.insert(source, pull);
         self.request_datagram(ctx, source);
@@ -168,17 +174,23 @@ impl Claims {
         }
     }
 
-    /// Handles the result of a request over a stream. `page` is `None` if it has failed.
+    /// Handles the result of a request over a stream. `payload` is `None` if it has failed.
     pub(super) fn on_stream_page(
         &mut self,
         ctx: &mut Context,
         now: Time,
         source: u32,
-        page: Option<Page>,
+        payload: Option<&[u8]>,
     ) {
         let Some(pull) = self.pulls.0.get_mut(&source) else { return };
         pull.stream = None;
-        if let Some(page) = page {
+        if let Some(last_page) = pull.last_page.take() {
+            let rows = payload.and_then(|payload| RegisterRow::take_all(payload).ok());
+            // After a failure, the timer requests the last page again.
+            let Some(rows) = rows.filter(|rows| self.merge_registers(now, rows)) else { return };
+            return self.pull_registers(ctx, now, source, last_page, next_page(&rows));
+        }
+        if let Some(page) = payload.and_then(|payload| Page::decode(payload).ok()) {
             return self.on_page(ctx, now, source, &page);
         }
         (pull.avoids_streams, pull.progress) = (true, now);
@@ -199,8 +211,15 @@ impl Claims {
             return self.catch_up.forget(source); // the earlier pages may lack rows
         }
         let Some(start) = page.next else {
-            self.on_voter_copied(ctx, now, source, (&pull, page));
-            return self.on_member_copied(ctx, now, source);
+            self.pulls.0.insert(source, pull);
+            let start = page.has_registers.then(ClaimKey::default);
+            return self.pull_registers(
+                ctx,
+                now,
+                source,
+                Page { rows: Vec::new(), ..*page },
+                start,
+            );
         };
         (pull.start, pull.nonce, pull.progress) = (start, ctx.below(u64::MAX), now);
         if !pull.avoids_streams {
@@ -212,5 +231,25 @@ impl Claims {
         if !uses_stream {
             self.request_datagram(ctx, source);
         }
+    }
+
+    /// Requests the registers from `start` on, or completes the copy if there are no more.
+    fn pull_registers(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        source: u32,
+        last_page: Page,
+        start: Option<ClaimKey>,
+    ) {
+        let Some(mut pull) = self.pulls.0.remove(&source) else { return };
+        let Some(start) = start else {
+            self.on_voter_copied(ctx, now, source, (&pull, &last_page));
+            return self.on_member_copied(ctx, now, source);
+        };
+        let next = RowsRequest::Registers { voters: Some(pull.voters), start };
+        pull.stream = request(ctx, source, &next, limits::STREAM_TIME);
+        (pull.nonce, pull.last_page) = (ctx.below(u64::MAX), pull.stream.map(|_| last_page));
+        self.pulls.0.insert(source, pull);
     }
 }

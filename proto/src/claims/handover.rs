@@ -17,7 +17,7 @@ use crate::limits;
 use crate::sorted::SortedMap;
 use crate::time::Time;
 use crate::wire::claims::RowsRequest;
-use crate::wire::{ClaimKey, ClaimRow, RowId};
+use crate::wire::{ClaimKey, ClaimRow};
 
 /// Time for a member to acknowledge a part of the rows.
 const PUSH_TIME: Duration = Duration::from_millis(1500);
@@ -95,10 +95,7 @@ impl Claims {
         if ranked != handover.ranked {
             let before = std::mem::replace(&mut handover.ranked, ranked);
             handover.pushes.retain(|to, _| handover.ranked.contains(to));
-            let mut keys: Vec<_> =
-                self.table.rows_from(now, RowId::default()).map(|row| row.id.key).collect();
-            keys.dedup();
-            for key in keys {
+            for key in self.table.keys(now) {
                 let served = best(&key, &before);
                 for to in best(&key, &handover.ranked).into_iter().filter(|it| !served.contains(it))
                 {
@@ -110,8 +107,10 @@ impl Claims {
         let waiting = handover.pushes.iter_mut().filter(|(_, push)| push.token.is_none());
         for (to, push) in waiting.take(limits::CLAIM_COPIES.saturating_sub(sending)) {
             let keys = push.keys.split_off(push.keys.len().saturating_sub(STREAM_ROWS));
-            let rows = keys.into_iter().flat_map(|key| self.table.rows_of(now, key)).collect();
-            push.token = request(ctx, *to, &RowsRequest::Push(rows), PUSH_TIME);
+            let rows = keys.iter().flat_map(|key| self.table.rows_of(now, *key)).collect();
+            let registers =
+                keys.iter().filter_map(|key| self.table.registers.row(now, *key)).collect();
+            push.token = request(ctx, *to, &RowsRequest::Push(rows, registers), PUSH_TIME);
         }
     }
 

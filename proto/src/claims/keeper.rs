@@ -10,6 +10,7 @@ use crate::context::Context;
 use crate::limits;
 use crate::members::{MemberId, SELF};
 use crate::time::Time;
+use crate::wire::registers::{RegisterMessage, RegisterRow};
 use crate::wire::{Bid, ClaimAnswer, ClaimKey, ClaimMessage, ClaimRow, RowId};
 
 /// Share of the table's limit from which the log warns.
@@ -18,7 +19,19 @@ const WARNING_PERCENT: usize = 80;
 const WARNING_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// Answers that wait for the disk: the revision of the table, the receiver's short id, the answer.
-pub(super) type PendingVotes = Vec<(u64, u32, ClaimMessage)>;
+pub(super) type PendingVotes = Vec<(u64, u32, Outgoing)>;
+
+/// A datagram between a caller and a keeper.
+pub(super) enum Outgoing {
+    Claim(ClaimMessage),
+    Register(RegisterMessage),
+}
+
+impl From<ClaimMessage> for Outgoing {
+    fn from(message: ClaimMessage) -> Self {
+        Self::Claim(message)
+    }
+}
 
 /// The attempts whose votes were returned most recently. Without them, a delayed request or a copy
 /// from another keeper could restore a vote that its caller no longer knows of.
@@ -63,20 +76,35 @@ impl Claims {
         if let Some(remaining) = self.table.taken(now, key) {
             return (ClaimAnswer::Taken(remaining), 0);
         }
-        let is_listed = !self.voters.exist() || self.voters.includes_self;
-        if voters != self.voters.digest || !is_listed || ctx.list_conflict.is_some() {
+        if !self.is_keeper_with(ctx, voters) {
             return (ClaimAnswer::OtherVoters, 0);
         }
-        let is_ready = if self.voters.exist() {
-            self.catch_up(ctx, now);
-            !self.must_copy()
-        } else {
-            self.may_vote_as_member(ctx, now, sender, &key)
-        };
+        let is_ready = self.is_ready(ctx, now, sender, &key);
         if !is_ready || self.returned.contains(RowId { key, caller: bid.caller }, bid.attempt) {
             return (ClaimAnswer::Copying, 0);
         }
         self.table.vote(now, (key, bid), remember)
+    }
+
+    /// Returns whether this node can be a keeper for a caller whose voters have this digest.
+    pub(super) fn is_keeper_with(&self, ctx: &Context, voters: u64) -> bool {
+        let is_listed = !self.voters.exist() || self.voters.includes_self;
+        voters == self.voters.digest && is_listed && ctx.list_conflict.is_none()
+    }
+
+    /// Returns whether this node has copied what it needs to vote. Otherwise it starts the copies.
+    pub(super) fn is_ready(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        sender: MemberId,
+        key: &ClaimKey,
+    ) -> bool {
+        if !self.voters.exist() {
+            return self.may_vote_as_member(ctx, now, sender, key);
+        }
+        self.catch_up(ctx, now);
+        !self.must_copy()
     }
 
     /// Returns whether this node can vote on a claim in a cluster without voters.
@@ -113,16 +141,22 @@ impl Claims {
 
     /// Warns when the table is nearly full, and again at intervals while it stays so.
     pub(super) fn warn_of_limit(&mut self, ctx: &mut Context, now: Time) {
-        let (rows, limit) = (self.table.len(), limits::CLAIMS);
-        if rows < limit / 100 * WARNING_PERCENT || now < self.next_warning {
-            return;
+        let shorter = "pass a shorter `remember` for names that are claimed often";
+        let fewer = "use `claim` for names that occur only once";
+        let tables = [
+            (self.table.len(), limits::CLAIMS, ("claims", "claim"), shorter),
+            (self.table.registers.len(), limits::REGISTERS, ("tasks and locks", "one"), fewer),
+        ];
+        let is_due = now >= self.next_warning;
+        for (rows, limit, (all, one), fix) in tables {
+            if is_due && rows >= limit / 100 * WARNING_PERCENT {
+                self.next_warning = now + WARNING_INTERVAL;
+                let text = format!(
+                    "this node stores {rows} {all}; at {limit}, every new {one} fails with busy: {fix}"
+                );
+                ctx.log(LogLevel::Warn, text);
+            }
         }
-        self.next_warning = now + WARNING_INTERVAL;
-        let text = format!(
-            "this node stores {rows} claims; at {limit}, every new claim fails with busy: pass a \
-             shorter `remember` for names that are claimed often"
-        );
-        ctx.log(LogLevel::Warn, text);
     }
 
     /// Records the outcome of an attempt, and removes the vote for it.
@@ -147,7 +181,7 @@ impl Claims {
         }
         self.table.release(key, bid);
         let message = ClaimMessage::Vote { bid, sent: 0, answer: ClaimAnswer::Ended };
-        self.reply(ctx, sender, self.table.revision(), message);
+        self.reply(ctx, sender, self.table.revision(), message.into());
     }
 
     /// Sends an answer as soon as `revision` of the table is on disk.
@@ -156,7 +190,7 @@ impl Claims {
         ctx: &mut Context,
         to: MemberId,
         revision: u64,
-        message: ClaimMessage,
+        message: Outgoing,
     ) {
         if self.table.is_written(revision) {
             self.send(ctx, to, message);
@@ -169,6 +203,14 @@ impl Claims {
 
     pub(crate) fn restore(&mut self, now: Time, stored: &StoredClaims) {
         self.table.restore(now, stored);
+    }
+
+    pub(crate) fn restore_registers(&mut self, now: Time, rows: &[RegisterRow]) {
+        self.table.restore_registers(now, rows);
+    }
+
+    pub(crate) fn take_register_write(&mut self) -> Vec<RegisterRow> {
+        self.table.take_register_write()
     }
 
     pub(crate) fn has_write(&self) -> bool {

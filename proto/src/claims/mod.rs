@@ -4,6 +4,9 @@
 //! votes of a quorum of keepers. A vote ends only when it expires or its caller returns it, so two
 //! quorums that share a keeper cannot both vote for a winner. No leader takes part.
 //! `docs/internals/protocol.md` describes the rules.
+//!
+//! The keepers also store the [registers](crate::register) of tasks and locks, which share the table, its file and
+//! its copies.
 
 mod caller;
 mod catch_up;
@@ -13,7 +16,10 @@ mod handover;
 mod keeper;
 mod keepers;
 mod offers;
+mod proposer;
+mod registers;
 mod reports;
+mod survey;
 mod table;
 
 use std::collections::VecDeque;
@@ -27,7 +33,8 @@ use crate::context::Context;
 use crate::members::{MemberId, SELF};
 use crate::output::{StreamKind, Transmit};
 use crate::time::Time;
-use crate::wire::claims::{Page, RowsRequest, SERVES_STREAMS};
+use crate::wire::claims::{HAS_REGISTERS, Page, RowsRequest, SERVES_STREAMS};
+use crate::wire::registers::RegisterRow;
 use crate::wire::report::{from_stream, to_stream};
 use crate::wire::{ClaimMessage, ClaimRow, Message};
 use caller::Calls;
@@ -35,10 +42,12 @@ use catch_up::CatchUp;
 use copying::Pulls;
 use first_copy::FirstCopy;
 use handover::Handover;
-use keeper::{PendingVotes, Returned};
+use keeper::{Outgoing, PendingVotes, Returned};
 use keepers::Voters;
 use offers::Offers;
+use proposer::{Proposer, VERSION_PROBE};
 use reports::Reports;
+use survey::Surveys;
 use table::Table;
 
 /// Time for which a vote counts, from the moment at which the caller asked for it.
@@ -65,8 +74,10 @@ pub(crate) struct Claims {
     handover: Option<Handover>,
     calls: Calls,
     reports: Reports,
+    proposer: Proposer,
+    surveys: Surveys,
     /// Messages from this node to itself.
-    own_messages: VecDeque<ClaimMessage>,
+    own_messages: VecDeque<Outgoing>,
 }
 
 impl Claims {
@@ -85,6 +96,8 @@ impl Claims {
             handover: None,
             calls: Calls::default(),
             reports: Reports::default(),
+            proposer: Proposer::default(),
+            surveys: Surveys::default(),
             own_messages: VecDeque::new(),
         }
     }
@@ -104,6 +117,7 @@ impl Claims {
     /// probe interval.
     pub(crate) fn tick(&mut self, ctx: &mut Context, now: Time) {
         self.table.sweep(now);
+        self.forget_old_writes(now);
         self.warn_of_limit(ctx, now);
         self.send_offers(ctx, now);
         self.continue_catching_up(ctx, now);
@@ -122,7 +136,7 @@ impl Claims {
             ClaimMessage::Ask { key, bid, voters, sent, remember } => {
                 let (answer, revision) =
                     self.vote(ctx, now, (sender, voters), (key, bid), remember);
-                self.reply(ctx, sender, revision, ClaimMessage::Vote { bid, sent, answer });
+                self.reply(ctx, sender, revision, ClaimMessage::Vote { bid, sent, answer }.into());
             }
             ClaimMessage::Vote { bid, sent, answer } => {
                 self.on_vote(ctx, now, sender, bid, (Time(sent), answer));
@@ -136,13 +150,20 @@ impl Claims {
             ClaimMessage::Pull { voters, round, nonce, start } => {
                 self.on_pull(ctx, now, sender, (voters, round, nonce), start);
             }
+            ClaimMessage::Page { nonce: VERSION_PROBE, rows, .. } => {
+                let has_marker = piece.len() > usize::from(rows) * ClaimRow::BYTES;
+                if let Some(member) = ctx.members.get(sender).filter(|_| !has_marker) {
+                    self.proposer.note_outdated(member.short_id);
+                }
+            }
             ClaimMessage::Page { nonce, rows, next, blank, founder } => {
                 match ClaimRow::take_all(piece, rows.into()) {
                     Ok(rows) => {
-                        let marker = piece.get(rows.len() * ClaimRow::BYTES);
-                        let page =
-                            (&Page { rows, next, blank, founder }, marker == Some(&SERVES_STREAMS));
-                        self.on_datagram_page(ctx, now, (sender, nonce), page);
+                        let flags = piece.get(rows.len() * ClaimRow::BYTES).copied().unwrap_or(0);
+                        let has_registers = flags & HAS_REGISTERS != 0;
+                        let page = &Page { rows, next, blank, founder, has_registers };
+                        let serves_streams = flags & SERVES_STREAMS != 0;
+                        self.on_datagram_page(ctx, now, (sender, nonce), (page, serves_streams));
                     }
                     Err(_) => ctx.stats.dropped_malformed += 1,
                 }
@@ -161,14 +182,51 @@ impl Claims {
         if to != ctx.short_id() {
             return None;
         }
-        let payload = match request {
+        let payload = self.respond(ctx, now, from, request)?;
+        Some(to_stream(ctx.cluster_tag, &Message::ClaimRows { from: to, to: from }, &payload))
+    }
+
+    fn respond(
+        &mut self,
+        ctx: &Context,
+        now: Time,
+        from: u32,
+        request: RowsRequest,
+    ) -> Option<Vec<u8>> {
+        Some(match request {
             RowsRequest::Pull { voters, round, start } => {
                 ctx.members.by_short_id(from).filter(|_| voters == self.voters.digest)?;
                 self.page(ctx, now, (from, round), start, (STREAM_ROWS, STREAM_ROWS))?.encode()
             }
-            RowsRequest::Push(rows) => vec![self.accept_handover(now, &rows).into()],
-        };
-        Some(to_stream(ctx.cluster_tag, &Message::ClaimRows { from: to, to: from }, &payload))
+            RowsRequest::Push(rows, registers) => {
+                vec![
+                    (self.accept_handover(now, &rows) && self.merge_registers(now, &registers))
+                        .into(),
+                ]
+            }
+            RowsRequest::Registers { voters, start } => {
+                ctx.members
+                    .by_short_id(from)
+                    .filter(|_| voters.is_none_or(|it| it == self.voters.digest))?;
+                let mut payload = Vec::new();
+                RegisterRow::put_all(
+                    &mut payload,
+                    &self.register_page(ctx, now, start, voters.map(|_| from)),
+                );
+                payload
+            }
+            RowsRequest::Claim { key, releases } => {
+                ctx.members.by_short_id(from)?;
+                let remaining = self.table.rows_of(now, key).map(|row| row.remaining).max();
+                if releases {
+                    self.table.remove_claim(key);
+                }
+                remaining
+                    .map_or(0, |time| time.as_micros().div_ceil(1000) as u64)
+                    .to_le_bytes()
+                    .into()
+            }
+        })
     }
 
     /// Handles the end of an exchange over a stream. `response` is `None` if it has failed. Returns
@@ -186,7 +244,9 @@ impl Claims {
             Ok(_) | Err(_) => None,
         };
         if let Some(source) = self.pulls.source_of(token) {
-            self.on_stream_page(ctx, now, source, payload().and_then(|it| Page::decode(&it).ok()));
+            self.on_stream_page(ctx, now, source, payload().as_deref());
+        } else if let Some(ticket) = self.surveys.ticket_of(token) {
+            self.on_survey_response(ctx, now, (ticket, token), payload().as_deref());
         } else if let Some(receiver) = self.handover.as_ref().and_then(|it| it.receiver_of(token)) {
             self.on_handed_over(ctx, now, receiver, payload().map(|it| it == [1]));
         } else {
@@ -195,24 +255,34 @@ impl Claims {
         true
     }
 
-    /// Starts queued calls and handles the messages of this node to itself. Call this after each
-    /// input.
-    pub(crate) fn settle(&mut self, ctx: &mut Context, now: Time) {
+    /// Starts queued calls and handles the messages of this node to itself.
+    fn settle(&mut self, ctx: &mut Context, now: Time) {
         loop {
-            if let Some(message) = self.own_messages.pop_front() {
-                self.on_message(ctx, now, SELF, message, &[]);
-            } else if !self.start_queued_call(ctx, now) {
-                return;
+            match self.own_messages.pop_front() {
+                Some(Outgoing::Claim(message)) => self.on_message(ctx, now, SELF, message, &[]),
+                Some(Outgoing::Register(message)) => {
+                    self.on_register_message(ctx, now, SELF, message);
+                }
+                None if self.start_queued_call(ctx, now) => {}
+                None => return,
             }
         }
     }
 
-    fn send(&mut self, ctx: &mut Context, to: MemberId, message: ClaimMessage) {
-        if to == SELF {
-            self.own_messages.push_back(message);
-        } else if let Some(address) = ctx.members.get(to).map(|member| member.address()) {
-            ctx.send(address, &Message::Claim { from: ctx.short_id(), message });
+    fn send(&mut self, ctx: &mut Context, to: MemberId, message: impl Into<Outgoing>) {
+        let (from, address) = (ctx.short_id(), ctx.members.get(to).map(|member| member.address()));
+        match (message.into(), address) {
+            (message, _) if to == SELF => self.own_messages.push_back(message),
+            (Outgoing::Claim(message), Some(to)) => ctx.send(to, &Message::Claim { from, message }),
+            (Outgoing::Register(message), Some(to)) => {
+                ctx.send_piece(to, &Message::Register { from }, message.encode());
+            }
+            (_, None) => {}
         }
+    }
+
+    pub(crate) fn registers(&self) -> usize {
+        self.table.registers.len()
     }
 
     /// Returns the number of rows, and the number of answers that wait for the disk.

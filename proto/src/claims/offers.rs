@@ -9,7 +9,7 @@ use crate::context::Context;
 use crate::members::{MemberId, SELF};
 use crate::sorted::SortedMap;
 use crate::time::Time;
-use crate::wire::claims::{Page, SERVES_STREAMS};
+use crate::wire::claims::{HAS_REGISTERS, Page, SERVES_STREAMS};
 use crate::wire::{ClaimMessage, ClaimRow, MAX_PIECE_BYTES, Message, PacketWriter, Record, RowId};
 
 /// Number of offers to a member that requests nothing. It may be of a version without claims.
@@ -33,7 +33,7 @@ pub(super) struct Offers {
 impl Claims {
     /// Offers the rows to keepers that are new, and retries earlier offers.
     pub(super) fn send_offers(&mut self, ctx: &mut Context, now: Time) {
-        if self.table.len() == 0 && self.is_blank() {
+        if self.table.is_empty() && self.is_blank() {
             self.offers.known.clear();
             return;
         }
@@ -73,9 +73,9 @@ impl Claims {
                 .collect();
         }
         let mut new = BTreeSet::new();
-        for row in self.table.rows_from(now, RowId::default()) {
-            let earlier = best(&row.id.key, &before);
-            new.extend(best(&row.id.key, current).into_iter().filter(|id| !earlier.contains(id)));
+        for key in self.table.keys(now) {
+            let earlier = best(&key, &before);
+            new.extend(best(&key, current).into_iter().filter(|id| !earlier.contains(id)));
         }
         new
     }
@@ -102,10 +102,10 @@ impl Claims {
         let capacity = MAX_PIECE_BYTES.min(most.saturating_sub(PAGE_OVERHEAD_BYTES));
         let limits = (ROWS_EXAMINED, capacity.saturating_sub(1) / ClaimRow::BYTES);
         let Some(page) = self.page(ctx, now, (short_id, round), start, limits) else { return };
-        let Page { rows, next, blank, founder } = page;
+        let Page { rows, next, blank, founder, has_registers } = page;
         let mut piece = Vec::new();
         rows.iter().for_each(|row| row.put(&mut piece));
-        piece.push(SERVES_STREAMS);
+        piece.push(SERVES_STREAMS | if has_registers { HAS_REGISTERS } else { 0 });
         let message = ClaimMessage::Page { nonce, rows: rows.len() as u8, next, blank, founder };
         let message = Message::Claim { from: ctx.short_id(), message };
         let mut bytes = ctx.spare.take();
@@ -131,7 +131,8 @@ impl Claims {
         let members = (!self.voters.exist() && self.handover.is_none()).then(|| candidates(ctx));
         let keeps = |key| members.as_ref().is_none_or(|all| best(&key, all).contains(&receiver));
         let (blank, founder) = (self.is_blank(), self.catch_up.founded_with(receiver));
-        let mut page = Page { blank, founder, ..Page::default() };
+        let has_registers = self.table.registers.len() > 0;
+        let mut page = Page { blank, founder, has_registers, ..Page::default() };
         for (examined, row) in self.table.rows_from(now, start).enumerate() {
             if examined == most_examined || page.rows.len() == most_rows {
                 page.next = Some(row.id);

@@ -7,8 +7,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use super::registers::RegisterTable;
 use crate::limits;
+use crate::register::Register;
 use crate::time::Time;
+use crate::wire::registers::RegisterRow;
 use crate::wire::{Bid, ClaimAnswer, ClaimKey, ClaimRow, RowId};
 
 /// Minimum interval between two searches for expired rows.
@@ -58,6 +61,9 @@ struct Row {
 #[derive(Default)]
 struct Disk {
     changed: BTreeSet<RowId>,
+    changed_registers: BTreeSet<ClaimKey>,
+    /// The registers of the write in progress, until the driver takes them.
+    register_write: Vec<RegisterRow>,
     /// The revision that is on disk.
     written: u64,
     /// The revision that is being written.
@@ -69,6 +75,7 @@ struct Disk {
 #[derive(Default)]
 pub(super) struct Table {
     rows: BTreeMap<RowId, Row>,
+    pub(super) registers: RegisterTable,
     memory: Memory,
     /// Number of changes.
     revision: u64,
@@ -93,6 +100,55 @@ impl Table {
 
     pub(super) fn len(&self) -> usize {
         self.rows.len()
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.len() + self.registers.len() == 0
+    }
+
+    /// Returns the keys of all claims and registers.
+    pub(super) fn keys(&self, now: Time) -> Vec<ClaimKey> {
+        let mut keys: Vec<_> =
+            self.rows_from(now, RowId::default()).map(|row| row.id.key).collect();
+        keys.dedup();
+        keys.extend(self.registers.keys());
+        keys
+    }
+
+    pub(super) fn restore_registers(&mut self, now: Time, rows: &[RegisterRow]) {
+        for row in rows {
+            self.registers.put(row.key, Register::restore(now, &row.state), 0);
+        }
+    }
+
+    /// Changes a register. Also returns the revision that must be on disk before its state is revealed.
+    pub(super) fn change_register<R>(
+        &mut self,
+        key: ClaimKey,
+        change: impl FnOnce(&mut Register) -> R,
+    ) -> (R, u64) {
+        let (before, revision) = self.registers.get(key);
+        let mut register = before.clone();
+        let result = change(&mut register);
+        if register == before {
+            return (result, revision.max(self.memory_revision));
+        }
+        self.revision += 1;
+        self.registers.put(key, register, self.revision);
+        if let Some(disk) = &mut self.disk {
+            disk.lines.take_if(|_| disk.changed_registers.len() >= limits::REGISTER_ROWS);
+            disk.changed_registers.extend(disk.lines.map(|_| key));
+        }
+        (result, self.revision)
+    }
+
+    /// Removes all rows of a claim.
+    pub(super) fn remove_claim(&mut self, key: ClaimKey) {
+        let all = self.rows.range(RowId { key, caller: 0 }..=RowId { key, caller: RowId::TAKEN });
+        for id in all.map(|(id, _)| *id).collect::<Vec<_>>() {
+            self.rows.remove(&id);
+            self.note_change(id);
+        }
     }
 
     pub(super) const fn memory(&self) -> Memory {
@@ -197,6 +253,7 @@ impl Table {
 
     /// Removes expired rows. The file keeps them until it is replaced.
     pub(super) fn sweep(&mut self, now: Time) {
+        self.registers.sweep(now);
         if now >= self.first_expiry && now >= self.swept + SWEEP_INTERVAL {
             self.rows.retain(|_, row| row.until > now);
             let expiries = self.rows.values().map(|row| row.until);
@@ -224,9 +281,17 @@ impl Table {
         let disk = self.disk.as_mut().filter(|_| is_due)?;
         disk.writing = Some(self.revision);
         let changed = std::mem::take(&mut disk.changed);
-        let lines = disk.lines.map(|lines| lines + changed.len());
-        let lines = lines.filter(|lines| *lines <= 2 * self.rows.len() + SPARE_LINES);
-        disk.lines = lines.or(Some(self.rows.len()));
+        let registers = std::mem::take(&mut disk.changed_registers);
+        let count = self.rows.len() + self.registers.len();
+        let lines = disk.lines.map(|lines| lines + changed.len() + registers.len());
+        let lines = lines.filter(|lines| *lines <= 2 * count + SPARE_LINES);
+        disk.lines = lines.or(Some(count));
+        disk.register_write = match lines {
+            Some(_) => {
+                registers.into_iter().filter_map(|key| self.registers.row(now, key)).collect()
+            }
+            None => self.registers.rows_from(now, ClaimKey::default()).collect(),
+        };
         let row = |id| match self.rows.get(&id) {
             Some(row) => row.stored(id, now),
             None => ClaimRow { id, attempt: 0, remaining: Duration::ZERO },
@@ -239,6 +304,10 @@ impl Table {
         rows.sort_by_key(|row| row.remaining.is_zero());
         let claims = StoredClaims { memory: self.memory, rows };
         Some(ClaimWrite { claims, replaces: lines.is_none() })
+    }
+
+    pub(super) fn take_register_write(&mut self) -> Vec<RegisterRow> {
+        self.disk.as_mut().map(|disk| std::mem::take(&mut disk.register_write)).unwrap_or_default()
     }
 
     pub(super) fn end_write(&mut self, written: bool) {

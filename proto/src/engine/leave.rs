@@ -7,6 +7,7 @@ use super::probe::{Probe, ProbeKind};
 use crate::members::SELF;
 use crate::output::Notice;
 use crate::sorted::SortedMap;
+use crate::tasks::Tasks;
 use crate::time::Time;
 use crate::wire::{Evidence, Status};
 
@@ -43,6 +44,7 @@ impl Leaving {
 
 impl Engine {
     pub(super) fn leave_now(&mut self, now: Time) {
+        self.with_tasks(now, Tasks::leave);
         self.with_claims(now, |claims, ctx| claims.end_handover(ctx, now));
         if let Some(arbiter) = &mut self.arbiter {
             arbiter.abandon_claims(&mut self.ctx);

@@ -9,6 +9,7 @@ use std::time::Duration;
 use super::Engine;
 use crate::limits;
 use crate::members::MemberId;
+use crate::tasks::Tasks;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::Record;
@@ -131,7 +132,9 @@ impl Engine {
         // Without a quorum there is no leader that could confirm.
         let is_giving_back =
             is_urgent && !is_over && self.groups.is_giving_back(now) && self.has_work_quorum();
-        let is_waiting = !self.groups.leaving().is_empty() || is_giving_back || awaits_work;
+        let ends_runs = is_urgent && !is_over && !awaits_work && self.with_tasks(now, Tasks::leave);
+        let is_waiting =
+            !self.groups.leaving().is_empty() || is_giving_back || awaits_work || ends_runs;
         // The application can make claims until its groups are done, or until time is running out.
         let is_late = self.leaves_cluster_at.is_some_and(|until| until <= now + CLAIMS_RESERVED);
         let may_hand_over = is_urgent && !is_over && !awaits_work && (!is_waiting || is_late);

@@ -67,6 +67,7 @@ use crate::quorum::Quorum;
 use crate::rtt::PingHistory;
 use crate::secure::{Entropy, KeyRing, SecureChannel, Seeded};
 use crate::sorted::SortedMap;
+use crate::tasks::Tasks;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::unicast::Unicast;
@@ -119,6 +120,7 @@ pub struct Engine {
     broadcasts: Broadcasts,
     unicast: Unicast,
     claims: Box<Claims>,
+    tasks: Tasks,
     groups: Groups,
     syncs: Syncs,
     discovery: Discovery,
@@ -201,6 +203,7 @@ impl Engine {
             broadcasts: Broadcasts::default(),
             unicast: Unicast::new(instance),
             claims: Box::new(Claims::new(now)),
+            tasks: Tasks::default(),
             groups: Groups::default(),
             syncs: Syncs::new(now),
             discovery: Discovery::new(now),
@@ -329,6 +332,11 @@ impl Engine {
                 Timer::Name => self.name_timer(now),
                 Timer::Arbiter => self.update_arbiter(now),
                 Timer::StoreClaim(index, caller) => self.time_out_claim(now, (index, caller)),
+                Timer::Run(id) => self.with_tasks(now, |tasks, node| tasks.on_timer(node, id)),
+                Timer::Register(key) => {
+                    self.with_claims(now, |claims, ctx| claims.register_timer(ctx, now, key));
+                }
+                Timer::StoreRegisters => self.with_tasks(now, |_, _| ()),
             }
         }
     }

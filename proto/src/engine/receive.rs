@@ -128,6 +128,10 @@ impl Engine {
                 let piece = self.handle_records(now, from, sender, records);
                 self.on_claim_message(now, from, known, (message, &piece));
             }
+            Message::Register { .. } => {
+                let piece = self.handle_records(now, from, sender, records);
+                self.on_register_message(now, from, known, &piece);
+            }
             Message::KeysAsk { sequence, first, .. } => {
                 if known.is_some() {
                     self.on_keys_query(from, sequence, first);

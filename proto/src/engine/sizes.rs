@@ -83,6 +83,8 @@ impl Engine {
             ("answers kept", self.groups.kept_answers(), limits::GROUP_ANSWERS_KEPT),
             ("rows of claims", self.claims.sizes().0, limits::CLAIM_ROWS),
             ("votes on claims", self.claims.sizes().1, limits::CLAIM_ANSWERS),
+            ("registers", self.claims.registers(), limits::REGISTER_ROWS),
+            ("calls for tasks and locks", self.tasks.len(), limits::RUN_CALLS),
             ("surveys", self.key_rotation.len(), limits::SURVEYS),
             ("lighthouses", self.quorum.len(), limits::LIGHTHOUSES),
             (
@@ -91,6 +93,7 @@ impl Engine {
                 (3 + 2 * groups) * members
                     + 2 * probes
                     + 2 * limits::CLAIM_CALLS
+                    + 2 * limits::RUN_CALLS
                     + messages
                     + 2 * limits::GROUP_REQUESTS
                     + OTHERS,

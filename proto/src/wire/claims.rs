@@ -12,7 +12,7 @@
 //! | 54 | CLAIM_END | key, bid whose votes are returned, span for which the name is taken or 0, flags u8: bit 0 the sender has won |
 //! | 55 | CLAIM_OFFER | voters, round u32 |
 //! | 56 | CLAIM_PULL | voters, round u32 of the offer or 0, nonce u64, first row id |
-//! | 57 | CLAIM_PAGE | nonce u64, number of rows u8, flags u8 (bit 0 the row id of the next page follows, bit 1 the sender lacks its memory, bit 2 it began to vote in a majority without memory that included the receiver); a piece follows: row id, attempt u32 and remaining span of each row, then 1 as u8 if the sender serves CLAIM_ROWS |
+//! | 57 | CLAIM_PAGE | nonce u64, number of rows u8, flags u8 (bit 0 the row id of the next page follows, bit 1 the sender lacks its memory, bit 2 it began to vote in a majority without memory that included the receiver); a piece follows: row id, attempt u32 and remaining span of each row, then flags u8 (bit 0 the sender serves CLAIM_ROWS, bit 1 it has registers) |
 //! | 60 | CLAIM_ROWS* | to u32; pieces with a request or its response follow |
 //!
 //! The lower half of a caller is the short id of its node; in version 0.1.0 it is random too. A
@@ -23,14 +23,20 @@
 //!
 //! | request | fields | response |
 //! | --- | --- | --- |
-//! | pull | 0 as u8, voters, round u32, first row id | flags u8 and next row id as in CLAIM_PAGE, rows |
-//! | push, from a member that leaves | 1 as u8, rows | 1 as u8 if the receiver has stored them and stays, otherwise 0 |
+//! | pull | 0 as u8, voters, round u32, first row id | flags u8 (bit 3 the sender has registers) and next row id as in CLAIM_PAGE, rows |
+//! | push, from a member that leaves | 1 as u8, rows, registers | 1 as u8 if the receiver has stored them and stays, otherwise 0 |
+//! | the registers that the sender keeps | 2 as u8, first key, voters | up to 4096 registers |
+//! | all registers | 3 as u8, first key | the same |
+//! | look up or release a claim | 4 or 5 as u8, key | the span for which it was taken, or 0 |
+//!
+//! *Registers* are a count u32 and that many keys, each with its [state](super::registers).
 
 use std::time::Duration;
 
 use crate::wire::DecodeError;
 use crate::wire::fields::{Reader, Sink};
 use crate::wire::kinds::message as kind;
+use crate::wire::registers::RegisterRow;
 
 /// Identifies a claim: the first 16 bytes of the SHA-256 hash of its name.
 pub type ClaimKey = [u8; 16];
@@ -175,13 +181,20 @@ const WON: u8 = 1;
 const HAS_NEXT: u8 = 1;
 const BLANK: u8 = 2;
 const FOUNDER: u8 = 4;
+/// Only on a stream.
+const REGISTERS_FOLLOW: u8 = 8;
 
-/// Follows the rows of a CLAIM_PAGE, except in version 0.1.0.
+/// Flags that follow the rows of a CLAIM_PAGE, except in version 0.1.0.
 pub(crate) const SERVES_STREAMS: u8 = 1;
+pub(crate) const HAS_REGISTERS: u8 = 2;
 
 // Requests in a CLAIM_ROWS.
 const PULL: u8 = 0;
 const PUSH: u8 = 1;
+const KEPT_REGISTERS: u8 = 2;
+const ALL_REGISTERS: u8 = 3;
+const LOOK_UP: u8 = 4;
+const RELEASE: u8 = 5;
 
 impl ClaimMessage {
     /// Writes all fields and returns the kind.
@@ -300,6 +313,7 @@ pub(crate) struct Page {
     pub(crate) blank: bool,
     /// The keeper began to vote because a majority was blank, the receiver among them.
     pub(crate) founder: bool,
+    pub(crate) has_registers: bool,
 }
 
 impl Page {
@@ -307,6 +321,7 @@ impl Page {
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut out = Vec::new();
         put_page_flags(&mut out, self.next, self.blank, self.founder);
+        out[0] |= flag(self.has_registers, REGISTERS_FOLLOW);
         put_rows(&mut out, &self.rows);
         out
     }
@@ -314,7 +329,8 @@ impl Page {
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let mut fields = Reader::new(bytes);
         let (next, blank, founder) = take_page_flags(&mut fields)?;
-        Ok(Self { rows: take_rows(fields)?, next, blank, founder })
+        let has_registers = bytes.first().is_some_and(|flags| flags & REGISTERS_FOLLOW != 0);
+        Ok(Self { rows: take_rows(&mut fields)?, next, blank, founder, has_registers })
     }
 }
 
@@ -324,7 +340,11 @@ pub(crate) enum RowsRequest {
     /// Requests the rows from `start` on, as [`ClaimMessage::Pull`] does.
     Pull { voters: u64, round: u32, start: RowId },
     /// Hands rows over, because the sender leaves.
-    Push(Vec<ClaimRow>),
+    Push(Vec<ClaimRow>, Vec<RegisterRow>),
+    /// Requests the registers from `start` on: with `voters` those that the sender keeps, otherwise all.
+    Registers { voters: Option<u64>, start: ClaimKey },
+    /// Asks for how long a claim is remembered.
+    Claim { key: ClaimKey, releases: bool },
 }
 
 impl RowsRequest {
@@ -337,9 +357,19 @@ impl RowsRequest {
                 out.put(&round.to_le_bytes());
                 put_row_id(&mut out, *start);
             }
-            Self::Push(rows) => {
+            Self::Push(rows, registers) => {
                 out.put(&[PUSH]);
                 put_rows(&mut out, rows);
+                RegisterRow::put_all(&mut out, registers);
+            }
+            Self::Registers { voters, start } => {
+                out.put(&[if voters.is_some() { KEPT_REGISTERS } else { ALL_REGISTERS }]);
+                out.put(start);
+                out.extend(voters.iter().flat_map(|voters| voters.to_le_bytes()));
+            }
+            Self::Claim { key, releases } => {
+                out.put(&[if *releases { RELEASE } else { LOOK_UP }]);
+                out.put(key);
             }
         }
         out
@@ -352,7 +382,14 @@ impl RowsRequest {
                 let (voters, round) = (fields.u64()?, fields.u32()?);
                 Ok(Self::Pull { voters, round, start: take_row_id(&mut fields)? })
             }
-            PUSH => take_rows(fields).map(Self::Push),
+            PUSH => Ok(Self::Push(take_rows(&mut fields)?, RegisterRow::take_all(fields.rest())?)),
+            KEPT_REGISTERS => {
+                Ok(Self::Registers { start: fields.array()?, voters: Some(fields.u64()?) })
+            }
+            ALL_REGISTERS => Ok(Self::Registers { start: fields.array()?, voters: None }),
+            kind @ (LOOK_UP | RELEASE) => {
+                Ok(Self::Claim { key: fields.array()?, releases: kind == RELEASE })
+            }
             _ => Err(DecodeError::BadField("request")),
         }
     }
@@ -363,9 +400,9 @@ fn put_rows(out: &mut Vec<u8>, rows: &[ClaimRow]) {
     rows.iter().for_each(|row| row.put(out));
 }
 
-fn take_rows(mut fields: Reader<'_>) -> Result<Vec<ClaimRow>, DecodeError> {
+fn take_rows(fields: &mut Reader<'_>) -> Result<Vec<ClaimRow>, DecodeError> {
     let count = fields.u32()?;
-    ClaimRow::take_all(fields.rest(), count)
+    ClaimRow::take_all(fields.bytes(ClaimRow::BYTES.saturating_mul(count as usize))?, count)
 }
 
 fn put_page_flags(out: &mut impl Sink, next: Option<RowId>, blank: bool, founder: bool) {
@@ -456,13 +493,23 @@ mod tests {
     fn payloads_of_streams_are_decoded_and_truncated_ones_are_rejected() {
         let id = RowId { key: [3; 16], caller: 9 };
         let rows = vec![ClaimRow { id, attempt: 2, remaining: Duration::from_secs(7) }; 3];
-        let page = Page { rows: rows.clone(), next: Some(id), blank: true, founder: false };
+        let page = Page {
+            rows: rows.clone(),
+            next: Some(id),
+            blank: true,
+            founder: false,
+            has_registers: true,
+        };
         let bytes = page.encode();
         assert_eq!(Page::decode(&bytes), Ok(page));
         assert!((0..bytes.len()).all(|end| Page::decode(&bytes[..end]).is_err()));
-        for request in
-            [RowsRequest::Pull { voters: 5, round: 6, start: id }, RowsRequest::Push(rows)]
-        {
+        for request in [
+            RowsRequest::Pull { voters: 5, round: 6, start: id },
+            RowsRequest::Push(rows, vec![RegisterRow { key: id.key, state: Default::default() }]),
+            RowsRequest::Registers { voters: Some(5), start: id.key },
+            RowsRequest::Registers { voters: None, start: id.key },
+            RowsRequest::Claim { key: id.key, releases: true },
+        ] {
             let bytes = request.encode();
             assert_eq!(RowsRequest::decode(&bytes), Ok(request));
             assert!((0..bytes.len()).all(|end| RowsRequest::decode(&bytes[..end]).is_err()));

@@ -194,6 +194,10 @@ fn put_fields(out: &mut impl Sink, message: &Message) -> u8 {
             put_u32s(out, &[*from, *to]);
             message_kind::CLAIM_ROWS
         }
+        Message::Register { from } => {
+            put_u32s(out, &[*from]);
+            message_kind::REGISTER
+        }
         Message::WatchOpen { from, to } => {
             put_u32s(out, &[*from, *to]);
             message_kind::WATCH_OPEN

@@ -51,6 +51,7 @@ pub(crate) mod message {
     pub const REPORT_TELL: u8 = 59;
     pub const CLAIM_ROWS: u8 = 60;
     pub const WATCH_OPEN: u8 = 61;
+    pub const REGISTER: u8 = 62;
 }
 
 /// Record kinds.

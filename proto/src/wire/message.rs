@@ -218,6 +218,11 @@ pub enum Message {
         /// Short id of the receiving instance.
         to: u32,
     },
+    /// A message about a task or lock. It follows as a piece.
+    Register {
+        /// Short id of the sender.
+        from: u32,
+    },
     /// Opens a watch connection; stream only. It has no answer.
     WatchOpen {
         /// Short id of the sender.
@@ -304,6 +309,7 @@ impl Message {
             | Self::PingReq { from, .. }
             | Self::Nack { from, .. }
             | Self::Claim { from, .. }
+            | Self::Register { from }
             | Self::Gossip { from }
             | Self::SyncRequest { from, .. }
             | Self::SyncResponse { from, .. }
@@ -339,6 +345,7 @@ impl Message {
             | Self::PingReq { .. }
             | Self::Nack { .. }
             | Self::Claim { .. }
+            | Self::Register { .. }
             | Self::Gossip { .. }
             | Self::KeysAsk { .. }
             | Self::KeysTell { .. }

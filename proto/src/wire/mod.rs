@@ -14,7 +14,9 @@ mod frame;
 mod kinds;
 mod message;
 mod record;
+pub(crate) mod registers;
 pub(crate) mod report;
+pub(crate) mod tasks;
 pub(crate) mod voter_change;
 
 mod witness;

@@ -8,6 +8,9 @@ use super::platform::{Platform, Role};
 impl Platform {
     /// Returns the leader, or now and then another replica.
     fn victim(&mut self) -> Option<usize> {
+        if self.drawn.has_tasks {
+            return self.random.pick(&self.with_role(Role::Replica)).copied();
+        }
         let leader = self.world.leading().next().map(|(node, _)| node);
         let any = self.random.pick(&self.long_lived()).copied();
         leader.filter(|node| self.pods.contains_key(node) && self.random.chance(700)).or(any)

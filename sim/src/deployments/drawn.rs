@@ -53,6 +53,8 @@ pub enum Control {
     DeadNetwork,
     /// The store of the arbiter loses writes without revealing it.
     HiddenFailover,
+    /// Each process has its own names for the tasks.
+    OwnTaskNames,
 }
 
 /// What stays the same during a seed.
@@ -96,11 +98,12 @@ pub(super) struct Drawn {
     /// Number of consecutive pods that keep each other's last wills.
     pub(super) nodes_per_machine: usize,
     pub(super) control: Option<Control>,
+    pub(super) has_tasks: bool,
 }
 
 impl Drawn {
     pub(super) fn new(seed: u64, random: &mut Random, options: &Options) -> Self {
-        let &Options { has_arbiter, control, .. } = options;
+        let &Options { has_arbiter, has_tasks, control, .. } = options;
         let mode = if has_arbiter { Mode::Arbiter } else { Mode::ALL[(seed % 3) as usize] };
         let has_voters = matches!(mode, Mode::Disks | Mode::Memory);
         let leases = if has_arbiter { [2000, 5000, 10_000] } else { [1000, 3000, 3000] };
@@ -127,6 +130,7 @@ impl Drawn {
             waits_for_name: one_of(&[0, 1]) == 1,
             nodes_per_machine: if has_arbiter { one_of(&[0, 0, 3, 1000]) as usize } else { 0 },
             control,
+            has_tasks,
         }
     }
 

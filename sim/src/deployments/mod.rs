@@ -15,6 +15,7 @@ mod drawn;
 mod platform;
 mod predecessor;
 mod rollouts;
+mod scheduling;
 mod seeds;
 mod summary;
 mod voter_changes;
@@ -41,6 +42,8 @@ pub struct Options {
     pub control: Option<Control>,
     /// Whether all seeds have the mode [`Mode::Arbiter`].
     pub has_arbiter: bool,
+    /// Whether the replicas run scheduled tasks instead of jobs, with clocks that differ by up to a minute.
+    pub has_tasks: bool,
     /// Whether the story includes the log lines of the nodes.
     pub logs: bool,
 }
@@ -78,6 +81,9 @@ pub fn run(seed: u64, options: &Options) -> Outcome {
         platform.deploy(kind);
         let continues = deployments.len() < DEPLOYMENTS && !platform.report.is_stuck();
         next = platform.draw_deployment(&options.only).filter(|_| continues);
+    }
+    if options.has_tasks && !platform.report.is_stuck() {
+        platform.finish_tasks();
     }
     platform.finish_claims();
     let report = platform.report;

@@ -13,6 +13,7 @@ use super::claiming::Caller;
 use super::dns::Dns;
 use super::drawn::{Control, Drawn, Mode};
 use super::predecessor::PredecessorCheck;
+use super::scheduling::Schedule;
 use super::seeds::Seeds;
 use crate::network::Delay;
 use crate::random::Random;
@@ -83,6 +84,7 @@ pub(super) struct Platform {
     leaders: Leaders,
     pub(super) work: Work,
     pub(super) claims: Claims,
+    pub(super) schedule: Schedule,
 }
 
 impl Platform {
@@ -109,6 +111,7 @@ impl Platform {
             leaders: Leaders::default(),
             work: Work::new(drawn.lease, drawn.mode == Mode::Arbiter),
             claims: Claims::default(),
+            schedule: Schedule::default(),
             drawn,
         }
     }
@@ -198,6 +201,8 @@ impl Platform {
     fn set_clocks(&mut self, node: usize) {
         let mut around_zero = |most: u64| self.random.below(2 * most + 1) as i64 - most as i64;
         let (ppm, offset_millis) = (around_zero(self.drawn.drift_ppm), around_zero(20));
+        let has_skew = self.drawn.has_tasks && node % 3 == 2;
+        let offset_millis = if has_skew { around_zero(60_000) } else { offset_millis };
         self.world.set_clock(node, Duration::ZERO, ppm);
         let hours_back = if self.drawn.has(Control::ClocksSetBack) { node as i64 } else { 0 };
         self.world.set_wall(node, offset_millis - hours_back * 3_600_000);
@@ -233,6 +238,7 @@ impl Platform {
         pod.seeds = Seeds::new(service.into_iter().chain(voters));
         pod.seeds.follow(&mut self.world, &mut self.dns, node);
         let works = pod.role == Role::Replica || pod.role == Role::Voter && self.drawn.voters_work;
+        let works = works && !self.drawn.has_tasks;
         let stop_time = self.random.span(Duration::ZERO, self.drawn.stop_time);
         pod.application = (works && (has_arbiter || !pod.list.is_empty()))
             .then(|| Application::start(&mut self.world, node, &self.drawn, stop_time));
@@ -253,6 +259,9 @@ impl Platform {
         pod.terminated = Some(now);
         self.dns.withdraw(node, now + self.random.span(Duration::ZERO, self.drawn.dns_stale));
         pod.application.iter_mut().for_each(|it| it.begin_leaving(&mut self.world));
+        if self.drawn.has_tasks {
+            self.world.command(node, EngineExt::drain_tasks);
+        }
         self.note(format_args!("node {node} gets SIGTERM"));
         self.continue_leaving(node);
     }
@@ -262,7 +271,8 @@ impl Platform {
         let Some(pod) = self.pods.get_mut(&node).filter(|it| it.terminated.is_some()) else {
             return;
         };
-        let works = pod.application.as_ref().is_some_and(Application::works_on_job);
+        let works = pod.application.as_ref().is_some_and(Application::works_on_job)
+            || self.schedule.is_working(node);
         if !works && !std::mem::replace(&mut pod.engine_leaves, true) {
             self.world.command(node, |engine, now| engine.leave_within(now, LEAVE_TIMEOUT));
         }
@@ -289,6 +299,7 @@ impl Platform {
             self.claims.exited_without_store(node);
         }
         self.work.exited(node);
+        self.schedule.exited(node);
         self.world.crash(node);
     }
 
@@ -414,6 +425,9 @@ impl Platform {
             self.look_for_predecessor(node);
             self.supervise(node);
             self.make_claims(node);
+            if self.drawn.has_tasks {
+                self.run_tasks(node);
+            }
         }
     }
 

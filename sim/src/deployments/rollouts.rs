@@ -39,9 +39,9 @@ pub enum Kind {
     VotersByConfiguration,
     /// The same with a list whose majorities need not overlap with the old ones. The manual forbids it.
     MistakenVoters,
-    /// With an arbiter: processes are killed and replaced.
+    /// With an arbiter or tasks: processes are killed and replaced.
     Kills,
-    /// With an arbiter: processes are paused for up to three leases.
+    /// With an arbiter or tasks: processes are paused for up to three leases.
     Pauses,
     /// The store rejects requests, stalls, or is out of one node's reach.
     StoreOutage,
@@ -64,6 +64,9 @@ impl Platform {
                 true => [Kind::VotersByCall; 2],
                 false => [Kind::VotersByConfiguration, Kind::MistakenVoters],
             });
+        }
+        if self.drawn.has_tasks && matches!(self.drawn.mode, Mode::Disks | Mode::Memory) {
+            kinds.extend([Kind::Kills, Kind::Pauses]);
         }
         kinds.retain(|kind| format!("{kind:?}").to_lowercase().contains(&only.to_lowercase()));
         self.random.pick(&kinds).copied()

@@ -17,7 +17,7 @@ fn assert_safe(seeds: std::ops::Range<u64>, has_arbiter: bool) -> Summary {
     for &mode in if has_arbiter { &[Mode::Arbiter][..] } else { &Mode::ALL } {
         let concerns_claims = [Check::OneWinner, Check::FailedClaims, Check::Progress];
         let checks = if mode == Mode::NoVoters { &concerns_claims[..] } else { &Check::ALL };
-        for check in checks {
+        for check in checks.iter().filter(|check| !Check::OF_TASKS.contains(check)) {
             let count = summary.count(mode, *check);
             assert!(count.checked > count.excused(), "{mode:?}, {check:?}:\n{summary}");
         }
@@ -44,11 +44,52 @@ fn five_thousand_deployments_keep_the_guarantees() {
     }
 }
 
+/// Runs seeds with tasks in all modes. Returns the number of occurrences.
+fn assert_tasks_are_safe(seeds: std::ops::Range<u64>) -> u64 {
+    let (mut summary, mut failures) = (Summary::default(), Vec::new());
+    let run = |seed: u64| {
+        let mut options = Options::default();
+        (options.has_tasks, options.has_arbiter) = (true, seed % 4 == 3);
+        deployments::run(seed, &options)
+    };
+    parallel::each_seed(seeds, parallel::cores(), run, |seed, outcome| {
+        summary.add(&outcome);
+        // The terms of leaders assume clocks that are not set back.
+        let found = outcome.violations.iter().filter(|it| it.check != Check::TermsRise);
+        failures.extend(found.map(|it| format!("seed {seed}, {:?}: {it}", outcome.mode)));
+    });
+    eprintln!("{summary}");
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+    let modes = Mode::ALL.into_iter().chain([Mode::Arbiter]);
+    for (mode, check) in modes.clone().flat_map(|mode| Check::OF_TASKS.map(|it| (mode, it))) {
+        let count = summary.count(mode, check);
+        assert!(count.checked > 2 * count.excused(), "{mode:?}, {check:?}");
+    }
+    modes.map(|mode| summary.count(mode, Check::NoGap).checked).sum()
+}
+
+#[test]
+fn tasks_run_once_through_a_few_deployments() {
+    assert_tasks_are_safe(0..4);
+}
+
+#[test]
+#[ignore = "long"]
+fn a_hundred_thousand_occurrences_run_once() {
+    assert!(assert_tasks_are_safe(0..600) >= 100_000);
+}
+
+#[test]
+fn tasks_with_different_names_are_found() {
+    assert_found(Control::OwnTaskNames, "scale", [0, 3, 6], &[Check::OneRun, Check::NoOverlap]);
+}
+
 /// Asserts that a checker reports a fault in one of these seeds.
 fn assert_found(control: Control, only: &str, seeds: [u64; 3], checks: &[Check]) {
     let mut options = Options::default();
     (options.control, options.only) = (Some(control), only.to_owned());
     options.has_arbiter = control == Control::HiddenFailover;
+    options.has_tasks = control == Control::OwnTaskNames;
     let is_found = seeds.into_iter().any(|seed| {
         let violations = deployments::run(seed, &options).violations;
         checks.iter().all(|check| violations.iter().any(|violation| violation.check == *check))

@@ -186,12 +186,6 @@ impl Claim {
     #[must_use]
     pub fn explore(self) -> (usize, Vec<&'static str>) {
         let checker = self.checker().spawn_bfs().join();
-        let found = checker.discoveries();
-        let violated = self.properties().into_iter().filter(|property| {
-            // A discovery is an example of "sometimes", and a violation of "always".
-            let is_always = matches!(property.expectation, stateright::Expectation::Always);
-            found.contains_key(property.name) == is_always
-        });
-        (checker.unique_state_count(), violated.map(|property| property.name).collect())
+        (checker.unique_state_count(), crate::explore::violated(&checker))
     }
 }

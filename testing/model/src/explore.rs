@@ -92,3 +92,16 @@ impl fmt::Display for Found {
         }
     }
 }
+
+/// Returns the names of the properties that do not hold in a complete exploration.
+pub(crate) fn violated<M: stateright::Model>(
+    checker: &impl stateright::Checker<M>,
+) -> Vec<&'static str> {
+    let found = checker.discoveries();
+    let violated = checker.model().properties().into_iter().filter(|property| {
+        // A discovery is an example of "sometimes", and a violation of "always".
+        let is_always = matches!(property.expectation, stateright::Expectation::Always);
+        found.contains_key(property.name) == is_always
+    });
+    violated.map(|property| property.name).collect()
+}

@@ -43,6 +43,9 @@ impl<'a> Packet<'a> {
         if matches!(message, now::Message::WatchOpen { .. }) {
             return Err(DecodeError::UnknownKind(61));
         }
+        if matches!(message, now::Message::Register { .. }) {
+            return Err(DecodeError::UnknownKind(62));
+        }
         if matches!(message, now::Message::WorkAsk { .. }) {
             return Err(DecodeError::UnknownKind(38));
         }

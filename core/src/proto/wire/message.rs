@@ -88,6 +88,7 @@ renamed! {
         | Now::ReportAsk { .. }
         | Now::ReportTell { .. }
         | Now::ClaimRows { .. }
+        | Now::Register { .. }
         | Now::WatchOpen { .. }
         | Now::Ended { .. }
         | Now::EndedAck { .. }

@@ -31,7 +31,7 @@ impl Engine {
         self.arbiter.as_deref().is_some_and(Arbiter::has_request)
     }
 
-    /// Returns the next request to the store. At most two are in flight, and they must not wait for each
+    /// Returns the next request to the store. At most three are in flight, and they must not wait for each
     /// other.
     pub(crate) fn poll_store(&mut self) -> Option<StoreRequest> {
         self.arbiter.as_mut()?.poll_request()
@@ -42,6 +42,7 @@ impl Engine {
         if let Some(arbiter) = &mut self.arbiter {
             arbiter.on_response(&mut self.ctx, now, token, response);
             self.update_arbiter(now);
+            self.with_tasks(now, |_, _| ());
             self.check_leave_progress(now);
         }
     }

@@ -10,6 +10,7 @@ use crate::engine::Engine;
 use crate::members::MemberId;
 use crate::time::Time;
 use crate::wire::ClaimMessage;
+use crate::wire::registers::{RegisterMessage, RegisterRow};
 
 impl Engine {
     /// Calls the component with the present list of lighthouses.
@@ -18,11 +19,15 @@ impl Engine {
         now: Time,
         call: impl FnOnce(&mut Claims, &mut Context) -> R,
     ) -> R {
+        self.follow_voters();
+        let result = call(&mut self.claims, &mut self.ctx);
+        self.tasks.take_responses((&mut self.ctx, now, &mut *self.claims));
+        result
+    }
+
+    pub(super) fn follow_voters(&mut self) {
         let (version, is_stored) = self.election.as_ref().map_or((0, true), |it| it.list_state());
         self.claims.follow_list(&self.ctx, version, is_stored);
-        let result = call(&mut self.claims, &mut self.ctx);
-        self.claims.settle(&mut self.ctx, now);
-        result
     }
 
     /// Claims a name for the time `remember`. [`poll_claim`](Self::poll_claim) returns the result,
@@ -81,6 +86,17 @@ impl Engine {
         self.claims.restore(now, stored);
     }
 
+    /// Takes the registers that the disk holds, right before [`restore_claims`](Self::restore_claims). A later
+    /// row replaces an earlier one with the same key.
+    pub(crate) fn restore_registers(&mut self, now: Time, rows: &[RegisterRow]) {
+        self.claims.restore_registers(now, rows);
+    }
+
+    /// Returns the registers that belong to the last result of [`poll_claim_write`](Self::poll_claim_write).
+    pub(crate) fn take_register_write(&mut self) -> Vec<RegisterRow> {
+        self.claims.take_register_write()
+    }
+
     /// Returns whether [`poll_claim_write`](Self::poll_claim_write) has an output.
     #[must_use]
     pub fn has_claim_write(&self) -> bool {
@@ -134,12 +150,32 @@ impl Engine {
         sender: Option<MemberId>,
         (message, piece): (ClaimMessage, &[u8]),
     ) {
-        // Two processes with the name of one voter must not both vote.
-        let sender = sender.filter(|id| self.speaks_at(*id, from) && !self.name_taken);
-        if let Some(sender) = sender {
+        if let Some(sender) = sender.filter(|id| self.accepts_votes_of(*id, from)) {
             self.with_claims(now, |claims, ctx| {
                 claims.on_message(ctx, now, sender, message, piece);
             });
         }
+    }
+
+    /// Does the same for a message about a register.
+    pub(in crate::engine) fn on_register_message(
+        &mut self,
+        now: Time,
+        from: SocketAddr,
+        sender: Option<MemberId>,
+        piece: &[u8],
+    ) {
+        let Ok(message) = RegisterMessage::decode(piece) else {
+            self.ctx.stats.dropped_malformed += 1;
+            return;
+        };
+        if let Some(sender) = sender.filter(|id| self.accepts_votes_of(*id, from)) {
+            self.with_claims(now, |it, ctx| it.on_register_message(ctx, now, sender, message));
+        }
+    }
+
+    /// Two processes with the name of one voter must not both vote.
+    fn accepts_votes_of(&self, sender: MemberId, from: SocketAddr) -> bool {
+        self.speaks_at(sender, from) && !self.name_taken
     }
 }

@@ -13,6 +13,7 @@ mod key_rotation;
 mod links;
 mod machine;
 mod quorum;
+mod tasks;
 mod unicast;
 mod will;
 mod work;

@@ -184,6 +184,7 @@ fn messages() -> Vec<Case> {
         ("direct_stream_ack", Message::DirectStreamAck { sequence, from }, vec![]),
         ("report_ask", Message::ReportAsk { from, to }, vec![Record::Piece([0; 4].into())]),
         ("watch_open", Message::WatchOpen { from, to }, vec![]),
+        ("register", Message::Register { from }, vec![Record::Piece([1].into())]),
         ("claim_rows", Message::ClaimRows { from, to }, vec![Record::Piece([1].into())]),
         ("report_tell", Message::ReportTell { from }, vec![]),
         ("keys_ask", Message::KeysAsk { sequence, from, first: 0 }, vec![]),

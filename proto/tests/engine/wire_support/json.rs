@@ -82,6 +82,7 @@ pub fn message(message: &Message) -> Value {
         }
         Message::ReportAsk { from, to } => json!({ "kind": "report_ask", "from": from, "to": to }),
         Message::ReportTell { from } => json!({ "kind": "report_tell", "from": from }),
+        Message::Register { from } => json!({ "kind": "register", "from": from }),
         Message::ClaimRows { from, to } => json!({ "kind": "claim_rows", "from": from, "to": to }),
         Message::WatchOpen { from, to } => json!({ "kind": "watch_open", "from": from, "to": to }),
         Message::GroupOpen { from, to, epoch, acknowledged } => json!({

@@ -159,17 +159,26 @@ impl Claims {
         Some((node, name))
     }
 
+    pub(crate) const fn restarts(&self) -> u64 {
+        self.restarts
+    }
+
+    /// Returns why the cluster may lack what `node` has stored when [`restarts`](Self::restarts) had this value.
+    pub(crate) fn excuse(&self, now: Time, node: usize, restarts: u64) -> Option<&'static str> {
+        let is_gone = self.living.as_ref().is_some_and(|it| !it.contains(&self.lineages[&node]));
+        let excuses = [
+            (restarts != self.restarts, MAJORITY_RESTARTED),
+            (is_gone, MEMBERS_GONE),
+            (now < self.split_until, STALE_SEED),
+        ];
+        excuses.into_iter().find_map(|(applies, excuse)| applies.then_some(excuse))
+    }
+
     fn second_win(&self, now: Time, first: &Win, node: usize, name: &str) -> Verdict {
-        if first.restarts != self.restarts {
-            return Verdict::Excused(MAJORITY_RESTARTED);
+        if let Some(excuse) = self.excuse(now, first.node, first.restarts) {
+            return Verdict::Excused(excuse);
         }
         let lineage = self.lineages[&first.node];
-        if self.living.as_ref().is_some_and(|living| !living.contains(&lineage)) {
-            return Verdict::Excused(MEMBERS_GONE);
-        }
-        if now < self.split_until {
-            return Verdict::Excused(STALE_SEED);
-        }
         let (winner, at) = (first.node, seconds(first.at));
         let has_met = self.living.is_none() || self.lineages[&node] == lineage;
         let hint = if has_met { "" } else { "; it has not met that cluster" };

@@ -37,11 +37,19 @@ pub enum Check {
     FailedClaims,
     /// After a deployment or one of its steps, the cluster works again.
     Progress,
+    /// An occurrence of a task starts again only as a retry that was requested.
+    OneRun,
+    /// When a run starts, no other run of its task is held.
+    NoOverlap,
+    /// When a run starts, its token is higher than that of the last one.
+    RunTokensRise,
+    /// An occurrence runs, or is recorded as missed.
+    NoGap,
 }
 
 impl Check {
     /// All rules.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 11] = [
         Self::OneLeader,
         Self::TermsRise,
         Self::OneWorker,
@@ -49,7 +57,14 @@ impl Check {
         Self::OneWinner,
         Self::FailedClaims,
         Self::Progress,
+        Self::OneRun,
+        Self::NoOverlap,
+        Self::RunTokensRise,
+        Self::NoGap,
     ];
+    /// The rules of tasks.
+    pub const OF_TASKS: [Self; 4] =
+        [Self::OneRun, Self::NoOverlap, Self::RunTokensRise, Self::NoGap];
 
     /// Returns the name for reports.
     #[must_use]
@@ -62,6 +77,10 @@ impl Check {
             Self::OneWinner => "one winner",
             Self::FailedClaims => "failed claims take no name",
             Self::Progress => "progress",
+            Self::OneRun => "one run",
+            Self::NoOverlap => "runs do not overlap",
+            Self::RunTokensRise => "tokens of runs rise",
+            Self::NoGap => "run or recorded as missed",
         }
     }
 }

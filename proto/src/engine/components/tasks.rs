@@ -1,0 +1,141 @@
+//! The calls of the engine that concern tasks and locks, and the requests of operators about them.
+
+use std::sync::Arc;
+
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::task::{LockOptions, TaskOptions, TaskRecord};
+use crate::engine::Engine;
+use crate::hash;
+use crate::limits;
+use crate::members::SELF;
+use crate::tasks::registers::{Finding, Inspection, Registers};
+use crate::tasks::{Grant, Node, RunId, RunStatus, Tasks};
+use crate::time::Time;
+
+impl Engine {
+    /// Calls the component with the registers of whoever decides.
+    pub(in crate::engine) fn with_tasks<R>(
+        &mut self,
+        now: Time,
+        call: impl FnOnce(&mut Tasks, Node<'_>) -> R,
+    ) -> R {
+        self.follow_voters();
+        let registers: &mut dyn Registers = match &mut self.arbiter {
+            Some(arbiter) => &mut **arbiter,
+            None => &mut *self.claims,
+        };
+        let result = call(&mut self.tasks, (&mut self.ctx, now, registers));
+        self.tasks.take_responses((&mut self.ctx, now, registers));
+        result
+    }
+
+    /// Starts a call for one occurrence of a task, or for an extra run without `scheduled_millis`. The call
+    /// exists until [`remove_run`](Self::remove_run).
+    ///
+    /// # Errors
+    /// `invalid_config`; `busy` if too many calls are open; `closed` if this node leaves.
+    pub(crate) fn begin_task(
+        &mut self,
+        now: Time,
+        name: &str,
+        scheduled_millis: Option<u64>,
+        options: TaskOptions,
+    ) -> Result<RunId> {
+        self.with_tasks(now, |it, node| it.begin_task(node, (name, scheduled_millis), options))
+    }
+
+    /// Starts a call for a lock, as [`begin_task`](Self::begin_task) does for a task.
+    pub(crate) fn begin_lock(
+        &mut self,
+        now: Time,
+        name: &str,
+        options: LockOptions,
+    ) -> Result<RunId> {
+        self.with_tasks(now, |tasks, node| tasks.begin_lock(node, name, options))
+    }
+
+    pub(crate) fn run_status(&mut self, now: Time, id: RunId) -> RunStatus {
+        self.with_tasks(now, |tasks, node| tasks.status(node, id))
+    }
+
+    /// Returns a call whose status has changed.
+    pub(crate) fn poll_run_change(&mut self) -> Option<RunId> {
+        self.tasks.poll_change()
+    }
+
+    /// Takes the run that a call offers. Returns `None` if it offers none at this instant.
+    pub(crate) fn start_run(&mut self, now: Time, id: RunId) -> Option<Grant> {
+        let host = self.abouts.get(&self.ctx, SELF).map(|about| Arc::from(about.host));
+        self.with_tasks(now, |tasks, node| tasks.start(node, id, host.unwrap_or_default()))
+    }
+
+    /// Records that a run is done or has failed, or releases a lock.
+    pub(crate) fn end_run(&mut self, now: Time, id: RunId, failure: Option<&str>) {
+        self.with_tasks(now, |tasks, node| tasks.end(node, id, failure));
+    }
+
+    /// Ends a call for good. A run in progress has failed.
+    pub(crate) fn remove_run(&mut self, now: Time, id: RunId) {
+        self.with_tasks(now, |tasks, node| tasks.remove(node, id));
+    }
+
+    /// Makes a call seek no further run. A run in progress continues.
+    pub(crate) fn cancel_run(&mut self, now: Time, id: RunId) {
+        self.with_tasks(now, |tasks, node| tasks.cancel(node, id));
+    }
+
+    /// Removes a call as [`remove_run`](Self::remove_run) does, but lets its present hold continue.
+    pub(crate) fn detach_run(&mut self, now: Time, id: RunId) {
+        self.with_tasks(now, |tasks, node| tasks.detach(node, id));
+    }
+
+    /// Returns whether the application works under a lease that a leave would end.
+    pub(crate) fn is_run_working(&self, id: RunId) -> bool {
+        self.tasks.is_working(id)
+    }
+
+    /// Leaves all occurrences that have not started to other nodes, because this one is about to leave.
+    pub(crate) fn drain_tasks(&mut self, now: Time) {
+        self.with_tasks(now, Tasks::drain);
+    }
+
+    /// Requests the list of tasks. [`poll_finding`](Self::poll_finding) returns it.
+    ///
+    /// # Errors
+    /// `busy` if too many such requests are open.
+    pub(crate) fn list_tasks(&mut self, now: Time, ticket: u64) -> Result<()> {
+        self.inspect(now, ticket, Inspection::Tasks)
+    }
+
+    /// Looks up a claim, and frees its name if `releases` is set, as [`list_tasks`](Self::list_tasks) does.
+    pub(crate) fn inspect_claim(
+        &mut self,
+        now: Time,
+        name: &str,
+        releases: bool,
+        ticket: u64,
+    ) -> Result<()> {
+        crate::claims::check_call(name, (limits::CLAIM_REMEMBER, limits::CLAIM_TIMEOUT), 0)?;
+        self.inspect(now, ticket, Inspection::Claim { key: hash::claim(name), releases })
+    }
+
+    fn inspect(&mut self, now: Time, ticket: u64, inspection: Inspection) -> Result<()> {
+        self.with_tasks(now, |_, (ctx, now, registers)| {
+            if registers.inspections() >= limits::SURVEYS {
+                let text = format!("{} requests about tasks and claims are open", limits::SURVEYS);
+                return Err(Error::new(ErrorCode::Busy, text));
+            }
+            registers.inspect(ctx, now, ticket, inspection);
+            Ok(())
+        })
+    }
+
+    pub(crate) fn poll_finding(&mut self) -> Option<(u64, Result<Finding>)> {
+        self.claims.poll_finding().or_else(|| self.arbiter.as_mut()?.poll_finding())
+    }
+
+    /// Returns the tasks that this node stores, without asking any other. It stores none with an arbiter.
+    pub(crate) fn kept_tasks(&self, now: Time) -> Vec<TaskRecord> {
+        self.claims.kept_tasks(&self.ctx, now)
+    }
+}

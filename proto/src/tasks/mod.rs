@@ -1,0 +1,243 @@
+//! Scheduled tasks, and locks that do not wait.
+//!
+//! Each task and each lock is one [register](crate::register). This component has the calls of its node, and
+//! turns them into [operations](operation) on those registers. `docs/internals/tasks.md` describes the rules.
+
+mod arguments;
+mod call;
+pub(crate) mod entry;
+pub(crate) mod operation;
+pub(crate) mod registers;
+pub(crate) mod undecided;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+pub use call::{Grant, RunStatus};
+
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::task::{LockOptions, TaskOptions};
+use crate::context::Context;
+use crate::hash;
+use crate::limits;
+use crate::time::Time;
+use crate::timers::Timer;
+use crate::wire::ClaimKey;
+use call::{Call, Io, PATIENCE};
+use operation::Subject;
+use registers::Registers;
+
+/// Identifies a call for a lock or for an occurrence of a task.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub struct RunId(u64);
+
+/// The calls of one node.
+#[derive(Default)]
+pub(crate) struct Tasks {
+    calls: BTreeMap<RunId, Call>,
+    /// The calls for which [`Call::turn`] returns a time.
+    turns: BTreeSet<(ClaimKey, u64, RunId)>,
+    /// The calls whose status has changed.
+    changed: BTreeSet<RunId>,
+    /// Number of calls so far.
+    count: u32,
+    /// Whether the node is about to leave, and starts no further tasks.
+    is_draining: bool,
+    has_left: bool,
+}
+
+/// The node on which a function of [`Tasks`] acts.
+pub(crate) type Node<'a> = (&'a mut Context, Time, &'a mut dyn Registers);
+
+impl Tasks {
+    /// Starts a call for an occurrence, or for an extra run without `scheduled`.
+    pub(crate) fn begin_task(
+        &mut self,
+        (ctx, now, registers): Node<'_>,
+        (name, scheduled): (&str, Option<u64>),
+        options: TaskOptions,
+    ) -> Result<RunId> {
+        let wall_millis = ctx.wall_millis(now);
+        let (is_extra, scheduled) = (scheduled.is_none(), scheduled.unwrap_or(wall_millis));
+        arguments::check_task(name, (scheduled, wall_millis), &options)?;
+        if self.is_draining {
+            return Err(leaves());
+        }
+        let from_now =
+            |millis: u64| now + Duration::from_millis(millis.saturating_sub(wall_millis));
+        let times = (from_now(scheduled), from_now(scheduled + options.grace.as_millis() as u64));
+        let subject = Subject::Task { name: name.into(), scheduled, is_extra, options };
+        self.begin((ctx, now, registers), ("task", name), subject, times)
+    }
+
+    pub(crate) fn begin_lock(
+        &mut self,
+        (ctx, now, registers): Node<'_>,
+        name: &str,
+        options: LockOptions,
+    ) -> Result<RunId> {
+        arguments::check_lock(name, &options)?;
+        let times = (now, now + options.timeout.min(limits::WAIT));
+        self.begin((ctx, now, registers), ("lock", name), Subject::Lock(options), times)
+    }
+
+    fn begin(
+        &mut self,
+        (ctx, now, registers): Node<'_>,
+        (kind, name): (&str, &str),
+        subject: Subject,
+        times: (Time, Time),
+    ) -> Result<RunId> {
+        if self.has_left {
+            return Err(leaves());
+        }
+        if self.calls.len() >= limits::RUN_CALLS {
+            let most = limits::RUN_CALLS;
+            let text =
+                format!("this node has {most} open calls for tasks and locks, which is the limit");
+            return Err(Error::new(ErrorCode::Busy, text));
+        }
+        let id = loop {
+            self.count = self.count.wrapping_add(1);
+            let id = RunId(u64::from(self.count) << 32 | u64::from(ctx.short_id()));
+            if !self.calls.contains_key(&id) {
+                break id;
+            }
+        };
+        let call = Call::new((id.0, name, hash::claim(&format!("{kind} {name}"))), subject, times);
+        self.calls.insert(id, call);
+        self.update((ctx, now, registers), id, |_, _| ());
+        Ok(id)
+    }
+
+    /// Returns the status of a call at this instant.
+    pub(crate) fn status(&mut self, node: Node<'_>, id: RunId) -> RunStatus {
+        self.update(node, id, |_, _| ());
+        self.calls.get(&id).map_or(RunStatus::Over(Ok(None)), |call| call.status.clone())
+    }
+
+    pub(crate) fn start(&mut self, node: Node<'_>, id: RunId, host: Arc<str>) -> Option<Grant> {
+        self.update(node, id, |call, io| call.start(io, host)).flatten()
+    }
+
+    pub(crate) fn end(&mut self, node: Node<'_>, id: RunId, failure: Option<&str>) {
+        self.update(node, id, |call, io| call.end(io, failure));
+    }
+
+    pub(crate) fn remove(&mut self, (ctx, now, registers): Node<'_>, id: RunId) {
+        self.cancel((ctx, now, registers), id);
+        self.end((ctx, now, registers), id, Some("cancelled"));
+        self.detach((ctx, now, registers), id);
+    }
+
+    pub(crate) fn detach(&mut self, node: Node<'_>, id: RunId) {
+        self.update(node, id, |call, io| {
+            call.stop_seeking(io, Ok(None));
+            call.is_dropped = true;
+        });
+    }
+
+    pub(crate) fn cancel(&mut self, node: Node<'_>, id: RunId) {
+        self.update(node, id, |call, io| call.stop_seeking(io, Ok(None)));
+    }
+
+    pub(crate) fn on_timer(&mut self, node: Node<'_>, id: RunId) {
+        self.update(node, id, |_, _| ());
+    }
+
+    /// Handles all results of requests. Call this after each input of `registers`.
+    pub(crate) fn take_responses(&mut self, (ctx, now, registers): Node<'_>) {
+        while let Some(response) = registers.poll_response(ctx, now) {
+            let id = RunId(response.caller);
+            self.update((ctx, now, registers), id, |call, io| call.on_response(io, response));
+        }
+    }
+
+    /// Ends the calls for tasks that have not started, so that other nodes run them.
+    pub(crate) fn drain(&mut self, (ctx, now, registers): Node<'_>) {
+        self.is_draining = true;
+        let tasks = self.calls.iter().filter(|(_, call)| call.is_task());
+        for id in tasks.map(|(id, _)| *id).collect::<Vec<_>>() {
+            self.update((ctx, now, registers), id, |call, io| call.stop_seeking(io, Err(leaves())));
+        }
+    }
+
+    /// Ends all calls and leases. Returns whether the leave should wait for requests.
+    pub(crate) fn leave(&mut self, (ctx, now, registers): Node<'_>) -> bool {
+        if !std::mem::replace(&mut self.has_left, true) {
+            for id in self.calls.keys().copied().collect::<Vec<_>>() {
+                self.update((ctx, now, registers), id, |call, io| {
+                    call.stop_seeking(io, Err(leaves()));
+                    call.abandon(io);
+                });
+            }
+        }
+        let mut requests = self.calls.values().filter_map(|call| call.request.as_ref());
+        requests.any(|(_, since)| now.since(*since) < PATIENCE)
+    }
+
+    /// Returns whether the application works under a lease of this call.
+    pub(crate) fn is_working(&self, id: RunId) -> bool {
+        self.calls.get(&id).is_some_and(|call| call.is_working() && call.has_lease())
+    }
+
+    pub(crate) fn poll_change(&mut self) -> Option<RunId> {
+        self.changed.pop_first()
+    }
+
+    pub(crate) fn len(&self) -> usize {
+        self.calls.len()
+    }
+
+    /// Changes a call, and then does what is due for it and for the call that waits behind it.
+    fn update<R>(
+        &mut self,
+        (ctx, now, registers): Node<'_>,
+        id: RunId,
+        change: impl FnOnce(&mut Call, &mut Io<'_>) -> R,
+    ) -> Option<R> {
+        let io = &mut Io { ctx, now, registers };
+        let (result, mut follower) = self.update_one(io, id, change)?;
+        while let Some(id) = follower {
+            follower = self.update_one(io, id, |call, io| call.wake(io)).and_then(|(_, next)| next);
+        }
+        Some(result)
+    }
+
+    /// Also returns the call whose turn may have come.
+    fn update_one<R>(
+        &mut self,
+        io: &mut Io<'_>,
+        id: RunId,
+        change: impl FnOnce(&mut Call, &mut Io<'_>) -> R,
+    ) -> Option<(R, Option<RunId>)> {
+        let call = self.calls.get_mut(&id)?;
+        let (key, status) = (call.key, call.status.clone());
+        if let Some(time) = call.turn() {
+            self.turns.remove(&(key, time, id));
+        }
+        let result = change(call, io);
+        let first = self.turns.range((key, 0, RunId(0))..).next().filter(|it| it.0 == key).copied();
+        let is_behind = call.turn().zip(first).is_some_and(|(own, (_, time, _))| time < own);
+        let next = call.advance(io, is_behind);
+        match next {
+            Time::NEVER => io.ctx.timers.disarm(Timer::Run(id)),
+            next => io.ctx.timers.arm(next, Timer::Run(id)),
+        }
+        self.turns.extend(call.turn().map(|time| (key, time, id)));
+        let has_changed = call.status != status;
+        let has_ended = has_changed && matches!(call.status, RunStatus::Over(_));
+        if call.is_dropped && call.request.is_none() && next == Time::NEVER {
+            self.calls.remove(&id);
+        }
+        if has_changed {
+            self.changed.insert(id);
+        }
+        Some((result, first.filter(|_| has_ended).map(|(.., id)| id)))
+    }
+}
+
+fn leaves() -> Error {
+    Error::new(ErrorCode::Closed, "this node leaves the cluster, and starts no task or lock")
+}

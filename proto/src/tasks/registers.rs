@@ -1,0 +1,85 @@
+//! What tasks and locks need from whoever decides: the keepers of claims, or the arbiter.
+
+use std::time::Duration;
+
+use super::operation::{Operation, Verdict};
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::task::TaskRecord;
+use crate::context::Context;
+use crate::limits;
+use crate::time::Time;
+use crate::wire::ClaimKey;
+
+/// An operation that waits to take effect. A caller has at most one.
+pub(crate) struct Request {
+    pub(crate) operation: Operation,
+    /// Whether a write of the caller may still take effect. The operation must then write even if it
+    /// changes nothing, which rules that out.
+    pub(crate) has_written: bool,
+}
+
+/// The result of a request.
+pub(crate) struct Response {
+    pub(crate) caller: u64,
+    /// The hold time in the verdict has not begun to elapse before this time.
+    pub(crate) basis: Time,
+    /// After an error, a write may have taken effect only if `has_written` is set.
+    pub(crate) result: Result<Verdict>,
+    pub(crate) has_written: bool,
+}
+
+impl Request {
+    pub(crate) const fn response(&self, basis: Time, result: Result<Verdict>) -> Response {
+        let has_written = self.has_written && result.is_err();
+        Response { caller: self.operation.caller, basis, result, has_written }
+    }
+}
+
+/// Applies operations to registers, linearizably. A request is retried until it has a result or is cancelled.
+pub(crate) trait Registers {
+    fn submit(&mut self, ctx: &mut Context, now: Time, key: ClaimKey, request: Request);
+    /// Removes the request of a caller. Returns whether one of its writes may take effect.
+    fn cancel(&mut self, ctx: &mut Context, key: ClaimKey, caller: u64) -> bool;
+    /// Returns why the requests for a register have no result yet.
+    fn explain(&self, ctx: &Context, now: Time, key: ClaimKey) -> String;
+    /// Does what is due, and returns the next result.
+    fn poll_response(&mut self, ctx: &mut Context, now: Time) -> Option<Response>;
+    /// Starts an operator's request. [`poll_finding`](Self::poll_finding) returns its result.
+    fn inspect(&mut self, ctx: &mut Context, now: Time, ticket: u64, inspection: Inspection);
+    fn poll_finding(&mut self) -> Option<(u64, Result<Finding>)>;
+    /// Returns the number of such requests without a result.
+    fn inspections(&self) -> usize;
+}
+
+/// A request of an operator.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Inspection {
+    Tasks,
+    Claim { key: ClaimKey, releases: bool },
+}
+
+/// The result of an operator's request.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Finding {
+    /// All tasks, sorted by name.
+    Tasks(Vec<TaskRecord>),
+    /// The time for which a name stays claimed, or would have before its release. `None` if it is free.
+    Claim(Option<Duration>),
+}
+
+impl Finding {
+    pub(crate) fn of_tasks(mut tasks: Vec<TaskRecord>) -> Self {
+        tasks.sort_by(|one, other| one.name.cmp(&other.name));
+        Self::Tasks(tasks)
+    }
+}
+
+pub(crate) fn full() -> Error {
+    let text = format!(
+        "the cluster has reached its limit of {} tasks and locks, or fewer with an arbiter and long \
+         names; use `claim` for names that occur only once",
+        limits::REGISTERS
+    );
+    Error::new(ErrorCode::Busy, text)
+}

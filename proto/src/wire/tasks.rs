@@ -1,0 +1,234 @@
+//! The values of the registers of tasks and locks. Keepers and the arbiter store the same bytes.
+//!
+//! A *text* is a varint length and that many bytes. A *time* is a varint of milliseconds since the epoch, and
+//! 0 stands for none. The empty value is that of a register that was never written.
+//!
+//! | value | fields |
+//! | --- | --- |
+//! | lock | 1 as u8, holder u64, token varint, member text |
+//! | task | 2 as u8, holder u64, token varint, name text, reservation, last run, the times of the last success, failure and miss, number of misses varint, latest decided time, number of gaps u8, gaps |
+//! | reservation | number of the attempt as varint, or 0 and nothing more; scheduled time, 1 as u8 for an extra run |
+//! | last run | number of the attempt as varint, or 0 and nothing more; outcome u8, scheduled time, start time, duration in milliseconds plus 1 as varint or 0, member text, host text |
+//! | gap | distance of its start from the end of the previous gap as zigzag varint, length varint |
+//!
+//! A reader rejects other kinds, and never overwrites them.
+
+use std::sync::Arc;
+
+use super::DecodeError;
+use super::fields::{Reader, Sink};
+use crate::api::task::{RunOutcome, RunRecord, TaskRecord};
+use crate::limits;
+use crate::tasks::entry::{Attempt, HOST_BYTES, LockEntry, MEMBER_BYTES, TaskEntry};
+use crate::tasks::undecided::{GAPS, Undecided};
+
+const LOCK: u8 = 1;
+const TASK: u8 = 2;
+
+/// Maximum size of a value. A message with it fits into the smallest encrypted datagram.
+pub(crate) const VALUE_BYTES: usize = 360;
+
+impl LockEntry {
+    pub(crate) fn encode(&self) -> Arc<[u8]> {
+        let mut out = head(LOCK, self.holder, self.token);
+        out.put_prefixed(self.member.as_bytes());
+        out.into()
+    }
+
+    pub(crate) fn decode(value: &[u8]) -> Result<Self, DecodeError> {
+        let Some((holder, token, mut fields)) = take_head(LOCK, value)? else {
+            return Ok(Self::default());
+        };
+        Ok(Self { holder, token, member: take_text(&mut fields, MEMBER_BYTES)? })
+    }
+}
+
+impl TaskEntry {
+    pub(crate) fn encode(&self) -> Arc<[u8]> {
+        let (mut out, record) = (head(TASK, self.holder, self.token), &self.record);
+        out.put_prefixed(record.name.as_bytes());
+        out.put_varint(self.reserved.map_or(0, |attempt| attempt.number.into()));
+        if let Some(attempt) = self.reserved {
+            out.put_varint(attempt.scheduled);
+            out.put(&[attempt.is_extra.into()]);
+        }
+        out.put_varint(record.last_run.as_ref().map_or(0, |run| run.attempt.into()));
+        if let Some(run) = &record.last_run {
+            out.put(&[run.outcome.number()]);
+            out.put_varint(run.scheduled_millis);
+            out.put_varint(run.started_millis);
+            out.put_varint(run.duration_millis.map_or(0, |millis| millis.saturating_add(1)));
+            out.put_prefixed(run.member.as_bytes());
+            out.put_prefixed(run.host.as_bytes());
+        }
+        let times =
+            [record.last_success_millis, record.last_failure_millis, record.last_missed_millis];
+        times.into_iter().for_each(|time| out.put_varint(time.unwrap_or(0)));
+        out.put_varint(record.missed.into());
+        out.put_varint(self.undecided.latest);
+        out.put(&[self.undecided.gaps.len() as u8]);
+        put_gaps(&mut out, &self.undecided.gaps);
+        out.into()
+    }
+
+    pub(crate) fn decode(value: &[u8]) -> Result<Self, DecodeError> {
+        let Some((holder, token, mut fields)) = take_head(TASK, value)? else {
+            return Ok(Self::default());
+        };
+        let name = take_text(&mut fields, limits::TASK_NAME_BYTES)?;
+        let reserved = match fields.varint_u32()? {
+            0 => None,
+            number => {
+                Some(Attempt { number, scheduled: fields.varint()?, is_extra: fields.u8()? == 1 })
+            }
+        };
+        let last_run = take_run(&mut fields)?;
+        let mut time = || fields.varint().map(|time| Some(time).filter(|time| *time != 0));
+        let record = TaskRecord {
+            name,
+            last_run,
+            last_success_millis: time()?,
+            last_failure_millis: time()?,
+            last_missed_millis: time()?,
+            missed: fields.varint_u32()?,
+        };
+        let undecided = Undecided { latest: fields.varint()?, gaps: take_gaps(&mut fields)? };
+        Ok(Self { holder, token, reserved, undecided, record })
+    }
+}
+
+fn head(kind: u8, holder: u64, token: u64) -> Vec<u8> {
+    let mut out = vec![kind];
+    out.put(&holder.to_le_bytes());
+    out.put_varint(token);
+    out
+}
+
+/// Returns the holder, the token and the other fields, or `None` for the empty value.
+fn take_head(kind: u8, value: &[u8]) -> Result<Option<(u64, u64, Reader<'_>)>, DecodeError> {
+    let Some((found, rest)) = value.split_first() else { return Ok(None) };
+    if *found != kind {
+        return Err(DecodeError::UnknownKind(*found));
+    }
+    let mut fields = Reader::new(rest);
+    Ok(Some((fields.u64()?, fields.varint()?, fields)))
+}
+
+fn take_text(fields: &mut Reader<'_>, most_bytes: usize) -> Result<Arc<str>, DecodeError> {
+    let text = std::str::from_utf8(fields.prefixed()?).ok().filter(|it| it.len() <= most_bytes);
+    text.map(Arc::from).ok_or(DecodeError::BadField("text"))
+}
+
+fn take_run(fields: &mut Reader<'_>) -> Result<Option<RunRecord>, DecodeError> {
+    let attempt = fields.varint_u32()?;
+    if attempt == 0 {
+        return Ok(None);
+    }
+    Ok(Some(RunRecord {
+        attempt,
+        outcome: RunOutcome::from_number(fields.u8()?).ok_or(DecodeError::BadField("outcome"))?,
+        scheduled_millis: fields.varint()?,
+        started_millis: fields.varint()?,
+        duration_millis: fields.varint()?.checked_sub(1),
+        member: take_text(fields, MEMBER_BYTES)?,
+        host: take_text(fields, HOST_BYTES)?,
+    }))
+}
+
+fn put_gaps(out: &mut impl Sink, gaps: &[(u64, u64)]) {
+    let mut previous = 0;
+    for (start, end) in gaps {
+        let distance = start.wrapping_sub(std::mem::replace(&mut previous, *end)).cast_signed();
+        out.put_varint((distance << 1 ^ distance >> 63).cast_unsigned());
+        out.put_varint(end - start);
+    }
+}
+
+pub(crate) fn gaps_bytes(gaps: &[(u64, u64)]) -> usize {
+    let mut bytes = 0;
+    put_gaps(&mut bytes, gaps);
+    bytes
+}
+
+fn take_gaps(fields: &mut Reader<'_>) -> Result<Vec<(u64, u64)>, DecodeError> {
+    let count = usize::from(fields.u8()?);
+    if count > GAPS {
+        return Err(DecodeError::Oversized);
+    }
+    let mut end = 0_u64;
+    let gap = |_| {
+        let zigzag = fields.varint()?;
+        let start = end.wrapping_add(zigzag >> 1 ^ (zigzag & 1).wrapping_neg());
+        end = start.checked_add(fields.varint()?).ok_or(DecodeError::BadField("gap"))?;
+        Ok((start, end))
+    };
+    (0..count).map(gap).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::tasks::undecided::GAPS_BYTES;
+
+    /// The year 2109.
+    const LATE: u64 = (1 << 42) - 1;
+
+    fn largest() -> TaskEntry {
+        let text = |bytes: usize| Arc::from("x".repeat(bytes));
+        let run = RunRecord {
+            outcome: RunOutcome::Failed,
+            scheduled_millis: LATE,
+            started_millis: LATE,
+            duration_millis: Some(LATE - 1),
+            attempt: limits::TASK_RETRIES + 1,
+            member: text(MEMBER_BYTES),
+            host: text(HOST_BYTES),
+        };
+        let record = TaskRecord {
+            name: text(limits::TASK_NAME_BYTES),
+            last_run: Some(run),
+            last_success_millis: Some(LATE),
+            last_failure_millis: Some(LATE),
+            last_missed_millis: Some(LATE),
+            missed: u32::MAX,
+        };
+        TaskEntry {
+            holder: u64::MAX,
+            token: 1 << 53,
+            reserved: Some(Attempt { scheduled: LATE, number: 101, is_extra: true }),
+            undecided: Undecided { latest: LATE, gaps: vec![(900, 1000), (5, 70)] },
+            record,
+        }
+    }
+
+    #[test]
+    fn the_largest_entry_is_within_the_limit_and_a_part_of_it_is_rejected() {
+        let (entry, value) = (largest(), largest().encode());
+        assert!(value.len() - gaps_bytes(&entry.undecided.gaps) + GAPS_BYTES <= VALUE_BYTES);
+        assert_eq!(TaskEntry::decode(&value), Ok(entry));
+        assert!((1..value.len()).all(|end| TaskEntry::decode(&value[..end]).is_err()));
+    }
+
+    #[test]
+    fn a_lock_has_the_documented_bytes_and_is_no_task() {
+        let entry = LockEntry { holder: 7, token: 300, member: "a".into() };
+        let value = [1, 7, 0, 0, 0, 0, 0, 0, 0, 172, 2, 1, b'a'];
+        assert_eq!((&*entry.encode(), LockEntry::decode(&value)), (&value[..], Ok(entry)));
+        assert!(TaskEntry::decode(&value).is_err());
+    }
+
+    proptest! {
+        #[test]
+        fn a_damaged_entry_is_rejected_or_can_be_changed(at in 0..250_usize, byte: u8, time: u64) {
+            let mut value = largest().encode().to_vec();
+            let at = value.len() - 1 - at;
+            value[at] = byte;
+            if let Ok(mut entry) = TaskEntry::decode(&value) {
+                entry.undecided.remove(time);
+                prop_assert_eq!(TaskEntry::decode(&entry.encode()), Ok(entry));
+            }
+        }
+    }
+}
