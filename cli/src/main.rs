@@ -96,6 +96,14 @@ enum Action {
     #[command(after_help = manual::WORK, display_order = 10)]
     Work(query::Work),
 
+    /// Show the last run of each scheduled task, and fail if one is failing
+    #[command(display_order = 10)]
+    Tasks(query::Tasks),
+
+    /// Count the claims, or look up or release one
+    #[command(display_order = 10)]
+    Claims(query::Claims),
+
     /// Send a payload to the other members of a group
     #[command(display_order = 11)]
     Publish(query::Publish),
@@ -163,6 +171,8 @@ impl Action {
             Self::Send(command) => command.run().await,
             Self::Groups(command) => command.run().await,
             Self::Work(command) => command.run().await,
+            Self::Tasks(command) => command.run().await,
+            Self::Claims(command) => command.run().await,
             Self::Publish(command) => command.run().await,
             Self::Ask(command) => command.run().await,
             Self::Tags(command) => command.run().await,

@@ -56,6 +56,7 @@
 //! | distribute work by key | [`Cluster::owner`] |
 //! | let one node at a time do something | [`Cluster::leadership`] and [`Tenure`] |
 //! | let one node at a time do each of several jobs | [`Cluster::job`] |
+//! | run a scheduled task on one node, or take a lock | [`Cluster::run_task`], [`Cluster::try_lock`] |
 //! | encrypt the traffic and rotate keys | [`Cluster::keyring`] |
 //! | find out why a node was declared dead | [`Cluster::why`], [`Cluster::stats`] |
 //!
@@ -146,6 +147,8 @@ mod sync;
 #[cfg(feature = "runtime")]
 mod system;
 #[cfg(feature = "runtime")]
+mod tasks;
+#[cfg(feature = "runtime")]
 mod thread_mark;
 #[cfg(feature = "runtime")]
 #[doc(hidden)]
@@ -175,6 +178,8 @@ pub use api::node::{DATACENTER_NONE, Node, NodeRank, NodeStatus, PING_NO_DATA, P
 pub use api::receipt::Receipt;
 #[doc(inline)]
 pub use api::stats::{AllStats, Stats};
+#[doc(inline)]
+pub use api::task::{LockOptions, Overlap, RunOutcome, RunRecord, TaskOptions, TaskRecord};
 #[doc(inline)]
 pub use api::validity::{Hint, Lease, TermQuality, Validity, ValidityBasis, ValidityState, Why};
 #[doc(inline)]
@@ -223,6 +228,12 @@ pub use prepared::Prepared;
 #[cfg(feature = "runtime")]
 #[doc(hidden)]
 pub use queue::EventType;
+/// For the bindings of other languages.
+#[cfg(feature = "runtime")]
+#[doc(hidden)]
+pub use tasks::Runner;
+#[cfg(feature = "runtime")]
+pub use tasks::{Lock, Run, TryLock};
 
 /// Version of the library.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -7,6 +7,7 @@ use std::time::Duration;
 use crate::api::error::Result;
 use crate::api::event::GroupEvent;
 use crate::api::receipt::Receipt;
+use crate::api::task::TaskRecord;
 use crate::api::work::WorkReport;
 use crate::cluster::Cluster;
 use crate::events::Events;
@@ -112,6 +113,16 @@ impl Cluster {
     /// Returns the outcome of such a request, or `None` while the leader's response is due.
     pub(crate) fn take_voter_progress(&self, token: u64) -> Result<Option<VoterProgress>> {
         self.shared.with_engine(|engine, _| engine.take_voter_progress(token))
+    }
+
+    /// Returns the time for which a name is still claimed. With `releases`, the name is free afterwards.
+    pub(crate) fn inspect_claim(&self, name: &str, releases: bool) -> Pending<Option<Duration>> {
+        self.shared
+            .call(Call::Lookup, |it, now, ticket| it.inspect_claim(now, name, releases, ticket))
+    }
+
+    pub(crate) fn kept_tasks(&self) -> Result<Vec<TaskRecord>> {
+        self.shared.with_engine(|engine, now| Ok(engine.kept_tasks(now)))
     }
 
     pub(crate) fn work_gauges(&self) -> Result<WorkGauges> {

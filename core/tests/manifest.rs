@@ -238,6 +238,9 @@ fn the_tables_list_every_public_method() {
         .split_once("impl Job {")
         .expect("the methods of jobs");
     let of_claims = include_str!("../src/claims.rs");
+    let (of_tasks, _) = include_str!("../src/tasks/mod.rs")
+        .split_once("    pub fn tasks(")
+        .expect("the methods for tasks that all languages have");
     // Only Rust has `settings` and `all_settings`, which return structs, `group_with` and `claim_with`, which take options, and
     // `log_lines`, for the bindings. `generate_key` belongs to the process.
     // `all_stats` is what the other languages return from `stats`.
@@ -258,7 +261,8 @@ fn the_tables_list_every_public_method() {
         "settled",
         "group_for_sending",
     ];
-    let sources = [to_start, cluster, to_join, of_cluster, of_leadership, to_find, of_claims];
+    let sources =
+        [to_start, cluster, to_join, of_cluster, of_leadership, to_find, of_claims, of_tasks];
     compare(CLUSTER_CALLS, &sources, &beside);
     compare(JOB_CALLS, &[of_job], &["name", "elected", "deposed", "step_down", "on_leadership"]);
     compare(KEYRING_CALLS, &[of_keyring], &[]);

@@ -54,6 +54,21 @@ groups:
         annotations:
           summary: "the job {{ $labels.name }} has had no worker for a minute"
           description: "`seafoam work {{ $labels.name }}` or the live page gives the reason."
+      - alert: SeafoamTaskFailing
+        expr: >-
+          max by (job, task) (seafoam_task_last_failure_timestamp_seconds)
+          > max by (job, task) (seafoam_task_last_success_timestamp_seconds)
+          or max by (job, task) (seafoam_task_last_missed_timestamp_seconds)
+          > max by (job, task) (seafoam_task_last_success_timestamp_seconds)
+        for: 2m
+        annotations:
+          summary: "the task {{ $labels.task }} has failed or was missed since its last success"
+          description: "`seafoam tasks` or the live page shows its last run and host."
+      # This suits daily tasks. Copy the rule with a `task` label for those with other schedules.
+      - alert: SeafoamTaskNotRunning
+        expr: time() - max by (job, task) (seafoam_task_last_start_timestamp_seconds) > 26 * 3600
+        annotations:
+          summary: "the task {{ $labels.task }} has not started for {{ $value | humanizeDuration }}"
       - alert: SeafoamNameConflict
         expr: increase(seafoam_conflicts_total[10m]) > 0
         annotations:

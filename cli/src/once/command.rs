@@ -3,7 +3,9 @@
 use std::ffi::{OsStr, OsString};
 use std::io;
 use std::process::ExitStatus;
+use std::time::Duration;
 
+use seafoam::Run;
 use tokio::process::{Child, Command};
 
 use crate::outcome::{Failure, Outcome};
@@ -17,6 +19,9 @@ const NOT_RUNNABLE: u8 = 126;
 const NOT_FOUND: u8 = 127;
 /// Shells add the number of the signal that ended a program.
 const BY_SIGNAL: i32 = 128;
+
+/// Time from SIGTERM to SIGKILL after a run is lost. No other host begins within a fifth of a lease.
+const STOP_TIME: Duration = Duration::from_millis(500);
 
 const QUIT: i32 = 3;
 /// Signals that ask a program to end.
@@ -104,22 +109,43 @@ fn find(_: &OsStr) -> io::Result<()> {
     Ok(())
 }
 
-/// Runs a command to its end, and returns its exit code.
-pub async fn run(words: &[OsString], secrets: Secrets, signals: &mut Signals) -> Outcome {
+/// Runs a command to its end, and returns its exit code. It is stopped if `run` is lost.
+pub async fn run(
+    words: &[OsString],
+    secrets: Secrets,
+    signals: &mut Signals,
+    run: Option<&Run>,
+) -> Outcome {
     let Some((program, arguments)) = words.split_first() else {
         return Err(Failure::usage("the command is missing"));
     };
     let mut command = Command::new(program);
     secrets.apply(command.as_std_mut()).args(arguments);
+    if let Some(run) = run {
+        command.env("SEAFOAM_TOKEN", run.token().to_string());
+        command.env("SEAFOAM_ATTEMPT", run.attempt().to_string());
+    }
     let spawned = command.spawn();
     let mut child = spawned.map_err(|error| cannot_run(program, &error))?;
     let failed = |error| Failure { exit: FAILED, ..cannot_run(program, &error) };
+    let mut lost = std::pin::pin!(async {
+        match run {
+            Some(run) => drop(run.lost().await),
+            None => std::future::pending().await,
+        }
+    });
     loop {
         tokio::select! {
             status = child.wait() => return status.map(code).map_err(failed),
             number = signals.next() => pass_on(&child, number),
+            () = &mut lost => break,
         }
     }
+    pass_on(&child, TERM);
+    if tokio::time::timeout(STOP_TIME, child.wait()).await.is_err() {
+        child.kill().await.map_err(failed)?;
+    }
+    Err(Failure::new(FAILED, "the run has lost its lease, and the command was stopped"))
 }
 
 fn by_signal(number: i32) -> u8 {

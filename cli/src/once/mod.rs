@@ -4,6 +4,7 @@ mod command;
 mod endpoint;
 mod folder;
 mod own_member;
+mod task;
 
 use std::ffi::OsString;
 use std::io::IsTerminal;
@@ -21,6 +22,7 @@ use crate::secrets::Secrets;
 use crate::show::complain;
 use command::{FAILED, Signals};
 use own_member::OwnMember;
+use task::{Task, TaskFlags};
 
 /// Exit code if the claim is not decided in time, as of `timeout`.
 const UNDECIDED: u8 = 124;
@@ -29,6 +31,10 @@ const UNDECIDED: u8 = 124;
 pub const HELP: &str = "\
 The command runs at most once for each NAME: if it fails, or its host crashes, no other host repeats
 it. Put the date into the name, as in nightly-$(date +%F).
+
+With --task, NAME has no date, and the command runs once for each minute in which hosts call it. It gets
+SEAFOAM_TOKEN for fencing, and SEAFOAM_ATTEMPT. If its lease is lost, it gets SIGTERM, and SIGKILL half a
+second later. This command then always starts a member, so it needs the configuration of the cluster.
 
 The node at --admin claims the name, or else a node of the configured cluster at the default address.
 If there is none, this command starts a member; --help lists an option for each configuration key.
@@ -84,6 +90,9 @@ pub struct Once {
     secrets: Secrets,
 
     #[command(flatten)]
+    task: TaskFlags,
+
+    #[command(flatten)]
     source: Source,
 
     /// Command to run, and its arguments
@@ -96,6 +105,8 @@ struct Claim<'a> {
     name: &'a str,
     remember: Option<Duration>,
     deadline: Instant,
+    /// The occurrence, if the name is that of a task.
+    task: Option<Task>,
 }
 
 impl Claim<'_> {
@@ -114,13 +125,16 @@ impl Once {
             code = signals.ending() => Err(Failure::new(code, "")),
         };
         let Some(member) = member else { return self.act(won?, &mut signals).await };
-        if won.is_err() || !member.is_voter() {
+        if won.is_err() || (!member.is_voter() && member.runner.is_none()) {
             member.stop().await;
             return self.act(won?, &mut signals).await;
         }
         let linger = member.linger(self.linger);
-        let outcome = self.act(won?, &mut signals).await;
-        if !signals.has_ended() {
+        let outcome = match &member.runner {
+            Some(runner) => task::run(runner, &self.command, self.secrets, &mut signals).await,
+            None => self.act(won?, &mut signals).await,
+        };
+        if member.is_voter() && !signals.has_ended() {
             tokio::select! {
                 () = linger => {}
                 _ = signals.ending() => {}
@@ -132,12 +146,15 @@ impl Once {
 
     /// Claims the name. Leaves the member in `member` if it has started one.
     async fn claim(&self, member: &mut Option<OwnMember>) -> Outcome<bool> {
-        let deadline = Instant::now() + self.timeout;
-        let claim = Claim { name: &self.claim, remember: self.remember, deadline };
+        let task = self.task.task();
+        // An earlier run of a task can have the directory.
+        let deadline =
+            Instant::now() + self.timeout + task.map_or(Duration::ZERO, |it| it.options.grace);
+        let claim = Claim { name: &self.claim, remember: self.remember, deadline, task };
         let token_file = self.token_file.as_deref();
         // With port 0, the variable names no node.
         let admin = self.admin.clone().or_else(|| variable(ADDRESS_VARIABLE)?.parse().ok());
-        if let Some(admin) = admin {
+        if let (Some(admin), None) = (admin.clone(), task) {
             let mut client = Target::new(admin, token_file).client().await?;
             // The claim needs no valid configuration of its own here.
             if let Ok(Ok(settings)) = self.source.load().map(|loaded| loaded.config.resolve()) {
@@ -150,6 +167,21 @@ impl Once {
         // A running node does not reveal its arbiter, so it could have another one.
         if settings.arbiter.is_some() {
             return own_member::claim_at_arbiter(config, &claim, member).await;
+        }
+        if task.is_some() {
+            let has_node = async {
+                Ok::<_, Failure>(
+                    admin.is_some()
+                        || endpoint::across_hosts(&settings, token_file).await?.is_some(),
+                )
+            };
+            if !endpoint::is_configured(&config, &settings) && has_node.await? {
+                return Err(Failure::usage(
+                    "--task cannot use the endpoint of a running node, and would run on each host: pass the \
+                     configuration of that node's cluster, or a --cluster-name for this machine alone",
+                ));
+            }
+            return own_member::claim(config, &claim, member).await;
         }
         if endpoint::is_configured(&config, &settings) {
             return match endpoint::of_cluster(&settings, token_file).await? {
@@ -174,7 +206,7 @@ impl Once {
 
     async fn act(&self, has_won: bool, signals: &mut Signals) -> Outcome {
         if has_won {
-            return command::run(&self.command, self.secrets, signals).await;
+            return command::run(&self.command, self.secrets, signals, None).await;
         }
         // Cron sends all output by mail.
         if std::io::stderr().is_terminal() {

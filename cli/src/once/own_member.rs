@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use seafoam::api::error::Cause;
 use seafoam::api::value::split_host;
-use seafoam::{Cluster, Config, Error, ErrorCode, LogLevel, Node, Settings};
+use seafoam::{Cluster, Config, Error, ErrorCode, LogLevel, Node, Runner, Settings};
 use tokio::time::{Instant, sleep};
 
 use super::{Claim, endpoint, folder};
@@ -34,6 +34,8 @@ const LAST_CALLERS: Duration = Duration::from_secs(5);
 
 pub struct OwnMember {
     cluster: Cluster,
+    /// The runs of a task, once this member has got one.
+    pub runner: Option<Runner>,
 }
 
 /// Claims a name. The member stays in `member`, even if the call is cancelled.
@@ -44,7 +46,7 @@ pub async fn claim(
 ) -> Outcome<bool> {
     let has_own_folder = config.resolve()?.state_dir.is_none();
     let is_private = is_private(&config)?;
-    let (mut config, settings) = prepare(config)?;
+    let (mut config, settings) = prepare(config, claim)?;
     let has_voters = has_voters(&settings);
     // Without voters, only members that stay can remember a claim for other hosts.
     let is_local = settings.listen_ip.is_loopback() && settings.initial_hosts.is_empty();
@@ -53,7 +55,7 @@ pub async fn claim(
             if is_private { isolated(config.clone(), has_own_folder)? } else { config.clone() };
         let error = match Cluster::start(own).await {
             Ok(cluster) => {
-                let own = member.insert(OwnMember { cluster });
+                let own = member.insert(OwnMember { cluster, runner: None });
                 return own.claim(claim, claim.time_left(), !has_voters && !is_local).await;
             }
             Err(error) if !is_in_use(&error) => return Err(error.into()),
@@ -68,7 +70,8 @@ pub async fn claim(
             sleep(LOOK).await; // another call of this command has it until its claim is decided
         } else {
             let guest = with_any_port(config.clone(), &settings)?.state_dir("");
-            let guest = member.insert(OwnMember { cluster: member::start(guest).await? });
+            let guest =
+                member.insert(OwnMember { cluster: member::start(guest).await?, runner: None });
             match guest.claim(claim, claim.time_left().min(GUEST_TIME), !has_voters).await {
                 Err(failure) if failure.exit == NO && !claim.time_left().is_zero() => {}
                 outcome => return outcome,
@@ -88,7 +91,7 @@ pub async fn claim_at_arbiter(
     let settings = config.resolve()?;
     let config = with_any_port(short_lived(config, &settings)?, &settings)?;
     let config = config.initial_hosts(settings.initial_hosts).state_dir("");
-    let own = member.insert(OwnMember { cluster: member::start(config).await? });
+    let own = member.insert(OwnMember { cluster: member::start(config).await?, runner: None });
     own.claim(claim, claim.time_left(), false).await
 }
 
@@ -123,12 +126,14 @@ fn is_in_use(error: &Error) -> bool {
 }
 
 /// Adapts the configuration to a member that lives for one claim.
-fn prepare(mut config: Config) -> Outcome<(Config, Settings)> {
+fn prepare(mut config: Config, claim: &Claim<'_>) -> Outcome<(Config, Settings)> {
     let settings = config.resolve()?;
     if settings.state_dir.is_none() {
         let node = match (has_voters(&settings), &settings.name) {
             (true, Some(name)) => format!("node-{}", encoded(name)),
             (true, None) => format!("port-{}", settings.listen_port),
+            // The member of a task has its directory for as long as the command runs.
+            (false, _) if claim.task.is_some() => format!("task-{}", encoded(claim.name)),
             (false, _) => "local".to_owned(),
         };
         let folder = folder::of(&settings.cluster_name).map(|folder| folder.join(node));
@@ -184,7 +189,12 @@ fn is_waiting(node: &Arc<Node>) -> bool {
 
 impl OwnMember {
     /// Claims a name. With `needs_service`, first waits for a member that is not such a command.
-    async fn claim(&self, claim: &Claim<'_>, time: Duration, needs_service: bool) -> Outcome<bool> {
+    async fn claim(
+        &mut self,
+        claim: &Claim<'_>,
+        time: Duration,
+        needs_service: bool,
+    ) -> Outcome<bool> {
         let deadline = Instant::now() + time;
         let is_service = |node: &Arc<Node>| !node.tags.contains_key(TAG);
         while needs_service && !self.cluster.healthy_nodes()?.iter().any(is_service) {
@@ -196,7 +206,12 @@ impl OwnMember {
             sleep(LOOK).await;
         }
         let left = deadline.saturating_duration_since(Instant::now());
-        let has_won = self.cluster.claim_with(claim.name, claim.remember, Some(left)).await?;
+        let has_won = if let Some(task) = claim.task {
+            self.runner = task.seek(&self.cluster, claim.name).await?;
+            self.runner.is_some()
+        } else {
+            self.cluster.claim_with(claim.name, claim.remember, Some(left)).await?
+        };
         // Nothing may keep a winner from its command. With the old tag, voters only stay longer.
         let _ = self.cluster.set_tag(TAG, DECIDED);
         Ok(has_won)

@@ -3,6 +3,7 @@
 
 mod ask;
 mod broadcast;
+mod claims;
 mod events;
 mod groups;
 mod keys;
@@ -14,11 +15,13 @@ mod publish;
 mod resign;
 mod send;
 mod tags;
+mod tasks;
 mod voters;
 mod work;
 
 pub use ask::Ask;
 pub use broadcast::Broadcast;
+pub use claims::Claims;
 pub use events::Events;
 pub use groups::Groups;
 pub use keys::Keys;
@@ -29,6 +32,7 @@ pub use publish::Publish;
 pub use resign::Resign;
 pub use send::Send;
 pub use tags::Tags;
+pub use tasks::Tasks;
 pub use voters::Voters;
 pub use work::Work;
 

@@ -6,6 +6,7 @@ use seafoam_proto::unstable::VoterReport;
 
 use crate::api::error::Result;
 use crate::api::stats::AllStats;
+use crate::api::task::TaskRecord;
 use crate::api::validity::ValidityState;
 use crate::cluster::Cluster;
 
@@ -13,7 +14,7 @@ use crate::cluster::Cluster;
 pub(super) const KIND: &str = "text/plain; version=0.0.4; charset=utf-8";
 
 /// Renders all statistics of a node. Names of counters end in `_total`, as Prometheus recommends.
-pub(super) fn render(cluster: &Cluster) -> Result<String> {
+pub(super) fn render(cluster: &Cluster, tasks: &[TaskRecord]) -> Result<String> {
     let stats = cluster.all_stats()?;
     let node = cluster.local_node()?;
     let settings = cluster.settings()?;
@@ -37,6 +38,7 @@ pub(super) fn render(cluster: &Cluster) -> Result<String> {
         put(&mut text, &format!("{name}{ending}"), kind, about, &format!(" {value}"));
     }
     put_work(&mut text, cluster)?;
+    put_tasks(&mut text, tasks);
     if let Some(report) = cluster.voter_report()? {
         put_voters(&mut text, &report);
     }
@@ -75,6 +77,50 @@ fn put_work(text: &mut String, cluster: &Cluster) -> Result<()> {
         put_all(text, (name, "gauge", about), samples);
     }
     Ok(())
+}
+
+fn put_tasks(text: &mut String, tasks: &[TaskRecord]) {
+    type Millis = fn(&TaskRecord) -> Option<u64>;
+    let gauges: [(&str, &str, Millis); 5] = [
+        ("start_timestamp", "Start of the last run.", |it| {
+            Some(it.last_run.as_ref()?.started_millis)
+        }),
+        ("duration", "Duration of the last run, if it has ended.", |it| {
+            it.last_run.as_ref()?.duration_millis
+        }),
+        ("success_timestamp", "Scheduled time of the last success, or 0.", |it| {
+            it.last_success_millis.or(Some(0))
+        }),
+        ("failure_timestamp", "Scheduled time of the last failed or lost run, or 0.", |it| {
+            it.last_failure_millis.or(Some(0))
+        }),
+        ("missed_timestamp", "Scheduled time of the last missed run, or 0.", |it| {
+            it.last_missed_millis.or(Some(0))
+        }),
+    ];
+    for (name, about, millis) in gauges {
+        let sample = |it: &TaskRecord| {
+            Some(format!("{{task=\"{}\"}} {}", escaped(&it.name), millis(it)? as f64 / 1000.0))
+        };
+        put_all(
+            text,
+            (&format!("task_last_{name}_seconds"), "gauge", about),
+            tasks.iter().filter_map(sample),
+        );
+    }
+    let samples = tasks.iter().filter_map(|task| {
+        let run = task.last_run.as_ref()?;
+        let [name, member, host] = [&task.name, &run.member, &run.host].map(|it| escaped(it));
+        let outcome = run.outcome;
+        Some(format!(
+            "{{task=\"{name}\",outcome=\"{outcome}\",member=\"{member}\",host=\"{host}\"}} 1"
+        ))
+    });
+    put_all(
+        text,
+        ("task_last_run", "gauge", "Constant 1, with the state and the place of the last run."),
+        samples,
+    );
 }
 
 fn put(text: &mut String, name: &str, kind: &str, about: &str, value: &str) {

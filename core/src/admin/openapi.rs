@@ -9,6 +9,7 @@ use crate::api::event::{AnyEventKind, EVENT_FIELDS, EventKind, LinkDirection};
 use crate::api::keys::{KEY_INFO_FIELDS, MEMBER_KEYS_FIELDS};
 use crate::api::node::{NODE_FIELDS, NodeRank, NodeStatus};
 use crate::api::stats::AllStats;
+use crate::api::task::RunOutcome;
 use crate::api::validity::{
     Hint, TermQuality, VALIDITY_FIELDS, ValidityBasis, ValidityState, WHY_FIELDS,
 };
@@ -65,6 +66,30 @@ const OWN: &[(&str, Fields)] = &[
     ),
     ("Lease", &[("term", "u64"), ("remaining_millis", "u64"), ("term_quality", "TermQuality")]),
     ("Claim", &[("claimed", "bool")]),
+    ("ClaimState", &[("is_claimed", "bool"), ("remaining_millis", "u64 or none")]),
+    (
+        "TaskRecord",
+        &[
+            ("name", "text"),
+            ("last_run", "RunRecord or none"),
+            ("last_success_millis", "u64 or none"),
+            ("last_failure_millis", "u64 or none"),
+            ("last_missed_millis", "u64 or none"),
+            ("missed", "u32"),
+        ],
+    ),
+    (
+        "RunRecord",
+        &[
+            ("outcome", "RunOutcome"),
+            ("scheduled_millis", "u64"),
+            ("started_millis", "u64"),
+            ("duration_millis", "u64 or none"),
+            ("attempt", "u32"),
+            ("member", "text"),
+            ("host", "text"),
+        ],
+    ),
     ("VoterProgress", &[("complete", "bool"), ("message", "text")]),
     ("KeyId", &[("id", "text")]),
     ("Receipt", &[("label", "text"), ("confirmed", "list of text"), ("missing", "list of text")]),
@@ -187,6 +212,7 @@ fn schemas() -> Value {
         ("LinkDirection", words(LinkDirection::ALL)),
         ("IdleReason", words(IdleReason::ALL)),
         ("WorkerState", words(WorkerState::ALL)),
+        ("RunOutcome", words(RunOutcome::ALL)),
     ];
     let records = tables.iter().chain(OWN).chain(WORK_RECORDS);
     let records = records.map(|(name, fields)| (*name, record(fields.iter().copied())));

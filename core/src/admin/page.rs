@@ -15,7 +15,7 @@ macro_rules! files {
 files! {
     "index.html" "style.css" "icon.svg" "app.js" "connection.js" "details.js" "dialogs.js" "dom.js"
     "filter.js" "grouping.js" "health.js" "members.js" "model.js" "source.js" "summary.js" "tabs.js"
-    "theme.js" "tiles.js" "timeline.js" "versions.js" "why.js" "words.js" "work.js"
+    "tasks.js" "theme.js" "tiles.js" "timeline.js" "versions.js" "why.js" "words.js" "work.js"
 }
 
 /// Returns the page itself. With `more` files, it is the page of a simulated cluster.
@@ -56,7 +56,7 @@ mod tests {
     #[test]
     fn the_page_is_small() {
         let bytes: usize = FILES.iter().map(|(_, text)| text.len()).sum();
-        assert!(bytes < 107_000, "{bytes}");
+        assert!(bytes < 109_000, "{bytes}");
     }
 
     #[test]

@@ -17,7 +17,7 @@ use super::events::EventBody;
 use super::query::{Parameter, Query};
 use super::source::{File, Leader, Member, Reopen};
 use super::value::{ToJson, list, members, object, read_texts, with};
-use super::{json, listing, metrics, openapi, page, voters, work};
+use super::{json, listing, metrics, openapi, page, tasks, voters, work};
 use crate::api::config::{ALL_CONFIG_KEYS, ConfigKey};
 use crate::api::event::{EventKind, EventKinds, GroupEvent};
 use crate::api::node::{Node, NodeStatus};
@@ -166,6 +166,13 @@ routes! {
         "remember": "Time for which the name stays claimed, in seconds. Default: 35 days.",
         "timeout": "Time for the decision, in seconds. Default: 30.",
     } body "The name, 1 to 1024 bytes of UTF-8." -> "Claim" = claim;
+    GET "/claims", "Returns whether a name is claimed, and for how much longer." {
+        "name": "The name.",
+    } -> "ClaimState" = look_up_claim;
+    DELETE "/claims", "Releases a claim, so that it can be won again, and returns its previous state. All voters must respond." {
+        "name": "The name.",
+    } -> "ClaimState" = release_claim;
+    GET "/tasks", "Lists the scheduled tasks with their last runs, sorted by name." {} -> "list of TaskRecord" = list_tasks;
     GET "/leader", "Returns the leader that was last announced, and the lease if this node leads." {} -> "Leader" = leader;
     POST "/leader/resign", "Gives up the lead of this node." {} -> "nothing" = resign;
     POST "/leader/transfer", "Hands the lead of this node over to another one." {
@@ -317,6 +324,24 @@ async fn claim(asked: Asked) -> Outcome {
     let timeout = asked.query.seconds("timeout")?;
     let claimed = asked.member.cluster()?.claim_with(text(&asked.body)?, remember, timeout).await?;
     Ok(Answer::Json(object!({"claimed": claimed})))
+}
+
+async fn look_up_claim(asked: Asked) -> Outcome {
+    inspect_claim(asked, false).await
+}
+
+async fn release_claim(asked: Asked) -> Outcome {
+    inspect_claim(asked, true).await
+}
+
+async fn inspect_claim(asked: Asked, releases: bool) -> Outcome {
+    let missing = || Failure::bad_request("the parameter `name` is missing: the name of a claim");
+    let name = asked.query.get("name").ok_or_else(missing)?;
+    Ok(Answer::Json(tasks::claim(asked.member.cluster()?.inspect_claim(name, releases).await?)))
+}
+
+async fn list_tasks(asked: Asked) -> Outcome {
+    Ok(Answer::Json(tasks::all(&asked.member.cluster()?.tasks().await?)))
 }
 
 async fn leader(asked: Asked) -> Outcome {
@@ -483,7 +508,8 @@ async fn readiness(asked: Asked) -> Outcome {
 }
 
 async fn prometheus(asked: Asked) -> Outcome {
-    Ok(Answer::Text(metrics::KIND, metrics::render(asked.member.cluster()?)?))
+    let tasks = tasks::for_metrics(asked.member.cluster()?).await?;
+    Ok(Answer::Text(metrics::KIND, metrics::render(asked.member.cluster()?, &tasks)?))
 }
 
 async fn description(_: Asked) -> Outcome {

@@ -31,10 +31,10 @@ pub type StoreFuture<'a, T> =
 /// [`Prepared::with_store`](crate::Prepared::with_store).
 ///
 /// The operations on one record must be linearizable: a read returns the last write that has
-/// succeeded, so it must not come from a replica or a cache. There are at most 65 records. Their names
+/// succeeded, so it must not come from a replica or a cache. There are at most 97 records. Their names
 /// have up to 9 lowercase letters, digits and hyphens.
 ///
-/// The futures run on seafoam's thread, in a tokio runtime, and must not block it. Two can run at the
+/// The futures run on seafoam's thread, in a tokio runtime, and must not block it. Three can run at the
 /// same time. After a timeout, a future is dropped; its write may still take effect.
 ///
 /// ```

@@ -27,7 +27,7 @@ use seafoam_proto::{Engine, Time};
 pub(crate) use callbacks::LeadershipCallbacks;
 pub use callbacks::LeadershipHandle;
 pub use job::Job;
-use role::Role;
+pub(crate) use role::Role;
 
 /// **Leadership**
 ///

@@ -14,21 +14,21 @@ pub(crate) enum Role {
 }
 
 impl Role {
-    pub(super) fn lease(&self, shared: &Shared) -> Option<Lease> {
+    pub(crate) fn lease(&self, shared: &Shared) -> Option<Lease> {
         match self {
             Self::Leader => shared.lease(),
             Self::Job(name) => shared.job_lease(name),
         }
     }
 
-    pub(super) fn elected(&self, shared: &Arc<Shared>, after: u64) -> Pending<Lease> {
+    pub(crate) fn elected(&self, shared: &Arc<Shared>, after: u64) -> Pending<Lease> {
         match self {
             Self::Leader => shared.elected(after),
             Self::Job(name) => shared.job_elected(name, after),
         }
     }
 
-    pub(super) fn deposed(&self, shared: &Arc<Shared>, term: u64) -> Pending<()> {
+    pub(crate) fn deposed(&self, shared: &Arc<Shared>, term: u64) -> Pending<()> {
         self.note(shared, term, Sign::Watches);
         let pending = match self {
             Self::Leader => shared.deposed(term),
@@ -59,7 +59,7 @@ impl Role {
         }
     }
 
-    pub(super) fn step_down(&self, shared: &Shared, term: u64) -> Pending<()> {
+    pub(crate) fn step_down(&self, shared: &Shared, term: u64) -> Pending<()> {
         match self {
             Self::Leader => shared.step_down(term),
             Self::Job(name) => shared.job_step_down(name, term),

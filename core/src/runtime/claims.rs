@@ -7,12 +7,17 @@
 //!
 //! Version 0.1.0 ignores the last two and does not write them. They limit the time that a row has left
 //! if the wall clock is set back. One process writes all lines of a file, so they are comparable.
+//!
+//! The register of a task or lock is a line that version 0.1.0 reads as an expired row: its key, three zeros, the
+//! word `register`, the wall clock time of the write, and the register in base64.
 
 use std::fmt::Write as _;
 use std::fs::OpenOptions;
 use std::io::{self, Write as _};
 use std::sync::Arc;
 use std::time::Duration;
+
+use base64ct::{Base64Unpadded, Encoding};
 
 use super::state::StateDir;
 use crate::api::error::{Error, ErrorCode, Result};
@@ -21,12 +26,19 @@ use crate::shared::Shared;
 use crate::system::wall_millis;
 use seafoam_proto::claims::{ClaimWrite, Memory, StoredClaims};
 use seafoam_proto::hash::checksum;
+use seafoam_proto::unstable::{EngineExt, RegisterRow};
 use seafoam_proto::wire::{ClaimRow, RowId};
 
 const NAME: &str = "claims";
 const TITLE: &str = "seafoam claims 1";
 /// Delay before a failed write is repeated.
 const RETRY: Duration = Duration::from_millis(500);
+
+/// What follows the key in the line of a register.
+const REGISTER: &str = " 0 0 0 register ";
+
+/// The claims and the registers of a file, or of a write to it.
+pub(super) type WithRegisters<T> = (T, Vec<RegisterRow>);
 
 /// Why a file is not used.
 #[derive(Debug, PartialEq, Eq)]
@@ -53,24 +65,25 @@ struct Line {
 ///
 /// # Errors
 /// `invalid_config` if the file cannot be read or is of a later version. The node would replace it.
-pub(super) fn load(dir: &StateDir) -> Result<StoredClaims> {
+pub(super) fn load(dir: &StateDir) -> Result<WithRegisters<StoredClaims>> {
     let path = dir.path().join(NAME);
     let refused = |why: &dyn std::fmt::Display| {
         let text = format!("{}: {why}; delete the file to forget its claims", path.display());
         Error::new(ErrorCode::InvalidConfig, text)
     };
-    let new = StoredClaims { memory: Memory::New, rows: Vec::new() };
+    let new = (StoredClaims { memory: Memory::New, rows: Vec::new() }, Vec::new());
     let bytes = match std::fs::read(&path) {
         Ok(bytes) => bytes,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(new),
         Err(error) => return Err(refused(&error)),
     };
-    match parse(&String::from_utf8_lossy(&bytes), dir.cluster(), wall_millis()) {
+    let (text, now_millis) = (String::from_utf8_lossy(&bytes), wall_millis());
+    match parse(&text, dir.cluster(), now_millis) {
         Ok(stored) => {
             if stored.memory == Memory::Lost {
                 logged!(Error, "{}: the file is damaged, and may lack claims", path.display());
             }
-            Ok(stored)
+            Ok((stored, parse_registers(&text, now_millis)))
         }
         Err(Refusal::LaterFormat) => Err(refused(&"this version does not know its format")),
         Err(Refusal::OtherCluster) => {
@@ -109,7 +122,9 @@ pub(super) async fn save_at_end(shared: &Shared, dir: &Arc<StateDir>) {
 }
 
 async fn save(shared: &Shared, dir: &Arc<StateDir>) -> io::Result<()> {
-    let write = shared.feed(|engine, now| Some((engine.poll_claim_write(now)?, now.millis())));
+    let write = shared.feed(|engine, now| {
+        Some(((engine.poll_claim_write(now)?, engine.take_register_write()), now.millis()))
+    });
     let Some((write, engine_millis)) = write.flatten() else { return Ok(()) };
     let now = Clocks { wall_millis: wall_millis(), engine_millis };
     let saved = Arc::clone(dir).write(move |dir| write_to(dir, &write, now)).await;
@@ -117,8 +132,12 @@ async fn save(shared: &Shared, dir: &Arc<StateDir>) -> io::Result<()> {
     saved
 }
 
-fn write_to(dir: &StateDir, write: &ClaimWrite, now: Clocks) -> io::Result<()> {
-    let text = render(write, dir.cluster(), now);
+fn write_to(
+    dir: &StateDir,
+    (write, registers): &WithRegisters<ClaimWrite>,
+    now: Clocks,
+) -> io::Result<()> {
+    let text = render(write, dir.cluster(), now) + &render_registers(registers, now.wall_millis);
     if write.replaces {
         return dir.replace_durably(NAME, &text);
     }
@@ -129,9 +148,7 @@ fn write_to(dir: &StateDir, write: &ClaimWrite, now: Clocks) -> io::Result<()> {
 
 fn render(write: &ClaimWrite, cluster: &str, now: Clocks) -> String {
     let mut text = String::new();
-    let mut line = |body: &str| {
-        let _infallible = writeln!(text, "{body} {:016x}", checksum(body.as_bytes()));
-    };
+    let mut line = |body: &str| put_line(&mut text, body);
     if write.replaces {
         line(TITLE);
         line(&format!("cluster {cluster:?}"));
@@ -152,14 +169,43 @@ fn render(write: &ClaimWrite, cluster: &str, now: Clocks) -> String {
     text
 }
 
+fn put_line(text: &mut String, body: &str) {
+    let _infallible = writeln!(text, "{body} {:016x}", checksum(body.as_bytes()));
+}
+
+fn render_registers(rows: &[RegisterRow], wall_millis: u64) -> String {
+    let mut text = String::new();
+    for row in rows {
+        let (key, row) =
+            (u128::from_be_bytes(row.key), Base64Unpadded::encode_string(&row.encode()));
+        // The clock was rounded down.
+        put_line(&mut text, &format!("{key:032x}{REGISTER}{} {row}", wall_millis + 1));
+    }
+    text
+}
+
+/// Returns the complete lines without their checksums, or `None` for each that is damaged.
+fn checked_lines(text: &str) -> impl Iterator<Item = Option<&str>> {
+    let complete = text.split_inclusive('\n').filter_map(|line| line.strip_suffix('\n'));
+    complete.map(|line| {
+        let (body, sum) = line.rsplit_once(' ')?;
+        (sum == format!("{:016x}", checksum(body.as_bytes()))).then_some(body)
+    })
+}
+
+fn parse_registers(text: &str, now_millis: u64) -> Vec<RegisterRow> {
+    let row = |line: &str| {
+        let (written, row) = line.split_once(REGISTER)?.1.split_once(' ')?;
+        let age = Duration::from_millis(now_millis.saturating_sub(written.parse().ok()?));
+        RegisterRow::decode(&Base64Unpadded::decode_vec(row).ok()?, age)
+    };
+    checked_lines(text).flatten().filter_map(row).collect()
+}
+
 /// Reads what is intact. An incomplete last line is a write that a crash has cut, and no vote
 /// depends on it. Any other bad line means that the memory is lost.
 fn parse(text: &str, cluster: &str, now_millis: u64) -> std::result::Result<StoredClaims, Refusal> {
-    let complete = text.split_inclusive('\n').filter_map(|line| line.strip_suffix('\n'));
-    let mut lines = complete.map(|line| {
-        let (body, sum) = line.rsplit_once(' ')?;
-        (sum == format!("{:016x}", checksum(body.as_bytes()))).then_some(body)
-    });
+    let mut lines = checked_lines(text);
     let [title, of, memory] = [(); 3].map(|()| lines.next().flatten());
     if title.is_some_and(|title| title != TITLE) {
         return Err(Refusal::LaterFormat);
@@ -235,6 +281,17 @@ mod tests {
         let head: String = file().split_inclusive('\n').take(3).collect();
         let file = format!("{head}{body} {:016x}\n", checksum(body.as_bytes()));
         assert_eq!(parse(&file, "reef", NOW).expect("it is accepted").rows, claims(4000).rows[..1]);
+    }
+
+    #[test]
+    fn a_register_ages_by_the_wall_clock_and_is_an_expired_row_to_the_reader_of_claims() {
+        let bytes = [&[7; 16][..], &[0; 25], &[100, 120, 1, 9]].concat();
+        let row = |age| RegisterRow::decode(&bytes, Duration::from_millis(age)).expect("a row");
+        let file = file() + &render_registers(&[row(0)], NOW);
+        assert_eq!(parse_registers(&file, NOW + 31), [row(30)]);
+        assert_eq!(parse_registers(&file, 0), [row(0)]);
+        let StoredClaims { memory, rows } = parse(&file, "reef", NOW).expect("it is accepted");
+        assert_eq!((memory, rows[2].remaining), (Memory::Complete(77), Duration::ZERO));
     }
 
     #[test]

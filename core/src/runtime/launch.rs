@@ -47,7 +47,7 @@ pub(crate) struct Launch {
     default_port: u16,
     /// List of lighthouses that was changed at run time.
     list: Option<ListFile>,
-    claims: Option<StoredClaims>,
+    claims: Option<claims::WithRegisters<StoredClaims>>,
     resources: Resources,
 }
 
@@ -128,7 +128,8 @@ impl Launch {
         if engine.is_sealed() && aes::available().is_some() {
             engine.offer_aes();
         }
-        if let Some(claims) = &claims {
+        if let Some((claims, registers)) = &claims {
+            engine.restore_registers(Time::ZERO, registers);
             engine.restore_claims(Time::ZERO, claims);
         }
         engine.restore_list(state.is_some(), list.as_ref());
@@ -239,7 +240,7 @@ fn log_start(settings: &Settings, me: &LocalNode, listen: SocketAddr) {
 /// only this cluster is delayed, not the others of the process.
 async fn from_disk(
     mut settings: AllSettings,
-) -> Result<(AllSettings, Option<Arc<StateDir>>, Option<StoredClaims>)> {
+) -> Result<(AllSettings, Option<Arc<StateDir>>, Option<claims::WithRegisters<StoredClaims>>)> {
     const FILES: [&str; 5] =
         [list::NAME, term::NAME, machine::TERM_FILE.name, peers::PEERS.name, learned::FILE.name];
     if settings.keys_file.is_none() && settings.state_dir.is_none() {

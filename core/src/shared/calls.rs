@@ -5,18 +5,21 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::event::GroupEvent;
 use crate::api::keys::MemberKeys;
 use crate::api::label::Label;
 use crate::api::receipt::Receipt;
+use crate::api::task::TaskRecord;
 use crate::api::work::WorkReport;
 use crate::limits;
 use crate::pending::Promise;
 use crate::queue::Queue;
 use crate::sync::Mutex;
 use seafoam_proto::Ordered;
+use seafoam_proto::unstable::Finding;
 
 /// A waiting call, with the destination of its result.
 pub(crate) enum Call {
@@ -33,6 +36,9 @@ pub(crate) enum Call {
     /// A request whose answers arrive as events.
     Ask(Arc<Queue<GroupEvent>>),
     Claim(Promise<bool>),
+    /// The lookup or release of a claim.
+    Lookup(Promise<Option<Duration>>),
+    Tasks(Promise<Vec<TaskRecord>>),
     Keys(Promise<Vec<MemberKeys>>),
     Work(Promise<WorkReport>),
     /// A resignation, or a transfer of the lead.
@@ -53,6 +59,7 @@ pub(crate) enum Reply {
         is_last: bool,
     },
     Claimed(Result<bool>),
+    Found(Finding),
     Keys(Result<Vec<MemberKeys>>),
     Work(Box<WorkReport>),
     Resigned {
@@ -92,6 +99,10 @@ impl Call {
                 queue.push(event.into_iter().chain([end]).map(Arc::new));
             }
             (Self::Claim(promise), Reply::Claimed(result)) => promise.deliver(result),
+            (Self::Lookup(promise), Reply::Found(Finding::Claim(left))) => {
+                promise.deliver(Ok(left));
+            }
+            (Self::Tasks(promise), Reply::Found(Finding::Tasks(all))) => promise.deliver(Ok(all)),
             (Self::Keys(promise), Reply::Keys(result)) => promise.deliver(result),
             (Self::Work(promise), Reply::Work(report)) => promise.deliver(Ok(*report)),
             (Self::Resign(promise), Reply::Resigned { done }) => {
@@ -118,6 +129,8 @@ impl Call {
             }
             Self::Request(promise) => promise.deliver(Err(error())),
             Self::Claim(promise) => promise.deliver(Err(error())),
+            Self::Lookup(promise) => promise.deliver(Err(error())),
+            Self::Tasks(promise) => promise.deliver(Err(error())),
             Self::Keys(promise) => promise.deliver(Err(error())),
             Self::Work(promise) => promise.deliver(Err(error())),
             Self::Ask(queue) => {

@@ -1,8 +1,8 @@
 //! Leaving the cluster: the application's work stops before it moves.
 //!
 //! `leave` ends all tenures for the application and leaves its groups. The engine keeps the lead and the
-//! jobs until their work has returned, or for `work_timeout_millis`. Only then does the engine leave, which
-//! in turn waits for the work on exclusive keys.
+//! jobs until their work has returned, or for `work_timeout_millis`. Runs of tasks and locks get the same time to
+//! end by themselves. Only then does the engine leave, which in turn waits for the work on exclusive keys.
 //!
 //! A thread that blocks in `leave` cannot stop any work, so the node does not wait for the tenures that it
 //! holds, or for the groups that it reads. The same applies to threads that have exited.
@@ -86,6 +86,8 @@ impl Shared {
             if first {
                 self.leases.leave(now, work_timeout(&self.settings.read()));
                 self.jobs.leave(now);
+                self.run_calls.leave(now, work_timeout(&self.settings.read()));
+                engine.drain_tasks(now);
                 *self.leaving.timeout.lock() = Some(timeout);
                 self.leaving.awaits_work.store(true, Ordering::Release);
                 engine.leave_all_groups(now);
@@ -110,7 +112,8 @@ impl Shared {
                 engine.end_work_wait(now, group, true);
             }
             let leads = self.leases.is_stopping(now, &callers);
-            let has_tenures = self.jobs.is_stopping(now, &callers) || leads;
+            let has_runs = self.run_calls.is_working(now, &callers);
+            let has_tenures = self.jobs.is_stopping(now, &callers) || leads || has_runs;
             let timeout = self.leaving.timeout.lock().take_if(|_| !has_tenures);
             if let Some(timeout) = timeout {
                 engine.leave_within(now, timeout);
@@ -126,6 +129,7 @@ impl Shared {
     pub(crate) fn end_all_work(&self) {
         self.leases.note(None, Sign::Returned);
         self.jobs.note_all_returned();
+        self.run_calls.note_all_returned();
         let groups: Vec<_> = self.leaving.readers.lock().keys().copied().collect();
         self.feed(|engine, now| {
             groups.into_iter().for_each(|group| engine.end_work_wait(now, group, true));

@@ -16,6 +16,7 @@ mod output;
 mod peers;
 mod permits;
 pub(crate) mod room;
+pub(crate) mod run_calls;
 mod search;
 pub(crate) mod seeds;
 mod settings;
@@ -58,6 +59,7 @@ use machine::MachineSockets;
 use outbox::{Burst, Outbox};
 use peers::PeerAddresses;
 use permits::JobTracker;
+use run_calls::RunCalls;
 use seafoam_proto::secure::KeyList;
 use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Engine, LocalNode, Time};
@@ -95,6 +97,7 @@ pub(crate) struct Shared {
     pub(crate) log: Arc<ClusterLog>,
     pub(crate) waiters: Waiters,
     pub(crate) calls: Calls,
+    pub(crate) run_calls: RunCalls,
     /// Notified when the engine has claims to write to disk.
     pub(crate) claims_changed: Notify,
     /// Notified when the engine has a request for the arbiter.
@@ -165,6 +168,7 @@ impl Shared {
             log,
             waiters: Waiters::default(),
             calls: Calls::default(),
+            run_calls: RunCalls::default(),
             claims_changed: Notify::new(),
             store_requested: Notify::new(),
             machine: MachineSockets::default(),
@@ -400,6 +404,7 @@ impl Shared {
         let reason = error.clone().unwrap_or_else(Error::closed);
         self.leases.fail(&reason);
         self.calls.close(error.as_ref());
+        self.run_calls.close(&reason);
         self.outbox.close(&reason);
         self.jobs.fail(&reason);
         self.waiters.fail(&reason).deliver();

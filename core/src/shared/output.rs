@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::Shared;
 use super::calls::Reply;
+use super::run_calls::Decided;
 use crate::api::event::{Event, GroupEvent};
 use crate::api::label::Label;
 use crate::api::receipt::Receipt;
@@ -31,6 +32,7 @@ pub(super) struct EngineOutput {
     /// Receipts of messages to members of groups, with their tickets.
     receipts: Vec<(u64, Receipt)>,
     group_actions: Vec<GroupAction>,
+    decided_runs: Decided,
     /// Whether a lease was renewed after it had been reported as expired.
     late: bool,
     left: bool,
@@ -50,12 +52,16 @@ impl Shared {
         now: Time,
         reply: Option<(u64, Reply)>,
     ) -> EngineOutput {
-        let mut output = self.publish(engine);
+        let decided_runs = self.run_calls.collect(engine, now);
+        let mut output = EngineOutput { decided_runs, ..self.publish(engine) };
         output.replies.extend(reply);
         output.has_sent = engine.take_has_sent();
         self.search.set_exchanging(engine.awaits_seed());
         while let Some((ticket, result)) = engine.poll_claim() {
             output.replies.push((ticket, Reply::Claimed(result)));
+        }
+        while let Some((ticket, result)) = engine.poll_finding() {
+            output.replies.push((ticket, result.map_or_else(Reply::Failed, Reply::Found)));
         }
         if engine.has_claim_write() {
             self.claims_changed.notify_one();
@@ -199,6 +205,9 @@ impl Shared {
         }
         for (ticket, reply) in output.replies {
             self.calls.complete(ticket, reply);
+        }
+        for (promise, result) in output.decided_runs {
+            promise.deliver(result);
         }
         for action in output.group_actions {
             if self.groups.act(action) {

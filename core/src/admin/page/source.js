@@ -105,6 +105,7 @@ export function httpSource(base) {
     member: (name) => json(path(name)),
     config: () => json('config'),
     work: () => json('work?limit=200'),
+    tasks: () => json('tasks'),
     actions: {
       ping: (name) => post(`${path(name)}/ping`),
       send: (name, text) => post(`${path(name)}/send`, text),

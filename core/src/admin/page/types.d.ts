@@ -137,6 +137,21 @@ interface GroupWork {
   keys: KeyWork[]
 }
 
+interface TaskRecord {
+  name: string
+  last_run: {
+    outcome: string
+    started_millis: number
+    duration_millis: number | null
+    member: string
+    host: string
+  } | null
+  last_success_millis: number | null
+  last_failure_millis: number | null
+  last_missed_millis: number | null
+  missed: number
+}
+
 interface WorkReport {
   groups: GroupWork[]
   jobs: (Omit<KeyWork, 'key'> & { name: string })[]
@@ -158,6 +173,7 @@ interface Source {
   config(): Promise<Record<string, string>>
   /** Asks the members for their keys and jobs. */
   work(): Promise<WorkReport>
+  tasks(): Promise<TaskRecord[]>
   actions: Actions
 }
 

@@ -1,6 +1,7 @@
 // Who works on which keys and jobs. The node asks other members for this, so it loads on demand.
 
 import { button, h, whileBusy } from './dom.js'
+import { taskTable } from './tasks.js'
 import { count, duration, list } from './words.js'
 
 /** Opens the view and loads it. @type {(dialog: HTMLDialogElement, source: Source) => void} */
@@ -8,7 +9,12 @@ export function showWork(dialog, source) {
   const content = h('div', { id: 'work', tabindex: 0 }, 'Asking the members')
   const load = () =>
     whileBusy(refresh, async () => {
-      content.replaceChildren(...(await source.work().then(parts, (error) => [problem(error.message)])))
+      const work = source.work().then(parts, (error) => [problem(error.message)])
+      const tasks = source.tasks().then(
+        (all) => (all.length ? [taskTable(all)] : []),
+        (error) => [h('small', {}, `No list of tasks: ${error.message}`)],
+      )
+      content.replaceChildren(...(await work), ...(await tasks))
     })
   const refresh = button('Refresh', load)
   const close = button('Close', () => dialog.close())

@@ -1,0 +1,110 @@
+//! `seafoam once --task`: the command as one occurrence of a scheduled task.
+
+use std::ffi::OsString;
+use std::time::Duration;
+
+use clap::Args;
+use seafoam::{Cluster, Overlap, Runner, TaskOptions, limits};
+
+use super::command::{self, Signals};
+use super::span;
+use crate::outcome::Outcome;
+use crate::secrets::Secrets;
+
+const MINUTE_MILLIS: u64 = 60_000;
+
+/// The options for a task.
+#[derive(Args, Debug)]
+#[command(next_help_heading = "Task")]
+pub struct TaskFlags {
+    /// NAME is that of a scheduled task: its runs never overlap, and `seafoam tasks` shows them
+    #[arg(long, conflicts_with_all = ["remember", "admin"])]
+    task: bool,
+
+    /// Scheduled time in seconds since the epoch, or `now` for an extra run [default: the start of this minute]
+    #[arg(long, value_name = "TIME", requires = "task", value_parser = scheduled)]
+    at: Option<Scheduled>,
+
+    /// Time after the scheduled time in which the command can still start [default: 2m]
+    #[arg(long, value_name = "TIME", requires = "task", value_parser = span)]
+    grace: Option<Duration>,
+
+    /// Number of further attempts, on any host, if the command fails or its host is lost
+    #[arg(long, value_name = "COUNT", requires = "task", value_parser = 0..=i64::from(limits::TASK_RETRIES))]
+    retries: Option<i64>,
+
+    /// While an earlier run is in progress: wait, skip or allow [default: wait]
+    #[arg(long, value_name = "ACTION", requires = "task", value_parser = overlap)]
+    overlap: Option<Overlap>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Scheduled(Option<u64>);
+
+/// One occurrence.
+#[derive(Clone, Copy)]
+pub struct Task {
+    scheduled_millis: Option<u64>,
+    pub options: TaskOptions,
+}
+
+impl TaskFlags {
+    pub fn task(&self) -> Option<Task> {
+        // Cron starts a command at the beginning of a minute, by the clock of its own host.
+        let minute = seafoam::now_millis() / MINUTE_MILLIS * MINUTE_MILLIS;
+        let options = TaskOptions::default()
+            .grace(self.grace.unwrap_or(Duration::from_millis(2 * MINUTE_MILLIS)))
+            .retries(self.retries.unwrap_or(0) as u32)
+            .overlap(self.overlap.unwrap_or(Overlap::Wait));
+        self.task
+            .then_some(Task { scheduled_millis: self.at.map_or(Some(minute), |at| at.0), options })
+    }
+}
+
+impl Task {
+    /// Waits for the decision, for which the grace period is the limit. Returns the runner if this host gets a run.
+    pub async fn seek(self, cluster: &Cluster, name: &str) -> Outcome<Option<Runner>> {
+        let runner = cluster.task_runner(name, self.scheduled_millis, self.options)?;
+        Ok(runner.ready().await?.then_some(runner))
+    }
+}
+
+/// Runs the command for each attempt that this host gets, and returns the last exit code.
+pub async fn run(
+    runner: &Runner,
+    words: &[OsString],
+    secrets: Secrets,
+    signals: &mut Signals,
+) -> Outcome {
+    let mut outcome = Ok(0);
+    while !signals.has_ended() {
+        let is_offered = tokio::select! {
+            is_offered = runner.ready() => is_offered?,
+            code = signals.ending() => return Ok(code),
+        };
+        if !is_offered {
+            break;
+        }
+        let Some(run) = runner.start()? else { continue };
+        outcome = command::run(words, secrets, signals, Some(&run)).await;
+        let failure = match &outcome {
+            Ok(0) => None,
+            Ok(code) => Some(format!("exit code {code}")),
+            Err(failure) => Some(failure.to_string()),
+        };
+        runner.end(failure.as_deref()).await?;
+    }
+    outcome
+}
+
+fn scheduled(text: &str) -> Result<Scheduled, String> {
+    let millis = text.parse::<u64>().ok().and_then(|seconds| seconds.checked_mul(1000));
+    match (text, millis) {
+        ("now", _) | (_, Some(_)) => Ok(Scheduled(millis)),
+        (_, None) => Err("expected whole seconds since the epoch, or `now`".to_owned()),
+    }
+}
+
+fn overlap(text: &str) -> Result<Overlap, String> {
+    Overlap::from_word(text).ok_or_else(|| "expected wait, skip or allow".to_owned())
+}

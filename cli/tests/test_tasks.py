@@ -1,0 +1,88 @@
+"""`seafoam once --task`, `seafoam tasks` and `seafoam claims`."""
+
+from __future__ import annotations
+
+import json
+import socket
+import time
+import urllib.request
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from nights import no_agent
+from program import environment, run, running, until
+
+
+def free_port() -> int:
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        return int(listener.getsockname()[1])
+
+
+@pytest.fixture(params=["voter", "arbiter"])
+def agent(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[dict[str, str]]:
+    """Run an agent, and return the environment of commands in its cluster."""
+    port = free_port()
+    decider = {
+        "voter": {"SEAFOAM_LIGHTHOUSES": f"agent=127.0.0.1:{port}"},
+        "arbiter": {"SEAFOAM_ARBITER": "in-process"},
+    }[request.param]
+    env = environment(
+        XDG_STATE_HOME=str(tmp_path),
+        SEAFOAM_CLUSTER_NAME=f"tasks-{port}",
+        SEAFOAM_NAME="agent",
+        SEAFOAM_LISTEN_PORT=str(port),
+        SEAFOAM_MULTICAST_ENABLED="false",
+        SEAFOAM_ADMIN_ADDRESS=f"127.0.0.1:{free_port()}",
+        **decider,
+    )
+    with running("agent", log=tmp_path / "agent.log", env=env):
+        until("the agent responds", lambda: run("members", env=env)[0] == 0)
+        yield env
+
+
+def test_a_claim_is_looked_up_and_released(agent: dict[str, str]) -> None:
+    def claim() -> bool:
+        url = f"http://{agent['SEAFOAM_ADMIN_ADDRESS']}/claims"
+        with urllib.request.urlopen(url, b"a b&c") as response:
+            return bool(json.load(response)["claimed"])
+
+    assert run("claims", "a b&c", env=agent)[:2] == (1, "not claimed\n")
+    assert claim()
+    assert run("claims", "a b&c", env=agent)[1].startswith("claimed for another 3")
+    assert run("claims", "a b&c", "--release", env=agent)[:2] == (0, "released\n")
+    assert (claim(), claim()) == (True, False)
+    assert run("tasks", "--json", env=agent)[:2] == (1, "[]\n")
+
+
+@pytest.mark.parametrize("agent", ["voter"], indirect=True)
+def test_a_failed_command_is_retried_and_its_runs_are_shown(agent: dict[str, str]) -> None:
+    at = f"--at={int(time.time())}"
+    second_succeeds = ("--", "sh", "-c", "echo $SEAFOAM_ATTEMPT; test $SEAFOAM_ATTEMPT = 2")
+    once = ("once", "--task", "report", at, "--retries=1", *second_succeeds)
+    assert run(*once, env=agent)[:2] == (0, "1\n2\n")
+    assert run(*once, env=agent)[:2] == (0, "")
+    code, table, _ = run("tasks", env=agent)
+    assert (code, "done (attempt 2)" in table, socket.gethostname()[:40] in table) == (
+        0,
+        True,
+        True,
+    )
+    assert run("once", "--task", "report", "--at=now", "--", "false", env=agent)[0] == 1
+    assert run("tasks", env=agent)[0] == 1
+    with urllib.request.urlopen(f"http://{agent['SEAFOAM_ADMIN_ADDRESS']}/metrics") as response:
+        assert 'seafoam_task_last_run{task="report",outcome="failed"' in response.read().decode()
+
+
+def test_one_machine_remembers_a_task_in_its_directory(tmp_path: Path) -> None:
+    env = environment(XDG_STATE_HOME=str(tmp_path))
+    now = int(time.time())
+
+    def once(at: int) -> tuple[int, str, str]:
+        return run(
+            "once", "--task", "job", f"--at={at}", no_agent(tmp_path), "--", "echo", "ran", env=env
+        )
+
+    ran, skipped = (0, "ran\n", ""), (0, "", "")
+    assert [once(at) for at in (now, now, now - 1, now - 600)] == [ran, skipped, ran, skipped]
+    assert run("once", "job", "--retries=1", "--", "true", env=env)[0] == 2

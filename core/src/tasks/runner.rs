@@ -1,0 +1,231 @@
+//! [`Runner`]: the one loop behind tasks, locks and leader functions in all languages.
+
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use super::supervisor::Supervisor;
+use crate::api::error::Result;
+use crate::cluster::Cluster;
+use crate::pending::{Pending, pending};
+use crate::shared::Shared;
+use crate::shared::run_calls::Until;
+use seafoam_proto::unstable::{EngineExt, RunId, RunStatus};
+
+/// Hands out the runs that this process gets. A binding repeats `ready`, `start`, the application's function
+/// and `end` until `ready` gives false, and then calls `close`.
+#[derive(Clone)]
+pub struct Runner(Arc<Inner>);
+
+struct Inner {
+    cluster: Cluster,
+    source: Source,
+    /// The token of the run in progress, or 0.
+    token: AtomicU64,
+}
+
+pub(super) enum Source {
+    /// A task or a lock.
+    Engine(RunId),
+    Leadership(Arc<Supervisor>),
+}
+
+impl Runner {
+    pub(super) fn new(cluster: &Cluster, source: Source) -> Self {
+        Self(Arc::new(Inner { cluster: cluster.clone(), source, token: AtomicU64::new(0) }))
+    }
+
+    /// Waits until [`start`](Self::start) is worth calling. The result is false if no further run follows.
+    pub fn ready(&self) -> Pending<bool> {
+        match &self.0.source {
+            Source::Engine(id) => self.0.cluster.shared.await_run(*id, Until::Decided),
+            Source::Leadership(supervisor) => supervisor.ready(),
+        }
+    }
+
+    /// Starts a run on the calling thread. Returns `None` if the offer has expired meanwhile.
+    ///
+    /// # Errors
+    /// `not_valid` if this node can no longer lead; `closed`, `forked`.
+    pub fn start(&self) -> Result<Option<Run>> {
+        let shared = &self.0.cluster.shared;
+        let numbers = match &self.0.source {
+            Source::Engine(id) => shared.with_engine(|engine, now| {
+                let grant = engine.start_run(now, *id);
+                if engine.is_run_working(*id) {
+                    shared.run_calls.note_start(*id);
+                }
+                Ok(grant.map(|grant| (grant.token, grant.attempt)))
+            })?,
+            Source::Leadership(supervisor) => supervisor.start()?,
+        };
+        let Some((token, attempt)) = numbers else { return Ok(None) };
+        self.0.token.store(token, Ordering::Release);
+        Ok(Some(Run { runner: self.clone(), token, attempt }))
+    }
+
+    /// Ends the run in progress, or releases the lock. Completes when that is recorded, or after 2 s.
+    pub fn end(&self, failure: Option<&str>) -> Pending<bool> {
+        let shared = &self.0.cluster.shared;
+        self.0.token.store(0, Ordering::Release);
+        match &self.0.source {
+            Source::Engine(id) => {
+                // If the cluster is closed, the lease expires.
+                let _ = shared.with_engine(|engine, now| {
+                    engine.end_run(now, *id, failure);
+                    Ok(())
+                });
+                shared.await_run(*id, Until::Ended)
+            }
+            Source::Leadership(supervisor) => {
+                supervisor.end(failure);
+                Pending::ready(Ok(true))
+            }
+        }
+    }
+
+    /// Returns the member that holds a lock which this call did not get.
+    #[must_use]
+    pub fn holder(&self) -> Option<Arc<str>> {
+        if let Some(RunStatus::Over(Ok(holder))) = self.status() { holder } else { None }
+    }
+
+    /// Ends all waits, from any thread. A run in progress counts as failed.
+    pub fn close(&self) {
+        self.0.token.store(0, Ordering::Release);
+        self.0.close(true);
+    }
+
+    /// Ends all waits, from any thread, but lets a run in progress continue until [`end`](Self::end).
+    pub fn cancel(&self) {
+        match &self.0.source {
+            Source::Engine(id) => {
+                let _closed = self.0.cluster.shared.with_engine(|engine, now| {
+                    engine.cancel_run(now, *id);
+                    Ok(())
+                });
+            }
+            Source::Leadership(supervisor) => supervisor.cancel(),
+        }
+    }
+
+    /// Does what [`cancel`](Self::cancel) does, and makes the run of a leader count as lost, so that it stops.
+    pub fn stop(&self) {
+        self.cancel();
+        if let Source::Leadership(supervisor) = &self.0.source {
+            supervisor.stop_run();
+        }
+    }
+
+    fn status(&self) -> Option<RunStatus> {
+        let Source::Engine(id) = &self.0.source else { return None };
+        self.0.cluster.shared.with_engine(|engine, now| Ok(engine.run_status(now, *id))).ok()
+    }
+}
+
+impl Inner {
+    fn close(&self, ends_run: bool) {
+        match &self.source {
+            Source::Engine(id) => {
+                let _closed = self.cluster.shared.with_engine(|engine, now| {
+                    if ends_run {
+                        engine.remove_run(now, *id);
+                    } else {
+                        engine.detach_run(now, *id);
+                    }
+                    Ok(())
+                });
+            }
+            Source::Leadership(supervisor) => {
+                supervisor.cancel();
+                supervisor.end(None);
+            }
+        }
+    }
+}
+
+/// A garbage collector must not release a lock under which the application still works.
+impl Drop for Inner {
+    fn drop(&mut self) {
+        self.close(false);
+    }
+}
+
+impl fmt::Debug for Runner {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Runner").finish_non_exhaustive()
+    }
+}
+
+/// One call of the function of a task or a leader. Keeps the cluster open.
+#[derive(Clone, Debug)]
+pub struct Run {
+    runner: Runner,
+    token: u64,
+    attempt: u32,
+}
+
+impl Run {
+    /// Returns the fencing token, which is higher than those of all earlier runs. For a leader, it is the
+    /// term.
+    #[must_use]
+    pub const fn token(&self) -> u64 {
+        self.token
+    }
+
+    /// Returns 1 for the first attempt, and higher numbers for retries.
+    #[must_use]
+    pub const fn attempt(&self) -> u32 {
+        self.attempt
+    }
+
+    fn is_current(&self) -> bool {
+        self.runner.0.token.load(Ordering::Acquire) == self.token
+    }
+
+    /// Returns whether this run still excludes all others. Each call reads the clock.
+    #[must_use]
+    pub fn is_held(&self) -> bool {
+        self.is_current()
+            && match &self.runner.0.source {
+                Source::Engine(_) => self.runner.status() == Some(RunStatus::Running),
+                Source::Leadership(supervisor) => supervisor.is_held(),
+            }
+    }
+
+    /// Waits until this run is no longer held, for any reason. The result is always true.
+    ///
+    /// # Errors
+    /// `busy` if 1024 calls are waiting; `forked`.
+    pub fn lost(&self) -> Pending<bool> {
+        match &self.runner.0.source {
+            _ if !self.is_current() => Pending::ready(Ok(true)),
+            Source::Engine(id) => self.runner.0.cluster.shared.await_run(*id, Until::Lost),
+            Source::Leadership(supervisor) => supervisor.lost(),
+        }
+    }
+
+    /// Reports progress, which restarts the progress timeout of a leader's function.
+    pub fn progress(&self) {
+        if let (Source::Leadership(supervisor), true) = (&self.runner.0.source, self.is_current()) {
+            supervisor.progress();
+        }
+    }
+}
+
+impl Shared {
+    fn await_run(&self, id: RunId, until: Until) -> Pending<bool> {
+        if let Err(forked) = self.check_home() {
+            return Pending::ready(Err(forked));
+        }
+        let (promise, pending) = pending();
+        let decided = self.feed(|engine, now| match until.result(&engine.run_status(now, id)) {
+            Some(result) => Some((promise, result)),
+            None => self.run_calls.add(id, until, promise),
+        });
+        if let Some((promise, result)) = decided.flatten() {
+            promise.deliver(result);
+        }
+        pending
+    }
+}
