@@ -54,6 +54,8 @@ void seafoam_cluster_ready(void);
 void seafoam_cluster_remove_node(void);
 void seafoam_cluster_remove_tag(void);
 void seafoam_cluster_resign(void);
+void seafoam_cluster_run_as_leader(void);
+void seafoam_cluster_run_task(void);
 void seafoam_cluster_send(void);
 void seafoam_cluster_set(void);
 void seafoam_cluster_set_logger(void);
@@ -65,6 +67,7 @@ void seafoam_cluster_start_prepared(void);
 void seafoam_cluster_stats(void);
 void seafoam_cluster_touch_node(void);
 void seafoam_cluster_transfer_leadership(void);
+void seafoam_cluster_try_lock(void);
 void seafoam_cluster_update_node_status(void);
 void seafoam_cluster_validity(void);
 void seafoam_cluster_why(void);
@@ -144,6 +147,16 @@ void seafoam_receipt_free(void);
 void seafoam_receipt_label(void);
 void seafoam_receipt_missing(void);
 void seafoam_receipt_missing_length(void);
+void seafoam_run_attempt(void);
+void seafoam_run_cancel(void);
+void seafoam_run_end(void);
+void seafoam_run_free(void);
+void seafoam_run_holder(void);
+void seafoam_run_is_held(void);
+void seafoam_run_lost(void);
+void seafoam_run_next(void);
+void seafoam_run_progress(void);
+void seafoam_run_token(void);
 void seafoam_set_language(void);
 void seafoam_set_log_level(void);
 void seafoam_set_logger(void);
@@ -230,6 +243,8 @@ static const struct {
   {"seafoam_cluster_remove_node", seafoam_cluster_remove_node},
   {"seafoam_cluster_remove_tag", seafoam_cluster_remove_tag},
   {"seafoam_cluster_resign", seafoam_cluster_resign},
+  {"seafoam_cluster_run_as_leader", seafoam_cluster_run_as_leader},
+  {"seafoam_cluster_run_task", seafoam_cluster_run_task},
   {"seafoam_cluster_send", seafoam_cluster_send},
   {"seafoam_cluster_set", seafoam_cluster_set},
   {"seafoam_cluster_set_logger", seafoam_cluster_set_logger},
@@ -241,6 +256,7 @@ static const struct {
   {"seafoam_cluster_stats", seafoam_cluster_stats},
   {"seafoam_cluster_touch_node", seafoam_cluster_touch_node},
   {"seafoam_cluster_transfer_leadership", seafoam_cluster_transfer_leadership},
+  {"seafoam_cluster_try_lock", seafoam_cluster_try_lock},
   {"seafoam_cluster_update_node_status", seafoam_cluster_update_node_status},
   {"seafoam_cluster_validity", seafoam_cluster_validity},
   {"seafoam_cluster_why", seafoam_cluster_why},
@@ -320,6 +336,16 @@ static const struct {
   {"seafoam_receipt_label", seafoam_receipt_label},
   {"seafoam_receipt_missing", seafoam_receipt_missing},
   {"seafoam_receipt_missing_length", seafoam_receipt_missing_length},
+  {"seafoam_run_attempt", seafoam_run_attempt},
+  {"seafoam_run_cancel", seafoam_run_cancel},
+  {"seafoam_run_end", seafoam_run_end},
+  {"seafoam_run_free", seafoam_run_free},
+  {"seafoam_run_holder", seafoam_run_holder},
+  {"seafoam_run_is_held", seafoam_run_is_held},
+  {"seafoam_run_lost", seafoam_run_lost},
+  {"seafoam_run_next", seafoam_run_next},
+  {"seafoam_run_progress", seafoam_run_progress},
+  {"seafoam_run_token", seafoam_run_token},
   {"seafoam_set_language", seafoam_set_language},
   {"seafoam_set_log_level", seafoam_set_log_level},
   {"seafoam_set_logger", seafoam_set_logger},

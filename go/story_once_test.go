@@ -30,7 +30,7 @@ func (p *play) makeOnce(ctx context.Context, step step) (wrong, err error) {
 		return wrong, nil
 	case "step_down":
 		return nil, p.tenures[step.On].Resign(ctx)
-	case "claim":
+	case "claim", "run_task", "try_lock":
 		return p.claim(ctx, step)
 	default:
 		return fmt.Errorf("no step is called %q", step.Do), nil
@@ -52,6 +52,27 @@ func (p *play) lead(ctx context.Context, step step) (wrong, err error) {
 	return nil, &seafoam.Error{Code: seafoam.ErrTimeout, Message: "no tenure began"}
 }
 
+// scheduled is the time of all occurrences of tasks.
+var scheduled = time.Now()
+
+// contend makes the call of a step that only one caller wins.
+func contend(ctx context.Context, cluster *seafoam.Cluster, step step, options []seafoam.ClaimOption) (bool, error) {
+	switch step.Do {
+	case "run_task":
+		nothing := func(context.Context, *seafoam.Run) error { return nil }
+		return cluster.RunTask(ctx, step.Key, scheduled, seafoam.TaskOptions{Grace: 24 * time.Hour}, nothing)
+	case "try_lock":
+		lock, err := cluster.TryLock(ctx, step.Key, seafoam.LockOptions{AtLeast: time.Hour})
+		if err != nil {
+			return false, err
+		}
+		defer lock.Release()
+		return lock.Acquired, nil
+	default:
+		return cluster.Claim(ctx, step.Key, options...)
+	}
+}
+
 func (p *play) claim(ctx context.Context, step step) (wrong, err error) {
 	var options []seafoam.ClaimOption
 	if step.RememberMillis > 0 {
@@ -65,7 +86,7 @@ func (p *play) claim(ctx context.Context, step step) (wrong, err error) {
 		go func() {
 			defer callers.Done()
 			var won bool
-			if won, failures[index] = p.clusters[name].Claim(ctx, step.Key, options...); won {
+			if won, failures[index] = contend(ctx, p.clusters[name], step, options); won {
 				winners.Add(1)
 			}
 		}()

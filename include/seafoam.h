@@ -782,6 +782,13 @@ typedef struct seafoam_nodes seafoam_nodes;
 typedef struct seafoam_receipt seafoam_receipt;
 
 /**
+ * The runs that this process gets of a task or as a leader, or a lock. Keeps the cluster open.
+ *
+ * Call `seafoam_run_next` until it starts no run, and after each run `seafoam_run_end`.
+ */
+typedef struct seafoam_run seafoam_run;
+
+/**
  * Snapshot of all counters and gauges. It never changes and can be read from any thread.
  */
 typedef struct seafoam_stats seafoam_stats;
@@ -3828,6 +3835,181 @@ seafoam_code seafoam_cluster_job_lease(const seafoam_cluster *cluster,
                                        uint64_t *remaining_millis,
                                        seafoam_quality *quality,
                                        seafoam_error **error);
+
+/**
+ * Runs one occurrence of a scheduled task in one process of the cluster.
+ *
+ * Call it in every process with the same name, of 1 to 100 bytes, and the same scheduled time. The
+ * result is true if the function has succeeded in this process, and false if it did not run here.
+ *
+ * The run starts within a grace period after the scheduled time, by default 60 s, or is recorded
+ * as missed. By default, it waits for an earlier run of the task to end. With retries, a run that
+ * fails or whose process is lost starts again, in another process if one is waiting. The call then
+ * lasts until no retry is left to do. If the last attempt in this process has failed, so does the
+ * call.
+ *
+ * A run holds a lease, and must stop when that is lost. `seafoam_cluster_leave` waits for runs in
+ * progress.
+ *
+ * Note: The function returns immediately. `seafoam_run_next` waits for each run, and reports the errors
+ * that occur later. `scheduled_millis` is the time since the epoch, or 0 for an extra run. A
+ * `grace_millis` of 0 selects the default. `overlap` is "wait", "skip", "allow", or NULL for the first.
+ *
+ * Ownership: free `*run` with `seafoam_run_free`.
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_TIMEOUT` if nothing could be decided within the grace period;
+ * `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if there are too
+ * many tasks or open calls; `SEAFOAM_NOT_VALID` if the members that store the task have version
+ * 0.1.0; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_cluster_run_task(const seafoam_cluster *cluster,
+                                      const char *name,
+                                      uint64_t scheduled_millis,
+                                      uint64_t grace_millis,
+                                      uint32_t retries,
+                                      const char *overlap,
+                                      seafoam_run **run,
+                                      seafoam_error **error);
+
+/**
+ * Acquires a lock if it is free, and otherwise names the member that holds it.
+ *
+ * The name has 1 to 1024 bytes. The lock excludes all other calls, including those of this
+ * process. It has a lease, which is renewed until the lock is released, and expires if the process
+ * dies.
+ *
+ * With a minimum hold time, the lock stays held for that long even if it is released or its
+ * process exits. With a maximum hold time, it has no lease: it outlives its process, and expires
+ * after that time.
+ *
+ * Note: `seafoam_run_token` is 0 if the lock was not acquired, and `seafoam_run_holder` then names the
+ * member. `seafoam_run_end` releases it. An `at_most_millis` of 0 stands for no maximum.
+ *
+ * Ownership: free `*run` with `seafoam_run_free`, whether or not the lock was acquired.
+ * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
+ *
+ * Errors: `SEAFOAM_TIMEOUT` if nothing could be decided in time, by default 5 s;
+ * `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if there are too
+ * many locks or open calls; `SEAFOAM_NOT_VALID` if the members that store the lock have version
+ * 0.1.0; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the lock was not acquired.
+ */
+seafoam_code seafoam_cluster_try_lock(const seafoam_cluster *cluster,
+                                      const char *name,
+                                      uint64_t at_least_millis,
+                                      uint64_t at_most_millis,
+                                      int64_t timeout_millis,
+                                      seafoam_run **run,
+                                      seafoam_error **error);
+
+/**
+ * Runs a function whenever this node leads the cluster or a job.
+ *
+ * If the function fails, the error is logged and the node gives up the lead. It takes part again
+ * after 1 s, which doubles up to 60 s with each failure in a row. If the function returns, the
+ * same happens after 1 s. The function must stop when its tenure ends, and `seafoam_cluster_leave`
+ * waits for that.
+ *
+ * With a progress timeout, the function must report progress at least that often. Otherwise it is
+ * told to stop, and the node gives up the lead a third of a lease later, even if the function
+ * hangs.
+ *
+ * Note: The function returns immediately, and `seafoam_run_next` waits for each tenure. `job` is NULL or empty for
+ * the lead of the cluster. A `progress_timeout_millis` of 0 stands for none.
+ *
+ * Ownership: free `*run` with `seafoam_run_free`.
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_NOT_VALID`, immediately, if this node can never lead; `SEAFOAM_INVALID_CONFIG`
+ * for an argument that is not accepted; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_cluster_run_as_leader(const seafoam_cluster *cluster,
+                                           const char *job,
+                                           uint64_t progress_timeout_millis,
+                                           seafoam_run **run,
+                                           seafoam_error **error);
+
+/**
+ * Waits until the next run starts. `*started` is false if no further run follows.
+ *
+ * Threads: one at a time. `seafoam_run_cancel` and `seafoam_cluster_close` end the wait.
+ * Errors: those of the call that has returned `run`.
+ */
+seafoam_code seafoam_run_next(const seafoam_run *run, bool *started, seafoam_error **error);
+
+/**
+ * Ends the run in progress, or releases the lock. Returns when that is recorded, or after 2 s.
+ *
+ * `failure` is NULL or empty if the work has succeeded, and otherwise describes the error for the log.
+ *
+ * Threads: any.
+ * Errors: `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_run_end(const seafoam_run *run,
+                             const char *failure,
+                             seafoam_error **error);
+
+/**
+ * Makes `seafoam_run_next` start no further run. A run in progress continues.
+ *
+ * Threads: any.
+ */
+void seafoam_run_cancel(const seafoam_run *run);
+
+/**
+ * Returns the fencing token of the last run, or 0 if none has started. For a leader, it is the term.
+ *
+ * Threads: any.
+ */
+uint64_t seafoam_run_token(const seafoam_run *run);
+
+/**
+ * Returns 1 for the first attempt, higher numbers for retries, and 0 if no run has started.
+ *
+ * Threads: any.
+ */
+uint32_t seafoam_run_attempt(const seafoam_run *run);
+
+/**
+ * Returns whether a run is in progress and still excludes all others. Each call reads the clock.
+ *
+ * Threads: any.
+ */
+bool seafoam_run_is_held(const seafoam_run *run);
+
+/**
+ * Waits until the last run is no longer held, for any reason.
+ *
+ * Threads: any.
+ * Errors: `SEAFOAM_TIMEOUT` if it is still held after `timeout_millis` (a negative value waits without
+ * limit), `SEAFOAM_BUSY` if 1024 calls are waiting, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_run_lost(const seafoam_run *run,
+                              int64_t timeout_millis,
+                              seafoam_error **error);
+
+/**
+ * Reports progress, which restarts the progress timeout of `seafoam_cluster_run_as_leader`.
+ *
+ * Threads: any.
+ */
+void seafoam_run_progress(const seafoam_run *run);
+
+/**
+ * Gets the name of the member that holds a lock which was not acquired. Otherwise it is empty.
+ *
+ * Ownership: free `*holder` with `seafoam_string_free`.
+ * Threads: any.
+ * Errors: `SEAFOAM_INVALID_CONFIG` if an argument is NULL.
+ */
+seafoam_code seafoam_run_holder(const seafoam_run *run, char **holder, seafoam_error **error);
+
+/**
+ * Frees the handle. A lock is released, and a run in progress counts as failed. `run` can be NULL.
+ *
+ * Threads: any, when no other call uses `run`.
+ */
+void seafoam_run_free(seafoam_run *run);
 
 /**
  * Waits until this node leads in a term higher than `after_term`, and gets its lease, as

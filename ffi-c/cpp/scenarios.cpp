@@ -323,6 +323,8 @@ private:
     case DO_STEP_DOWN:
       return tenures_.at(step.stream).resign();
     case DO_CLAIM:
+    case DO_RUN_TASK:
+    case DO_TRY_LOCK:
       return claim(step);
     case DO_SET_LIGHTHOUSES:
       return set_lighthouses(step);
@@ -614,6 +616,15 @@ private:
     std::vector<std::future<bool>> claims;
     for (const std::string& name : lines_of(step.names)) {
       claims.push_back(std::async(std::launch::async, [&, cluster = &clusters_.at(name)] {
+        static const auto scheduled = std::chrono::system_clock::now();
+        if (step.action == DO_RUN_TASK) {
+          const seafoam::TaskOptions options{std::chrono::hours(24), 0, seafoam::Overlap::wait};
+          return cluster->run_task(step.text, scheduled, [](const seafoam::Run&) {}, options);
+        }
+        if (step.action == DO_TRY_LOCK) {
+          const seafoam::LockOptions options{std::chrono::hours(1), {}, Millis(DEADLINE_MILLIS)};
+          return static_cast<bool>(cluster->try_lock(step.text, options));
+        }
         return cluster->claim(step.text, remember, Millis(DEADLINE_MILLIS));
       }));
     }

@@ -45,6 +45,7 @@ mod flat_work;
 mod callback;
 mod claim;
 mod job;
+mod run;
 mod tenure;
 
 mod stats;

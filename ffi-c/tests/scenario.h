@@ -47,6 +47,8 @@ enum action {
   DO_LEADS,
   DO_STEP_DOWN,
   DO_CLAIM,
+  DO_RUN_TASK,
+  DO_TRY_LOCK,
   DO_SET_TAGS,
   DO_LEAVE,
   DO_CLOSE,

@@ -54,6 +54,7 @@ struct number {
 struct claim {
   const struct step* step;
   const seafoam_cluster* cluster;
+  uint64_t scheduled_millis;
   pthread_t thread;
   bool won;
   seafoam_code code;
@@ -63,6 +64,7 @@ struct claim {
 struct run {
   const struct scenario* scenario;
   struct node nodes[MOST];
+  uint64_t scheduled_millis; /* of all tasks; 0 before the first */
   struct stream streams[MOST];
   struct request requests[MOST];
   struct number numbers[MOST];
@@ -470,6 +472,28 @@ static seafoam_code step_down(struct run* run, const struct step* step, seafoam_
                                                tenure->step->text, tenure->value, error);
 }
 
+static void* wait_for_run(void* argument) {
+  struct claim* claim = argument;
+  const char* name = claim->step->text;
+  seafoam_run* runs = NULL;
+  if (claim->step->action == DO_TRY_LOCK) {
+    claim->code = seafoam_cluster_try_lock(claim->cluster, name, 3600000, 0, DEADLINE_MILLIS, &runs,
+                                           &claim->error);
+    claim->won = seafoam_run_is_held(runs);
+  } else {
+    claim->code = seafoam_cluster_run_task(claim->cluster, name, claim->scheduled_millis, 86400000,
+                                           0, NULL, &runs, &claim->error);
+    if (claim->code == SEAFOAM_OK) {
+      claim->code = seafoam_run_next(runs, &claim->won, &claim->error);
+    }
+  }
+  if (claim->won) {
+    claim->code = seafoam_run_end(runs, NULL, &claim->error);
+  }
+  seafoam_run_free(runs);
+  return NULL;
+}
+
 static void* wait_for_claim(void* argument) {
   struct claim* claim = argument;
   const struct step* step = claim->step;
@@ -484,10 +508,13 @@ static seafoam_code claim_at_once(struct run* run, const struct step* step, seaf
   size_t count = 0;
   int64_t winners = 0;
   seafoam_code code = SEAFOAM_OK;
+  void* (*wait)(void*) = step->action == DO_CLAIM ? wait_for_claim : wait_for_run;
+  run->scheduled_millis = run->scheduled_millis != 0 ? run->scheduled_millis : seafoam_now_millis();
   for (; step->names[count] != NULL; count++) {
     const seafoam_cluster* cluster = find_node(run, step->names[count])->cluster;
-    claims[count] = (struct claim){.step = step, .cluster = cluster};
-    if (pthread_create(&claims[count].thread, NULL, wait_for_claim, &claims[count]) != 0) {
+    claims[count] =
+        (struct claim){.step = step, .cluster = cluster, .scheduled_millis = run->scheduled_millis};
+    if (pthread_create(&claims[count].thread, NULL, wait, &claims[count]) != 0) {
       abort();
     }
   }
@@ -728,8 +755,8 @@ static seafoam_code make(struct run* run, const struct step* step, seafoam_error
   seafoam_cluster* cluster = node == NULL ? NULL : node->cluster;
   const char* address;
   if (step->node == NULL && step->action != DO_AWAIT && step->action != DO_ANSWER &&
-      step->action != DO_STEP_DOWN && step->action != DO_CLAIM &&
-      step->action != DO_SET_LIGHTHOUSES) {
+      step->action != DO_STEP_DOWN && step->action != DO_CLAIM && step->action != DO_RUN_TASK &&
+      step->action != DO_TRY_LOCK && step->action != DO_SET_LIGHTHOUSES) {
     return make_in_group(run, step, error);
   }
   switch (step->action) {
@@ -761,6 +788,8 @@ static seafoam_code make(struct run* run, const struct step* step, seafoam_error
   case DO_STEP_DOWN:
     return step_down(run, step, error);
   case DO_CLAIM:
+  case DO_RUN_TASK:
+  case DO_TRY_LOCK:
     return claim_at_once(run, step, error);
   case DO_SET_TAGS:
     return set_tags(step, cluster, error);

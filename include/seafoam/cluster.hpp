@@ -9,6 +9,7 @@
 #include "job.hpp"
 #include "keyring.hpp"
 #include "leadership.hpp"
+#include "run.hpp"
 #include "stats.hpp"
 
 namespace seafoam {
@@ -673,6 +674,97 @@ public:
   /// Throws the same as `group`.
   Group group_for_sending(std::string_view name) const {
     return Group::join_for_sending(raw(), name);
+  }
+
+  /// Runs one occurrence of a scheduled task in one process of the cluster.
+  ///
+  /// Call it in every process with the same name, of 1 to 100 bytes, and the same scheduled time.
+  /// The result is true if the function has succeeded in this process, and false if it did not run
+  /// here.
+  ///
+  /// The run starts within a grace period after the scheduled time, by default 60 s, or is recorded
+  /// as missed. By default, it waits for an earlier run of the task to end. With retries, a run
+  /// that fails or whose process is lost starts again, in another process if one is waiting. The
+  /// call then lasts until no retry is left to do. If the last attempt in this process has failed,
+  /// so does the call.
+  ///
+  /// A run holds a lease, and must stop when that is lost. `leave` waits for runs in progress.
+  ///
+  /// Note: `scheduled` is `nullopt` for an extra run. `function` runs on the
+  /// calling thread, and fails by throwing a `std::exception`.
+  ///
+  /// Throws `timeout` if nothing could be decided within the grace period; `invalid_config` for an
+  /// argument that is not accepted; `busy` if there are too many tasks or open calls; `not_valid`
+  /// if the members that store the task have version 0.1.0.
+  bool run_task(std::string_view name,
+                std::optional<std::chrono::system_clock::time_point> scheduled,
+                const RunFunction& function, const TaskOptions& options = {}) const {
+    const detail::Text text("name", name);
+    const auto since_epoch = [&] {
+      return std::chrono::duration_cast<Millis>(scheduled->time_since_epoch());
+    };
+    const auto at = scheduled ? detail::positive("scheduled", since_epoch()) : 0;
+    const char* overlap = options.overlap == Overlap::wait   ? "wait"
+                          : options.overlap == Overlap::skip ? "skip"
+                                                             : "allow";
+    const Run run(detail::obtain<Run::Owned>(seafoam_cluster_run_task, raw(), text.c_str(), at,
+                                             detail::positive("grace", options.grace),
+                                             options.retries, overlap));
+    std::exception_ptr thrown;
+    const bool has_run = detail::drive(run, function, thrown);
+    if (thrown) {
+      std::rethrow_exception(thrown);
+    }
+    return has_run;
+  }
+
+  /// Acquires a lock if it is free, and otherwise names the member that holds it.
+  ///
+  /// The name has 1 to 1024 bytes. The lock excludes all other calls, including those of this
+  /// process. It has a lease, which is renewed until the lock is released, and expires if the
+  /// process dies.
+  ///
+  /// With a minimum hold time, the lock stays held for that long even if it is released or its
+  /// process exits. With a maximum hold time, it has no lease: it outlives its process, and expires
+  /// after that time.
+  ///
+  /// Note: The result converts to true if the lock was acquired.
+  ///
+  /// Throws `timeout` if nothing could be decided in time, by default 5 s; `invalid_config` for an
+  /// argument that is not accepted; `busy` if there are too many locks or open calls; `not_valid`
+  /// if the members that store the lock have version 0.1.0. In these cases the lock was not
+  /// acquired.
+  Lock try_lock(std::string_view name, const LockOptions& options = {}) const {
+    const detail::Text text("name", name);
+    const auto least =
+        options.at_least.count() == 0 ? 0 : detail::positive("at_least", options.at_least);
+    const auto most = options.at_most ? detail::positive("at_most", *options.at_most) : 0;
+    return Lock(detail::obtain<Run::Owned>(seafoam_cluster_try_lock, raw(), text.c_str(), least,
+                                           most, detail::millis(options.timeout)));
+  }
+
+  /// Runs a function whenever this node leads the cluster or a job.
+  ///
+  /// If the function fails, the error is logged and the node gives up the lead. It takes part again
+  /// after 1 s, which doubles up to 60 s with each failure in a row. If the function returns, the
+  /// same happens after 1 s. The function must stop when its tenure ends, and `leave` waits for
+  /// that.
+  ///
+  /// With a progress timeout, the function must report progress at least that often. Otherwise it
+  /// is told to stop, and the node gives up the lead a third of a lease later, even if the function
+  /// hangs.
+  ///
+  /// Note: It blocks until the cluster closes. `function`
+  /// fails by throwing a `std::exception`. An empty `job` stands for the lead of the cluster.
+  void run_as_leader(const RunFunction& function, std::string_view job = {},
+                     std::optional<Millis> progress_timeout = std::nullopt) const {
+    const detail::Text text("job", job);
+    const auto timeout =
+        progress_timeout ? detail::positive("progress_timeout", *progress_timeout) : 0;
+    const Run run(
+        detail::obtain<Run::Owned>(seafoam_cluster_run_as_leader, raw(), text.c_str(), timeout));
+    std::exception_ptr logged;
+    detail::drive(run, function, logged);
   }
 
   /// Returns the keys that encrypt the traffic of this cluster.

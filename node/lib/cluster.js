@@ -13,6 +13,7 @@ const { Group } = require('./group.js')
 const { Keyring } = require('./keyring.js')
 const { CallbackHandle, Listeners } = require('./listeners.js')
 const { roleOf, tenures } = require('./leadership.js')
+const runs = require('./runs.js')
 const { LogReader, receiver } = require('./log.js')
 const { loop, rest, settle } = require('./loop.js')
 const { passAll } = require('./outbox.js')
@@ -298,6 +299,18 @@ class Cluster {
     const [remember, timeout] = [millis('rememberMillis'), millis('timeoutMillis')]
     const signal = args.signal(given.signal) // first: a claim that was sent cannot be taken back
     return this.#settle(this.claim, (handle) => handle.claim(text, remember, timeout), signal)
+  }
+
+  runTask(name, scheduled, work, options) {
+    return runs.runTask(this.#native, name, scheduled, work, options)
+  }
+
+  tryLock(name, options) {
+    return runs.tryLock(this.#native, name, options)
+  }
+
+  runAsLeader(work, options) {
+    return runs.runAsLeader(this.#native, work, options)
   }
 
   group(name, options) {

@@ -16,6 +16,7 @@ use crate::log::NativeClusterLogLines;
 use crate::pack::nodes;
 use crate::parse;
 use crate::pending::NativePending;
+use crate::runner::{NativeRunner, RunOptions};
 use crate::snapshot::{NativeLease, NativeValidity, NativeWhy, node};
 use crate::wake::{Bell, NativeLoop};
 
@@ -349,6 +350,30 @@ impl NativeCluster {
             let timeout = timeout.map(|it| parse::millis("timeoutMillis", it)).transpose()?;
             Ok(NativePending::flag(self.cluster.claim_with(&name, remember, timeout), &self.bell))
         })
+    }
+
+    #[napi]
+    pub fn task_runner(
+        &self,
+        name: String,
+        scheduled: Option<f64>,
+        options: RunOptions,
+    ) -> Result<NativeRunner, Failure> {
+        guard(|| Ok(NativeRunner::new(options.task(&self.cluster, &name, scheduled)?, &self.bell)))
+    }
+
+    #[napi]
+    pub fn lock_runner(&self, name: String, options: RunOptions) -> Result<NativeRunner, Failure> {
+        guard(|| Ok(NativeRunner::new(options.lock(&self.cluster, &name)?, &self.bell)))
+    }
+
+    #[napi]
+    pub fn leader_runner(
+        &self,
+        job: Option<String>,
+        options: RunOptions,
+    ) -> Result<NativeRunner, Failure> {
+        guard(|| Ok(NativeRunner::new(options.leader(&self.cluster, job.as_deref())?, &self.bell)))
     }
 
     #[napi]

@@ -20,6 +20,7 @@ mod log;
 mod pack;
 mod parse;
 mod pending;
+mod runner;
 mod snapshot;
 mod tables;
 mod wake;

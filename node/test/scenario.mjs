@@ -13,6 +13,8 @@ import { camel, manifest, turns, until } from './helpers.mjs'
 export const list = JSON.parse(
   readFileSync(new URL('../../testing/scenarios/scenarios.json', import.meta.url)),
 )
+/** The time of all occurrences of tasks. */
+const SCHEDULED = new Date()
 const deadlineMillis = list.deadline_millis
 const keys = new Set(manifest.config_keys.map(({ name }) => name))
 
@@ -281,6 +283,14 @@ export class Run {
       },
       step_down: () => this.#tenures.get(step.on).resign(),
       claim: () => this.#claim(step, limit),
+      run_task: () =>
+        this.#contend(step, (it) => it.runTask(step.key, SCHEDULED, () => {}, { graceMillis: 86_400_000 })),
+      try_lock: () =>
+        this.#contend(step, async (it) => {
+          const lock = await it.tryLock(step.key, { ...limit, atLeastMillis: 3_600_000 })
+          await lock.release()
+          return lock.acquired
+        }),
       leave_group: () => group.leave(),
       set_tags: () => node.setTags(step.tags),
       leave: () => node.leave({ timeoutMillis: deadlineMillis }),
@@ -371,9 +381,12 @@ export class Run {
     }
   }
 
-  async #claim(step, limit) {
-    const options = { ...limit, rememberMillis: step.remember_millis }
-    const won = await Promise.all(step.names.map((name) => this.#clusters.get(name).claim(step.key, options)))
+  #claim(step, limit) {
+    return this.#contend(step, (it) => it.claim(step.key, { ...limit, rememberMillis: step.remember_millis }))
+  }
+
+  async #contend(step, call) {
+    const won = await Promise.all(step.names.map((name) => call(this.#clusters.get(name))))
     assert.equal(won.filter(Boolean).length, step.winners, `the results are ${won}`)
   }
 

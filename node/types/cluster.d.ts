@@ -15,6 +15,7 @@ import type {
 import type { Group, GroupOptions } from './group.js'
 import type { Keyring } from './keyring.js'
 import type { JobOptions, LeadershipOptions, Tenure } from './leadership.js'
+import type { LeaderOptions, Lock, LockOptions, Run, TaskOptions } from './runs.js'
 import type { Joined, Lease, Node, NodeArgument, Receipt, Validity, Why } from './snapshots.js'
 import type { Stats } from './stats.js'
 import type { EventKindWord, LogLevelWord, NodeRankWord, NodeStatusWord } from './words.js'
@@ -495,6 +496,72 @@ export declare class Cluster {
    * if `job` is not an accepted name; `busy` if `job` would give this node too many jobs.
    */
   leadership(options?: LeadershipOptions): AsyncGenerator<Tenure, void, undefined>
+
+  /**
+   * Runs one occurrence of a scheduled task in one process of the cluster.
+   *
+   * Call it in every process with the same name, of 1 to 100 bytes, and the same scheduled time.
+   * The result is true if the function has succeeded in this process, and false if it did not run
+   * here.
+   *
+   * The run starts within a grace period after the scheduled time, by default 60 s, or is recorded
+   * as missed. By default, it waits for an earlier run of the task to end. With retries, a run that
+   * fails or whose process is lost starts again, in another process if one is waiting. The call
+   * then lasts until no retry is left to do. If the last attempt in this process has failed, so
+   * does the call.
+   *
+   * A run holds a lease, and must stop when that is lost. `leave` waits for runs in progress.
+   *
+   * Note: `scheduled` is a date, milliseconds since the epoch, or null for an extra run.
+   *
+   * @throws {SeafoamError} `timeout` if nothing could be decided within the grace period;
+   * `invalid_config` for an argument that is not accepted; `busy` if there are too many tasks or
+   * open calls; `not_valid` if the members that store the task have version 0.1.0.
+   */
+  runTask(
+    name: string,
+    scheduled: Date | number | null,
+    work: (run: Run) => unknown,
+    options?: TaskOptions,
+  ): Promise<boolean>
+
+  /**
+   * Acquires a lock if it is free, and otherwise names the member that holds it.
+   *
+   * The name has 1 to 1024 bytes. The lock excludes all other calls, including those of this
+   * process. It has a lease, which is renewed until the lock is released, and expires if the
+   * process dies.
+   *
+   * With a minimum hold time, the lock stays held for that long even if it is released or its
+   * process exits. With a maximum hold time, it has no lease: it outlives its process, and expires
+   * after that time.
+   *
+   * @throws {SeafoamError} `timeout` if nothing could be decided in time, by default 5 s;
+   * `invalid_config` for an argument that is not accepted; `busy` if there are too many locks or
+   * open calls; `not_valid` if the members that store the lock have version 0.1.0. In these cases
+   * the lock was not acquired.
+   */
+  tryLock(name: string, options?: LockOptions): Promise<Lock>
+
+  /**
+   * Runs a function whenever this node leads the cluster or a job.
+   *
+   * If the function fails, the error is logged and the node gives up the lead. It takes part again
+   * after 1 s, which doubles up to 60 s with each failure in a row. If the function returns, the
+   * same happens after 1 s. The function must stop when its tenure ends, and `leave` waits for
+   * that.
+   *
+   * With a progress timeout, the function must report progress at least that often. Otherwise it is
+   * told to stop, and the node gives up the lead a third of a lease later, even if the function
+   * hangs.
+   *
+   * Note: Errors of the configuration are thrown immediately. The promise resolves when the signal is
+   * aborted or the cluster closes.
+   *
+   * @throws {SeafoamError} `not_valid`, immediately, if this node can never lead; `invalid_config`
+   * for an argument that is not accepted.
+   */
+  runAsLeader(work: (run: Run) => unknown, options?: LeaderOptions): Promise<void>
 
   /**
    * Claims a name, which only the first caller in the cluster wins.

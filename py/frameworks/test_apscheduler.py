@@ -4,19 +4,22 @@ from __future__ import annotations
 
 import asyncio
 import queue
+import threading
 from collections.abc import Iterator
 from datetime import datetime, timedelta, timezone
 from typing import Any
 
 import pytest
 import seafoam
-from apscheduler.events import EVENT_JOB_MISSED
+from apscheduler.events import EVENT_JOB_ERROR, EVENT_JOB_EXECUTED, EVENT_JOB_MISSED
 from apscheduler.schedulers.asyncio import AsyncIOScheduler
 from apscheduler.schedulers.background import BackgroundScheduler
+from apscheduler.triggers.combining import OrTrigger
+from apscheduler.triggers.interval import IntervalTrigger
 from published import Suite, run
 from seafoam import blocking
 from seafoam.apscheduler import AsyncIOExecutor, ThreadPoolExecutor
-from support import SECONDS
+from support import SECONDS, until
 
 pytestmark = pytest.mark.usefixtures("seed")
 
@@ -105,6 +108,52 @@ def test_jobs_that_other_processes_cannot_recognise_are_refused(schedulers: list
         submit(scheduler, other, now)
     one.remove()
     submit(scheduler, other, now)
+
+
+def test_jobs_that_would_be_dropped_or_multiplied_report_an_error(schedulers: list[Any]) -> None:
+    scheduler, now = schedulers[0], datetime.now(timezone.utc)
+    errors: list[str] = []
+    scheduler.add_listener(lambda event: errors.append(str(event.exception)), EVENT_JOB_ERROR)
+    trigger = OrTrigger([IntervalTrigger(hours=1, start_date=now.replace(microsecond=1))])
+    submit(scheduler, scheduler.add_job(id, trigger, args=[1], misfire_grace_time=60), now)
+    for due in (None, now + timedelta(hours=1)):
+        job = scheduler.add_job(id, "date", run_date=due, args=[object()], misfire_grace_time=60)
+        submit(scheduler, job, now)
+        job.remove()
+    finish([scheduler])
+    assert sorted(error.split(": ")[-1][:10] for error in errors) == ["give it an", "remove its"]
+
+
+@pytest.mark.parametrize("instances", [1, 2])
+def test_max_instances_counts_across_processes(schedulers: list[Any], instances: int) -> None:
+    started, may_end = threading.Semaphore(0), threading.Event()
+
+    def work() -> None:
+        started.release()
+        may_end.wait(SECONDS)
+
+    options = {"id": f"slow {instances}", "max_instances": instances, "misfire_grace_time": 60}
+    one, other = (it.add_job(work, "cron", hour=1, **options) for it in schedulers)
+    now = datetime.now(timezone.utc)
+    for number in range(instances):
+        submit(schedulers[0], one, now - timedelta(seconds=9 - number))
+        assert started.acquire(timeout=SECONDS)
+    submit(schedulers[1], other, now)
+    finish(schedulers[1:])
+    may_end.set()
+    assert not started.acquire(blocking=False)
+
+
+def test_each_run_on_demand_happens(schedulers: list[Any]) -> None:
+    scheduler, ended = schedulers[0], queue.Queue[object]()
+    scheduler.add_listener(ended.put, EVENT_JOB_EXECUTED)
+    job = scheduler.add_job(id, "interval", args=[1], days=7, id="sync", misfire_grace_time=60)
+    scheduler.resume()
+    for _ in range(3):
+        later = datetime.now(timezone.utc) + timedelta(days=1)
+        assert until(lambda: scheduler.get_job("sync").next_run_time > later)  # noqa: B023
+        job.modify(next_run_time=datetime.now(timezone.utc))
+        ended.get(timeout=SECONDS)
 
 
 def test_a_wrong_key_is_refused_at_once() -> None:

@@ -78,19 +78,22 @@ def test_one_worker_of_fastapi_runs_the_job_and_another_follows() -> None:
         assert int(later.split()[-1]) > int(line.split()[-1])
 
 
-@pytest.mark.parametrize(
-    ("patch", "text"),
-    [
-        ("background_job.poll_mailbox = lambda term: 1 / 0", "ZeroDivisionError"),
-        ("os.environ['SEAFOAM_FALLBACK'] = 'true'", "not_valid"),
-    ],
-)
-def test_fastapi_logs_why_its_job_does_not_run_and_retries(patch: str, text: str) -> None:
+def patched_fastapi(patch: str) -> tuple[str, str]:
     setup = "import os, background_job, uvicorn; os.dup2(1, 2)"
-    with copies(("-c", f"{setup}; {patch}; uvicorn.run(background_job.app, port=0)")) as server:
+    return ("-c", f"{setup}; {patch}; uvicorn.run(background_job.app, port=0)")
+
+
+def test_fastapi_logs_why_its_job_fails_and_retries() -> None:
+    with copies(patched_fastapi("background_job.poll_mailbox = lambda run: 1 / 0")) as server:
         for _ in range(2):
-            server.next("the job failed")
-            server.next(text)
+            server.next('the job "mailbox" failed')
+            server.next("ZeroDivisionError")
+
+
+def test_fastapi_does_not_start_if_its_job_can_never_run() -> None:
+    with copies(patched_fastapi("os.environ['SEAFOAM_FALLBACK'] = 'true'")) as server:
+        server.next("not_valid")
+        server.next("Application startup failed")
 
 
 def test_one_celery_beat_runs_and_another_follows(tmp_path: Path) -> None:

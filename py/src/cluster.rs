@@ -60,7 +60,7 @@ impl ClusterBase {
     }
 
     /// Calls a method of the engine and converts its error.
-    fn call<T>(
+    pub(crate) fn call<T>(
         &self,
         py: Python<'_>,
         call: impl FnOnce(&Cluster) -> seafoam::Result<T>,

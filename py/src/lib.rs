@@ -25,6 +25,7 @@ mod node;
 mod pending;
 mod process;
 mod record;
+mod runner;
 mod setup;
 mod sim;
 mod sim_group;
@@ -109,6 +110,8 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<node::Validity>()?;
     module.add_class::<node::Why>()?;
     module.add_class::<pending::Pending>()?;
+    module.add_class::<runner::NativeRun>()?;
+    module.add_class::<runner::NativeRunner>()?;
     module.add_class::<sim::SimCluster>()?;
     module.add_class::<sim::SimTicket>()?;
     module.add_class::<sim_group::SimGroup>()?;

@@ -23,6 +23,9 @@ import seafoam
 from seafoam import blocking
 from support import TREE, until
 
+SCHEDULED = time.time()
+"""The time of all occurrences of tasks."""
+
 FORMAT = 2
 LIST: dict[str, Any] = json.loads(
     (TREE / "testing" / "scenarios" / "scenarios.json").read_text("utf-8")
@@ -530,10 +533,22 @@ class Run:
         options = {"timeout": DEADLINE}
         if "remember_millis" in step:
             options["remember"] = step["remember_millis"] / 1000
-        calls = [self.clusters[name].claim for name in step["names"]]
-        claims = [self.driver.begin(call, step["key"], **options) for call in calls]
-        won = [claim.result(2 * DEADLINE) for claim in claims]
-        assert sum(won) == step["winners"], f"the results are {won}"
+        self.contend(step, **options)
+
+    def do_run_task(self, step: Step) -> None:
+        self.contend(step, SCHEDULED, id, grace=86_400)
+
+    def do_try_lock(self, step: Step) -> None:
+        for lock in self.contend(step, at_least=3600, timeout=DEADLINE):
+            self.driver.call(lock.release)
+
+    def contend(self, step: Step, *given: object, **options: object) -> list[Any]:
+        """Make the call of a step on all its nodes concurrently, and return the results."""
+        calls = [getattr(self.clusters[name], step["do"]) for name in step["names"]]
+        begun = [self.driver.begin(call, step["key"], *given, **options) for call in calls]
+        won = [call.result(2 * DEADLINE) for call in begun]
+        assert sum(map(bool, won)) == step["winners"], f"the results are {won}"
+        return won
 
     def check_number(self, step: Step, number: int) -> None:
         """Check a token or a term, and keep it for later steps."""

@@ -90,6 +90,7 @@ JAVA = Language(
         Place("Cluster Keyring Group", f"{_JAVA}/{{owner}}.java", "", "  public .* ", _JAVADOC),
         Place("Cluster", "java/src/generated/*/*/ClusterCalls.java", "", _METHOD, _JAVADOC),
         Place("Cluster", f"{_JAVA}/Leadership.java", "", _METHOD, _JAVADOC),
+        Place("Cluster", f"{_JAVA}/TaskCalls.java", "", "  public .* ", _JAVADOC),
         Place("Process", f"{_JAVA}/Seafoam.java", "", _METHOD, _JAVADOC),
     ),
     own=("Cluster.close", "Cluster.leadership", *_JOBS),

@@ -41,7 +41,10 @@ class Rust(Spelling):
         return self.code(name)
 
     def can_fail(self, function: Function) -> bool:
-        return re.search(r"-> (Result|Pending)<", function.result) is not None
+        return (
+            re.search(r"-> (Result|Pending|impl Future<Output = Result)<", function.result)
+            is not None
+        )
 
     def more_errors(self, function: Function) -> list[str]:
         return [self.code(name) for name in _ended(function.call)]
@@ -187,8 +190,8 @@ class Java(Spelling):
         return super().argument(function, camel(name))
 
     def link(self, origin: Call, target: Call) -> str:
-        # Generated calls are in a base class.
-        is_near = target.owner == origin.owner and "generated" not in origin.flags
+        is_inherited = "generated" in origin.flags or origin.name in ("run_task", "run_as_leader")
+        is_near = target.owner == origin.owner and not is_inherited
         owner = "" if is_near else target.owner.replace("Process", "Seafoam")
         return f"{{@link {owner}#{self.name(target)}}}"
 

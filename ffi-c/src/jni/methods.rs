@@ -579,6 +579,52 @@ super::define_methods! {
             &raw mut remaining_millis,
             &raw mut quality,
             &raw mut error);
+    c"clusterRunTask" c"(J[BJJJ[B[J)J" (cluster: Long, name: Bytes, scheduled_millis: Long, grace_millis: Long, retries: Long, overlap: Bytes) [run, error]
+        => crate::run::seafoam_cluster_run_task(
+            cluster.get(),
+            name.get(),
+            scheduled_millis.get(),
+            grace_millis.get(),
+            retries.get(),
+            overlap.get(),
+            &raw mut run,
+            &raw mut error);
+    c"clusterTryLock" c"(J[BJJJ[J)J" (cluster: Long, name: Bytes, at_least_millis: Long, at_most_millis: Long, timeout_millis: Long) [run, error]
+        => crate::run::seafoam_cluster_try_lock(
+            cluster.get(),
+            name.get(),
+            at_least_millis.get(),
+            at_most_millis.get(),
+            timeout_millis.get(),
+            &raw mut run,
+            &raw mut error);
+    c"clusterRunAsLeader" c"(J[BJ[J)J" (cluster: Long, job: Bytes, progress_timeout_millis: Long) [run, error]
+        => crate::run::seafoam_cluster_run_as_leader(
+            cluster.get(),
+            job.get(),
+            progress_timeout_millis.get(),
+            &raw mut run,
+            &raw mut error);
+    c"runNext" c"(J[J)J" (run: Long) [started, error]
+        => crate::run::seafoam_run_next(run.get(), &raw mut started, &raw mut error);
+    c"runEnd" c"(J[B[J)J" (run: Long, failure: Bytes) [error]
+        => crate::run::seafoam_run_end(run.get(), failure.get(), &raw mut error);
+    c"runCancel" c"(J[J)J" (run: Long) []
+        => crate::run::seafoam_run_cancel(run.get());
+    c"runToken" c"(J[J)J" (run: Long) []
+        => crate::run::seafoam_run_token(run.get());
+    c"runAttempt" c"(J[J)J" (run: Long) []
+        => crate::run::seafoam_run_attempt(run.get());
+    c"runIsHeld" c"(J[J)J" (run: Long) []
+        => crate::run::seafoam_run_is_held(run.get());
+    c"runLost" c"(JJ[J)J" (run: Long, timeout_millis: Long) [error]
+        => crate::run::seafoam_run_lost(run.get(), timeout_millis.get(), &raw mut error);
+    c"runProgress" c"(J[J)J" (run: Long) []
+        => crate::run::seafoam_run_progress(run.get());
+    c"runHolder" c"(J[J)J" (run: Long) [holder, error]
+        => crate::run::seafoam_run_holder(run.get(), &raw mut holder, &raw mut error);
+    c"runFree" c"(J[J)J" (run: Long) []
+        => crate::run::seafoam_run_free(run.get());
     c"clusterLeadership" c"(JJJ[J)J" (cluster: Long, after_term: Long, timeout_millis: Long) [term, remaining_millis, quality, error]
         => crate::tenure::seafoam_cluster_leadership(
             cluster.get(),

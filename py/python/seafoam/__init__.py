@@ -66,6 +66,7 @@ if TYPE_CHECKING:
     from seafoam._leadership import Leadership, Tenure
     from seafoam._log import log, set_logger
     from seafoam._options import Options
+    from seafoam._runs_asyncio import Lock, Run, Worker
     from seafoam._shared import shared
 
 _native.install(
@@ -90,6 +91,9 @@ _LATER = {
     "MemberKeys": "seafoam._keyring",
     "Leadership": "seafoam._leadership",
     "Tenure": "seafoam._leadership",
+    "Lock": "seafoam._runs_asyncio",
+    "Run": "seafoam._runs_asyncio",
+    "Worker": "seafoam._runs_asyncio",
     "log": "seafoam._log",
     "set_logger": "seafoam._log",
     "shared": "seafoam._shared",
@@ -120,6 +124,7 @@ __all__ = [
     "LeadershipLost",
     "Lease",
     "LinkDirection",
+    "Lock",
     "LogLevel",
     "MemberKeys",
     "Node",
@@ -128,6 +133,7 @@ __all__ = [
     "Options",
     "Profile",
     "Receipt",
+    "Run",
     "SeafoamError",
     "SeafoamLookupError",
     "SeafoamTimeoutError",
@@ -139,6 +145,7 @@ __all__ = [
     "ValidityState",
     "Why",
     "Word",
+    "Worker",
     "__version__",
     "blocking",
     "generate_key",

@@ -7,11 +7,12 @@ import time
 import weakref
 from collections.abc import Callable, Coroutine, Iterable, Sequence
 from contextlib import nullcontext
-from functools import cached_property
+from datetime import datetime
+from functools import cached_property, partial
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Literal, Protocol, TypeVar, overload
 
-from seafoam import _callbacks, _exit
+from seafoam import _callbacks, _exit, _runs_asyncio
 from seafoam._callbacks import CallbackHandle, EarlyCallbacks
 from seafoam._errors import SeafoamError
 from seafoam._events import Events
@@ -21,8 +22,10 @@ from seafoam._keyring import Keyring
 from seafoam._leadership import Leadership
 from seafoam._log import OwnLogger, records
 from seafoam._loop import LoopHub, result, running_hub
-from seafoam._native import Joined, Node, Receipt, Subscription
+from seafoam._native import Joined, NativeRunner, Node, Receipt, Subscription
 from seafoam._options import LiveSetters
+from seafoam._runs import Overlap, timestamp
+from seafoam._runs_asyncio import Lock, Worker
 from seafoam._words import EventKind, NodeStatus
 
 if TYPE_CHECKING:
@@ -398,6 +401,97 @@ class Cluster(OwnLogger, LiveSetters):
         """
         won: bool = await result(self._claim(name, remember, timeout))
         return won
+
+    async def run_task(
+        self,
+        name: str,
+        scheduled: datetime | float | None,
+        function: _runs_asyncio.Function,
+        *,
+        grace: float = 60.0,
+        retries: int = 0,
+        overlap: Overlap = "wait",
+    ) -> bool:
+        """Run one occurrence of a scheduled task in one process of the cluster.
+
+        Call it in every process with the same name, of 1 to 100 bytes, and the same scheduled time.
+        The result is true if the function has succeeded in this process, and false if it did not
+        run here.
+
+        The run starts within a grace period after the scheduled time, by default 60 s, or is
+        recorded as missed. By default, it waits for an earlier run of the task to end. With
+        retries, a run that fails or whose process is lost starts again, in another process if one
+        is waiting. The call then lasts until no retry is left to do. If the last attempt in this
+        process has failed, so does the call.
+
+        A run holds a lease, and must stop when that is lost. `leave` waits for runs in progress.
+
+        Note: `scheduled` is an aware datetime, a timestamp, or None for an extra run. `grace` is in
+        seconds. `overlap` can also be "skip" or "allow".
+        `function(run)` is cancelled if the lease is lost, which raises LeadershipLost.
+
+        Raises `timeout` if nothing could be decided within the grace period; `invalid_config` for
+        an argument that is not accepted; `busy` if there are too many tasks or open calls;
+        `not_valid` if the members that store the task have version 0.1.0.
+        """
+        runner = NativeRunner.task(self, name, timestamp(scheduled), (grace, retries, overlap))
+        return await _runs_asyncio.drive(runner, partial(_runs_asyncio.call_while_held, function))
+
+    async def try_lock(
+        self,
+        name: str,
+        *,
+        at_least: float = 0.0,
+        at_most: float | None = None,
+        timeout: float | None = 5.0,
+    ) -> Lock:
+        """Acquire a lock if it is free, and otherwise names the member that holds it.
+
+        The name has 1 to 1024 bytes. The lock excludes all other calls, including those of this
+        process. It has a lease, which is renewed until the lock is released, and expires if the
+        process dies.
+
+        With a minimum hold time, the lock stays held for that long even if it is released or its
+        process exits. With a maximum hold time, it has no lease: it outlives its process, and
+        expires after that time.
+
+        Note: The result is true if the lock was acquired. `at_least` and `at_most` are the hold
+        times in seconds.
+
+        Raises `timeout` if nothing could be decided in time, by default 5 s; `invalid_config` for
+        an argument that is not accepted; `busy` if there are too many locks or open calls;
+        `not_valid` if the members that store the lock have version 0.1.0. In these cases the lock
+        was not acquired.
+        """
+        return await _runs_asyncio.acquire(
+            NativeRunner.lock(self, name, (at_least, at_most, timeout))
+        )
+
+    def run_as_leader(
+        self,
+        function: _runs_asyncio.Function,
+        *,
+        job: str | None = None,
+        progress_timeout: float | None = None,
+    ) -> Worker:
+        """Run a function whenever this node leads the cluster or a job.
+
+        If the function fails, the error is logged and the node gives up the lead. It takes part
+        again after 1 s, which doubles up to 60 s with each failure in a row. If the function
+        returns, the same happens after 1 s. The function must stop when its tenure ends, and
+        `leave` waits for that.
+
+        With a progress timeout, the function must report progress at least that often. Otherwise it
+        is told to stop, and the node gives up the lead a third of a lease later, even if the
+        function hangs.
+
+        Note: The call returns immediately, and `function(run)` runs in a task, which is cancelled
+        when the tenure ends. `progress_timeout` is in seconds.
+
+        Raises `not_valid`, immediately, if this node can never lead; `invalid_config` for an
+        argument that is not accepted.
+        """
+        return Worker(NativeRunner.leader(self, job, progress_timeout), function)
 
     def events(
         self, kinds: Kinds | None = None, capacity: int | None = None, initial: bool = False

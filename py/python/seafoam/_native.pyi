@@ -10,6 +10,8 @@ from seafoam._log import ClusterLogger
 from seafoam._native_parts import (
     Kinds,
     LogReader,
+    NativeRun,
+    NativeRunner,
     Payload,
     Record,
     SimCluster,
@@ -41,6 +43,8 @@ __all__ += [
     "NativeGroup",
     "NativeJob",
     "NativeKeyring",
+    "NativeRun",
+    "NativeRunner",
     "Node",
 ]
 __all__ += [

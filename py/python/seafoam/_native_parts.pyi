@@ -6,11 +6,20 @@ from typing_extensions import Self
 
 from seafoam import Event
 from seafoam._errors import SeafoamError
-from seafoam._native import AnswerEvent, Lease, Node, Validity, Why
+from seafoam._native import AnswerEvent, ClusterBase, Lease, Node, Pending, Validity, Why
 from seafoam._sim_work import Rows
 from seafoam._words import EventKind, LogLevel, NodeStatus
 
-__all__ = ["LogReader", "SimCluster", "SimGroup", "SimTicket", "Subscription", "WakeHub"]
+__all__ = [
+    "LogReader",
+    "NativeRun",
+    "NativeRunner",
+    "SimCluster",
+    "SimGroup",
+    "SimTicket",
+    "Subscription",
+    "WakeHub",
+]
 
 Payload: TypeAlias = bytes | bytearray | memoryview | str
 Kinds: TypeAlias = Iterable[EventKind | int | str] | EventKind | int | str
@@ -24,6 +33,35 @@ class Record:
 class LogReader:
     def __new__(cls) -> Self: ...
     def drain(self, timeout: float | None = None) -> list[tuple[LogLevel, str, str, str]]: ...
+    def close(self) -> None: ...
+
+@final
+class NativeRun:
+    def token(self) -> int: ...
+    def attempt(self) -> int: ...
+    def is_held(self) -> bool: ...
+    def lost(self) -> Pending: ...
+    def progress(self) -> None: ...
+
+@final
+class NativeRunner:
+    @staticmethod
+    def task(
+        cluster: ClusterBase, name: str, scheduled: float | None, options: tuple[float, int, str]
+    ) -> NativeRunner: ...
+    @staticmethod
+    def lock(
+        cluster: ClusterBase, name: str, times: tuple[float, float | None, float | None]
+    ) -> NativeRunner: ...
+    @staticmethod
+    def leader(
+        cluster: ClusterBase, job: str | None, progress_timeout: float | None
+    ) -> NativeRunner: ...
+    def ready(self) -> Pending: ...
+    def start(self) -> NativeRun | None: ...
+    def end(self, failure: str | None) -> Pending: ...
+    def holder(self) -> str | None: ...
+    def stop(self) -> None: ...
     def close(self) -> None: ...
 
 @final

@@ -3,47 +3,41 @@
     executor = seafoam.apscheduler.ThreadPoolExecutor(cluster_name="shop")
     scheduler = BackgroundScheduler(executors={"default": executor})
 
-Each process claims each run, and the first one executes it. This module needs the package
-`APScheduler`.
+Each run is an occurrence of a task of the cluster, so `max_instances` applies to all processes
+together. This module needs the package `APScheduler`.
 """
 
 from __future__ import annotations
 
 import asyncio
 import concurrent.futures
-import hashlib
-import re
+from contextlib import AsyncExitStack, ExitStack, suppress
+from dataclasses import dataclass
 from datetime import datetime, timezone
 from functools import partial
 from typing import Any
 
+from apscheduler.events import EVENT_JOB_ADDED, EVENT_JOB_MODIFIED, EVENT_JOB_REMOVED
 from apscheduler.executors import asyncio as asyncio_executors
 from apscheduler.executors import base, pool
-from apscheduler.triggers.interval import IntervalTrigger
 from apscheduler.util import iscoroutinefunction_partial
 
-from seafoam import _project, _shared
+from seafoam import _apscheduler_runs as runs
+from seafoam import _project, _runs_asyncio, _runs_blocking, _shared
+from seafoam._apscheduler_runs import Job, Occurrence
+from seafoam._errors import SeafoamError
+from seafoam._native import NativeRunner
+from seafoam._words import ErrorCode
 from seafoam.blocking import Cluster
 
 __all__ = ["AsyncIOExecutor", "ThreadPoolExecutor"]
 
-Job = Any
-"""APScheduler has no type annotations."""
-
-_GENERATED_ID = re.compile(r"[0-9a-f]{12}4[0-9a-f]{19}")
-"""APScheduler gives a job without an id a random UUID, which differs between the processes."""
-
-_ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+")
-
-_MARGIN_SECONDS = 300.0
-"""Time for which a run stays claimed after its grace time, for clocks that differ."""
-
-_UNLIMITED_GRACE_SECONDS = 86_400.0
-"""Assumed `misfire_grace_time` of a job that has none."""
+_WITHOUT_TASK = (ErrorCode.NOT_VALID, ErrorCode.BUSY)
+"""The errors after which the claims alone decide: voters of version 0.1.0, or too many tasks."""
 
 
 class _Won:
-    """A job whose run this process has won. It runs even if the claim took long."""
+    """A job whose run this process has won. It runs even if the decision took long."""
 
     misfire_grace_time = None
 
@@ -57,19 +51,68 @@ class _Won:
         return str(self._job)
 
 
+class _Rejected(_Won):
+    """A job that only reports why it cannot run, as an error of its own."""
+
+    def __init__(self, job: Job, reason: str) -> None:
+        super().__init__(job)
+        self._reason = reason
+
+    def func(self, *_: object, **__: object) -> None:
+        """Raise the reason."""
+        raise ValueError(self._reason)
+
+
+@dataclass(frozen=True)
+class _Submission:
+    """What is known of a job at the moment when it is due."""
+
+    on_demand: datetime | None
+    """The time of its run on demand."""
+    ambiguity: str | None
+
+
+class _JobFailedError(Exception):
+    """Makes the cluster record a failure that APScheduler has already reported."""
+
+
+def _check(events: list[Any]) -> None:
+    if any(event.exception is not None for event in events):
+        raise _JobFailedError
+
+
 class _Claiming(base.BaseExecutor):  # type: ignore[misc]
-    """What both executors share: the names of runs, and the report of their results."""
+    """What both executors share: the identity of runs, and the report of their results."""
 
     def _configure(self, config: dict[str, Any]) -> None:
         Cluster(**config)  # raises for an unknown key or an invalid value
         self._config = config
         self._ids: dict[str, str] = {}
         """The ids of jobs without an id of their own, by their names."""
+        self._last_times: dict[str, datetime] = {}
+        self._on_demand: dict[str, datetime] = {}
+        """The time to which the application has moved the next run of a job."""
+        self._immediate: set[str] = set()
+        """The ids of the jobs that were due when they were added."""
 
-    def start(self, scheduler: object, alias: str) -> None:
+    def start(self, scheduler: Any, alias: str) -> None:  # noqa: ANN401 - untyped
         """Start the shared cluster, so that it has found the others before the first run."""
         self._cluster()
         super().start(scheduler, alias)
+        events = EVENT_JOB_ADDED | EVENT_JOB_MODIFIED | EVENT_JOB_REMOVED
+        scheduler.add_listener(self._on_change, events)
+
+    def _on_change(self, event: Any) -> None:  # noqa: ANN401 - untyped
+        job = None if event.code == EVENT_JOB_REMOVED else self._scheduler.get_job(event.job_id)
+        if job is None:
+            self._last_times.pop(event.job_id, None)
+            self._on_demand.pop(event.job_id, None)
+            self._immediate.discard(event.job_id)
+        elif event.code == EVENT_JOB_ADDED:
+            if job.next_run_time and job.next_run_time <= datetime.now(timezone.utc):
+                self._immediate.add(job.id)
+        elif runs.is_moved(job, self._last_times.get(job.id)):
+            self._on_demand[job.id] = job.next_run_time
 
     def _cluster(self) -> Cluster:
         cluster = _shared.shared(**self._config)
@@ -77,27 +120,13 @@ class _Claiming(base.BaseExecutor):  # type: ignore[misc]
         _project.check()
         return cluster
 
-    def _claims(self, job: Job, run_times: list[datetime]) -> dict[datetime, tuple[str, float]]:
-        """Return the name to claim for each run that is not too late, and how long to keep it."""
-        now = datetime.now(timezone.utc)
-        claims = {}
-        for time in run_times:
-            grace = job.misfire_grace_time
-            if grace is not None and (now - time).total_seconds() > grace:
-                continue
-            slot, length = _slot(job, time)
-            remember = length + (grace or _UNLIMITED_GRACE_SECONDS) + _MARGIN_SECONDS
-            claims[time] = (f"apscheduler {self._name(job)} {slot}", remember)
-        return claims
-
-    def _name(self, job: Job) -> str:
-        """Return a name of the job that is the same in all processes."""
-        if not _GENERATED_ID.fullmatch(job.id):
-            return str(job.id)
-        call = repr((job.func_ref, job.args, sorted(job.kwargs.items())))
-        digest = hashlib.sha256(_ADDRESS.sub("", f"{call} {job.trigger}").encode()).hexdigest()
-        name = f"{job.name[:200]} {digest[:16]}"
-        if self._ids.get(name) != job.id:
+    def _prepare(self, job: Job, run_times: list[datetime]) -> _Submission:
+        """Check a job that is due."""
+        runs.check_jitter(job)
+        name = runs.names(job)[0]
+        ambiguity = runs.ambiguity(job, is_immediate=job.id in self._immediate)
+        is_generated = runs.GENERATED_ID.fullmatch(job.id) and ambiguity is None
+        if is_generated and self._ids.get(name) != job.id:
             known = {other.id for other in self._scheduler.get_jobs()}
             self._ids = {each: id_ for each, id_ in self._ids.items() if id_ in known}
             if self._ids.setdefault(name, job.id) != job.id:
@@ -105,10 +134,40 @@ class _Claiming(base.BaseExecutor):  # type: ignore[misc]
                     f"two jobs named {job.name!r} cannot be told apart in other processes: "
                     "give each an id"
                 )
-        return name
+        self._last_times[job.id] = run_times[-1]
+        return _Submission(self._on_demand.pop(job.id, None), ambiguity)
 
-    def _arguments(self, job: Job, times: list[datetime]) -> tuple[object, ...]:
-        return (job, job._jobstore_alias, times, self._logger.name)
+    def _rejection(self, job: Job, time: datetime, reason: str | None) -> list[object] | None:
+        """Report a run that is too late or cannot be identified, and return its events."""
+        grace = job.misfire_grace_time
+        if grace is not None and (datetime.now(timezone.utc) - time).total_seconds() > grace:
+            return list(base.run_job(*self._arguments(job, time)))
+        if reason is not None:
+            return list(base.run_job(*self._arguments(_Rejected(job, reason), time)))
+        return None
+
+    def _runner(self, job: Job, run: Occurrence) -> NativeRunner:
+        overlap = "skip" if job.max_instances == 1 else "allow"
+        return NativeRunner.task(
+            self._cluster(), run.task, run.scheduled, (run.grace(), 0, overlap)
+        )
+
+    def _instances(self, job: Job, run: Occurrence) -> list[str]:
+        """Return the locks of which a run needs one, if several can run at the same time."""
+        count = job.max_instances if job.max_instances > 1 else 0
+        return [f"apscheduler {run.task} #{number}" for number in range(count)]
+
+    def _warn_of_instances(self, job: Job) -> None:
+        text = 'Run of job "%s" skipped: the cluster runs its maximum of %d instances'
+        self._logger.warning(text, job, job.max_instances)
+
+    def _fall_back(self, job: Job, error: SeafoamError) -> None:
+        if error.code not in _WITHOUT_TASK:
+            raise error
+        self._logger.warning('Runs of job "%s" can overlap across processes: %s', job, error)
+
+    def _arguments(self, job: Job, time: datetime) -> tuple[object, ...]:
+        return (job, job._jobstore_alias, [time], self._logger.name)
 
     def _report(
         self, job_id: str, done: asyncio.Future[Any] | concurrent.futures.Future[Any]
@@ -121,25 +180,11 @@ class _Claiming(base.BaseExecutor):  # type: ignore[misc]
             self._run_job_success(job_id, events)
 
 
-def _slot(job: Job, time: datetime) -> tuple[str, float]:
-    """Return the name that all processes give the time of a run, and its length in seconds."""
-    trigger = job.trigger
-    if isinstance(trigger, IntervalTrigger):
-        # Each process counts the intervals from its own start.
-        return str(int(time.timestamp() // trigger.interval_length)), trigger.interval_length
-    if getattr(trigger, "jitter", None):
-        raise ValueError(
-            f"job {job.name!r} has a jitter of {trigger.jitter} s, so its runs have other times in "
-            "other processes: remove it, or use an interval"
-        )
-    return str(time.timestamp()), 0.0
-
-
 class ThreadPoolExecutor(_Claiming, pool.ThreadPoolExecutor):  # type: ignore[misc]
     """Runs jobs on threads, each run in only one process.
 
     The keyword arguments after `pool_kwargs` are configuration keys of `seafoam.shared`. A run
-    whose claim fails, for example without a quorum, is logged as an error of the job.
+    that cannot be decided, for example without a quorum, is logged as an error of the job.
     """
 
     def __init__(
@@ -153,25 +198,54 @@ class ThreadPoolExecutor(_Claiming, pool.ThreadPoolExecutor):  # type: ignore[mi
         super().__init__(max_workers, pool_kwargs)
 
     def _do_submit_job(self, job: Job, run_times: list[datetime]) -> None:
-        running = self._pool.submit(self._run, job, run_times, self._claims(job, run_times))
+        running = self._pool.submit(self._run, job, run_times, self._prepare(job, run_times))
         running.add_done_callback(partial(self._report, job.id))
 
-    def _run(
-        self, job: Job, run_times: list[datetime], claims: dict[datetime, tuple[str, float]]
-    ) -> list[object]:
-        late = [time for time in run_times if time not in claims]
-        events: list[object] = base.run_job(*self._arguments(job, late))
-        for time, (name, remember) in claims.items():
-            if self._cluster().claim(name, remember=remember):
-                events += base.run_job(*self._arguments(_Won(job), [time]))
+    def _run(self, job: Job, run_times: list[datetime], known: _Submission) -> list[object]:
+        events: list[object] = []
+        for time in run_times:
+            if (rejection := self._rejection(job, time, known.ambiguity)) is not None:
+                events += rejection
+            else:
+                run = runs.occurrence(job, time, is_on_demand=time == known.on_demand)
+                events += self._run_once(job, time, run)
+        return events
+
+    def _run_once(self, job: Job, time: datetime, run: Occurrence) -> list[object]:
+        cluster = self._cluster()
+        events: list[object] = []
+
+        def execute() -> None:
+            claim = partial(cluster.claim, remember=run.remember, timeout=run.timeout())
+            if all(map(claim, run.claims)):
+                events.extend(base.run_job(*self._arguments(_Won(job), time)))
+
+        def as_task(_: object) -> None:
+            with ExitStack() as stack:
+                locks = self._instances(job, run)
+                if locks and not any(stack.enter_context(cluster.try_lock(it)) for it in locks):
+                    self._warn_of_instances(job)
+                    raise _JobFailedError
+                execute()
+            _check(events)
+
+        if run.is_task:
+            try:
+                with suppress(_JobFailedError):
+                    _runs_blocking.drive(self._runner(job, run), as_task)
+            except SeafoamError as error:
+                self._fall_back(job, error)
+            else:
+                return events
+        execute()
         return events
 
 
 class AsyncIOExecutor(_Claiming, asyncio_executors.AsyncIOExecutor):  # type: ignore[misc]
     """Runs coroutines on the event loop and other jobs on threads, each run in only one process.
 
-    The keyword arguments are configuration keys of `seafoam.shared`. A run whose claim fails, for
-    example without a quorum, is logged as an error of the job.
+    The keyword arguments are configuration keys of `seafoam.shared`. A run that cannot be decided,
+    for example without a quorum, is logged as an error of the job.
     """
 
     def __init__(self, **config: Any) -> None:  # noqa: ANN401 - the keys have different types
@@ -180,23 +254,56 @@ class AsyncIOExecutor(_Claiming, asyncio_executors.AsyncIOExecutor):  # type: ig
         super().__init__()
 
     def _do_submit_job(self, job: Job, run_times: list[datetime]) -> None:
-        claims = self._claims(job, run_times)
-        task = self._eventloop.create_task(self._run(job, run_times, claims))
+        known = self._prepare(job, run_times)
+        task = self._eventloop.create_task(self._run(job, run_times, known))
         self._pending_futures.add(task)
         task.add_done_callback(self._pending_futures.discard)
         task.add_done_callback(partial(self._report, job.id))
 
-    async def _run(
-        self, job: Job, run_times: list[datetime], claims: dict[datetime, tuple[str, float]]
-    ) -> list[object]:
-        late = [time for time in run_times if time not in claims]
-        events: list[object] = base.run_job(*self._arguments(job, late))  # only reports them
-        for time, (name, remember) in claims.items():
-            if not await self._cluster().asyncio.claim(name, remember=remember):
-                continue
-            arguments = self._arguments(_Won(job), [time])
-            if iscoroutinefunction_partial(job.func):
-                events += await base.run_coroutine_job(*arguments)
+    async def _run(self, job: Job, run_times: list[datetime], known: _Submission) -> list[object]:
+        events: list[object] = []
+        for time in run_times:
+            if (rejection := self._rejection(job, time, known.ambiguity)) is not None:
+                events += rejection
             else:
-                events += await self._eventloop.run_in_executor(None, base.run_job, *arguments)
+                run = runs.occurrence(job, time, is_on_demand=time == known.on_demand)
+                events += await self._run_once(job, time, run)
+        return events
+
+    async def _run_once(self, job: Job, time: datetime, run: Occurrence) -> list[object]:
+        cluster = self._cluster().asyncio
+        events: list[object] = []
+
+        async def execute() -> None:
+            for name in run.claims:
+                if not await cluster.claim(name, remember=run.remember, timeout=run.timeout()):
+                    return
+            arguments = self._arguments(_Won(job), time)
+            if iscoroutinefunction_partial(job.func):
+                events.extend(await base.run_coroutine_job(*arguments))
+            else:
+                events.extend(await self._eventloop.run_in_executor(None, base.run_job, *arguments))
+
+        async def as_task(_: object) -> None:
+            async with AsyncExitStack() as stack:
+                locks = self._instances(job, run)
+                for name in locks:
+                    if await stack.enter_async_context(await cluster.try_lock(name)):
+                        break
+                else:
+                    if locks:
+                        self._warn_of_instances(job)
+                        raise _JobFailedError
+                await execute()
+            _check(events)
+
+        if run.is_task:
+            try:
+                with suppress(_JobFailedError):
+                    await _runs_asyncio.drive(self._runner(job, run), as_task)
+            except SeafoamError as error:
+                self._fall_back(job, error)
+            else:
+                return events
+        await execute()
         return events

@@ -9,19 +9,31 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import nullcontext
+from datetime import datetime
 from functools import cached_property
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Literal, Protocol, TypeVar, overload
 
-from seafoam import _callbacks, _exit
+from seafoam import _callbacks, _exit, _runs_blocking
 from seafoam._callbacks import JOIN_SECONDS, CallbackHandle, EarlyCallbacks
 from seafoam._errors import SeafoamError, SeafoamTimeoutError
 from seafoam._forked import left_to_parent
 from seafoam._group import BlockingGroup as Group
 from seafoam._keyring import BlockingKeyring as Keyring
 from seafoam._log import OwnLogger, records
-from seafoam._native import ClusterBase, Events, Joined, Node, Receipt, Subscription, WakeHub
+from seafoam._native import (
+    ClusterBase,
+    Events,
+    Joined,
+    NativeRunner,
+    Node,
+    Receipt,
+    Subscription,
+    WakeHub,
+)
 from seafoam._options import LiveSetters
+from seafoam._runs import Overlap, timestamp
+from seafoam._runs_blocking import Lock, Run, Worker
 from seafoam._tenure import Standing, role_of
 from seafoam._words import EventKind, NodeStatus
 
@@ -32,7 +44,18 @@ if TYPE_CHECKING:
     from seafoam._cluster import Cluster as AsyncCluster
     from seafoam._options import Options
 
-__all__ = ["CallbackHandle", "Cluster", "Events", "Group", "Keyring", "Leadership", "Tenure"]
+__all__ = [
+    "CallbackHandle",
+    "Cluster",
+    "Events",
+    "Group",
+    "Keyring",
+    "Leadership",
+    "Lock",
+    "Run",
+    "Tenure",
+    "Worker",
+]
 
 C = TypeVar("C", bound="Cluster")
 C_co = TypeVar("C_co", bound="Cluster", covariant=True)
@@ -403,6 +426,97 @@ class Cluster(OwnLogger, LiveSetters):
         """
         won: bool = self._claim(name, remember, timeout).wait()
         return won
+
+    def run_task(
+        self,
+        name: str,
+        scheduled: datetime | float | None,
+        function: _runs_blocking.Function,
+        *,
+        grace: float = 60.0,
+        retries: int = 0,
+        overlap: Overlap = "wait",
+    ) -> bool:
+        """Run one occurrence of a scheduled task in one process of the cluster.
+
+        Call it in every process with the same name, of 1 to 100 bytes, and the same scheduled time.
+        The result is true if the function has succeeded in this process, and false if it did not
+        run here.
+
+        The run starts within a grace period after the scheduled time, by default 60 s, or is
+        recorded as missed. By default, it waits for an earlier run of the task to end. With
+        retries, a run that fails or whose process is lost starts again, in another process if one
+        is waiting. The call then lasts until no retry is left to do. If the last attempt in this
+        process has failed, so does the call.
+
+        A run holds a lease, and must stop when that is lost. `leave` waits for runs in progress.
+
+        Note: `scheduled` is an aware datetime, a timestamp, or None for an extra run. `grace` is in
+        seconds. `overlap` can also be "skip" or "allow".
+        `function(run)` runs on the calling thread, and cannot be interrupted.
+
+        Raises `timeout` if nothing could be decided within the grace period; `invalid_config` for
+        an argument that is not accepted; `busy` if there are too many tasks or open calls;
+        `not_valid` if the members that store the task have version 0.1.0.
+        """
+        _runs_blocking.plain(function)
+        runner = NativeRunner.task(self, name, timestamp(scheduled), (grace, retries, overlap))
+        return _runs_blocking.drive(runner, function)
+
+    def try_lock(
+        self,
+        name: str,
+        *,
+        at_least: float = 0.0,
+        at_most: float | None = None,
+        timeout: float | None = 5.0,
+    ) -> Lock:
+        """Acquire a lock if it is free, and otherwise names the member that holds it.
+
+        The name has 1 to 1024 bytes. The lock excludes all other calls, including those of this
+        process. It has a lease, which is renewed until the lock is released, and expires if the
+        process dies.
+
+        With a minimum hold time, the lock stays held for that long even if it is released or its
+        process exits. With a maximum hold time, it has no lease: it outlives its process, and
+        expires after that time.
+
+        Note: The result is true if the lock was acquired. `at_least` and `at_most` are the hold
+        times in seconds.
+
+        Raises `timeout` if nothing could be decided in time, by default 5 s; `invalid_config` for
+        an argument that is not accepted; `busy` if there are too many locks or open calls;
+        `not_valid` if the members that store the lock have version 0.1.0. In these cases the lock
+        was not acquired.
+        """
+        return _runs_blocking.acquire(NativeRunner.lock(self, name, (at_least, at_most, timeout)))
+
+    def run_as_leader(
+        self,
+        function: _runs_blocking.Function,
+        *,
+        job: str | None = None,
+        progress_timeout: float | None = None,
+    ) -> Worker:
+        """Run a function whenever this node leads the cluster or a job.
+
+        If the function fails, the error is logged and the node gives up the lead. It takes part
+        again after 1 s, which doubles up to 60 s with each failure in a row. If the function
+        returns, the same happens after 1 s. The function must stop when its tenure ends, and
+        `leave` waits for that.
+
+        With a progress timeout, the function must report progress at least that often. Otherwise it
+        is told to stop, and the node gives up the lead a third of a lease later, even if the
+        function hangs.
+
+        Note: The call returns immediately, and `function(run)` runs on a thread, which learns
+        from `run` that the tenure ends. `progress_timeout` is in seconds.
+
+        Raises `not_valid`, immediately, if this node can never lead; `invalid_config` for an
+        argument that is not accepted.
+        """
+        _runs_blocking.plain(function)
+        return Worker(NativeRunner.leader(self, job, progress_timeout), function)
 
     def events(
         self,

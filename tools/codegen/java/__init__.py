@@ -13,7 +13,7 @@ from codegen.wrappers import java_methods
 _FOLDER = "java/src/generated/java/seafoam"
 _CALLS = """\
 /** The methods of {@link Cluster} that only call the C library. */
-abstract sealed class ClusterCalls extends LiveKeys permits Cluster {
+abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
   abstract Handle handle();
 
 """

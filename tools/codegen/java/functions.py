@@ -35,7 +35,7 @@ seafoam_code seafoam_flat_work_returned(const seafoam_cluster *cluster, const ch
 void seafoam_flat_leave_unconfirmed(const seafoam_group *group, bool has_stopped);
 """
 _DECLARATION = re.compile(r"^([a-z][\w ]*?[ *]+)seafoam_(\w+)\(([^;]*)\);", re.MULTILINE)
-_HANDLE = re.compile(r"(const )?seafoam_(cluster|group|events) \*")
+_HANDLE = re.compile(r"(const )?seafoam_(cluster|group|events|run) \*")
 # Java's types. A pointer is a long.
 _NUMBERS = {
     "bool": "boolean",

@@ -1362,6 +1362,168 @@ final class C {
     }
   }
 
+  static long clusterRunTask(
+      Handle cluster,
+      String name,
+      long scheduledMillis,
+      long graceMillis,
+      int retries,
+      String overlap) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterRunTask(
+          raw,
+          Native.text("name", name),
+          scheduledMillis,
+          graceMillis,
+          retries,
+          Native.text("overlap", overlap),
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long clusterTryLock(
+      Handle cluster,
+      String name,
+      long atLeastMillis,
+      long atMostMillis,
+      long timeoutMillis) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterTryLock(
+          raw,
+          Native.text("name", name),
+          atLeastMillis,
+          atMostMillis,
+          timeoutMillis,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long clusterRunAsLeader(Handle cluster, String job, long progressTimeoutMillis) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterRunAsLeader(
+          raw,
+          Native.text("job", job),
+          progressTimeoutMillis,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static boolean runNext(Handle run) {
+    var raw = run.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.runNext(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0] != 0;
+    } finally {
+      run.release();
+    }
+  }
+
+  static void runEnd(Handle run, String failure) {
+    var raw = run.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.runEnd(raw, Native.text("failure", failure), stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      run.release();
+    }
+  }
+
+  static void runCancel(Handle run) {
+    var raw = run.acquire();
+    try {
+      Jni.runCancel(raw, null);
+    } finally {
+      run.release();
+    }
+  }
+
+  static long runToken(Handle run) {
+    var raw = run.acquire();
+    try {
+      var result = Jni.runToken(raw, null);
+      return result;
+    } finally {
+      run.release();
+    }
+  }
+
+  static int runAttempt(Handle run) {
+    var raw = run.acquire();
+    try {
+      var result = Jni.runAttempt(raw, null);
+      return (int) result;
+    } finally {
+      run.release();
+    }
+  }
+
+  static boolean runIsHeld(Handle run) {
+    var raw = run.acquire();
+    try {
+      var result = Jni.runIsHeld(raw, null);
+      return result != 0;
+    } finally {
+      run.release();
+    }
+  }
+
+  static void runLost(Handle run, long timeoutMillis) {
+    var raw = run.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.runLost(raw, timeoutMillis, stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      run.release();
+    }
+  }
+
+  static void runProgress(Handle run) {
+    var raw = run.acquire();
+    try {
+      Jni.runProgress(raw, null);
+    } finally {
+      run.release();
+    }
+  }
+
+  static String runHolder(Handle run) {
+    var raw = run.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.runHolder(raw, stored);
+      Native.check((int) result, stored[1]);
+      return Native.takeText(stored[0]);
+    } finally {
+      run.release();
+    }
+  }
+
+  static void runFree(long run) {
+    Jni.runFree(run, null);
+  }
+
   record ClusterLeadershipResult(long term, long remainingMillis, int quality) {}
 
   static ClusterLeadershipResult clusterLeadership(

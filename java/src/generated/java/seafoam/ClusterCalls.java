@@ -5,7 +5,7 @@ package seafoam;
 import java.util.List;
 
 /** The methods of {@link Cluster} that only call the C library. */
-abstract sealed class ClusterCalls extends LiveKeys permits Cluster {
+abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
   abstract Handle handle();
 
   /**

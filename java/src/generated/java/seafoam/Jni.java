@@ -388,6 +388,49 @@ final class Jni {
 
   static native long clusterJobLease(long cluster, byte[] job, long[] stored);
 
+  static native long clusterRunTask(
+      long cluster,
+      byte[] name,
+      long scheduledMillis,
+      long graceMillis,
+      long retries,
+      byte[] overlap,
+      long[] stored);
+
+  static native long clusterTryLock(
+      long cluster,
+      byte[] name,
+      long atLeastMillis,
+      long atMostMillis,
+      long timeoutMillis,
+      long[] stored);
+
+  static native long clusterRunAsLeader(
+      long cluster,
+      byte[] job,
+      long progressTimeoutMillis,
+      long[] stored);
+
+  static native long runNext(long run, long[] stored);
+
+  static native long runEnd(long run, byte[] failure, long[] stored);
+
+  static native long runCancel(long run, long[] stored);
+
+  static native long runToken(long run, long[] stored);
+
+  static native long runAttempt(long run, long[] stored);
+
+  static native long runIsHeld(long run, long[] stored);
+
+  static native long runLost(long run, long timeoutMillis, long[] stored);
+
+  static native long runProgress(long run, long[] stored);
+
+  static native long runHolder(long run, long[] stored);
+
+  static native long runFree(long run, long[] stored);
+
   static native long clusterLeadership(
       long cluster,
       long afterTerm,

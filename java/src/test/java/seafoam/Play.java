@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
@@ -24,6 +25,8 @@ import seafoam.Story.Step;
  * TimeoutException.
  */
 final class Play {
+  private static final Instant SCHEDULED = Instant.now();
+
   private final Story story;
   private final Duration deadline;
   private final Path disks;
@@ -91,7 +94,7 @@ final class Play {
       }
       case "answer" -> assertArrayEquals(requests.get(step.on()).join(), step.payload());
       case "step_down" -> tenures.get(step.on()).close();
-      case "claim" -> claim(step);
+      case "claim", "run_task", "try_lock" -> claim(step);
       case "set_lighthouses" ->
           Support.eventually(
               () ->
@@ -324,9 +327,23 @@ final class Play {
   }
 
   private CompletableFuture<Boolean> claim(Cluster cluster, Step step) {
+    if (step.action().equals("run_task")) {
+      var options = TaskOptions.DEFAULT.grace(Duration.ofDays(1));
+      return Blocking.getAsync(() -> cluster.runTask(step.key(), SCHEDULED, options, run -> {}));
+    }
+    if (step.action().equals("try_lock")) {
+      return Blocking.getAsync(
+          () -> isAcquired(cluster.tryLock(step.key(), Duration.ofHours(1), null)));
+    }
     return step.rememberMillis() == null
         ? cluster.claimAsync(step.key(), deadline)
         : cluster.claimAsync(step.key(), Duration.ofMillis(step.rememberMillis()), deadline);
+  }
+
+  private static boolean isAcquired(ClusterLock lock) {
+    try (lock) {
+      return lock.isAcquired();
+    }
   }
 
   private void checkNumber(Step step, long number) {

@@ -1,0 +1,302 @@
+//! Scheduled tasks, locks, and work that runs while this node leads.
+
+use std::ffi::c_char;
+use std::sync::Mutex;
+use std::time::Duration;
+
+use seafoam_core::{LockOptions, Overlap, Result, Run, Runner, TaskOptions};
+
+use crate::abi::{
+    bad_argument, fallible, handle, lock, maybe_handle, out, plain, take, text, timeout,
+};
+use crate::cluster::seafoam_cluster;
+use crate::error::{seafoam_code, seafoam_error};
+use crate::tenure::wait;
+
+/// The runs that this process gets of a task or as a leader, or a lock. Keeps the cluster open.
+///
+/// Call `seafoam_run_next` until it starts no run, and after each run `seafoam_run_end`.
+pub struct seafoam_run {
+    runner: Runner,
+    /// The last run that has started.
+    run: Mutex<Option<Run>>,
+}
+
+impl seafoam_run {
+    const fn new(runner: Runner) -> Self {
+        Self { runner, run: Mutex::new(None) }
+    }
+
+    fn next(&self) -> Result<bool> {
+        while self.runner.ready().wait()? {
+            if let Some(run) = self.runner.start()? {
+                *lock(&self.run) = Some(run);
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    fn last(&self) -> Option<Run> {
+        lock(&self.run).clone()
+    }
+}
+
+/// Returns a string that can be NULL or empty, or `None` in these cases.
+macro_rules! maybe_text {
+    ($pointer:ident) => {
+        if $pointer.is_null() { None } else { Some(text!($pointer)).filter(|it| !it.is_empty()) }
+    };
+}
+
+fn unless_zero(millis: u64) -> Option<Duration> {
+    (millis != 0).then(|| Duration::from_millis(millis))
+}
+
+/// Runs one occurrence of a scheduled task in one process of the cluster.
+///
+/// Call it in every process with the same name, of 1 to 100 bytes, and the same scheduled time. The
+/// result is true if the function has succeeded in this process, and false if it did not run here.
+///
+/// The run starts within a grace period after the scheduled time, by default 60 s, or is recorded
+/// as missed. By default, it waits for an earlier run of the task to end. With retries, a run that
+/// fails or whose process is lost starts again, in another process if one is waiting. The call then
+/// lasts until no retry is left to do. If the last attempt in this process has failed, so does the
+/// call.
+///
+/// A run holds a lease, and must stop when that is lost. `seafoam_cluster_leave` waits for runs in
+/// progress.
+///
+/// Note: The function returns immediately. `seafoam_run_next` waits for each run, and reports the errors
+/// that occur later. `scheduled_millis` is the time since the epoch, or 0 for an extra run. A
+/// `grace_millis` of 0 selects the default. `overlap` is "wait", "skip", "allow", or NULL for the first.
+///
+/// Ownership: free `*run` with `seafoam_run_free`.
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_TIMEOUT` if nothing could be decided within the grace period;
+/// `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if there are too
+/// many tasks or open calls; `SEAFOAM_NOT_VALID` if the members that store the task have version
+/// 0.1.0; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_cluster_run_task(
+    cluster: *const seafoam_cluster,
+    name: *const c_char,
+    scheduled_millis: u64,
+    grace_millis: u64,
+    retries: u32,
+    overlap: *const c_char,
+    run: *mut *mut seafoam_run,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let (out, word) = (out!(run), maybe_text!(overlap).unwrap_or("wait"));
+        let rejected =
+            || bad_argument("overlap", &format!("= {word:?} is none of wait, skip, allow"));
+        let options =
+            TaskOptions::default().overlap(Overlap::from_word(word).ok_or_else(rejected)?);
+        let options =
+            options.retries(retries).grace(unless_zero(grace_millis).unwrap_or(options.grace));
+        let scheduled = Some(scheduled_millis).filter(|millis| *millis != 0);
+        out.give(seafoam_run::new(handle!(cluster).running()?.task_runner(
+            text!(name),
+            scheduled,
+            options,
+        )?));
+        Ok(())
+    })
+}
+
+/// Acquires a lock if it is free, and otherwise names the member that holds it.
+///
+/// The name has 1 to 1024 bytes. The lock excludes all other calls, including those of this
+/// process. It has a lease, which is renewed until the lock is released, and expires if the process
+/// dies.
+///
+/// With a minimum hold time, the lock stays held for that long even if it is released or its
+/// process exits. With a maximum hold time, it has no lease: it outlives its process, and expires
+/// after that time.
+///
+/// Note: `seafoam_run_token` is 0 if the lock was not acquired, and `seafoam_run_holder` then names the
+/// member. `seafoam_run_end` releases it. An `at_most_millis` of 0 stands for no maximum.
+///
+/// Ownership: free `*run` with `seafoam_run_free`, whether or not the lock was acquired.
+/// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
+///
+/// Errors: `SEAFOAM_TIMEOUT` if nothing could be decided in time, by default 5 s;
+/// `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if there are too
+/// many locks or open calls; `SEAFOAM_NOT_VALID` if the members that store the lock have version
+/// 0.1.0; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the lock was not acquired.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_cluster_try_lock(
+    cluster: *const seafoam_cluster,
+    name: *const c_char,
+    at_least_millis: u64,
+    at_most_millis: u64,
+    timeout_millis: i64,
+    run: *mut *mut seafoam_run,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = out!(run);
+        let mut options = LockOptions::default().timeout(timeout(timeout_millis));
+        (options.at_least, options.at_most) =
+            (Duration::from_millis(at_least_millis), unless_zero(at_most_millis));
+        let lock = seafoam_run::new(handle!(cluster).running()?.lock_runner(text!(name), options)?);
+        lock.next()?;
+        out.give(lock);
+        Ok(())
+    })
+}
+
+/// Runs a function whenever this node leads the cluster or a job.
+///
+/// If the function fails, the error is logged and the node gives up the lead. It takes part again
+/// after 1 s, which doubles up to 60 s with each failure in a row. If the function returns, the
+/// same happens after 1 s. The function must stop when its tenure ends, and `seafoam_cluster_leave`
+/// waits for that.
+///
+/// With a progress timeout, the function must report progress at least that often. Otherwise it is
+/// told to stop, and the node gives up the lead a third of a lease later, even if the function
+/// hangs.
+///
+/// Note: The function returns immediately, and `seafoam_run_next` waits for each tenure. `job` is NULL or empty for
+/// the lead of the cluster. A `progress_timeout_millis` of 0 stands for none.
+///
+/// Ownership: free `*run` with `seafoam_run_free`.
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_NOT_VALID`, immediately, if this node can never lead; `SEAFOAM_INVALID_CONFIG`
+/// for an argument that is not accepted; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_cluster_run_as_leader(
+    cluster: *const seafoam_cluster,
+    job: *const c_char,
+    progress_timeout_millis: u64,
+    run: *mut *mut seafoam_run,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let (out, cluster) = (out!(run), handle!(cluster).running()?);
+        let job = maybe_text!(job);
+        out.give(seafoam_run::new(
+            cluster.leader_runner(job, unless_zero(progress_timeout_millis))?,
+        ));
+        Ok(())
+    })
+}
+
+/// Waits until the next run starts. `*started` is false if no further run follows.
+///
+/// Threads: one at a time. `seafoam_run_cancel` and `seafoam_cluster_close` end the wait.
+/// Errors: those of the call that has returned `run`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_run_next(
+    run: *const seafoam_run,
+    started: *mut bool,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let started = out!(started);
+        started.put(handle!(run).next()?);
+        Ok(())
+    })
+}
+
+/// Ends the run in progress, or releases the lock. Returns when that is recorded, or after 2 s.
+///
+/// `failure` is NULL or empty if the work has succeeded, and otherwise describes the error for the log.
+///
+/// Threads: any.
+/// Errors: `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_run_end(
+    run: *const seafoam_run,
+    failure: *const c_char,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, { handle!(run).runner.end(maybe_text!(failure)).wait().map(drop) })
+}
+
+/// Makes `seafoam_run_next` start no further run. A run in progress continues.
+///
+/// Threads: any.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_run_cancel(run: *const seafoam_run) {
+    plain!({ maybe_handle!(run).into_iter().for_each(|run| run.runner.cancel()) });
+}
+
+/// Returns the fencing token of the last run, or 0 if none has started. For a leader, it is the term.
+///
+/// Threads: any.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_run_token(run: *const seafoam_run) -> u64 {
+    plain!({ maybe_handle!(run).and_then(seafoam_run::last).map_or(0, |run| run.token()) })
+}
+
+/// Returns 1 for the first attempt, higher numbers for retries, and 0 if no run has started.
+///
+/// Threads: any.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_run_attempt(run: *const seafoam_run) -> u32 {
+    plain!({ maybe_handle!(run).and_then(seafoam_run::last).map_or(0, |run| run.attempt()) })
+}
+
+/// Returns whether a run is in progress and still excludes all others. Each call reads the clock.
+///
+/// Threads: any.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_run_is_held(run: *const seafoam_run) -> bool {
+    plain!({ maybe_handle!(run).and_then(seafoam_run::last).is_some_and(|run| run.is_held()) })
+}
+
+/// Waits until the last run is no longer held, for any reason.
+///
+/// Threads: any.
+/// Errors: `SEAFOAM_TIMEOUT` if it is still held after `timeout_millis` (a negative value waits without
+/// limit), `SEAFOAM_BUSY` if 1024 calls are waiting, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_run_lost(
+    run: *const seafoam_run,
+    timeout_millis: i64,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let Some(run) = handle!(run).last() else { return Ok(()) };
+        wait(&run.lost(), timeout(timeout_millis), "the run is still held").map(drop)
+    })
+}
+
+/// Reports progress, which restarts the progress timeout of `seafoam_cluster_run_as_leader`.
+///
+/// Threads: any.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_run_progress(run: *const seafoam_run) {
+    plain!({ maybe_handle!(run).and_then(seafoam_run::last).iter().for_each(Run::progress) });
+}
+
+/// Gets the name of the member that holds a lock which was not acquired. Otherwise it is empty.
+///
+/// Ownership: free `*holder` with `seafoam_string_free`.
+/// Threads: any.
+/// Errors: `SEAFOAM_INVALID_CONFIG` if an argument is NULL.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_run_holder(
+    run: *const seafoam_run,
+    holder: *mut *mut c_char,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let holder = out!(holder);
+        holder.give_text(&handle!(run).runner.holder().unwrap_or_default());
+        Ok(())
+    })
+}
+
+/// Frees the handle. A lock is released, and a run in progress counts as failed. `run` can be NULL.
+///
+/// Threads: any, when no other call uses `run`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_run_free(run: *mut seafoam_run) {
+    plain!({ take!(run).into_iter().for_each(|run| run.runner.close()) });
+}

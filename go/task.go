@@ -1,0 +1,202 @@
+package seafoam
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"runtime"
+	"time"
+	"unsafe"
+)
+
+// lockTimeout is how long TryLock waits for a decision if the context has no deadline.
+const lockTimeout = 5 * time.Second
+
+// Overlap determines what happens to an occurrence while an earlier run of its task is in progress.
+type Overlap string
+
+const (
+	// OverlapWait starts it when that run has ended, or misses it if its grace period ends first.
+	OverlapWait Overlap = "wait"
+	// OverlapSkip misses it.
+	OverlapSkip Overlap = "skip"
+	// OverlapAllow starts it immediately. The earlier run continues, but is not retried.
+	OverlapAllow Overlap = "allow"
+)
+
+// TaskOptions are the options of RunTask. The zero value has the defaults.
+type TaskOptions struct {
+	// Grace is the time after the scheduled time in which the run can still start: 1 s to 30 days.
+	// The default is 60 s.
+	Grace time.Duration
+	// Retries is the number of further attempts if a run fails or is lost, up to 100.
+	Retries uint
+	// Overlap is OverlapWait by default.
+	Overlap Overlap
+}
+
+// LockOptions are the options of TryLock. The zero value has the defaults.
+type LockOptions struct {
+	// AtLeast is the minimum time for which the lock is held, even if it is released or its process exits.
+	AtLeast time.Duration
+	// AtMost is the time after which the lock expires. Without it, the lock has a lease.
+	AtMost time.Duration
+}
+
+// LeaderOptions are the options of RunAsLeader. The zero value has the defaults.
+type LeaderOptions struct {
+	// Job is the name of a job, or empty for the lead of the cluster.
+	Job string
+	// ProgressTimeout is the maximum time between two calls of [Run.Progress]. By default, there is none.
+	ProgressTimeout time.Duration
+}
+
+func notNegative(name string, span time.Duration) error {
+	if span < 0 {
+		return badArgument(name, fmt.Sprintf("= %v: it must not be negative", span))
+	}
+	return nil
+}
+
+// RunTask runs one occurrence of a scheduled task in one process of the cluster.
+//
+// Call it in every process with the same name, of 1 to 100 bytes, and the same scheduled time. The
+// result is true if the function has succeeded in this process, and false if it did not run here.
+//
+// The run starts within a grace period after the scheduled time, by default 60 s, or is recorded as
+// missed. By default, it waits for an earlier run of the task to end. With retries, a run that
+// fails or whose process is lost starts again, in another process if one is waiting. The call then
+// lasts until no retry is left to do. If the last attempt in this process has failed, so does the
+// call.
+//
+// A run holds a lease, and must stop when that is lost. [Cluster.Leave] waits for runs in progress.
+//
+// Note: The zero time requests an extra run. The context of the function ends when the lease is lost.
+//
+// Errors: ErrTimeout if nothing could be decided within the grace period; ErrInvalidConfig for an
+// argument that is not accepted; ErrBusy if there are too many tasks or open calls; ErrNotValid if
+// the members that store the task have version 0.1.0; ErrClosed, the context's error.
+func (c *Cluster) RunTask(ctx context.Context, name string, scheduled time.Time, options TaskOptions, function func(context.Context, *Run) error) (bool, error) {
+	overlap, err := terminated("Overlap", string(options.Overlap))
+	if err = errors.Join(err, notNegative("Grace", options.Grace)); err != nil {
+		return false, err
+	}
+	var at int64 // in C, 0 means an extra run
+	if !scheduled.IsZero() {
+		at = max(scheduled.UnixMilli(), 1)
+	}
+	var pinner runtime.Pinner
+	defer pinner.Unpin()
+	runs := &runner{}
+	pinner.Pin(overlap)
+	pinner.Pin(runs)
+	if err := c.callWithText(seafoamClusterRunTask, "name", name, uintptr(at), uintptr(millis(options.Grace)),
+		uintptr(min(options.Retries, math.MaxUint32)), uintptr(unsafe.Pointer(overlap)), uintptr(unsafe.Pointer(&runs.raw))); err != nil {
+		return false, err
+	}
+	ran, last, err := runs.drive(ctx, function)
+	if !ran && err == nil && ctx.Err() != nil {
+		err = contextError(ctx, "run_task")
+	}
+	if last != nil {
+		err = last
+	}
+	return ran && err == nil, err
+}
+
+// Lock is the result of TryLock.
+type Lock struct {
+	// Acquired reports whether the caller has the lock.
+	Acquired bool
+	// Holder is the name of the member that has it otherwise.
+	Holder string
+	// Token is the fencing token if the lock was acquired. It is higher than those of all earlier holders.
+	Token uint64
+
+	run *Run
+}
+
+// IsHeld reports whether the caller still has the lock. Each call reads the clock.
+func (l *Lock) IsHeld() bool { return l.Acquired && l.run.IsHeld() }
+
+// Release releases the lock if it was acquired. It returns when others can acquire it, or after 2 s if
+// that cannot be recorded. It is safe to call it again.
+func (l *Lock) Release() {
+	if l.Acquired {
+		l.run.runner.free()
+	}
+}
+
+// TryLock acquires a lock if it is free, and otherwise names the member that holds it.
+//
+// The name has 1 to 1024 bytes. The lock excludes all other calls, including those of this process.
+// It has a lease, which is renewed until the lock is released, and expires if the process dies.
+//
+// With a minimum hold time, the lock stays held for that long even if it is released or its process
+// exits. With a maximum hold time, it has no lease: it outlives its process, and expires after that
+// time.
+//
+// Note: A deadline of ctx replaces the default timeout. Call [Lock.Release] when the work has ended.
+//
+// Errors: ErrTimeout if nothing could be decided in time, by default 5 s; ErrInvalidConfig for an
+// argument that is not accepted; ErrBusy if there are too many locks or open calls; ErrNotValid if
+// the members that store the lock have version 0.1.0; ErrClosed, the context's error. In these
+// cases the lock was not acquired.
+func (c *Cluster) TryLock(ctx context.Context, name string, options LockOptions) (*Lock, error) {
+	if err := errors.Join(notNegative("AtLeast", options.AtLeast), notNegative("AtMost", options.AtMost)); err != nil {
+		return nil, err
+	}
+	timeout := millis(remaining(ctx, lockTimeout))
+	acquire := func() (*Lock, error) {
+		runs := &runner{}
+		if err := c.callWithText(seafoamClusterTryLock, "name", name, uintptr(millis(options.AtLeast)),
+			uintptr(millis(options.AtMost)), uintptr(timeout), uintptr(unsafe.Pointer(&runs.raw))); err != nil {
+			return nil, err
+		}
+		if run := runs.last(); run.Token != 0 {
+			return &Lock{Acquired: true, Token: run.Token, run: run}, nil
+		}
+		defer runs.free()
+		var holder uintptr
+		err := seafoamRunHolder.try(runs.raw, uintptr(unsafe.Pointer(&holder)))
+		return &Lock{Holder: takeText(holder)}, err
+	}
+	return await(ctx, "try_lock", acquire, (*Lock).Release)
+}
+
+// RunAsLeader runs a function whenever this node leads the cluster or a job.
+//
+// If the function fails, the error is logged and the node gives up the lead. It takes part again
+// after 1 s, which doubles up to 60 s with each failure in a row. If the function returns, the same
+// happens after 1 s. The function must stop when its tenure ends, and [Cluster.Leave] waits for
+// that.
+//
+// With a progress timeout, the function must report progress at least that often. Otherwise it is
+// told to stop, and the node gives up the lead a third of a lease later, even if the function
+// hangs.
+//
+// Note: It returns nil when ctx is done or the cluster is closed. The context of the
+// function ends with the tenure.
+//
+// Errors: ErrNotValid, immediately, if this node can never lead; ErrInvalidConfig for an argument
+// that is not accepted.
+func (c *Cluster) RunAsLeader(ctx context.Context, options LeaderOptions, function func(context.Context, *Run) error) error {
+	err := notNegative("ProgressTimeout", options.ProgressTimeout)
+	runs, timeout := &runner{}, uintptr(millis(options.ProgressTimeout))
+	if err == nil && options.Job == "" {
+		err = c.call(seafoamClusterRunAsLeader, 0, timeout, uintptr(unsafe.Pointer(&runs.raw)))
+	} else if err == nil {
+		err = c.callWithText(seafoamClusterRunAsLeader, "Job", options.Job, timeout, uintptr(unsafe.Pointer(&runs.raw)))
+	}
+	if err != nil {
+		return err
+	}
+	_, _, err = runs.drive(ctx, func(inside context.Context, run *Run) error {
+		if err := function(inside, run); inside.Err() == nil || !errors.Is(err, context.Canceled) {
+			return err
+		}
+		return nil // it has stopped as it should
+	})
+	return err
+}

@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+#ifndef SEAFOAM_RUN_HPP
+#define SEAFOAM_RUN_HPP
+
+#include <chrono>
+#include <exception>
+#include <functional>
+
+#include "leadership.hpp"
+
+namespace seafoam {
+
+/// What happens to an occurrence of a task while an earlier run is still in progress: it starts
+/// when that run has ended, it is missed, or it starts immediately.
+enum class Overlap { wait, skip, allow };
+
+/// Options of `Cluster::run_task`.
+struct TaskOptions {
+  /// Time after the scheduled time in which the run can still start: 1 s to 30 days.
+  Millis grace{60000};
+  /// Number of further attempts if a run fails or is lost, up to 100.
+  std::uint32_t retries = 0;
+  Overlap overlap = Overlap::wait;
+};
+
+/// Options of `Cluster::try_lock`.
+struct LockOptions {
+  /// Minimum time for which the lock is held, even if it is released or its process exits.
+  Millis at_least{0};
+  /// Time after which the lock expires. Without it, the lock has a lease.
+  std::optional<Millis> at_most;
+  /// Time for the decision.
+  Millis timeout{5000};
+};
+
+namespace detail {
+/// Converts a time for a C function to which 0 means the default.
+inline std::uint64_t positive(const char* name, Millis time) {
+  if (time.count() <= 0) {
+    throw Error(ErrorCode::invalid_config, std::string(name) + " = " +
+                                               std::to_string(time.count()) +
+                                               " ms: it must be positive");
+  }
+  return static_cast<std::uint64_t>(time.count());
+}
+} // namespace detail
+
+/// A run of a task or of a leader's function. A thread cannot be interrupted, so the work must
+/// check `is_held`, or call `wait_lost` instead of sleeping.
+class Run {
+public:
+  using Owned = detail::Handle<seafoam_run, seafoam_run_free>;
+  explicit Run(Owned handle) noexcept : handle_(std::move(handle)) {}
+
+  /// Returns the fencing token, which is higher than those of all earlier runs. For a leader, it is
+  /// the term.
+  std::uint64_t token() const noexcept { return seafoam_run_token(raw()); }
+  /// Returns 1 for the first attempt, and higher numbers for retries.
+  std::uint32_t attempt() const noexcept { return seafoam_run_attempt(raw()); }
+  /// Returns whether this run still excludes all others. Each call reads the clock.
+  bool is_held() const noexcept { return seafoam_run_is_held(raw()); }
+  /// Waits until this run is no longer held. Returns false if it still is after the timeout.
+  bool wait_lost(Millis timeout) const {
+    Error error;
+    if (!detail::attempt(error, seafoam_run_lost, raw(), detail::millis(timeout)) &&
+        error.code() != ErrorCode::timeout) {
+      throw error;
+    }
+    return !error;
+  }
+  /// Reports progress, which restarts the progress timeout of a leader's function.
+  void progress() const noexcept { seafoam_run_progress(raw()); }
+
+  /// Returns the handle for functions of the C library, or null after a move.
+  const seafoam_run* raw() const noexcept { return handle_.get(); }
+
+private:
+  Owned handle_;
+};
+
+/// The work of a task or a leader.
+using RunFunction = std::function<void(const Run&)>;
+
+/// The result of `Cluster::try_lock`. The destructor releases a lock that was acquired, without
+/// waiting.
+class Lock : public Run {
+public:
+  using Run::Run;
+
+  /// Returns whether the lock was acquired.
+  explicit operator bool() const noexcept { return token() != 0; }
+  /// Returns the name of the member that holds the lock, or an empty string if it was acquired.
+  std::string holder() const {
+    using Text = detail::Handle<char, seafoam_string_free>;
+    return detail::obtain<Text>(seafoam_run_holder, raw()).get();
+  }
+  /// Releases the lock. Returns when others can acquire it, or after 2 s if that cannot be
+  /// recorded.
+  void release() const { detail::must(seafoam_run_end, raw(), nullptr); }
+};
+
+namespace detail {
+/// Calls `function` for each run. Returns whether there was one, and sets `thrown` to the exception
+/// of the last.
+inline bool drive(const Run& run, const RunFunction& function, std::exception_ptr& thrown) {
+  for (bool has_run = false;; has_run = true) {
+    bool started = false;
+    must(seafoam_run_next, run.raw(), &started);
+    if (!started) {
+      return has_run;
+    }
+    std::string failure;
+    thrown = nullptr;
+    try {
+      function(run);
+    } catch (const std::exception& error) {
+      thrown = std::current_exception();
+      failure = std::string("exception: ") + error.what();
+    }
+    // The library accepts only UTF-8.
+    Error rejected;
+    if (!attempt(rejected, seafoam_run_end, run.raw(), failure.c_str())) {
+      must(seafoam_run_end, run.raw(), "exception");
+    }
+  }
+}
+} // namespace detail
+
+} // namespace seafoam
+
+#endif

@@ -1,0 +1,47 @@
+package seafoam;
+
+import java.util.Optional;
+
+/** The result of {@link Cluster#tryLock}. Closing it releases the lock if that was acquired. */
+public final class ClusterLock implements AutoCloseable {
+  private final Handle runs;
+  private final Run run;
+  private final Optional<String> holder;
+
+  ClusterLock(Handle runs) {
+    this.runs = runs;
+    run = new Run(runs);
+    holder = isAcquired() ? Optional.empty() : Optional.of(C.runHolder(runs));
+    if (!isAcquired()) {
+      runs.close();
+    }
+  }
+
+  /** Returns whether the lock was acquired. */
+  public boolean isAcquired() {
+    return run.token() != 0;
+  }
+
+  /** Returns the name of the member that holds the lock, unless it was acquired. */
+  public Optional<String> holder() {
+    return holder;
+  }
+
+  /** Returns the fencing token, which is higher than those of all earlier holders, or 0. */
+  public long token() {
+    return run.token();
+  }
+
+  /** Returns whether the caller still has the lock. Each call reads the clock. */
+  public boolean isHeld() {
+    return run.isHeld();
+  }
+
+  /** Returns when others can acquire the lock, or after 2 s if its release cannot be recorded. */
+  @Override
+  public void close() {
+    SeafoamException.ignoring(
+        () -> Blocking.runUninterruptibly(() -> C.runEnd(runs, "")), ErrorCode.CLOSED);
+    runs.close();
+  }
+}

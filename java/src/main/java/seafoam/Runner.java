@@ -1,0 +1,113 @@
+package seafoam;
+
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+
+/** Calls a function for each run that this process gets, on the calling thread. */
+final class Runner implements AutoCloseable {
+  private final Handle runs;
+  private final boolean isLeader;
+  private Thread worker;
+  private boolean hasInterrupted;
+  private volatile boolean isStopped;
+  private boolean hasRun;
+  private Exception thrown;
+
+  Runner(long pointer, boolean isLeader) {
+    runs = handle(pointer);
+    this.isLeader = isLeader;
+  }
+
+  static Handle handle(long pointer) {
+    return new Handle(pointer, "the run", C::runFree);
+  }
+
+  /** Returns whether the function was called. */
+  boolean drive(Handler<Run> function) throws InterruptedException {
+    while (Blocking.get(() -> C.runNext(runs))) {
+      hasRun = true;
+      thrown = call(function);
+      if (thrown instanceof InterruptedException interrupted) {
+        throw interrupted;
+      }
+    }
+    return hasRun;
+  }
+
+  /** Returns the exception of the last run, or null. */
+  Exception thrown() {
+    return thrown;
+  }
+
+  private Exception call(Handler<Run> function) {
+    var run = new Run(runs);
+    synchronized (this) {
+      worker = Thread.currentThread();
+      hasInterrupted = false;
+    }
+    var watcher = Threads.start(task -> Threads.internal("seafoam-run", task), this::watch);
+    Throwable failure = null;
+    try {
+      if (!isStopped) {
+        function.handle(run);
+      }
+    } catch (Throwable caught) {
+      failure = caught;
+    }
+    if (detach() && failure instanceof InterruptedException) {
+      var lost = "the run with the token " + run.token() + " has lost its lease";
+      failure = isLeader ? null : new SeafoamException(ErrorCode.NOT_LEADER, lost);
+    }
+    var text = failure == null ? "" : describe(failure);
+    Blocking.runUninterruptibly(() -> C.runEnd(runs, text));
+    Blocking.runUninterruptibly(() -> Threads.join(watcher, Duration.ofSeconds(1)));
+    if (failure instanceof Error error && !isLeader) {
+      throw error;
+    }
+    return failure instanceof Exception exception && !isLeader ? exception : null;
+  }
+
+  /** Stops interrupts, and clears one that this object has caused. Returns whether it had. */
+  private synchronized boolean detach() {
+    worker = null;
+    if (hasInterrupted) {
+      Thread.interrupted();
+    }
+    return hasInterrupted;
+  }
+
+  private void watch() {
+    SeafoamException.ignoring(() -> C.runLost(runs, Arguments.FOREVER), ErrorCode.CLOSED);
+    interrupt();
+  }
+
+  private synchronized void interrupt() {
+    if (worker != null && worker != Thread.currentThread() && !hasInterrupted) {
+      hasInterrupted = true;
+      worker.interrupt();
+    }
+  }
+
+  /** Starts no further run, and interrupts the present one. */
+  void stop() {
+    isStopped = true;
+    SeafoamException.ignoring(() -> C.runCancel(runs), ErrorCode.CLOSED);
+    interrupt();
+  }
+
+  @Override
+  public void close() {
+    stop();
+    runs.close();
+  }
+
+  private static String describe(Throwable thrown) {
+    var text = new StringWriter();
+    thrown.printStackTrace(new PrintWriter(text));
+    // The library takes neither NUL nor unpaired surrogates.
+    var bytes = text.toString().strip().replace('\0', ' ').getBytes(StandardCharsets.UTF_8);
+    return new String(bytes, StandardCharsets.UTF_8);
+  }
+}

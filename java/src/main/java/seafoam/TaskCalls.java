@@ -1,0 +1,135 @@
+package seafoam;
+
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Objects;
+import java.util.concurrent.ExecutionException;
+
+/** The calls of {@link Cluster} for scheduled tasks, locks and the functions of leaders. */
+abstract sealed class TaskCalls extends ClusterCalls permits Cluster {
+  private static final long LOCK_TIMEOUT_MILLIS = 5000;
+
+  /** Converts a time for a C function to which 0 means the default. */
+  static long positive(String name, Duration time) {
+    if (time.isNegative() || time.isZero()) {
+      throw Arguments.refused(name, time, "a positive time");
+    }
+    return Arguments.millis(time);
+  }
+
+  /**
+   * Runs one occurrence of a scheduled task in one process of the cluster.
+   *
+   * <p>Call it in every process with the same name, of 1 to 100 bytes, and the same scheduled time.
+   * The result is true if the function has succeeded in this process, and false if it did not run
+   * here.
+   *
+   * <p>The run starts within a grace period after the scheduled time, by default 60 s, or is
+   * recorded as missed. By default, it waits for an earlier run of the task to end. With retries, a
+   * run that fails or whose process is lost starts again, in another process if one is waiting. The
+   * call then lasts until no retry is left to do. If the last attempt in this process has failed,
+   * so does the call.
+   *
+   * <p>A run holds a lease, and must stop when that is lost. {@link Cluster#leave} waits for runs
+   * in progress.
+   *
+   * <p>Note: With null as {@code scheduled}, the call requests an extra run. The function runs on
+   * the calling thread, which is interrupted if the lease is lost. An ExecutionException has the
+   * exception of the function as its cause.
+   *
+   * @throws SeafoamException {@code TIMEOUT} if nothing could be decided within the grace period;
+   *     {@code INVALID_CONFIG} for an argument that is not accepted; {@code BUSY} if there are too
+   *     many tasks or open calls; {@code NOT_VALID} if the members that store the task have version
+   *     0.1.0.
+   */
+  public boolean runTask(String name, Instant scheduled, TaskOptions options, Handler<Run> function)
+      throws InterruptedException, ExecutionException {
+    Objects.requireNonNull(function, "function");
+    var at = scheduled == null ? 0 : Math.max(1, scheduled.toEpochMilli());
+    var overlap = options.overlap.name();
+    var runs = C.clusterRunTask(handle(), name, at, options.graceMillis, options.retries, overlap);
+    try (var runner = new Runner(runs, false)) {
+      var hasRun = runner.drive(function);
+      if (runner.thrown() != null) {
+        throw new ExecutionException(runner.thrown());
+      }
+      return hasRun;
+    }
+  }
+
+  /**
+   * Acquires a lock if it is free, and otherwise names the member that holds it.
+   *
+   * <p>The name has 1 to 1024 bytes. The lock excludes all other calls, including those of this
+   * process. It has a lease, which is renewed until the lock is released, and expires if the
+   * process dies.
+   *
+   * <p>With a minimum hold time, the lock stays held for that long even if it is released or its
+   * process exits. With a maximum hold time, it has no lease: it outlives its process, and expires
+   * after that time.
+   *
+   * <p>Note: {@code atMost} is null for a lock with a lease. The wait cannot be interrupted.
+   *
+   * @throws SeafoamException {@code TIMEOUT} if nothing could be decided in time, by default 5 s;
+   *     {@code INVALID_CONFIG} for an argument that is not accepted; {@code BUSY} if there are too
+   *     many locks or open calls; {@code NOT_VALID} if the members that store the lock have version
+   *     0.1.0. In these cases the lock was not acquired.
+   */
+  public ClusterLock tryLock(String name, Duration atLeast, Duration atMost) {
+    var least = atLeast.isZero() ? 0 : positive("atLeast", atLeast);
+    var most = atMost == null ? 0 : positive("atMost", atMost);
+    long runs =
+        Blocking.getUninterruptibly(
+            () -> C.clusterTryLock(handle(), name, least, most, LOCK_TIMEOUT_MILLIS));
+    return new ClusterLock(Runner.handle(runs));
+  }
+
+  /** Acquires a lock with a lease. See {@link #tryLock(String, Duration, Duration)}. */
+  public ClusterLock tryLock(String name) {
+    return tryLock(name, Duration.ZERO, null);
+  }
+
+  /**
+   * Runs a function whenever this node leads the cluster or a job.
+   *
+   * <p>If the function fails, the error is logged and the node gives up the lead. It takes part
+   * again after 1 s, which doubles up to 60 s with each failure in a row. If the function returns,
+   * the same happens after 1 s. The function must stop when its tenure ends, and {@link
+   * Cluster#leave} waits for that.
+   *
+   * <p>With a progress timeout, the function must report progress at least that often. Otherwise it
+   * is told to stop, and the node gives up the lead a third of a lease later, even if the function
+   * hangs.
+   *
+   * <p>Note: {@code job} and {@code progressTimeout} can be null. The function runs on a thread of
+   * its own, which is interrupted when the tenure ends. Closing the registration stops it, and
+   * waits for it for up to {@code work_timeout_millis}.
+   *
+   * @throws SeafoamException {@code NOT_VALID}, immediately, if this node can never lead; {@code
+   *     INVALID_CONFIG} for an argument that is not accepted.
+   */
+  public Registration runAsLeader(String job, Duration progressTimeout, Handler<Run> function) {
+    Objects.requireNonNull(function, "function");
+    if (job != null && job.isEmpty()) {
+      throw Arguments.refused("job", job, "a name, or null for the lead of the cluster");
+    }
+    var millis = progressTimeout == null ? 0 : positive("progressTimeout", progressTimeout);
+    var patience = Long.parseLong(C.clusterGet(handle(), "work_timeout_millis"));
+    var runner = new Runner(C.clusterRunAsLeader(handle(), job == null ? "" : job, millis), true);
+    var thread = Threads.start(Threads.platform("seafoam-leads"), () -> lead(runner, function));
+    return () -> {
+      runner.stop();
+      if (thread != Thread.currentThread()) {
+        Threads.join(thread, Duration.ofMillis(patience == 0 ? Limits.WAIT_MILLIS : patience));
+      }
+    };
+  }
+
+  private static void lead(Runner runner, Handler<Run> function) {
+    try (runner) {
+      runner.drive(function);
+    } catch (InterruptedException | SeafoamException ended) {
+      // The library has logged an error that ends the function for good.
+    }
+  }
+}

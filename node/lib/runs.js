@@ -1,0 +1,132 @@
+'use strict'
+
+// Implements `runTask`, `tryLock` and `runAsLeader`.
+
+const { inspect } = require('node:util')
+const args = require('./args.js')
+const { SeafoamError, run: call } = require('./errors.js')
+const { onAbort, settle, watch } = require('./loop.js')
+
+const asyncDispose = Symbol.asyncDispose ?? Symbol.for('nodejs.asyncDispose')
+
+/** Returns the options for the addon, and the signal. */
+function parse(options, numbers, texts = []) {
+  const given = args.options(options, [...numbers, ...texts, 'signal'])
+  const parsed = {}
+  for (const key of numbers) if (given[key] !== undefined) parsed[key] = args.number(key, given[key])
+  for (const key of texts) if (given[key] !== undefined) parsed[key] = args.text(key, given[key])
+  const signal = args.signal(given.signal)
+  signal?.throwIfAborted()
+  return [parsed, signal]
+}
+
+function checkFunction(value) {
+  if (typeof value !== 'function') throw new TypeError(`the function is ${inspect(value)}`)
+}
+
+/** Returns the next run of the addon, or null. */
+async function next(runner, from) {
+  while (await settle(runner.ready(), from)) {
+    const native = call(from, () => runner.start())
+    if (native !== null) return native
+  }
+  return null
+}
+
+/** Returns what the application sees of a run, and a function that stops watching it. */
+function expose(native, outer) {
+  const controller = new AbortController()
+  const token = native.token()
+  const lost = () => new SeafoamError('not_leader', `the run with the token ${token} has ended`)
+  const unwatch = watch(native.lost(), () => controller.abort(lost()))
+  const forget = outer && onAbort(outer, () => controller.abort(outer.reason))
+  const run = {
+    token,
+    attempt: native.attempt(),
+    signal: controller.signal,
+    isHeld: () => native.isHeld(),
+    progress: () => native.progress(),
+  }
+  const end = () => {
+    unwatch()
+    forget?.()
+  }
+  return [run, end]
+}
+
+/** Calls `work` for each run. Returns null if there was none, and otherwise the last outcome. */
+async function drive(runner, work, signal, from) {
+  const forget = signal && onAbort(signal, () => runner.cancel())
+  let last = null
+  try {
+    for (let native = await next(runner, from); native !== null; native = await next(runner, from)) {
+      const [run, end] = expose(native, signal)
+      try {
+        await work(run)
+        last = {}
+      } catch (error) {
+        last = { error }
+      }
+      end()
+      await settle(runner.end('error' in last ? inspect(last.error) : undefined), from)
+    }
+  } finally {
+    forget?.()
+    runner.close()
+  }
+  return last
+}
+
+async function runTask(cluster, name, scheduled, work, options) {
+  checkFunction(work)
+  const text = args.text('name', name)
+  const millis = scheduled instanceof Date ? scheduled.getTime() : scheduled
+  const at = millis === null ? undefined : args.number('scheduled', millis)
+  const [parsed, signal] = parse(options, ['graceMillis', 'retries'], ['overlap'])
+  const runner = call(runTask, () => cluster.taskRunner(text, at, parsed))
+  const last = await drive(runner, work, signal, runTask)
+  if (last === null) signal?.throwIfAborted()
+  else if ('error' in last) throw last.error
+  return last !== null
+}
+
+async function tryLock(cluster, name, options) {
+  const text = args.text('name', name)
+  const [parsed, signal] = parse(options, ['atLeastMillis', 'atMostMillis', 'timeoutMillis'])
+  const runner = call(tryLock, () => cluster.lockRunner(text, parsed))
+  const forget = signal && onAbort(signal, () => runner.cancel())
+  const native = await next(runner, tryLock).catch((error) => {
+    runner.close()
+    throw error
+  })
+  forget?.()
+  const release = async () => {
+    await settle(runner.end(), release)
+    runner.close()
+  }
+  if (native !== null) {
+    const { token, signal, isHeld } = expose(native)[0]
+    return { acquired: true, holder: null, token, signal, isHeld, release, [asyncDispose]: release }
+  }
+  const holder = runner.holder()
+  runner.close()
+  signal?.throwIfAborted()
+  return { acquired: false, holder, release, [asyncDispose]: release }
+}
+
+function runAsLeader(cluster, work, options) {
+  checkFunction(work)
+  const [{ job, ...parsed }, signal] = parse(options, ['progressTimeoutMillis'], ['job'])
+  const runner = call(runAsLeader, () => cluster.leaderRunner(job, parsed))
+  const untilAborted = async (run) => {
+    try {
+      await work(run)
+    } catch (error) {
+      const { aborted, reason } = run.signal
+      if (!aborted || (error !== reason && error?.name !== 'AbortError')) throw error
+    }
+  }
+  return drive(runner, untilAborted, signal, runAsLeader).then(() => undefined)
+}
+
+module.exports = { runAsLeader, runTask, tryLock }

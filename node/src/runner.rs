@@ -1,0 +1,138 @@
+//! Scheduled tasks, locks and the functions of leaders. `lib/runs.js` has the loops.
+
+use std::sync::Arc;
+
+use napi_derive::napi;
+use seafoam::{Cluster, LockOptions, Overlap, Run, Runner, TaskOptions};
+
+use crate::error::{Failure, guard};
+use crate::parse;
+use crate::pending::NativePending;
+use crate::wake::Bell;
+
+/// The options of all three calls.
+#[napi(object)]
+pub struct RunOptions {
+    pub grace_millis: Option<f64>,
+    pub retries: Option<f64>,
+    pub overlap: Option<String>,
+    pub at_least_millis: Option<f64>,
+    pub at_most_millis: Option<f64>,
+    pub timeout_millis: Option<f64>,
+    pub progress_timeout_millis: Option<f64>,
+}
+
+fn millis(name: &str, given: Option<f64>) -> seafoam::Result<Option<std::time::Duration>> {
+    given.map(|value| parse::millis(name, value)).transpose()
+}
+
+impl RunOptions {
+    pub fn task(
+        &self,
+        cluster: &Cluster,
+        name: &str,
+        scheduled: Option<f64>,
+    ) -> seafoam::Result<Runner> {
+        let mut options = TaskOptions::default();
+        options.grace = millis("graceMillis", self.grace_millis)?.unwrap_or(options.grace);
+        options.retries =
+            parse::whole("retries", self.retries.unwrap_or(0.0), 0, seafoam::limits::TASK_RETRIES)?;
+        if let Some(word) = &self.overlap {
+            options.overlap = parse::word("overlap", word, Overlap::ALL, Overlap::number)?;
+        }
+        cluster.task_runner(name, scheduled.map(|millis| millis.round() as u64), options)
+    }
+
+    pub fn lock(&self, cluster: &Cluster, name: &str) -> seafoam::Result<Runner> {
+        let mut options = LockOptions::default();
+        options.at_least = millis("atLeastMillis", self.at_least_millis)?.unwrap_or_default();
+        options.at_most = millis("atMostMillis", self.at_most_millis)?;
+        options.timeout = millis("timeoutMillis", self.timeout_millis)?.unwrap_or(options.timeout);
+        cluster.lock_runner(name, options)
+    }
+
+    pub fn leader(&self, cluster: &Cluster, job: Option<&str>) -> seafoam::Result<Runner> {
+        cluster.leader_runner(job, millis("progressTimeoutMillis", self.progress_timeout_millis)?)
+    }
+}
+
+#[napi(js_name = "Runner")]
+pub struct NativeRunner {
+    runner: Runner,
+    bell: Arc<Bell>,
+}
+
+impl NativeRunner {
+    pub fn new(runner: Runner, bell: &Arc<Bell>) -> Self {
+        Self { runner, bell: Arc::clone(bell) }
+    }
+}
+
+#[napi]
+impl NativeRunner {
+    #[napi]
+    pub fn ready(&self) -> NativePending {
+        NativePending::flag(self.runner.ready(), &self.bell)
+    }
+
+    #[napi]
+    pub fn start(&self) -> Result<Option<NativeRun>, Failure> {
+        guard(|| {
+            Ok(self.runner.start()?.map(|run| NativeRun { run, bell: Arc::clone(&self.bell) }))
+        })
+    }
+
+    #[napi]
+    pub fn end(&self, failure: Option<String>) -> NativePending {
+        NativePending::flag(self.runner.end(failure.as_deref()), &self.bell)
+    }
+
+    #[napi]
+    pub fn holder(&self) -> Option<String> {
+        self.runner.holder().map(|name| name.to_string())
+    }
+
+    #[napi]
+    pub fn cancel(&self) {
+        self.runner.cancel();
+    }
+
+    #[napi]
+    pub fn close(&self) {
+        self.runner.close();
+    }
+}
+
+#[napi(js_name = "Run")]
+pub struct NativeRun {
+    run: Run,
+    bell: Arc<Bell>,
+}
+
+#[napi]
+impl NativeRun {
+    #[napi]
+    pub fn token(&self) -> f64 {
+        self.run.token() as f64
+    }
+
+    #[napi]
+    pub fn attempt(&self) -> u32 {
+        self.run.attempt()
+    }
+
+    #[napi]
+    pub fn is_held(&self) -> bool {
+        self.run.is_held()
+    }
+
+    #[napi]
+    pub fn lost(&self) -> NativePending {
+        NativePending::flag(self.run.lost(), &self.bell)
+    }
+
+    #[napi]
+    pub fn progress(&self) {
+        self.run.progress();
+    }
+}

@@ -1,0 +1,48 @@
+// What the package adds to tasks, locks and the functions of leaders: errors and signals.
+
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { test } from 'node:test'
+
+import { cluster } from './helpers.mjs'
+
+test('a task rejects with the error of its function, and ends with its signal', async (t) => {
+  const [one] = await cluster(t, 1)
+  await assert.rejects(
+    one.runTask('report', null, () => Promise.reject(new Error('intended'))),
+    /intended/,
+  )
+  const stop = new AbortController()
+  const later = one.runTask('report', Date.now() + 60_000, assert.fail, { signal: stop.signal })
+  stop.abort(new Error('enough'))
+  await assert.rejects(later, /enough/)
+  await assert.rejects(one.runTask('report', new Date(), assert.fail, { overlap: 'x' }), {
+    code: 'invalid_config',
+  })
+})
+
+test('a lock has a signal that ends with it', async (t) => {
+  const [one] = await cluster(t, 1)
+  const lock = await one.tryLock('migrate')
+  assert.equal((await one.tryLock('migrate')).holder, one.localNode().name)
+  const ended = once(lock.signal, 'abort')
+  await lock.release()
+  await lock.release()
+  await ended
+  assert.deepEqual([lock.acquired, lock.isHeld()], [true, false])
+})
+
+test('the function of a leader is retried, and stops with the signal', async (t) => {
+  const [one] = await cluster(t, 1)
+  assert.throws(() => one.runAsLeader(assert.fail, { job: 'two words' }), { code: 'invalid_config' })
+  const stop = new AbortController()
+  const attempts = []
+  const work = ({ attempt, signal }) => {
+    attempts.push(attempt)
+    if (attempt === 1) throw new Error('intended')
+    stop.abort()
+    signal.throwIfAborted()
+  }
+  await one.runAsLeader(work, { job: 'mailer', signal: stop.signal })
+  assert.deepEqual([attempts, one.isLeader({ job: 'mailer' })], [[1, 2], false])
+})

@@ -1,0 +1,166 @@
+"""Identifies the jobs of APScheduler and their runs alike in all processes."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+import time
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any
+
+from apscheduler.triggers.date import DateTrigger
+from apscheduler.triggers.interval import IntervalTrigger
+
+Job = Any
+"""APScheduler has no type annotations."""
+
+GENERATED_ID = re.compile(r"[0-9a-f]{12}4[0-9a-f]{19}")
+"""APScheduler gives a job without an id a random UUID, which differs between the processes."""
+
+_ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+")
+
+_MARGIN_SECONDS = 300.0
+"""Time for which a run stays claimed after its grace time, for clocks that differ."""
+
+_UNLIMITED_GRACE_SECONDS = 86_400.0
+"""Assumed `misfire_grace_time` of a job that has none."""
+
+_DECISION_SECONDS = 30.0
+"""Minimum time for the decision about a run that was on time."""
+
+_LONGEST_GRACE_SECONDS = 30 * 86_400.0
+_TASK_NAME_BYTES = 90
+"""It leaves space for the number of an instance."""
+
+
+@dataclass(frozen=True)
+class Occurrence:
+    """What identifies one run of a job."""
+
+    task: str
+    scheduled: float | None
+    """None for a run on demand."""
+    deadline: float
+    """The wall clock time until which it may wait for a decision."""
+    claims: tuple[str, ...]
+    """The names by which processes of version 0.1.0 exclude each other."""
+    remember: float
+    is_task: bool
+    """Whether it is worth a record. Otherwise the claims alone decide."""
+
+    def grace(self) -> float:
+        """Return the grace period of the task."""
+        return max(1.0, self.deadline - (self.scheduled or time.time()))
+
+    def timeout(self) -> float:
+        """Return the time that is left for a claim."""
+        return max(_DECISION_SECONDS, self.deadline - time.time())
+
+
+def _stable(value: object) -> str:
+    """Return `repr(value)` with the elements of sets in an order that all processes share."""
+    if type(value) in (set, frozenset):
+        assert isinstance(value, set | frozenset)
+        return f"{{{', '.join(sorted(map(_stable, value)))}}}" if value else repr(value)
+    if type(value) is dict:
+        return f"{{{', '.join(f'{_stable(key)}: {_stable(it)}' for key, it in value.items())}}}"
+    if type(value) is list:
+        return f"[{', '.join(map(_stable, value))}]"
+    if type(value) is tuple:
+        return f"({', '.join(map(_stable, value))}{',' * (len(value) == 1)})"
+    return repr(value)
+
+
+def names(job: Job) -> tuple[str, ...]:
+    """Return the name of a job in all processes, and that in version 0.1.0 if it differs."""
+    if not GENERATED_ID.fullmatch(job.id):
+        return (str(job.id),)
+    call = (job.func_ref, job.args, sorted(job.kwargs.items()))
+    texts = dict.fromkeys(f"{text(call)} {job.trigger}" for text in (_stable, repr))
+    digests = (hashlib.sha256(_ADDRESS.sub("", text).encode()).hexdigest() for text in texts)
+    return tuple(f"{job.name[:200]} {digest[:16]}" for digest in digests)
+
+
+def ambiguity(job: Job, *, is_immediate: bool) -> str | None:
+    """Return why other processes could not recognise the runs of a job."""
+    parts = list(getattr(job.trigger, "triggers", ()))
+    for part in parts:
+        parts += getattr(part, "triggers", ())
+        # Without a start date, an interval begins at the microsecond of its creation.
+        if getattr(part, "jitter", None) or (
+            isinstance(part, IntervalTrigger) and part.start_date.microsecond
+        ):
+            return (
+                f"job {job.name!r} combines a trigger whose times differ between processes: remove "
+                "its jitter, and give an interval a start_date in whole seconds"
+            )
+    # The time of a job that is due immediately occurs in no other process.
+    if (
+        is_immediate
+        or not isinstance(job.trigger, DateTrigger)
+        or not GENERATED_ID.fullmatch(job.id)
+    ):
+        return None
+    # Two processes can add such jobs for different objects, and neither sees the other's.
+    owner = getattr(job.func, "__self__", None)
+    given = [each for each in (*job.args, *job.kwargs.values()) if each is not owner]
+    if _ADDRESS.search(repr(given)):
+        return (
+            f"job {job.name!r} has an argument without a repr of its own, so other processes "
+            "cannot tell it from other jobs: give it an id"
+        )
+    return None
+
+
+def check_jitter(job: Job) -> None:
+    """Raise ValueError if the times of a job are random."""
+    jitter = getattr(job.trigger, "jitter", None)
+    if jitter and not isinstance(job.trigger, IntervalTrigger):
+        raise ValueError(
+            f"job {job.name!r} has a jitter of {jitter} s, so its runs have other times in other "
+            "processes: remove it, or use an interval"
+        )
+
+
+def _task_name(name: str) -> str:
+    data = name.encode(errors="replace")
+    if len(data) <= _TASK_NAME_BYTES and name.isprintable():
+        return name
+    readable = "".join(filter(str.isprintable, data[:70].decode(errors="ignore")))
+    return f"{readable} {hashlib.sha256(data).hexdigest()[:16]}"
+
+
+def occurrence(job: Job, run_time: datetime, *, is_on_demand: bool) -> Occurrence:
+    """Return the identity of the run that is due at this time."""
+    due, now, all_names = run_time.timestamp(), time.time(), names(job)
+    slot, scheduled, length = str(due), due, 0.0
+    if isinstance(job.trigger, IntervalTrigger):
+        # Each process counts the intervals from its own start.
+        length = job.trigger.interval_length
+        slot, scheduled = str(int(due // length)), due // length * length
+    grace = job.misfire_grace_time or _UNLIMITED_GRACE_SECONDS
+    deadline = max(due + grace, now + _DECISION_SECONDS)
+    task = _task_name(all_names[0])
+    if is_on_demand:
+        return Occurrence(task, None, min(deadline, now + _UNLIMITED_GRACE_SECONDS), (), 0.0, True)
+    is_task = (
+        not isinstance(job.trigger, DateTrigger)
+        and due <= now + 1
+        and deadline - scheduled < _LONGEST_GRACE_SECONDS
+    )
+    claims = tuple(f"apscheduler {name} {slot}" for name in all_names)
+    return Occurrence(task, scheduled, deadline, claims, length + grace + _MARGIN_SECONDS, is_task)
+
+
+def is_moved(job: Job, last_run_time: datetime | None) -> bool:
+    """Return whether the application has moved the next run of an interval job."""
+    trigger, due = job.trigger, getattr(job, "next_run_time", None)
+    if due is None or not isinstance(trigger, IntervalTrigger):
+        return False
+    if trigger.jitter:
+        return bool(due.timestamp() <= time.time() + 1)
+    length = trigger.interval_length
+    origins = [origin for origin in (trigger.start_date, last_run_time) if origin is not None]
+    offsets = ((due.timestamp() - origin.timestamp()) % length for origin in origins)
+    return all(min(offset, length - offset) > 1e-5 for offset in offsets)

@@ -1,0 +1,95 @@
+"""Scheduled tasks, locks and the functions of leaders: the part that both forms share."""
+
+from __future__ import annotations
+
+import traceback
+from datetime import datetime
+from typing import TYPE_CHECKING, Literal
+
+from seafoam._errors import SeafoamValueError
+from seafoam._words import ErrorCode
+
+if TYPE_CHECKING:
+    from seafoam._native import NativeRun, NativeRunner
+
+Overlap = Literal["wait", "skip", "allow"]
+
+
+def timestamp(scheduled: datetime | float | None) -> float | None:
+    """Return a scheduled time in seconds since the epoch."""
+    if not isinstance(scheduled, datetime):
+        return scheduled
+    if scheduled.utcoffset() is None:
+        error = SeafoamValueError(
+            f"scheduled = {scheduled} has no time zone, so it can mean another time on other hosts "
+            "or after a change of daylight saving time: pass an aware datetime or a timestamp"
+        )
+        error.code = ErrorCode.INVALID_CONFIG
+        raise error
+    return scheduled.timestamp()
+
+
+def describe(error: BaseException | None) -> str | None:
+    """Return the text with which the library logs a failure."""
+    if error is None:
+        return None
+    text = "".join(traceback.format_exception(error)).rstrip()
+    return text.encode(errors="replace").decode()
+
+
+class BaseRun:
+    """One call of the function of a task or a leader."""
+
+    def __init__(self, native: NativeRun) -> None:
+        """Create a run. Applications get runs from `run_task` and `run_as_leader`."""
+        self._native = native
+
+    @property
+    def token(self) -> int:
+        """The fencing token, higher than those of all earlier runs. For a leader, the term."""
+        return self._native.token()
+
+    @property
+    def attempt(self) -> int:
+        """1 for the first attempt, and higher for retries."""
+        return self._native.attempt()
+
+    def held(self) -> bool:
+        """Return whether this run still excludes all others. Each call reads the clock."""
+        return self._native.is_held()
+
+    def progress(self) -> None:
+        """Report progress, which restarts the `progress_timeout` of `run_as_leader`."""
+        self._native.progress()
+
+
+class BaseLock:
+    """The result of `try_lock`. It is true if the lock was acquired."""
+
+    def __init__(self, runner: NativeRunner, run: NativeRun | None) -> None:
+        """Create a result. Applications get it from `try_lock`."""
+        self._runner = runner
+        self._run = run
+        self._holder = runner.holder() if run is None else None
+
+    def __bool__(self) -> bool:
+        """Return whether the lock was acquired."""
+        return self._run is not None
+
+    @property
+    def holder(self) -> str | None:
+        """The name of the member that holds the lock, or None if it was acquired."""
+        return self._holder
+
+    @property
+    def token(self) -> int:
+        """The fencing token, higher than those of all earlier holders. 0 if it was not acquired."""
+        return 0 if self._run is None else self._run.token()
+
+    def held(self) -> bool:
+        """Return whether the caller still has the lock. Each call reads the clock."""
+        return self._run is not None and self._run.is_held()
+
+    def __repr__(self) -> str:
+        """Return a text with the token or the holder."""
+        return f"<lock, token {self.token}>" if self else f"<lock, held by {self._holder}>"

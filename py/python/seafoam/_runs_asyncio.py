@@ -1,0 +1,152 @@
+"""Scheduled tasks, locks and the functions of leaders, for asyncio."""
+
+from __future__ import annotations
+
+import asyncio
+import inspect
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from seafoam._errors import LeadershipLost
+from seafoam._forked import left_to_parent
+from seafoam._loop import result
+from seafoam._runs import BaseLock, BaseRun, describe
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
+
+    from seafoam._native import NativeRunner
+
+
+class Run(BaseRun):
+    """One call of the function of a task or a leader. Its task is cancelled if it is lost."""
+
+    async def wait_lost(self) -> None:
+        """Wait until this run is no longer held, for any reason."""
+        await result(self._native.lost())
+
+
+Function = Callable[[Run], Awaitable[object]]
+
+
+async def call_while_held(function: Function, run: Run) -> None:
+    """Await the function in a task of its own. Raise LeadershipLost if a loss cancels it."""
+    awaitable: object = function(run)
+    if not inspect.isawaitable(awaitable):
+        return
+    work, lost = asyncio.ensure_future(awaitable), asyncio.create_task(run.wait_lost())
+    try:
+        await asyncio.wait([work, lost], return_when=asyncio.FIRST_COMPLETED)
+    finally:
+        is_lost = not work.done()
+        work.cancel()
+        lost.cancel()
+        await asyncio.wait([work, lost])  # the run must not end before its work has stopped
+    if is_lost and work.cancelled():
+        raise LeadershipLost(run.token)
+    work.result()
+
+
+async def drive(runner: NativeRunner, function: Function) -> bool:
+    """Await the function for each run. Return whether there was one, or raise its last error."""
+    has_run, failure = False, None
+    try:
+        while await result(runner.ready()):
+            if (run := runner.start()) is None:
+                continue
+            has_run, failure = True, None
+            try:
+                await function(Run(run))
+            except Exception as error:  # noqa: BLE001 - it is raised below unless a retry succeeds
+                failure = error
+            await result(runner.end(describe(failure)))
+    finally:
+        runner.close()
+    if failure is not None:
+        raise failure
+    return has_run
+
+
+class Lock(BaseLock):
+    """The result of `try_lock`. It is true if the lock was acquired.
+
+    `async with await cluster.try_lock(name) as lock:` releases it at the end of the block, which
+    is entered in either case. Garbage collection does not release it.
+    """
+
+    async def wait_lost(self) -> None:
+        """Wait until the caller no longer has the lock, for any reason."""
+        if self._run is not None:
+            await result(self._run.lost())
+
+    async def release(self) -> None:
+        """Release the lock if it was acquired. Wait until that is recorded, for 2 s at most."""
+        await result(self._runner.end(None))
+
+    async def __aenter__(self) -> Self:
+        """Return this object."""
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        """Release the lock."""
+        with left_to_parent():
+            await self.release()
+
+
+async def acquire(runner: NativeRunner) -> Lock:
+    """Wait for the decision about a lock."""
+    try:
+        while await result(runner.ready()):
+            if (run := runner.start()) is not None:
+                return Lock(runner, run)
+    except BaseException:
+        runner.close()
+        raise
+    return Lock(runner, None)
+
+
+_workers = set[asyncio.Task[None]]()
+"""The event loop has only weak references to its tasks."""
+
+
+class Worker:
+    """The result of `run_as_leader`. `async with` stops it at the end of the block."""
+
+    def __init__(self, runner: NativeRunner, function: Function) -> None:
+        """Start the task. Applications get a worker from `run_as_leader`."""
+        self._runner = runner
+        self._task = asyncio.get_running_loop().create_task(self._work(function))
+        _workers.add(self._task)
+        self._task.add_done_callback(_workers.discard)
+
+    async def _work(self, function: Function) -> None:
+        async def call(run: Run) -> None:
+            try:
+                await call_while_held(function, run)
+            except LeadershipLost:
+                if run.held():
+                    raise
+
+        with suppress(Exception):  # the library has logged it
+            await drive(self._runner, call)
+
+    async def stop(self) -> None:
+        """Cancel the function, wait until it has stopped, and give up the lead."""
+        self._runner.stop()
+        await self.wait()
+
+    async def wait(self) -> None:
+        """Wait until the worker is stopped or the cluster closes."""
+        await asyncio.wait([self._task])
+
+    async def __aenter__(self) -> Self:
+        """Return this object."""
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        """Stop the worker."""
+        await self.stop()
+
+
+Run.__module__ = Lock.__module__ = Worker.__module__ = "seafoam"

@@ -1,0 +1,132 @@
+"""Scheduled tasks, locks and the functions of leaders, for threads."""
+
+from __future__ import annotations
+
+import inspect
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from seafoam._forked import left_to_parent
+from seafoam._runs import BaseLock, BaseRun, describe
+
+if TYPE_CHECKING:
+    from typing_extensions import Self
+
+    from seafoam._native import NativeRunner
+
+
+class Run(BaseRun):
+    """One call of the function of a task or a leader.
+
+    A thread cannot be interrupted. Check `held()`, and call `wait_lost` instead of sleeping.
+    """
+
+    def wait_lost(self, timeout: float | None = None) -> bool:
+        """Wait until this run is no longer held. Return false if it still is after `timeout`."""
+        return self._native.lost().wait_for(timeout) is not None
+
+
+Function = Callable[[Run], object]
+
+
+def plain(function: Function) -> Function:
+    """Return the function, unless it would only create a coroutine and report success."""
+    if inspect.iscoroutinefunction(function):
+        raise TypeError(f"{function!r} is a coroutine function: use the cluster for asyncio")
+    return function
+
+
+def drive(runner: NativeRunner, function: Function) -> bool:
+    """Call the function for each run. Return whether there was one, or raise its last error."""
+    has_run, failure = False, None
+    try:
+        while runner.ready().wait():
+            if (run := runner.start()) is None:
+                continue
+            has_run, failure = True, None
+            try:
+                function(Run(run))
+            except Exception as error:  # noqa: BLE001 - it is raised below unless a retry succeeds
+                failure = error
+            runner.end(describe(failure)).wait()
+    finally:
+        runner.close()
+    if failure is not None:
+        raise failure
+    return has_run
+
+
+class Lock(BaseLock):
+    """The result of `try_lock`. It is true if the lock was acquired.
+
+    `with cluster.try_lock(name) as lock:` releases it at the end of the block, which is entered in
+    either case. Garbage collection does not release it.
+    """
+
+    def wait_lost(self, timeout: float | None = None) -> bool:
+        """Wait until the lock is no longer held. Return false if it still is after `timeout`."""
+        return self._run is None or self._run.lost().wait_for(timeout) is not None
+
+    def release(self) -> None:
+        """Release the lock if it was acquired. Wait until that is recorded, for 2 s at most."""
+        self._runner.end(None).wait()
+
+    def __enter__(self) -> Self:
+        """Return this object."""
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        """Release the lock."""
+        with left_to_parent():
+            self.release()
+
+
+def acquire(runner: NativeRunner) -> Lock:
+    """Wait for the decision about a lock."""
+    try:
+        while runner.ready().wait():
+            if (run := runner.start()) is not None:
+                return Lock(runner, run)
+    except BaseException:
+        runner.close()
+        raise
+    return Lock(runner, None)
+
+
+class Worker:
+    """The result of `run_as_leader`. `with` stops it at the end of the block."""
+
+    def __init__(self, runner: NativeRunner, function: Function) -> None:
+        """Start the thread. Applications get a worker from `run_as_leader`."""
+        self._runner = runner
+        self._thread = threading.Thread(
+            target=self._work, args=[function], name="seafoam-leads", daemon=True
+        )
+        self._thread.start()
+
+    def _work(self, function: Function) -> None:
+        with suppress(Exception):  # the library has logged it
+            drive(self._runner, function)
+
+    def stop(self) -> None:
+        """End the run for the function, wait until that has returned, and give up the lead."""
+        self._runner.stop()
+        if self._thread is not threading.current_thread():
+            self.wait()
+
+    def wait(self) -> None:
+        """Wait until the worker is stopped or the cluster closes."""
+        self._thread.join()
+
+    def __enter__(self) -> Self:
+        """Return this object."""
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        """Stop the worker."""
+        self.stop()
+
+
+Run.__module__ = Lock.__module__ = Worker.__module__ = "seafoam.blocking"

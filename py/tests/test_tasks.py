@@ -1,0 +1,217 @@
+"""Scheduled tasks, locks and the functions of leaders, on real sockets."""
+
+from __future__ import annotations
+
+import asyncio
+import gc
+import os
+import subprocess
+import sys
+import threading
+import time
+from contextlib import ExitStack
+from datetime import datetime
+from typing import Any
+
+import pytest
+import seafoam
+from seafoam import blocking
+from support import SECONDS, joined, joined_blocking, own, run, until, until_true
+
+# Nobody listens at this port: the first node is the only voter.
+VOTER: dict[str, Any] = {"lighthouses": "n0=127.0.0.1:1", "leader_lease_millis": 2000}
+ARBITER: dict[str, Any] = {"arbiter": "in-process", "leader_lease_millis": 2000}
+DECIDERS = pytest.mark.parametrize("config", [VOTER, ARBITER, {}], ids=["voter", "arbiter", "none"])
+
+
+@DECIDERS
+def test_a_failure_is_retried_with_a_higher_token(config: dict[str, Any]) -> None:
+    runs: list[tuple[int, int]] = []
+
+    async def work(run: seafoam.Run) -> None:
+        assert run.held()
+        runs.append((run.attempt, run.token))
+        if run.attempt == 1:
+            raise LookupError("intended")
+
+    async def main() -> None:
+        async with joined(2, **config) as clusters:
+            now = time.time()
+            calls = (it.run_task("report", now, work, retries=1) for it in clusters)
+            results = await asyncio.gather(*calls, return_exceptions=True)
+            assert True in results
+            assert not await clusters[0].run_task("report", now, work, retries=5)
+            with pytest.raises(LookupError, match="intended"):
+                await clusters[0].run_task("report", None, work)
+
+    run(main())
+    assert [attempt for attempt, _ in runs] == [1, 2, 1]
+    assert runs[0][1] < runs[1][1] < runs[2][1] < 2**53
+
+
+def test_an_occurrence_waits_for_the_earlier_run_or_is_missed() -> None:
+    async def main() -> None:
+        async with joined(2, **VOTER) as (one, other):
+            order: list[str] = []
+            may_end, now = asyncio.Event(), time.time()
+
+            async def slow(_: seafoam.Run) -> None:
+                order.append("starts")
+                await may_end.wait()
+                order.append("ends")
+
+            async def note(_: seafoam.Run) -> None:
+                order.append("other")
+
+            first = asyncio.create_task(one.run_task("report", now - 4, slow))
+            await until_true(lambda: bool(order))
+            waiting = asyncio.create_task(other.run_task("report", now - 1, note))
+            assert not await other.run_task("report", now - 3, note, overlap="skip")
+            assert not await other.run_task("report", now - 2, note, grace=1)
+            may_end.set()
+            assert (await first, await waiting) == (True, True)
+            assert not await one.run_task("report", now - 3, note)
+            assert order == ["starts", "ends", "other"]
+
+    run(main())
+
+
+def test_leave_waits_for_a_run_and_a_run_without_its_voter_is_cancelled() -> None:
+    async def main() -> None:
+        async with joined(3, **VOTER) as (voter, one, other):
+            started, may_end = asyncio.Queue[seafoam.Run](), asyncio.Event()
+
+            async def work(run: seafoam.Run) -> None:
+                started.put_nowait(run)
+                await may_end.wait()
+
+            running = asyncio.create_task(one.run_task("report", None, work))
+            held = await started.get()
+            leaving = asyncio.create_task(one.leave())
+            assert await asyncio.wait([leaving], timeout=0.3) == (set(), {leaving})
+            assert held.held()
+            may_end.set()
+            assert (await running, await leaving) == (True, None)
+
+            may_end.clear()
+            running = asyncio.create_task(other.run_task("report", None, work))
+            await started.get()
+            await voter.close()
+            with pytest.raises(seafoam.LeadershipLost):
+                await running
+            with pytest.raises(seafoam.SeafoamTimeoutError, match="it needs 1 votes: n0"):
+                await other.try_lock("any", timeout=0.1)
+
+    run(main())
+
+
+def test_the_run_of_a_killed_process_starts_elsewhere() -> None:
+    program = (
+        "import sys, time, seafoam.blocking\n"
+        "def work(run): print(run.token, flush=True); time.sleep(60)\n"
+        "with seafoam.blocking.Cluster() as it: it.run_task('report', float(sys.argv[1]), work)\n"
+    )
+    config, now = own(name="n0", **VOTER), time.time()
+    runs: list[tuple[int, int]] = []
+    with blocking.Cluster(**config) as voter:
+        settings = {**config, "name": "n1", "initial_hosts": voter.local_node().address}
+        env = {f"SEAFOAM_{key.upper()}": str(value).lower() for key, value in settings.items()}
+        command = [sys.executable, "-c", program, str(now)]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, env=os.environ | env) as child:
+            assert child.stdout is not None
+            token = int(child.stdout.readline())
+            child.kill()
+        assert not voter.run_task("report", now, pytest.fail)  # type: ignore[arg-type]
+        assert voter.run_task(
+            "report", now, lambda it: runs.append((it.attempt, it.token)), retries=1
+        )
+    assert runs[0][0] == 2
+    assert runs[0][1] > token
+
+
+@DECIDERS
+def test_a_lock_excludes_threads_and_names_its_holder(config: dict[str, Any]) -> None:
+    with ExitStack() as stack:
+        clusters = joined_blocking(stack, 2, **config)
+        inside, tokens = threading.Lock(), list[int]()
+
+        def contend(cluster: blocking.Cluster) -> None:
+            while 0 not in tokens and len(tokens) < 40:
+                with cluster.try_lock("counter", timeout=SECONDS) as lock:
+                    if lock:
+                        tokens.append(lock.token if inside.acquire(blocking=False) else 0)
+                        inside.release()
+
+        threads = [threading.Thread(target=contend, args=[it]) for it in clusters * 2]
+        [thread.start() for thread in threads]  # type: ignore[func-returns-value]
+        [thread.join() for thread in threads]  # type: ignore[func-returns-value]
+        assert len(tokens) >= 40
+        assert tokens == sorted(set(tokens) - {0})
+
+        assert clusters[1].try_lock("kept", at_most=600)
+        gc.collect()
+        clusters[1].leave()
+        assert clusters[0].try_lock("kept").holder == "n1"
+        short = clusters[0].try_lock("short", at_most=0.2)
+        assert short.wait_lost(SECONDS)
+        assert until(lambda: bool(clusters[0].try_lock("short", at_most=0.2)))
+
+
+def test_the_function_of_a_leader_is_retried_and_stopped(caplog: pytest.LogCaptureFixture) -> None:
+    steps: list[str] = []
+
+    async def work(run: seafoam.Run) -> None:
+        steps.append(f"attempt {run.attempt}")
+        if run.attempt == 1:
+            raise LookupError("intended")
+        try:
+            await asyncio.Event().wait()
+        finally:
+            steps.append("stopped")
+
+    async def main() -> None:
+        async with joined(1) as (cluster,):
+            async with cluster.run_as_leader(work, job="mailer"):
+                await until_true(lambda: "attempt 2" in steps)
+            assert steps == ["attempt 1", "attempt 2", "stopped"]
+            assert not cluster.is_leader(job="mailer")
+
+    run(main())
+    assert until(lambda: "LookupError: intended" in caplog.text)
+    assert "LeadershipLost" not in caplog.text
+
+
+def test_a_function_that_hangs_loses_its_job() -> None:
+    started, may_end = threading.Event(), threading.Event()
+
+    def hang(_: blocking.Run) -> None:
+        started.set()
+        may_end.wait()
+
+    with ExitStack() as stack:
+        one, other = joined_blocking(stack, 2)
+        stack.enter_context(one.run_as_leader(hang, job="mailer", progress_timeout=0.1))
+        stack.callback(may_end.set)
+        assert started.wait(SECONDS)
+        with other.leadership(job="mailer", timeout=SECONDS):
+            assert not one.is_leader(job="mailer")
+
+
+def test_wrong_arguments_and_configurations_are_rejected_immediately() -> None:
+    with blocking.Cluster(**own(fallback=True)) as cluster:
+        now = time.time()
+        wrong: dict[str, Any] = {
+            "time zone": lambda: cluster.run_task("a", datetime.now(), id),
+            "after 2001": lambda: cluster.run_task("a", now * 1000, id),
+            "1 to 100": lambda: cluster.run_task("a" * 101, now, id),
+            "grace": lambda: cluster.run_task("a", now, id, grace=0),
+            "retries": lambda: cluster.run_task("a", now, id, retries=-1),
+            "wait, skip or allow": lambda: cluster.run_task("a", now, id, overlap="x"),  # type: ignore[arg-type]
+            "at_most": lambda: cluster.try_lock("a", at_least=2, at_most=1),
+            "never lead": lambda: cluster.run_as_leader(id, job="mailer"),
+        }
+        for text, call in wrong.items():
+            with pytest.raises(seafoam.SeafoamError, match=text):
+                call()
+        with pytest.raises(TypeError, match="coroutine"):
+            cluster.run_task("a", now, asyncio.sleep)  # type: ignore[arg-type]
