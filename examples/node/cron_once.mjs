@@ -15,21 +15,16 @@ const cluster = await shared({ clusterName: 'shop' })
 await cluster.ready()
 console.log('ready')
 
-try {
-  // snippet
-  // Each run goes to the process that claims it first.
-  cron.setRunCoordinator({ shouldRun: (run) => cluster.claim(run, { rememberMillis: 600_000 }) })
-  cron.schedule('* * * * * *', report, { name: 'report', distributed: true })
+// snippet
+// Each run goes to one process, and never overlaps an earlier one.
+cron.schedule('* * * * * *', (context) => cluster.runTask('report', context.date, () => report(context)))
 
-  // Or all runs stay with one process, the leader of the job.
-  for await (const { signal } of cluster.leadership({ job: 'cleanup', signal: stop.signal })) {
-    const task = cron.schedule('* * * * * *', cleanUp)
-    await new Promise((resolve) => signal.addEventListener('abort', resolve))
-    await task.destroy()
-  }
-  // end
-} catch (error) {
-  if (!stop.signal.aborted) throw error
-} finally {
-  await cron.shutdown()
+// Or all runs stay with one process, the leader of the job.
+async function scheduleCleanUp({ signal }) {
+  const task = cron.schedule('* * * * * *', cleanUp)
+  await new Promise((resolve) => signal.addEventListener('abort', resolve))
+  await task.destroy()
 }
+await cluster.runAsLeader(scheduleCleanUp, { job: 'cleanup', signal: stop.signal })
+// end
+await cron.shutdown()

@@ -15,13 +15,14 @@ import seafoam
 async def main(interval: float) -> None:
     """Send a report at each multiple of the interval, unless another process does."""
     async with seafoam.Cluster() as cluster:
+
+        async def report(_: seafoam.Run) -> None:
+            print(f"{cluster.local_node().name} sends report {number}", flush=True)
+
         while True:
-            # All processes compute the same name for a run, even if one of them is late.
-            run = int(time.time() // interval) + 1
-            await asyncio.sleep(run * interval - time.time())
-            # The default of 35 days would fill the table of claims at this rate.
-            if await cluster.claim(f"report {run}", remember=interval + 600):
-                print(f"{cluster.local_node().name} sends report {run}", flush=True)
+            # All processes compute the same time, and the call waits for it.
+            number = int(time.time() // interval) + 1
+            await cluster.run_task("report", number * interval, report)
 
 
 if __name__ == "__main__":

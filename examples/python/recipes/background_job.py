@@ -1,7 +1,6 @@
 """A background task in one of the workers: `uvicorn background_job:app --workers 3`."""
 
 import asyncio
-import logging
 import os
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
@@ -9,37 +8,20 @@ from contextlib import asynccontextmanager
 import seafoam
 from fastapi import FastAPI
 
-log = logging.getLogger(__name__)
 
-
-async def poll_mailbox(term: int) -> None:
+async def poll_mailbox(run: seafoam.Run) -> None:
     """Do what only one process at a time may do."""
-    print(f"process {os.getpid()} polls, term {term}", flush=True)
+    print(f"process {os.getpid()} polls, term {run.token}", flush=True)
     await asyncio.Event().wait()
 
 
 # snippet
-async def lead(cluster: seafoam.Cluster) -> None:
-    """Poll whenever this process leads the job."""
-    while True:
-        try:
-            async with cluster.leadership(job="mailbox") as tenure:
-                await poll_mailbox(tenure.term)
-        except seafoam.LeadershipLost as error:
-            log.warning("mailbox: %s", error)
-        except Exception:  # of the work, or of `leadership`, for example without voters
-            log.exception("mailbox: the job failed, and starts again in 5 s")
-            await asyncio.sleep(5)
-
-
 @asynccontextmanager
 async def lifespan(_: FastAPI) -> AsyncIterator[None]:
-    """Wait for the job while the worker runs, and leave the cluster at its end."""
-    async with seafoam.shared(cluster_name="shop").asyncio as cluster:
-        task = asyncio.create_task(lead(cluster))
+    """Poll whenever this process leads the job, and leave the cluster at the end."""
+    cluster = seafoam.shared(cluster_name="shop").asyncio
+    async with cluster, cluster.run_as_leader(poll_mailbox, job="mailbox"):
         yield
-        task.cancel()
-        await asyncio.wait([task])
 
 
 app = FastAPI(lifespan=lifespan)

@@ -2,7 +2,7 @@
 
 from datetime import datetime, timezone
 
-import seafoam
+import seafoam.blocking
 from django.core.management.base import BaseCommand
 
 
@@ -10,7 +10,10 @@ class Command(BaseCommand):  # type: ignore[misc]
     """Sends the invoices of the day."""
 
     def handle(self, *_: object, **__: object) -> None:
-        """Send the invoices, unless another process has claimed the day."""
-        today = datetime.now(timezone.utc).date()
-        if seafoam.shared().claim(f"invoices {today}", remember=2 * 86_400):
-            self.stdout.write("invoices sent")
+        """Send the invoices, unless another process has sent those of the day."""
+        midnight = datetime.now(timezone.utc).replace(hour=0, minute=0, second=0, microsecond=0)
+        seafoam.shared().run_task("invoices", midnight, self.send, grace=2 * 86_400)
+
+    def send(self, _: seafoam.blocking.Run) -> None:
+        """Send the invoices."""
+        self.stdout.write("invoices sent")
