@@ -46,6 +46,8 @@ struct Round {
     /// Whether half of the keepers are enough.
     is_renewal: bool,
     voters: u64,
+    /// The digest of the voters' processes when it began.
+    processes: u64,
     began: Time,
     /// The last response of each keeper by short id, with the time of its request.
     votes: SortedMap<u32, (Time, Vote)>,
@@ -71,7 +73,7 @@ pub(super) struct Proposer {
     /// The registers that wait until fewer are active.
     waiting: VecDeque<ClaimKey>,
     active: usize,
-    /// The last changes by this node, with the digest of their voters. The keepers have promised the next ballots.
+    /// The last changes by this node, with the digest of the processes that have promised the next ballots.
     written: BTreeMap<ClaimKey, (Register, u64)>,
     /// The highest counter that this node has used or seen.
     counter: u64,
@@ -188,6 +190,13 @@ impl Claims {
         (ids.into_iter().filter_map(|id| ctx.members.get(id)).collect(), quorum)
     }
 
+    /// Returns a digest of the voter list and the voters' processes. A voter that has restarted without a disk
+    /// may have lost a promise, and would then accept the outdated proposals of several nodes in a row.
+    fn voter_processes(&self, ctx: &Context) -> u64 {
+        let voters = self.voters.members(ctx).filter_map(|id| ctx.members.get(id));
+        voters.fold(self.voters.digest, |digest, it| digest.rotate_left(7) ^ u64::from(it.short_id))
+    }
+
     /// Starts the first request for a register.
     fn begin_turn(&mut self, ctx: &mut Context, now: Time, key: ClaimKey) {
         let Some(queue) = self.proposer.queues.get_mut(&key) else { return };
@@ -203,13 +212,13 @@ impl Claims {
     /// Applies the first request to what this node has written last. Returns false if that is not possible, or
     /// changes nothing.
     fn accept_without_prepare(&mut self, ctx: &mut Context, now: Time, key: ClaimKey) -> bool {
-        let (Some((register, voters)), Some(request)) =
+        let (Some((register, processes)), Some(request)) =
             (self.proposer.written.get(&key), self.first(key))
         else {
             return false;
         };
         let (ballot, content) = (register.promised(), &register.state(now).content);
-        if *voters != self.voters.digest || content.kept < VOTE_VALID {
+        if *processes != self.voter_processes(ctx) || content.kept < VOTE_VALID {
             return false;
         }
         let found = Found { content, basis: now, least_token: ballot.counter };
@@ -249,7 +258,7 @@ impl Claims {
         (ballot, proposal): (Ballot, Proposal),
         (verdict, is_renewal): (Option<Verdict>, bool),
     ) {
-        let proposer = &mut self.proposer;
+        let (processes, proposer) = (self.voter_processes(ctx), &mut self.proposer);
         let Some(queue) = proposer.queues.get_mut(&key) else { return };
         if let (Some(request), true) = (queue.requests.front_mut(), verdict.is_some()) {
             request.has_written = true;
@@ -264,6 +273,7 @@ impl Claims {
             result: verdict.map(|verdict| (verdict, now)),
             is_renewal,
             voters: self.voters.digest,
+            processes,
             began: now,
             votes: SortedMap::new(),
             poll: FIRST_POLL,
@@ -309,8 +319,8 @@ impl Claims {
     /// Retransmits the request of a round, or begins the next round.
     pub(crate) fn register_timer(&mut self, ctx: &mut Context, now: Time, key: ClaimKey) {
         let Some(queue) = self.proposer.queues.get(&key) else { return };
-        let is_open =
-            |it: &Round| it.voters == self.voters.digest && now.since(it.began) < ROUND_TIME;
+        let processes = self.voter_processes(ctx);
+        let is_open = |it: &Round| it.processes == processes && now.since(it.began) < ROUND_TIME;
         if !queue.round.as_ref().is_some_and(is_open) {
             self.prepare(ctx, now, key);
         } else if !self.count_votes(ctx, now, key, true) {
@@ -414,20 +424,20 @@ impl Claims {
             ballot,
             proposal: Proposal::Accept(content),
             result: Some((verdict, basis)),
-            voters,
+            processes,
             ..
         }) = round
         else {
             return;
         };
-        self.remember_write(basis, (key, voters), ballot, &content);
+        self.remember_write(basis, (key, processes), ballot, &content);
         self.complete(ctx, key, basis, Ok(verdict));
     }
 
     fn remember_write(
         &mut self,
         at: Time,
-        (key, voters): (ClaimKey, u64),
+        (key, processes): (ClaimKey, u64),
         ballot: Ballot,
         content: &Content,
     ) {
@@ -436,7 +446,7 @@ impl Claims {
         if written.len() >= limits::REGISTERS {
             written.pop_first(); // its next change takes two round trips
         }
-        written.insert(key, (register, voters));
+        written.insert(key, (register, processes));
     }
 
     pub(super) fn forget_old_writes(&mut self, now: Time) {

@@ -1,4 +1,4 @@
-//! `--scenario deployments` and `arbiter`: runs many seeds, and prints what each checker has counted.
+//! `--scenario deployments`, `arbiter` and `tasks`: runs many seeds, and prints what each checker has counted.
 
 use std::time::Instant;
 
@@ -13,7 +13,7 @@ pub(super) fn run(asked: &Asked) -> bool {
     let mut options = Options::default();
     (options.only, options.logs) = (asked.only.clone(), asked.verbose && is_single);
     let scenario = &asked.scenario;
-    options.has_arbiter = scenario == "arbiter";
+    (options.has_arbiter, options.has_tasks) = (scenario == "arbiter", scenario == "tasks");
     let only =
         if asked.only.is_empty() { String::new() } else { format!(" --only {}", asked.only) };
     let work = |seed| deployments::run(seed, &options);

@@ -37,6 +37,7 @@ Scenarios that look for errors
   deployments updates, scaling and changes of the voters with late DNS: never a second leader, worker
               or winner, and progress afterwards
   arbiter     the same with an arbiter, and with kills, pauses, and a store that fails or loses writes
+  tasks       both with scheduled tasks and wrong clocks: no second run, no overlap, no gap without a record
 
 Scenarios that measure
   crash       killed processes whose hosts still answer: seconds until all others report DEAD
@@ -73,7 +74,7 @@ Options
   --trials N     number of trials in each cluster
   --jobs N       number of clusters that run in parallel (default: number of cores)
   --only TEXT    only cases whose names contain TEXT (pause, partition, failover, tenures), or only these
-                 checkers (members) or kinds of deployments (deployments, arbiter)
+                 checkers (members) or kinds of deployments (deployments, arbiter, tasks)
   --record       traces: store the hashes before a change; run without it afterwards to compare
   --insecure     measure without encryption
   --json FILE    write the figures to a file (swarm, programs and measurements); traces: file of the hashes
@@ -194,7 +195,7 @@ pub fn run(asked: &Asked) -> Result<bool, Failure> {
             Ok(true)
         }
         "traces" => traces::run(asked),
-        "deployments" | "arbiter" => Ok(deployments::run(asked)),
+        "deployments" | "arbiter" | "tasks" => Ok(deployments::run(asked)),
         "swarm" | "programs" => seeds::run(asked),
         "leaders" | "workers" | "claims" | "members" => rules::run(asked),
         name => match measure::SCENARIOS.iter().find(|scenario| scenario.0 == name) {

@@ -41,6 +41,7 @@ impl Platform {
         self.note(format_args!("node {node} is paused for {span:?}"));
         self.world.pause(node, span);
         self.work.paused(node, self.world.now + span);
+        self.schedule.paused(node);
     }
 
     pub(super) fn interrupt_store(&mut self) {

@@ -104,6 +104,7 @@ pub(super) struct Drawn {
 impl Drawn {
     pub(super) fn new(seed: u64, random: &mut Random, options: &Options) -> Self {
         let &Options { has_arbiter, has_tasks, control, .. } = options;
+        let has_arbiter = has_arbiter || has_tasks && seed % 4 == 3;
         let mode = if has_arbiter { Mode::Arbiter } else { Mode::ALL[(seed % 3) as usize] };
         let has_voters = matches!(mode, Mode::Disks | Mode::Memory);
         let leases = if has_arbiter { [2000, 5000, 10_000] } else { [1000, 3000, 3000] };

@@ -43,6 +43,7 @@ pub struct Options {
     /// Whether all seeds have the mode [`Mode::Arbiter`].
     pub has_arbiter: bool,
     /// Whether the replicas run scheduled tasks instead of jobs, with clocks that differ by up to a minute.
+    /// Every fourth seed then has an arbiter.
     pub has_tasks: bool,
     /// Whether the story includes the log lines of the nodes.
     pub logs: bool,

@@ -373,7 +373,8 @@ impl Platform {
         for (node, level, text) in self.world.log.iter_mut().flat_map(|log| log.drain(..)) {
             self.report.note(now, format_args!("  node {node} logs: {level:?}: {text}"));
         }
-        self.leaders.check(&self.world, &mut self.report);
+        let has_skew = self.drawn.has_tasks && self.drawn.mode != Mode::Disks;
+        self.leaders.check(&self.world, has_skew, &mut self.report);
         for seen in std::mem::take(&mut self.world.seen_in_groups) {
             let Some(application) = self.application(seen.by) else { continue };
             if matches!(seen.event, GroupEvent::Work { .. } | GroupEvent::Closed { .. }) {

@@ -23,6 +23,7 @@ const TASKS: [(&str, u32, Overlap, u64); 4] = [
 const NOT_RECORDED: &str = "a process exited or was cut off before it had recorded its result";
 const REPORTED: &str = "a caller got an error, or exited during its call";
 const OVERTAKEN: &str = "ten later occurrences were called before it was decided";
+const PAUSED: &str = "a caller was paused, which turns its reservation into a lost run";
 
 /// One call of one process.
 struct Call {
@@ -51,6 +52,7 @@ struct Occurrence {
     /// Whether a call did not end normally.
     is_disturbed: bool,
     is_overtaken: bool,
+    is_paused: bool,
     /// Whether a success was recorded before its lease could expire.
     is_recorded: bool,
 }
@@ -70,6 +72,12 @@ pub(super) struct Schedule {
 impl Schedule {
     pub(super) fn is_working(&self, node: usize) -> bool {
         self.calls.iter().any(|call| call.node == node && call.ends.is_some())
+    }
+
+    pub(super) fn paused(&mut self, node: usize) {
+        for call in self.calls.iter().filter(|call| call.node == node) {
+            self.occurrences.entry(call.occurrence).or_default().is_paused = true;
+        }
     }
 
     pub(super) fn exited(&mut self, node: usize) {
@@ -211,22 +219,27 @@ impl Platform {
             |name: &str| records.iter().find(|it| *it.name == *name).map_or(0, |it| it.missed);
         let mut counted = TASKS.map(|(name, ..)| missed(name));
         let mut occurrences: Vec<_> = self.schedule.occurrences.iter().collect();
-        occurrences.sort_by_key(|(_, state)| state.is_overtaken);
+        // A record has only the number of misses. Those that have no excuse use it up first.
+        occurrences.sort_by_key(|(_, it)| it.is_overtaken || it.is_paused || it.is_disturbed);
         for ((task, scheduled), state) in occurrences {
             let first = self.schedule.first.get(task);
             let verdict = if !state.starts.is_empty() {
                 Verdict::Held
-            } else if state.is_disturbed {
-                Verdict::Excused(REPORTED)
             } else if counted[*task] > 0 {
                 counted[*task] -= 1;
                 Verdict::Held
+            } else if state.is_disturbed {
+                Verdict::Excused(REPORTED)
             } else if let Some(excuse) =
-                first.and_then(|it| self.claims.excuse(now, it.node, it.restarts))
+                // If two clusters have ever merged, only the count of one is left.
+                first
+                    .and_then(|it| self.claims.excuse(Time::ZERO, it.node, it.restarts))
             {
                 Verdict::Excused(excuse)
             } else if state.is_overtaken {
                 Verdict::Excused(OVERTAKEN)
+            } else if state.is_paused {
+                Verdict::Excused(PAUSED)
             } else {
                 Verdict::Violated(format!(
                     "{} at {scheduled} has no run and no record",

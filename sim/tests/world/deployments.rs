@@ -47,15 +47,12 @@ fn five_thousand_deployments_keep_the_guarantees() {
 /// Runs seeds with tasks in all modes. Returns the number of occurrences.
 fn assert_tasks_are_safe(seeds: std::ops::Range<u64>) -> u64 {
     let (mut summary, mut failures) = (Summary::default(), Vec::new());
-    let run = |seed: u64| {
-        let mut options = Options::default();
-        (options.has_tasks, options.has_arbiter) = (true, seed % 4 == 3);
-        deployments::run(seed, &options)
-    };
+    let mut options = Options::default();
+    options.has_tasks = true;
+    let run = |seed| deployments::run(seed, &options);
     parallel::each_seed(seeds, parallel::cores(), run, |seed, outcome| {
         summary.add(&outcome);
-        // The terms of leaders assume clocks that are not set back.
-        let found = outcome.violations.iter().filter(|it| it.check != Check::TermsRise);
+        let found = outcome.violations.iter();
         failures.extend(found.map(|it| format!("seed {seed}, {:?}: {it}", outcome.mode)));
     });
     eprintln!("{summary}");
@@ -71,6 +68,18 @@ fn assert_tasks_are_safe(seeds: std::ops::Range<u64>) -> u64 {
 #[test]
 fn tasks_run_once_through_a_few_deployments() {
     assert_tasks_are_safe(0..4);
+}
+
+#[test]
+fn runs_do_not_overlap_after_the_only_voter_has_lost_its_memory() {
+    let mut options = Options::default();
+    options.has_tasks = true;
+    let outcome = deployments::run(40, &options);
+    assert!(
+        outcome.mode == Mode::Memory
+            && outcome.deployments.contains(&deployments::Kind::RollingVoters)
+    );
+    assert!(outcome.violations.is_empty(), "{}", outcome.violations[0]);
 }
 
 #[test]

@@ -3,6 +3,8 @@
 use super::{Check, Report, Verdict};
 use crate::world::World;
 
+const CLOCKS_DIFFER: &str = "the last term may be lost, and the clocks differ by more than a lease";
+
 #[derive(Default)]
 pub(crate) struct Leaders {
     /// Number of tenures that were checked.
@@ -12,7 +14,7 @@ pub(crate) struct Leaders {
 
 impl Leaders {
     /// Checks the tenures that have just begun.
-    pub(crate) fn check(&mut self, world: &World, report: &mut Report) {
+    pub(crate) fn check(&mut self, world: &World, has_skew: bool, report: &mut Report) {
         let new = world.tenures().get(self.checked..).unwrap_or_default();
         self.checked += new.len();
         for tenure in new {
@@ -26,6 +28,7 @@ impl Leaders {
             let highest = self.highest_term;
             let verdict = match term > highest {
                 true => Verdict::Held,
+                false if has_skew => Verdict::Excused(CLOCKS_DIFFER),
                 false => Verdict::Violated(format!("node {node} has term {term} after {highest}")),
             };
             report.judge(now, Check::TermsRise, verdict);
