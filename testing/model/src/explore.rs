@@ -94,13 +94,13 @@ impl fmt::Display for Found {
 }
 
 /// Returns the names of the properties that do not hold in a complete exploration.
-pub(crate) fn violated<M: stateright::Model>(
-    checker: &impl stateright::Checker<M>,
+pub(crate) fn violated<M: Model<State: Clone + PartialEq + Hash, Action: Clone + PartialEq>>(
+    checker: &impl Checker<M>,
 ) -> Vec<&'static str> {
     let found = checker.discoveries();
     let violated = checker.model().properties().into_iter().filter(|property| {
         // A discovery is an example of "sometimes", and a violation of "always".
-        let is_always = matches!(property.expectation, stateright::Expectation::Always);
+        let is_always = matches!(property.expectation, Expectation::Always);
         found.contains_key(property.name) == is_always
     });
     violated.map(|property| property.name).collect()

@@ -18,7 +18,7 @@ const NOW: Time = Time::ZERO;
 /// A rule of registers that the model breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BrokenRegisterRule {
-    /// A proposer does not need promises.
+    /// A prepare only reads.
     NoPromises,
     /// A reader counts a copied value as accepted.
     CopiesCount,
@@ -31,6 +31,8 @@ pub enum BrokenRegisterRule {
 pub struct Registers {
     /// Whether keeper 0 restarts without its memory. Otherwise it copies from keeper 1 once.
     pub restarts: bool,
+    /// The counter of the first ballot of proposer 1. Those of proposer 0 are 2 and 3.
+    pub rival_counter: u64,
     /// The rule that is broken, if any.
     pub broken: Option<BrokenRegisterRule>,
 }
@@ -69,18 +71,18 @@ pub enum RegistersStep {
     Copy,
 }
 
-/// Proposer 1 has a ballot between the two of proposer 0.
-const fn ballot(proposer: usize, index: usize) -> Ballot {
-    Ballot { counter: 1 + index as u64, proposer: proposer as u32 }
-}
-
 impl Registers {
+    const fn ballot(&self, proposer: usize, index: usize) -> Ballot {
+        let first = if proposer == 0 { 2 } else { self.rival_counter };
+        Ballot { counter: first + index as u64, proposer: proposer as u32 }
+    }
+
     fn propose(&self, state: &mut RegistersState, number: usize) -> Option<()> {
         let proposer = &mut state.proposers[number];
         let value = match proposer.proposals.as_slice() {
             [] => {
                 let states: Vec<_> = proposer.states.iter().flatten().collect();
-                let reading = Reading::of(&states, ballot(number, 0), QUORUM)?;
+                let reading = Reading::of(&states, self.ballot(number, 0), QUORUM)?;
                 let needs_none = self.broken == Some(BrokenRegisterRule::NoPromises);
                 (reading.is_promised || needs_none).then_some(reading.latest.value)?
             }
@@ -92,11 +94,11 @@ impl Registers {
         Some(())
     }
 
-    fn accept(state: &mut RegistersState, number: usize, index: usize, keeper: usize) {
+    fn accept(&self, state: &mut RegistersState, number: usize, index: usize, keeper: usize) {
         let proposer = &mut state.proposers[number];
         let content =
             Content { value: Arc::clone(&proposer.proposals[index]), ..Content::default() };
-        let is_accepted = state.keepers[keeper].accept(NOW, ballot(number, index), &content);
+        let is_accepted = state.keepers[keeper].accept(NOW, self.ballot(number, index), &content);
         if is_accepted && index + 1 == proposer.proposals.len() {
             proposer.accepted |= 1 << keeper;
             if proposer.accepted.count_ones() as usize >= QUORUM {
@@ -171,7 +173,9 @@ impl Model for Registers {
         let mut state = last.clone();
         match step {
             RegistersStep::Prepare(number, keeper) => {
-                state.keepers[keeper].prepare(NOW, ballot(number, 0), true);
+                if self.broken != Some(BrokenRegisterRule::NoPromises) {
+                    state.keepers[keeper].prepare(NOW, self.ballot(number, 0), true);
+                }
                 let proposer = &mut state.proposers[number];
                 if proposer.proposals.is_empty() {
                     proposer.states[keeper] = Some(state.keepers[keeper].state(NOW));
@@ -179,7 +183,7 @@ impl Model for Registers {
             }
             RegistersStep::Propose(number) => self.propose(&mut state, number)?,
             RegistersStep::Accept(number, index, keeper) => {
-                Self::accept(&mut state, number, index, keeper)
+                self.accept(&mut state, number, index, keeper);
             }
             RegistersStep::Read(absent) => self.read(&mut state, absent)?,
             RegistersStep::Copy => self.copy(&mut state),
