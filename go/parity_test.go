@@ -320,8 +320,8 @@ func TestCallsThatWaitTakeAContext(t *testing.T) {
 	}
 	for index := range cluster.NumMethod() {
 		method := cluster.Method(index)
-		if method.Name == "Close" || method.Name == "Events" || method.Name == "Leadership" || slices.Contains(ownCalls, method.Name) {
-			continue // closing takes less than a second; events and tenures end with their context
+		if method.Name == "Close" || method.Name == "Events" || method.Name == "Leadership" || method.Name == "RunAsLeader" || slices.Contains(ownCalls, method.Name) {
+			continue // closing takes less than a second; events, tenures and functions of leaders end with their context
 		}
 		takes := method.Type.NumIn() > 1 && method.Type.In(1).String() == "context.Context"
 		if takes != waits[method.Name] {

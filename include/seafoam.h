@@ -3873,11 +3873,11 @@ seafoam_code seafoam_cluster_run_task(const seafoam_cluster *cluster,
                                       seafoam_error **error);
 
 /**
- * Acquires a lock if it is free, and otherwise names the member that holds it.
+ * Acquires a lock if it is free, without waiting for its holder.
  *
- * The name has 1 to 1024 bytes. The lock excludes all other calls, including those of this
- * process. It has a lease, which is renewed until the lock is released, and expires if the process
- * dies.
+ * If the lock is held, the result names the member that holds it. The name of a lock has 1 to 1024
+ * bytes. A lock excludes all other calls, including those of this process. It has a lease, which
+ * is renewed until the lock is released, and expires if the process dies.
  *
  * With a minimum hold time, the lock stays held for that long even if it is released or its
  * process exits. With a maximum hold time, it has no lease: it outlives its process, and expires
@@ -3987,6 +3987,22 @@ bool seafoam_run_is_held(const seafoam_run *run);
 seafoam_code seafoam_run_lost(const seafoam_run *run,
                               int64_t timeout_millis,
                               seafoam_error **error);
+
+/**
+ * Replaces the minimum and the maximum hold time of a lock, which then count from now.
+ *
+ * `*is_held` is false if the lock has expired, or if nobody can decide within the timeout with which it
+ * was acquired. It then counts as lost.
+ *
+ * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
+ * Errors: `SEAFOAM_INVALID_CONFIG` if the lock has a lease, or for a time that is not accepted;
+ * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_run_extend(const seafoam_run *run,
+                                uint64_t at_least_millis,
+                                uint64_t at_most_millis,
+                                bool *is_held,
+                                seafoam_error **error);
 
 /**
  * Reports progress, which restarts the progress timeout of `seafoam_cluster_run_as_leader`.

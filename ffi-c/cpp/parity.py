@@ -31,6 +31,8 @@ ARGUMENTS = {
     "bool": "true",
     "duration": "std::chrono::seconds(1)",
     "duration or none": "std::chrono::seconds(1)",
+    "time or none": "std::chrono::system_clock::now()",
+    "function of Run": "any<void (*)(const Run&)>()",
     "text": 'std::string_view("t")',
     "bytes or text": 'std::string_view("t")',
     "node argument": "any<const Node&>()",
@@ -110,6 +112,8 @@ def call(row: dict[str, Any], on: str) -> str:
     wanted = result(row["returns"])
     if row["name"] == "version":
         wanted = VIEWS["text"]  # static
+    elif row["name"] == "run_as_leader":
+        wanted = "void"  # it blocks
     return same(f"{on}{row['name']}({arguments})", wanted)
 
 

@@ -107,11 +107,11 @@ pub unsafe extern "C" fn seafoam_cluster_run_task(
     })
 }
 
-/// Acquires a lock if it is free, and otherwise names the member that holds it.
+/// Acquires a lock if it is free, without waiting for its holder.
 ///
-/// The name has 1 to 1024 bytes. The lock excludes all other calls, including those of this
-/// process. It has a lease, which is renewed until the lock is released, and expires if the process
-/// dies.
+/// If the lock is held, the result names the member that holds it. The name of a lock has 1 to 1024
+/// bytes. A lock excludes all other calls, including those of this process. It has a lease, which
+/// is renewed until the lock is released, and expires if the process dies.
 ///
 /// With a minimum hold time, the lock stays held for that long even if it is released or its
 /// process exits. With a maximum hold time, it has no lease: it outlives its process, and expires
@@ -264,6 +264,30 @@ pub unsafe extern "C" fn seafoam_run_lost(
     fallible!(error, {
         let Some(run) = handle!(run).last() else { return Ok(()) };
         wait(&run.lost(), timeout(timeout_millis), "the run is still held").map(drop)
+    })
+}
+
+/// Replaces the minimum and the maximum hold time of a lock, which then count from now.
+///
+/// `*is_held` is false if the lock has expired, or if nobody can decide within the timeout with which it
+/// was acquired. It then counts as lost.
+///
+/// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
+/// Errors: `SEAFOAM_INVALID_CONFIG` if the lock has a lease, or for a time that is not accepted;
+/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_run_extend(
+    run: *const seafoam_run,
+    at_least_millis: u64,
+    at_most_millis: u64,
+    is_held: *mut bool,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let is_held = out!(is_held);
+        let [at_least, at_most] = [at_least_millis, at_most_millis].map(Duration::from_millis);
+        is_held.put(handle!(run).runner.extend(at_least, at_most).wait()?);
+        Ok(())
     })
 }
 

@@ -301,11 +301,11 @@ class Cluster {
     return this.#settle(this.claim, (handle) => handle.claim(text, remember, timeout), signal)
   }
 
-  runTask(name, scheduled, work, options) {
+  async runTask(name, scheduled, work, options) {
     return runs.runTask(this.#native, name, scheduled, work, options)
   }
 
-  tryLock(name, options) {
+  async tryLock(name, options) {
     return runs.tryLock(this.#native, name, options)
   }
 

@@ -178,6 +178,8 @@ const given = {
   owners: ['key', 2],
   get: ['listenPort'],
   set: ['heartbeatMillis', 100],
+  runTask: ['report', null, () => {}],
+  runAsLeader: [() => {}],
 }
 
 // Other calls get a text for each argument with one of these shapes.
@@ -193,7 +195,7 @@ for (const { name, waits, arguments: shapes } of methods) {
       one.once('broadcast', () => {
         try {
           const result = one[call](...(given[call] ?? texts))
-          resolve(waits ? result.catch((error) => error) : result)
+          resolve(waits ? result.catch((error) => error) : { result })
         } catch (error) {
           resolve(error)
         }

@@ -157,7 +157,9 @@ test('every call, here and in the declarations', () => {
       new RegExp(`^  (?:static )?${call}[(<][^]*?\\): ?(.+)$`, 'm'),
     )
     assert.ok(declared, `Cluster.${call} is declared`)
-    assert.equal(declared[1].startsWith('Promise<'), waits, `${call} waits or does not`)
+    // `runAsLeader` throws synchronously, and returns a promise of its end.
+    const isPromise = waits || call === 'runAsLeader'
+    assert.equal(declared[1].startsWith('Promise<'), isPromise, `${call} waits or does not`)
     assert.equal(
       where[call].constructor.name === 'AsyncFunction',
       waits,

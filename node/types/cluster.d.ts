@@ -526,11 +526,11 @@ export declare class Cluster {
   ): Promise<boolean>
 
   /**
-   * Acquires a lock if it is free, and otherwise names the member that holds it.
+   * Acquires a lock if it is free, without waiting for its holder.
    *
-   * The name has 1 to 1024 bytes. The lock excludes all other calls, including those of this
-   * process. It has a lease, which is renewed until the lock is released, and expires if the
-   * process dies.
+   * If the lock is held, the result names the member that holds it. The name of a lock has 1 to
+   * 1024 bytes. A lock excludes all other calls, including those of this process. It has a lease,
+   * which is renewed until the lock is released, and expires if the process dies.
    *
    * With a minimum hold time, the lock stays held for that long even if it is released or its
    * process exits. With a maximum hold time, it has no lease: it outlives its process, and expires

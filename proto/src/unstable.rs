@@ -5,6 +5,7 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::api::task::{LockOptions, TaskOptions, TaskRecord};
 pub use crate::arbiter::address::{ArbiterAddress, ArbiterKind};
@@ -103,6 +104,8 @@ engine_ext! {
         fn begin_task(now: Time, name: &str, scheduled_millis: Option<u64>, options: TaskOptions) -> Result<RunId>;
         fn begin_lock(now: Time, name: &str, options: LockOptions) -> Result<RunId>;
         fn run_status(now: Time, id: RunId) -> RunStatus;
+        fn run_remaining(now: Time, id: RunId) -> Duration;
+        fn extend_lock(now: Time, id: RunId, at_least: Duration, at_most: Duration) -> Result<()>;
         fn poll_run_change() -> Option<RunId>;
         fn start_run(now: Time, id: RunId) -> Option<Grant>;
         fn end_run(now: Time, id: RunId, failure: Option<&str>);

@@ -47,7 +47,14 @@ OWN_CALLS = {"settings", *FORMS}
 OWN_ARGUMENTS = {"start": {"config"}}
 # What Python adds: a receipt is asked for by an argument too, and a lead may be kept.
 # `reads` and `to` stand for calls of their own in Rust and C.
-MORE_ARGUMENTS = {"broadcast": {"receipt", "timeout"}, "leadership": {"resign"}, "group": {"reads"}}
+MORE_ARGUMENTS = {
+    "broadcast": {"receipt", "timeout"},
+    "leadership": {"resign"},
+    "group": {"reads"},
+    "run_task": {"grace", "retries", "overlap"},
+    "try_lock": {"at_least", "at_most", "timeout"},
+    "run_as_leader": {"job", "progress_timeout"},
+}
 MORE_GROUP_ARGUMENTS = {"publish": {"to"}, "post": {"to"}}
 
 

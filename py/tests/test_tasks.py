@@ -91,7 +91,8 @@ def test_leave_waits_for_a_run_and_a_run_without_its_voter_is_cancelled() -> Non
             assert await asyncio.wait([leaving], timeout=0.3) == (set(), {leaving})
             assert held.held()
             may_end.set()
-            assert (await running, await leaving) == (True, None)
+            assert await running
+            await leaving
 
             may_end.clear()
             running = asyncio.create_task(other.run_task("report", None, work))

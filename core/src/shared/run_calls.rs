@@ -21,6 +21,8 @@ pub(crate) enum Until {
     Lost,
     /// The end of the run is recorded.
     Ended,
+    /// The new hold times of a lock are recorded, which gives true, or it is lost.
+    Extended,
 }
 
 impl Until {
@@ -28,14 +30,16 @@ impl Until {
         match (self, status) {
             (Self::Decided, RunStatus::Offered) => Some(Ok(true)),
             (Self::Decided, RunStatus::Over(result)) => Some(result.clone().map(|_| false)),
-            (Self::Decided, _) | (Self::Lost, RunStatus::Running) => None,
-            (Self::Ended, RunStatus::Ending) => None,
+            (Self::Decided, _) => None,
+            (Self::Lost, _) if status.is_held() => None,
+            (Self::Ended, RunStatus::Ending) | (Self::Extended, RunStatus::Extending) => None,
+            (Self::Extended, _) => Some(Ok(status.is_held())),
             (Self::Lost | Self::Ended, _) => Some(Ok(true)),
         }
     }
 
     fn result_after(self, closed: &Error) -> Result<bool> {
-        if matches!(self, Self::Decided) { Err(closed.clone()) } else { Ok(true) }
+        if matches!(self, Self::Decided | Self::Extended) { Err(closed.clone()) } else { Ok(true) }
     }
 }
 

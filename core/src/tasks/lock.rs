@@ -1,6 +1,7 @@
 //! The result of [`Cluster::try_lock`](crate::Cluster::try_lock).
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::{Run, Runner};
 use crate::api::error::Result;
@@ -44,6 +45,17 @@ impl Lock {
     /// Waits until the lock is no longer held, as [`Run::lost`] does.
     pub fn lost(&self) -> Pending<bool> {
         self.run.lost()
+    }
+
+    /// Replaces the minimum and the maximum hold time, which then count from now. The token stays.
+    ///
+    /// The result is false if the lock has expired, or if nobody can decide within the timeout with which it
+    /// was acquired. It then counts as lost.
+    ///
+    /// # Errors
+    /// `invalid_config` if the lock has a lease, or for a time that is not accepted; `closed`, `forked`.
+    pub fn extend(&self, at_least: Duration, at_most: Duration) -> Pending<bool> {
+        self.runner.extend(at_least, at_most)
     }
 
     /// Releases the lock. Completes when others can acquire it, or after 2 s if that cannot be recorded.

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use super::supervisor::Supervisor;
 use crate::api::error::Result;
@@ -84,10 +85,29 @@ impl Runner {
         }
     }
 
+    /// Does what [`Lock::extend`](crate::Lock::extend) describes.
+    pub fn extend(&self, at_least: Duration, at_most: Duration) -> Pending<bool> {
+        let Source::Engine(id) = self.0.source else { return Pending::ready(Ok(false)) };
+        let shared = &self.0.cluster.shared;
+        match shared.with_engine(|engine, now| engine.extend_lock(now, id, at_least, at_most)) {
+            Ok(()) => shared.await_run(id, Until::Extended),
+            Err(error) => Pending::ready(Err(error)),
+        }
+    }
+
     /// Returns the member that holds a lock which this call did not get.
     #[must_use]
     pub fn holder(&self) -> Option<Arc<str>> {
         if let Some(RunStatus::Over(Ok(holder))) = self.status() { holder } else { None }
+    }
+
+    /// Returns for how long the run of a task, or a lock, is held unless it is renewed. It is zero for the
+    /// function of a leader, which has [`Cluster::lease`].
+    #[must_use]
+    pub fn remaining(&self) -> Duration {
+        let Source::Engine(id) = &self.0.source else { return Duration::ZERO };
+        let shared = &self.0.cluster.shared;
+        shared.with_engine(|engine, now| Ok(engine.run_remaining(now, *id))).unwrap_or_default()
     }
 
     /// Ends all waits, from any thread. A run in progress counts as failed.
@@ -188,7 +208,7 @@ impl Run {
     pub fn is_held(&self) -> bool {
         self.is_current()
             && match &self.runner.0.source {
-                Source::Engine(_) => self.runner.status() == Some(RunStatus::Running),
+                Source::Engine(_) => self.runner.status().is_some_and(|it| it.is_held()),
                 Source::Leadership(supervisor) => supervisor.is_held(),
             }
     }

@@ -42,6 +42,7 @@ mod sealed;
 mod seeds;
 mod starting;
 mod state;
+mod tasks;
 #[cfg(feature = "tracing")]
 mod tracing;
 mod validity;

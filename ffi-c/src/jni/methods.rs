@@ -619,6 +619,13 @@ super::define_methods! {
         => crate::run::seafoam_run_is_held(run.get());
     c"runLost" c"(JJ[J)J" (run: Long, timeout_millis: Long) [error]
         => crate::run::seafoam_run_lost(run.get(), timeout_millis.get(), &raw mut error);
+    c"runExtend" c"(JJJ[J)J" (run: Long, at_least_millis: Long, at_most_millis: Long) [is_held, error]
+        => crate::run::seafoam_run_extend(
+            run.get(),
+            at_least_millis.get(),
+            at_most_millis.get(),
+            &raw mut is_held,
+            &raw mut error);
     c"runProgress" c"(J[J)J" (run: Long) []
         => crate::run::seafoam_run_progress(run.get());
     c"runHolder" c"(J[J)J" (run: Long) [holder, error]

@@ -143,6 +143,7 @@ pub const OWN: &[&str] = &[
     "seafoam_cluster_job_on_leadership",
     "seafoam_run_next",
     "seafoam_run_end",
+    "seafoam_run_extend",
     "seafoam_run_lost",
     "seafoam_run_cancel",
     "seafoam_run_progress",

@@ -136,7 +136,7 @@ pub const CLUSTER_CALLS: &[Call] = calls! {
     run_task(name: "text", scheduled: "time or none", function: "function of Run") -> "bool", waits,
         "Runs one occurrence of a scheduled task in one process of the cluster.";
     try_lock(name: "text") -> "Lock", waits,
-        "Acquires a lock if it is free, and otherwise names the member that holds it.";
+        "Acquires a lock if it is free, without waiting for its holder.";
     run_as_leader(function: "function of Run") -> "idiom of the language", now,
         "Runs a function whenever this node leads the cluster or a job.";
     // End of cluster calls.

@@ -7,12 +7,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::arguments::check_lock;
 use super::operation::{Operation, Start, Step, Subject, Verdict, retry_delay};
 use super::registers::{Registers, Request, Response};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::level::LogLevel;
 use crate::api::task::{LockOptions, Overlap, RunOutcome, TaskOptions};
 use crate::context::Context;
+use crate::limits;
 use crate::time::Time;
 use crate::wire::ClaimKey;
 
@@ -23,6 +25,8 @@ const LONGEST_POLL: Duration = Duration::from_secs(1);
 pub(super) const PATIENCE: Duration = Duration::from_secs(2);
 /// Time for which that is retried in the background.
 const BACKGROUND: Duration = Duration::from_secs(3600);
+/// The rates of two clocks differ by less than one part in this many.
+const RATE_MARGIN: u32 = 500;
 
 /// What the application can observe of a call.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -34,12 +38,22 @@ pub enum RunStatus {
     Offered,
     /// The application has started, and is the holder.
     Running,
+    /// The same, while new hold times of its lock are being recorded.
+    Extending,
     /// The application has started, but another holder may begin. This run is never held again.
     Lost,
     /// The end of the run is being recorded.
     Ending,
     /// No further run follows. If a lock was not acquired, this names its holder.
     Over(Result<Option<Arc<str>>>),
+}
+
+impl RunStatus {
+    /// Returns whether the application has started, and excludes all others.
+    #[must_use]
+    pub const fn is_held(&self) -> bool {
+        matches!(self, Self::Running | Self::Extending)
+    }
 }
 
 /// The numbers of a run.
@@ -65,7 +79,7 @@ pub(super) struct Call {
     pub(super) key: ClaimKey,
     subject: Subject,
     pub(super) status: RunStatus,
-    /// No attempt starts after this time.
+    /// No attempt starts after this time, and no extension completes.
     deadline: Time,
     /// The step that waits for its result, and since when.
     pub(super) request: Option<(Step, Time)>,
@@ -74,7 +88,7 @@ pub(super) struct Call {
     poll: Duration,
     grant: Option<Grant>,
     /// Until when this call is certainly the holder.
-    valid_until: Time,
+    pub(super) valid_until: Time,
     start: Option<Start>,
     /// Whether the first attempt of the occurrence is known to have started.
     is_decided: bool,
@@ -137,7 +151,7 @@ impl Call {
     }
 
     pub(super) const fn is_working(&self) -> bool {
-        matches!(self.status, RunStatus::Running | RunStatus::Lost)
+        self.status.is_held() || matches!(self.status, RunStatus::Lost)
     }
 
     fn title(&self) -> String {
@@ -177,6 +191,7 @@ impl Call {
             RunStatus::Ending => after(PATIENCE),
             RunStatus::Waiting | RunStatus::Offered => due.min(self.deadline),
             RunStatus::Running => due.min(self.valid_until),
+            RunStatus::Extending => self.deadline.min(self.valid_until),
             RunStatus::Lost => due,
             RunStatus::Over(_) => after(BACKGROUND),
         }
@@ -217,10 +232,15 @@ impl Call {
                     io.ctx.log(LogLevel::Warn, text);
                 }
             }
+            RunStatus::Extending if io.now >= self.deadline.min(self.valid_until) => {
+                self.cancel(io);
+                self.status = RunStatus::Lost;
+            }
             RunStatus::Over(_) if age >= BACKGROUND => _ = self.cancel(io),
             RunStatus::Waiting
             | RunStatus::Offered
             | RunStatus::Running
+            | RunStatus::Extending
             | RunStatus::Lost
             | RunStatus::Ending
             | RunStatus::Over(_) => {}
@@ -281,6 +301,32 @@ impl Call {
         Some(grant)
     }
 
+    /// Replaces the hold times of a lock without a lease. They count from now.
+    pub(super) fn extend(
+        &mut self,
+        io: &mut Io<'_>,
+        at_least: Duration,
+        at_most: Duration,
+    ) -> Result<()> {
+        self.check_times(io);
+        let Subject::Lock(options @ LockOptions { at_most: Some(_), .. }) = self.subject else {
+            let text =
+                format!("{} has a lease: only a maximum hold time can be extended", self.title());
+            return Err(Error::new(ErrorCode::InvalidConfig, text));
+        };
+        let options = LockOptions { at_least, at_most: Some(at_most), ..options };
+        check_lock(&self.name, &options)?;
+        let Some(start) = self.start.take_if(|_| self.status.is_held()) else { return Ok(()) };
+        let start = Start { at: io.now, ..start };
+        (self.subject, self.start) = (Subject::Lock(options), Some(start.clone()));
+        // A shorter time can take effect before its response arrives.
+        self.valid_until = self.valid_until.min(io.now + (at_most - at_most / RATE_MARGIN));
+        self.deadline = io.now + options.timeout.min(limits::WAIT);
+        self.status = RunStatus::Extending;
+        self.send(io, Step::Renew(start), false);
+        Ok(())
+    }
+
     /// Ends the run. The call takes part in the retries of a failure, unless it has stopped seeking.
     pub(super) fn end(&mut self, io: &mut Io<'_>, failure: Option<&str>) {
         let (Some(start), Some(grant), true) = (self.start.clone(), self.grant, self.is_working())
@@ -326,7 +372,7 @@ impl Call {
         let lease = io.ctx.settings.leader_lease();
         if let Verdict::Held { token, attempt, held } = verdict {
             // With a lease, the work gets time to stop. Otherwise the margin covers only clock rates.
-            let margin = if self.has_lease() { lease / 5 } else { held / 500 };
+            let margin = if self.has_lease() { lease / 5 } else { held / RATE_MARGIN };
             self.valid_until = response.basis + (held - margin);
             self.due = (response.basis + lease / 4).min(self.valid_until);
             self.grant = Some(Grant { token, attempt });
@@ -337,6 +383,9 @@ impl Call {
                 self.due = (io.now + lease / 4).min(self.valid_until);
             }
             (Step::Acquire, Verdict::Held { .. }) => self.send(io, Step::Acquire, true),
+            (Step::Renew(_), Verdict::Held { .. }) if self.status == RunStatus::Extending => {
+                (self.status, self.due) = (RunStatus::Running, Time::NEVER);
+            }
             (Step::Renew(_), Verdict::Held { .. }) => {}
             (Step::Renew(_), _) => self.on_replaced(),
             // The other call runs the occurrence, or records it as missed.
@@ -371,6 +420,7 @@ impl Call {
     fn on_error(&mut self, io: &mut Io<'_>, step: &Step, (error, has_written): (&Error, bool)) {
         let error = Error::new(error.code(), format!("{}: {}", self.title(), error.message()));
         match step {
+            Step::Renew(_) if !self.has_lease() => self.status = RunStatus::Lost,
             Step::Renew(_) => self.due = io.now + LONGEST_POLL,
             Step::End(..) => {
                 io.ctx.log(LogLevel::Warn, format!("the end is not recorded: {error}"));

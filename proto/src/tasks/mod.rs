@@ -117,8 +117,23 @@ impl Tasks {
         self.calls.get(&id).map_or(RunStatus::Over(Ok(None)), |call| call.status.clone())
     }
 
+    /// Returns until when the run of a call is held unless it is renewed.
+    pub(crate) fn held_until(&self, id: RunId) -> Time {
+        let call = self.calls.get(&id).filter(|call| call.status.is_held());
+        call.map_or(Time::ZERO, |call| call.valid_until)
+    }
+
     pub(crate) fn start(&mut self, node: Node<'_>, id: RunId, host: Arc<str>) -> Option<Grant> {
         self.update(node, id, |call, io| call.start(io, host)).flatten()
+    }
+
+    pub(crate) fn extend(
+        &mut self,
+        node: Node<'_>,
+        id: RunId,
+        (at_least, at_most): (Duration, Duration),
+    ) -> Result<()> {
+        self.update(node, id, |call, io| call.extend(io, at_least, at_most)).unwrap_or(Ok(()))
     }
 
     pub(crate) fn end(&mut self, node: Node<'_>, id: RunId, failure: Option<&str>) {

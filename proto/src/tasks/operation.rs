@@ -40,7 +40,7 @@ pub(crate) enum Step {
     /// Undoes an `Acquire` that may have taken effect. With `is_late`, the occurrence is missed unless it
     /// is decided.
     Withdraw { is_late: bool },
-    /// Extends the lease. The first renewal confirms a reservation.
+    /// Extends the lease or the maximum hold time. The first renewal confirms a reservation.
     Renew(Start),
     /// Releases the lock or records the outcome, as of this time.
     End(Start, Time, RunOutcome),
@@ -142,7 +142,7 @@ impl Operation {
                 let name = member.map_or(&entry.member, |member| &member.identity.name);
                 return (None, Verdict::Over(Some(Arc::clone(name))));
             }
-            Step::Renew(start) => lease.max(minimum(start)),
+            Step::Renew(start) => options.at_most.unwrap_or_else(|| lease.max(minimum(start))),
             Step::End(start, ..) => return (Some(minimum(start)), Verdict::Over(None)),
             Step::Acquire | Step::Withdraw { .. } => {
                 return (Some(Duration::ZERO), Verdict::Over(None));

@@ -30,11 +30,15 @@ def facts(jdk: Path, classes: Path) -> set[Fact]:
     )
     bodies = {name: body for _, _, name, _, body in found}
     public = {name for modifiers, _, name, _, _ in found if "public" in modifiers}
+    supertypes = {name: re.findall(r"\w+\.[\w.$]+", rest) for _, _, name, rest, _ in found}
     result = set()
-    for modifiers, kind, name, rest, body in found:
+    for modifiers, kind, name, _, body in found:
         if name not in public:
             continue
-        parents = re.findall(r"\w+\.[\w.$]+", rest)
+        parents = list(supertypes[name])
+        for parent in parents:  # the members of hidden classes are inherited too
+            inherited = supertypes.get(parent, []) if parent not in public else []
+            parents += [it for it in inherited if it not in parents]
         result.add((name, kind))
         result |= {(name, f"is a {it}") for it in parents if it in public or it not in bodies}
         if "final" not in modifiers:

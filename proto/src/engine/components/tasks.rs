@@ -1,6 +1,7 @@
 //! The calls of the engine that concern tasks and locks, and the requests of operators about them.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::task::{LockOptions, TaskOptions, TaskRecord};
@@ -56,6 +57,20 @@ impl Engine {
 
     pub(crate) fn run_status(&mut self, now: Time, id: RunId) -> RunStatus {
         self.with_tasks(now, |tasks, node| tasks.status(node, id))
+    }
+
+    pub(crate) fn run_remaining(&self, now: Time, id: RunId) -> Duration {
+        self.tasks.held_until(id).since(now)
+    }
+
+    pub(crate) fn extend_lock(
+        &mut self,
+        now: Time,
+        id: RunId,
+        at_least: Duration,
+        at_most: Duration,
+    ) -> Result<()> {
+        self.with_tasks(now, |tasks, node| tasks.extend(node, id, (at_least, at_most)))
     }
 
     /// Returns a call whose status has changed.

@@ -1499,6 +1499,18 @@ final class C {
     }
   }
 
+  static boolean runExtend(Handle run, long atLeastMillis, long atMostMillis) {
+    var raw = run.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.runExtend(raw, atLeastMillis, atMostMillis, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0] != 0;
+    } finally {
+      run.release();
+    }
+  }
+
   static void runProgress(Handle run) {
     var raw = run.acquire();
     try {

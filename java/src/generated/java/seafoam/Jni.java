@@ -425,6 +425,8 @@ final class Jni {
 
   static native long runLost(long run, long timeoutMillis, long[] stored);
 
+  static native long runExtend(long run, long atLeastMillis, long atMostMillis, long[] stored);
+
   static native long runProgress(long run, long[] stored);
 
   static native long runHolder(long run, long[] stored);

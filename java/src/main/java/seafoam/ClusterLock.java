@@ -1,5 +1,6 @@
 package seafoam;
 
+import java.time.Duration;
 import java.util.Optional;
 
 /** The result of {@link Cluster#tryLock}. Closing it releases the lock if that was acquired. */
@@ -35,6 +36,20 @@ public final class ClusterLock implements AutoCloseable {
   /** Returns whether the caller still has the lock. Each call reads the clock. */
   public boolean isHeld() {
     return run.isHeld();
+  }
+
+  /**
+   * Replaces the minimum and the maximum hold time, which then count from now. The token stays.
+   *
+   * @return false if the lock has expired, or if nobody can decide within 5 s. It then counts as
+   *     lost.
+   * @throws SeafoamException {@code INVALID_CONFIG} if the lock has a lease, or for a time that is
+   *     not accepted; {@code CLOSED} if it was released or not acquired.
+   */
+  public boolean extend(Duration atLeast, Duration atMost) {
+    var least = atLeast.isZero() ? 0 : TaskCalls.positive("atLeast", atLeast);
+    var most = TaskCalls.positive("atMost", atMost);
+    return Blocking.getUninterruptibly(() -> C.runExtend(runs, least, most));
   }
 
   /** Returns when others can acquire the lock, or after 2 s if its release cannot be recorded. */

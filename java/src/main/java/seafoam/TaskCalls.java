@@ -3,6 +3,7 @@ package seafoam;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 
 /** The calls of {@link Cluster} for scheduled tasks, locks and the functions of leaders. */
@@ -57,12 +58,25 @@ abstract sealed class TaskCalls extends ClusterCalls permits Cluster {
     }
   }
 
+  /** See {@link #runTask}. The function runs on another thread. */
+  public CompletableFuture<Boolean> runTaskAsync(
+      String name, Instant scheduled, TaskOptions options, Handler<Run> function) {
+    return Blocking.getAsync(
+        () -> {
+          try {
+            return runTask(name, scheduled, options, function);
+          } catch (ExecutionException failed) {
+            throw (Exception) failed.getCause();
+          }
+        });
+  }
+
   /**
-   * Acquires a lock if it is free, and otherwise names the member that holds it.
+   * Acquires a lock if it is free, without waiting for its holder.
    *
-   * <p>The name has 1 to 1024 bytes. The lock excludes all other calls, including those of this
-   * process. It has a lease, which is renewed until the lock is released, and expires if the
-   * process dies.
+   * <p>If the lock is held, the result names the member that holds it. The name of a lock has 1 to
+   * 1024 bytes. A lock excludes all other calls, including those of this process. It has a lease,
+   * which is renewed until the lock is released, and expires if the process dies.
    *
    * <p>With a minimum hold time, the lock stays held for that long even if it is released or its
    * process exits. With a maximum hold time, it has no lease: it outlives its process, and expires
@@ -87,6 +101,12 @@ abstract sealed class TaskCalls extends ClusterCalls permits Cluster {
   /** Acquires a lock with a lease. See {@link #tryLock(String, Duration, Duration)}. */
   public ClusterLock tryLock(String name) {
     return tryLock(name, Duration.ZERO, null);
+  }
+
+  /** See {@link #tryLock(String, Duration, Duration)}. Cancelling the future releases the lock. */
+  public CompletableFuture<ClusterLock> tryLockAsync(
+      String name, Duration atLeast, Duration atMost) {
+    return Blocking.getAsync(() -> tryLock(name, atLeast, atMost), ClusterLock::close);
   }
 
   /**

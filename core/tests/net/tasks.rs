@@ -1,0 +1,99 @@
+//! The Rust interface of tasks, locks and the functions of leaders, over real sockets.
+
+use std::cell::RefCell;
+use std::time::{Duration, SystemTime};
+
+use crate::net_support::{LONG, cluster_name, config, crash, free_ports, ready, start};
+use seafoam::{Cluster, Error, ErrorCode, Lock, LockOptions, RunOutcome, TaskOptions, TryLock};
+
+const HOUR: Duration = Duration::from_secs(3600);
+
+/// Starts a voter and another node.
+fn pair() -> (Cluster, Cluster) {
+    let (cluster, port) = (cluster_name(), free_ports(1)[0]);
+    let list = [format!("127.0.0.1:{port}")];
+    let config = || config(&cluster).lighthouses(list.to_vec());
+    let (first, second) = (start(config().listen_port(port)), start(config()));
+    ready(&[&first, &second], 2);
+    (first, second)
+}
+
+fn block_on<T>(future: impl Future<Output = T>) -> T {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    runtime.block_on(async { tokio::time::timeout(LONG, future).await }).unwrap()
+}
+
+fn try_lock(cluster: &Cluster, options: LockOptions) -> Option<Lock> {
+    match cluster.try_lock("lock", options).wait().unwrap() {
+        TryLock::Acquired(lock) => Some(lock),
+        _ => None,
+    }
+}
+
+#[test]
+fn a_failed_run_is_retried_by_another_node_and_recorded() {
+    let ((first, second), scheduled) = (pair(), Some(SystemTime::now()));
+    let runs = RefCell::new(Vec::new());
+    let call = |cluster: &Cluster| {
+        let (cluster, runs) = (cluster.clone(), &runs);
+        async move {
+            let name = cluster.local_node().unwrap().name.clone();
+            let function = |run: seafoam::Run| {
+                runs.borrow_mut().push((name.clone(), run.token()));
+                let failure = Error::new(ErrorCode::Busy, "intended");
+                std::future::ready(if run.attempt() == 1 { Err(failure) } else { Ok(()) })
+            };
+            cluster.run_task("report", scheduled, TaskOptions::default().retries(1), function).await
+        }
+    };
+    let results = block_on(async { tokio::join!(call(&first), call(&second)) });
+    let mut results = <[_; 2]>::from(results).map(|result| result.ok());
+    results.sort_unstable();
+    assert_eq!(results, [None, Some(true)]);
+    assert!(!block_on(call(&first)).unwrap());
+    let [(failed, low), (succeeded, high)] = <[_; 2]>::try_from(runs.take()).unwrap();
+    assert!(failed != succeeded && low < high);
+    let last = first.tasks().wait().unwrap().remove(0).last_run.unwrap();
+    assert_eq!((last.outcome, last.attempt), (RunOutcome::Done, 2));
+}
+
+#[test]
+fn an_extension_replaces_both_hold_times() {
+    let (first, second) = pair();
+    let lock = try_lock(&second, LockOptions::default().at_least(HOUR).at_most(HOUR)).unwrap();
+    let rejected = lock.extend(2 * HOUR, HOUR).wait().unwrap_err();
+    assert_eq!(rejected.code(), ErrorCode::InvalidConfig);
+    assert!(lock.extend(Duration::ZERO, 2 * HOUR).wait().unwrap() && lock.is_held());
+    assert!(try_lock(&first, LockOptions::default()).is_none());
+    lock.release().wait().unwrap();
+
+    let leased = try_lock(&first, LockOptions::default()).unwrap();
+    assert_eq!(leased.extend(HOUR, HOUR).wait().unwrap_err().code(), ErrorCode::InvalidConfig);
+}
+
+#[test]
+fn a_lock_is_lost_if_nobody_can_decide_its_extension() {
+    let (voter, member) = pair();
+    let options = LockOptions::default().at_most(HOUR).timeout(Duration::from_secs(3));
+    let lock = try_lock(&member, options).unwrap();
+    crash(voter);
+    assert!(!lock.extend(Duration::ZERO, 2 * HOUR).wait().unwrap() && !lock.is_held());
+}
+
+#[test]
+fn the_function_of_a_leader_runs_again_after_an_error_and_ends_with_the_leave() {
+    let ((first, _second), terms) = (pair(), RefCell::new(Vec::new()));
+    let function = |run: seafoam::Run| {
+        terms.borrow_mut().push(run.token());
+        let (is_first, cluster) = (terms.borrow().len() == 1, first.clone());
+        async move {
+            if is_first {
+                return Err(Error::new(ErrorCode::Busy, "intended"));
+            }
+            std::thread::spawn(move || crate::net_support::leave(&cluster));
+            std::future::pending().await
+        }
+    };
+    block_on(first.run_as_leader(None, None, function)).unwrap();
+    assert!(matches!(terms.take()[..], [low, high] if low < high));
+}
