@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import signal
 import socket
 import time
 import urllib.request
@@ -72,6 +73,28 @@ def test_a_failed_command_is_retried_and_its_runs_are_shown(agent: dict[str, str
     assert run("tasks", env=agent)[0] == 1
     with urllib.request.urlopen(f"http://{agent['SEAFOAM_ADMIN_ADDRESS']}/metrics") as response:
         assert 'seafoam_task_last_run{task="report",outcome="failed"' in response.read().decode()
+
+
+@pytest.mark.parametrize("agent", ["voter"], indirect=True)
+@pytest.mark.parametrize("blow", [signal.SIGKILL, signal.SIGSTOP])
+def test_the_retry_starts_after_the_lost_command_and_its_child_have_ended(
+    agent: dict[str, str], tmp_path: Path, blow: signal.Signals
+) -> None:
+    lines = tmp_path / "lines"
+    write = f"echo $SEAFOAM_ATTEMPT >> {lines}; sleep 0.02"
+    first = f"(trap '' TERM; while :; do {write}; done) & wait"
+    script = (
+        f"if [ $SEAFOAM_ATTEMPT = 1 ]; then {first}; else for _ in 1 2 3 4 5; do {write}; done; fi"
+    )
+    at = f"--at={int(time.time())}"
+    once = ("once", "--task", "report", at, "--retries=1", "--", "sh", "-c", script)
+    with running(*once, log=tmp_path / "first.log", env=agent) as victim:
+        until("the first attempt runs", lines.exists)
+        victim.send_signal(blow)
+        assert run(*once, env=agent)[0] == 0
+        victim.kill()
+    attempts = lines.read_text().split()
+    assert (attempts[-5:], attempts.count("2")) == (["2"] * 5, 5)
 
 
 def test_one_machine_remembers_a_task_in_its_directory(tmp_path: Path) -> None:

@@ -16,6 +16,8 @@ mod terminal;
 mod times;
 
 pub use guard::Guard;
+pub use run::{Ended, Permit, Run, adopt_orphans};
+pub use times::Times;
 
 use std::ffi::OsString;
 use std::time::Duration;
@@ -29,9 +31,7 @@ use crate::outcome::{Failure, NO, Outcome, REFUSED, UNREACHABLE};
 use crate::query::seconds;
 use crate::secrets::Secrets;
 use crate::signals::{HUP, INT, Signals, TERM};
-use role::Role;
-use run::{Ended, Run};
-use times::Times;
+use role::{Role, Tenure};
 
 /// First argument of this program if it runs as the guard.
 pub const GUARD: &str = "lead-guard";
@@ -120,9 +120,7 @@ impl Lead {
             times = times.within(lease * 3 / 5); // the shortest permit while all is well
         }
         let mut signals = Signals::open(&PASSED_ON)?;
-        #[cfg(any(target_os = "linux", target_os = "android"))]
-        rustix::process::set_child_subreaper(Some(rustix::process::getpid()))
-            .map_err(|error| Failure::new(FAILED, format!("prctl: {error}")))?;
+        adopt_orphans().map_err(|error| Failure::new(FAILED, format!("prctl: {error}")))?;
         let starting = member::start_beside(config, spare_endpoint, |_| Ok(()));
         let cluster = match member::unless(starting, ending(&mut signals)).await? {
             Ok((cluster, ())) => cluster,
@@ -162,9 +160,10 @@ impl Lead {
             };
             let job = self.job.as_ref().map(|job| format!(" the job {job}")).unwrap_or_default();
             log(LogLevel::Info, &format!("leads{job} in term {term}: starts {}", self.program()));
-            let start = || Run::start(role, term, times, &self.command, self.secrets);
+            let tenure = Tenure(role, term);
+            let start = || Run::start(&tenure, times, &self.command, self.secrets);
             let run = machine::sharing(cluster, !is_job, start)?;
-            let ended = run.supervise(lease, signals).await;
+            let ended = run.supervise(lease, async || signals.next().await).await;
             // Another node can lead at once: nothing of the command runs here.
             role.step_down(term).await?;
             match ended {

@@ -1,6 +1,10 @@
 //! What the hosts compete for: the lead of the cluster, or a job.
 
+use std::time::Duration;
+
 use seafoam::{Cluster, Job, Lease, Pending, Result};
+
+use super::run::Permit;
 
 pub enum Role {
     Leader(Cluster),
@@ -42,5 +46,23 @@ impl Role {
             Self::Leader(cluster) => cluster.step_down(term),
             Self::Job(job) => job.step_down(term),
         }
+    }
+}
+
+/// A role in one term.
+pub struct Tenure<'lead>(pub &'lead Role, pub u64);
+
+impl Permit for Tenure<'_> {
+    fn remaining(&self) -> Option<Duration> {
+        let lease = self.0.lease().filter(|lease| lease.term == self.1)?;
+        Some(Duration::from_millis(lease.remaining_millis))
+    }
+
+    async fn lost(&self) {
+        let _either_way = self.0.deposed(self.1).await;
+    }
+
+    fn variables(&self) -> Vec<(&'static str, u64)> {
+        vec![("SEAFOAM_TERM", self.1)]
     }
 }

@@ -20,13 +20,12 @@ use tokio::time::MissedTickBehavior;
 use super::clock::{Moment, now};
 use super::guard::Guard;
 use super::link::{BYTES, Order, Report};
-use super::role::Role;
 use super::terminal::Lent;
 use super::times::Times;
 use super::{GUARD, family};
 use crate::outcome::{Failure, Outcome, REFUSED};
 use crate::secrets::Secrets;
-use crate::signals::{INT, Signals, TERM};
+use crate::signals::{INT, TERM};
 
 /// Number of times in a lease that the guard learns its end.
 const REPORTS_PER_LEASE: u32 = 20;
@@ -44,10 +43,21 @@ pub enum Ended {
     Lost,
 }
 
+/// What permits the command to run: the lead in one term, or one run of a task.
+pub trait Permit {
+    /// Returns the time until another host can start, or `None` if the permit is lost.
+    fn remaining(&self) -> Option<Duration>;
+
+    /// Completes when the permit is lost.
+    async fn lost(&self);
+
+    /// Returns the environment variables that describe it to the command.
+    fn variables(&self) -> Vec<(&'static str, u64)>;
+}
+
 /// A run of the command.
-pub struct Run<'lead> {
-    role: &'lead Role,
-    term: u64,
+pub struct Run<'lead, P> {
+    permit: &'lead P,
     times: Times,
     guard: Child,
     orders: StdStream,
@@ -62,23 +72,21 @@ pub struct Run<'lead> {
     stopping: Option<i32>,
 }
 
-impl<'lead> Run<'lead> {
+impl<'lead, P: Permit> Run<'lead, P> {
     /// Starts the guard, which waits for the first message before it starts the command.
     pub fn start(
-        role: &'lead Role,
-        term: u64,
+        permit: &'lead P,
         times: Times,
         command: &[OsString],
         secrets: Secrets,
     ) -> Outcome<Self> {
-        let (guard, reader, orders) = spawn(times, term, command, secrets).map_err(|error| {
+        let (guard, reader, orders) = spawn(times, permit, command, secrets).map_err(|error| {
             Failure::new(REFUSED, format!("cannot start the guard of the command: {error}"))
         })?;
         let (reported, reports) = unbounded_channel();
         tokio::spawn(read_reports(reader, reported));
         Ok(Self {
-            role,
-            term,
+            permit,
             times,
             guard,
             orders,
@@ -91,17 +99,21 @@ impl<'lead> Run<'lead> {
         })
     }
 
-    /// Runs the command while this node leads. Passes the signals on that arrive meanwhile.
-    pub async fn supervise(mut self, lease: Duration, signals: &mut Signals) -> Ended {
+    /// Runs the command while it is permitted. Passes the signals on that arrive meanwhile.
+    pub async fn supervise(
+        mut self,
+        lease: Duration,
+        mut next_signal: impl AsyncFnMut() -> i32,
+    ) -> Ended {
         let mut ticks = tokio::time::interval(lease / REPORTS_PER_LEASE);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         self.renew(); // before any other order
-        let mut lost = std::pin::pin!(self.role.deposed(self.term));
+        let mut lost = std::pin::pin!(self.permit.lost());
         let mut is_lost = false;
         loop {
             tokio::select! {
                 biased;
-                _ = &mut lost, if !is_lost => {
+                () = &mut lost, if !is_lost => {
                     is_lost = true;
                     self.overdue = self.overdue.min(now() + self.times.patience());
                     self.order(Order::Kill);
@@ -112,7 +124,7 @@ impl<'lead> Run<'lead> {
                     None => break self.take_over("it has ended").await,
                 },
                 () = until(self.overdue) => break self.take_over("it does not answer").await,
-                number = signals.next() => {
+                number = next_signal() => {
                     if [INT, TERM].contains(&number) {
                         self.stopping = Some(number);
                     }
@@ -126,9 +138,8 @@ impl<'lead> Run<'lead> {
     /// Tells the guard when the lease ends.
     fn renew(&mut self) {
         let before = now();
-        let lease = self.role.lease().filter(|lease| lease.term == self.term);
-        let Some(lease) = lease else { return }; // `deposed` completes as well
-        let until = before + Duration::from_millis(lease.remaining_millis);
+        let Some(remaining) = self.permit.remaining() else { return }; // `lost` completes as well
+        let until = before + remaining;
         if until > self.until {
             self.until = until;
             self.overdue = until.saturating_sub(self.times.margin / 2);
@@ -175,6 +186,13 @@ impl<'lead> Run<'lead> {
     }
 }
 
+/// Makes this process the parent of what a guard leaves behind. Call it before the first run.
+pub fn adopt_orphans() -> std::io::Result<()> {
+    #[cfg(any(target_os = "linux", target_os = "android"))]
+    rustix::process::set_child_subreaper(Some(rustix::process::getpid()))?;
+    Ok(())
+}
+
 /// Waits until this moment, and then for what the guard has reported while this process was stopped.
 async fn until(moment: Moment) {
     tokio::time::sleep(moment.saturating_sub(now())).await;
@@ -195,7 +213,7 @@ async fn read_reports(mut reader: UnixStream, reports: UnboundedSender<Report>) 
 /// group of this process must not reach it. Returns the two directions of the connection as well.
 fn spawn(
     times: Times,
-    term: u64,
+    permit: &impl Permit,
     command: &[OsString],
     secrets: Secrets,
 ) -> std::io::Result<(Child, UnixStream, StdStream)> {
@@ -217,7 +235,7 @@ fn spawn(
         .args(Guard::arguments(its.as_raw_fd(), times))
         .arg("--")
         .args(command)
-        .env("SEAFOAM_TERM", term.to_string())
+        .envs(permit.variables().into_iter().map(|(name, value)| (name, value.to_string())))
         .process_group(0);
     let reader = UnixStream::from_std(own.try_clone()?)?;
     Ok((guard.spawn()?, reader, own))

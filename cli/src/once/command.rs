@@ -3,7 +3,6 @@
 use std::ffi::{OsStr, OsString};
 use std::io;
 use std::process::ExitStatus;
-use std::time::Duration;
 
 use seafoam::Run;
 use tokio::process::{Child, Command};
@@ -19,9 +18,6 @@ const NOT_RUNNABLE: u8 = 126;
 const NOT_FOUND: u8 = 127;
 /// Shells add the number of the signal that ended a program.
 const BY_SIGNAL: i32 = 128;
-
-/// Time from SIGTERM to SIGKILL after a run is lost. No other host begins within a fifth of a lease.
-const STOP_TIME: Duration = Duration::from_millis(500);
 
 const QUIT: i32 = 3;
 /// Signals that ask a program to end.
@@ -48,7 +44,7 @@ impl Signals {
         self.has_ended
     }
 
-    async fn next(&mut self) -> i32 {
+    pub async fn next(&mut self) -> i32 {
         let number = self.received.next().await;
         self.has_ended |= ENDING.contains(&number);
         number
@@ -65,7 +61,7 @@ impl Signals {
     }
 }
 
-fn cannot_run(program: &OsStr, error: &io::Error) -> Failure {
+pub fn cannot_run(program: &OsStr, error: &io::Error) -> Failure {
     let exit = if error.kind() == io::ErrorKind::NotFound { NOT_FOUND } else { NOT_RUNNABLE };
     Failure::new(exit, format!("cannot run {}: {error}", program.to_string_lossy()))
 }
@@ -109,7 +105,7 @@ fn find(_: &OsStr) -> io::Result<()> {
     Ok(())
 }
 
-/// Runs a command to its end, and returns its exit code. It is stopped if `run` is lost.
+/// Runs a command to its end, and returns its exit code. It is killed if `run` is lost.
 pub async fn run(
     words: &[OsString],
     secrets: Secrets,
@@ -121,10 +117,7 @@ pub async fn run(
     };
     let mut command = Command::new(program);
     secrets.apply(command.as_std_mut()).args(arguments);
-    if let Some(run) = run {
-        command.env("SEAFOAM_TOKEN", run.token().to_string());
-        command.env("SEAFOAM_ATTEMPT", run.attempt().to_string());
-    }
+    command.envs(run.into_iter().flat_map(variables).map(|(name, it)| (name, it.to_string())));
     let spawned = command.spawn();
     let mut child = spawned.map_err(|error| cannot_run(program, &error))?;
     let failed = |error| Failure { exit: FAILED, ..cannot_run(program, &error) };
@@ -141,14 +134,20 @@ pub async fn run(
             () = &mut lost => break,
         }
     }
-    pass_on(&child, TERM);
-    if tokio::time::timeout(STOP_TIME, child.wait()).await.is_err() {
-        child.kill().await.map_err(failed)?;
-    }
-    Err(Failure::new(FAILED, "the run has lost its lease, and the command was stopped"))
+    child.kill().await.map_err(failed)?;
+    Err(lease_lost())
 }
 
-fn by_signal(number: i32) -> u8 {
+/// Returns the environment variables of the command of a task.
+pub fn variables(run: &Run) -> [(&'static str, u64); 2] {
+    [("SEAFOAM_TOKEN", run.token()), ("SEAFOAM_ATTEMPT", run.attempt().into())]
+}
+
+pub fn lease_lost() -> Failure {
+    Failure::new(FAILED, "the run has lost its lease, and the command was stopped")
+}
+
+pub fn by_signal(number: i32) -> u8 {
     u8::try_from(BY_SIGNAL + number).unwrap_or(FAILED)
 }
 

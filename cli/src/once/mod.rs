@@ -3,6 +3,8 @@
 mod command;
 mod endpoint;
 mod folder;
+#[cfg(unix)]
+mod guarded;
 mod own_member;
 mod task;
 
@@ -22,7 +24,7 @@ use crate::secrets::Secrets;
 use crate::show::complain;
 use command::{FAILED, Signals};
 use own_member::OwnMember;
-use task::{Task, TaskFlags};
+use task::{Attempts, Task, TaskFlags};
 
 /// Exit code if the claim is not decided in time, as of `timeout`.
 const UNDECIDED: u8 = 124;
@@ -131,7 +133,10 @@ impl Once {
         }
         let linger = member.linger(self.linger);
         let outcome = match &member.runner {
-            Some(runner) => task::run(runner, &self.command, self.secrets, &mut signals).await,
+            Some(runner) => {
+                let (lease, words, secrets) = (member.lease()?, &self.command, self.secrets);
+                task::run(&Attempts { runner, lease, words, secrets }, &mut signals).await
+            }
             None => self.act(won?, &mut signals).await,
         };
         if member.is_voter() && !signals.has_ended() {

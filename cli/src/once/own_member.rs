@@ -217,6 +217,10 @@ impl OwnMember {
         Ok(has_won)
     }
 
+    pub fn lease(&self) -> Outcome<Duration> {
+        Ok(self.cluster.settings()?.leader_lease())
+    }
+
     pub fn is_voter(&self) -> bool {
         let is_listed = self.cluster.local_node().is_ok_and(|node| node.is_lighthouse);
         is_listed && self.cluster.settings().is_ok_and(|settings| has_voters(&settings))

@@ -6,7 +6,9 @@ use std::time::Duration;
 use clap::Args;
 use seafoam::{Cluster, Overlap, Runner, TaskOptions, limits};
 
-use super::command::{self, Signals};
+use super::command::Signals;
+#[cfg(unix)]
+use super::guarded::run as run_command;
 use super::span;
 use crate::outcome::Outcome;
 use crate::secrets::Secrets;
@@ -69,14 +71,23 @@ impl Task {
     }
 }
 
-/// Runs the command for each attempt that this host gets, and returns the last exit code.
-pub async fn run(
-    runner: &Runner,
-    words: &[OsString],
-    secrets: Secrets,
-    signals: &mut Signals,
-) -> Outcome {
-    let mut outcome = Ok(0);
+/// The attempts that this host gets, and their command.
+pub struct Attempts<'task> {
+    pub runner: &'task Runner,
+    #[cfg_attr(not(unix), expect(dead_code, reason = "only the guard needs it"))]
+    pub lease: Duration,
+    pub words: &'task [OsString],
+    pub secrets: Secrets,
+}
+
+#[cfg(not(unix))]
+async fn run_command(it: &Attempts<'_>, run: &seafoam::Run, signals: &mut Signals) -> Outcome {
+    super::command::run(it.words, it.secrets, signals, Some(run)).await
+}
+
+/// Runs the command for each attempt, and returns the last exit code.
+pub async fn run(attempts: &Attempts<'_>, signals: &mut Signals) -> Outcome {
+    let (runner, mut outcome) = (attempts.runner, Ok(0));
     while !signals.has_ended() {
         let is_offered = tokio::select! {
             is_offered = runner.ready() => is_offered?,
@@ -86,7 +97,7 @@ pub async fn run(
             break;
         }
         let Some(run) = runner.start()? else { continue };
-        outcome = command::run(words, secrets, signals, Some(&run)).await;
+        outcome = run_command(attempts, &run, signals).await;
         let failure = match &outcome {
             Ok(0) => None,
             Ok(code) => Some(format!("exit code {code}")),
