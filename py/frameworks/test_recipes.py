@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 import json
-import os
 import queue
 import signal
 import subprocess
-import sys
 import threading
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
@@ -96,21 +94,17 @@ def test_fastapi_does_not_start_if_its_job_can_never_run() -> None:
         server.next("Application startup failed")
 
 
-def test_one_celery_beat_runs_and_another_follows(tmp_path: Path) -> None:
-    command = os.environ.get("SEAFOAM", str(TREE / "target" / "debug" / "seafoam"))
-    beat = ["-m", "celery", "-A", "tasks", "beat", "-l", "info", "-f", "/dev/stdout"]
-    lead = [command, "lead", "--job", "beat", "--", sys.executable, *beat]
-    run = [[*lead, "-s", str(tmp_path / name)] for name in "ab"]
-    execute = (("-c", f"import os; os.execv({command!r}, {words!r})") for words in run)
-    with copies(*execute, CELERY_BROKER_URL="memory://", DJANGO_SETTINGS_MODULE="") as both:
-        senders = {both.next("Sending due task")[0] for _ in range(3)}
-        assert len(senders) == 1
-        (first,) = senders
-        first.kill()
-        for _ in range(3):  # its last lines may still be in the pipe
-            if both.next("Sending due task")[0] is not first:
-                return
-        pytest.fail("the killed beat goes on")
+def test_each_task_of_celery_beat_is_sent_once_through_a_kill() -> None:
+    beat = ("-m", "celery", "-A", "tasks", "beat", "-l", "info", "-f", "/dev/stdout")
+    with copies(beat, beat, CELERY_BROKER_URL="memory://", DJANGO_SETTINGS_MODULE="") as both:
+        sent = [both.next("Sent report") for _ in range(3)]
+        killed = sent[-1][0]
+        killed.kill()
+        while sent[-1][0] is killed:  # its last lines may still be in the pipe
+            sent.append(both.next("Sent report"))
+        sent.append(both.next("Sent report"))
+    times = [int(line.split()[-1]) for _, line in sent]
+    assert len(times) == len(set(times))
 
 
 def test_a_management_command_does_its_work_once() -> None:

@@ -152,7 +152,7 @@ class _Claiming(base.BaseExecutor):  # type: ignore[misc]
             self._cluster(), run.task, run.scheduled, (run.grace(), 0, overlap)
         )
 
-    def _instances(self, job: Job, run: Occurrence) -> list[str]:
+    def _instance_locks(self, job: Job, run: Occurrence) -> list[str]:
         """Return the locks of which a run needs one, if several can run at the same time."""
         count = job.max_instances if job.max_instances > 1 else 0
         return [f"apscheduler {run.task} #{number}" for number in range(count)]
@@ -222,7 +222,7 @@ class ThreadPoolExecutor(_Claiming, pool.ThreadPoolExecutor):  # type: ignore[mi
 
         def as_task(_: object) -> None:
             with ExitStack() as stack:
-                locks = self._instances(job, run)
+                locks = self._instance_locks(job, run)
                 if locks and not any(stack.enter_context(cluster.try_lock(it)) for it in locks):
                     self._warn_of_instances(job)
                     raise _JobFailedError
@@ -286,7 +286,7 @@ class AsyncIOExecutor(_Claiming, asyncio_executors.AsyncIOExecutor):  # type: ig
 
         async def as_task(_: object) -> None:
             async with AsyncExitStack() as stack:
-                locks = self._instances(job, run)
+                locks = self._instance_locks(job, run)
                 for name in locks:
                     if await stack.enter_async_context(await cluster.try_lock(name)):
                         break
