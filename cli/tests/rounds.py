@@ -3,7 +3,7 @@
 
     PYTHONPATH=testing/lab cli/tests/rounds.py [ROUNDS] [SEED] [postgres|kubernetes]
 
-It ends with 1 if two processes have led, worked or won together, or if the work has not resumed.
+It ends with 1 if two processes have done the same work together, or if the work has not resumed.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from rig.relay import PORT, Relay
 
 LEASE_S = 1.0
 HOSTS = tuple(f"host-{number}" for number in range(12))
-SUBJECTS = {"lead", "mailer", "claim", *KEYS}
+SUBJECTS = {"lead", "mailer", "claim", "run", "lock", *KEYS}
 
 
 class Cable(socketserver.ThreadingTCPServer):
@@ -85,6 +85,7 @@ class Platform:
         cable = self.cables[host].server_address[1]
         process = self.made.program(
             "all",
+            "--tasks",
             SEAFOAM_ARBITER=self.store.url().replace(f":{self.store.port}", f":{cable}"),
             SEAFOAM_LISTEN_IP=self.network.listen_ip(host),
             SEAFOAM_LISTEN_PORT=str(PORT),
@@ -218,7 +219,7 @@ def run(kind: str, rounds: str, seed: str) -> bool:
         it.await_progress()
         overlaps, spans = it.made.overlaps(), it.made.spans()
     print(*overlaps, f"{kind}, seed {seed}: {dict(sorted(counts.items()))}", sep="\n")
-    tenures = {name: len(spans[name]) for name in ("lead", "mailer", "claim")}
+    tenures = {name: len(spans[name]) for name in sorted(SUBJECTS - {*KEYS})}
     print(f"{tenures}, {sum(len(spans[key]) for key in KEYS)} on keys, {len(overlaps)} overlaps")
     return not overlaps
 

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """Measures the arbiter with its default leases, beside client-go's election and etcd's lock.
 
-    succession.py [TRIALS]
+    succession.py [TRIALS] [WORD]
 
 Each trial has three processes, and ends the one that leads. No last will shortens the wait.
+With WORD, only the cases whose names contain it run.
 """
 
 from __future__ import annotations
@@ -76,6 +77,19 @@ def from_zero(url: str) -> float:
         return (made.latest("mailer", after=first).begin - started) / 1e9
 
 
+def retry(url: str) -> float:
+    """Return the seconds from the kill of the process that runs a task, to the retry."""
+    with cluster(url) as made:
+        at = f"--at={time.time()}"
+        for _ in range(3):
+            made.program("task", at)
+        first = made.latest("run")
+        settle()
+        killed = made.kill(first.process)
+        time.sleep(0.5)
+        return (made.latest("run", after=first).begin - killed) / 1e9
+
+
 def rival(words: list[str], sign: str, how: signal.Signals) -> float:
     """The same for a program that prints `sign` when it leads."""
     with tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as stack:
@@ -145,17 +159,18 @@ def rows(postgres: Postgres, kubernetes: Kubernetes) -> Iterable[tuple[str, Tria
         yield f"{how.name}, etcd", partial(etcd, kubernetes, how)
     for store in (postgres, kubernetes):
         yield f"start from zero, {type(store).__name__}", partial(from_zero, store.url())
+        yield f"SIGKILL, {type(store).__name__}, retry of a task", partial(retry, store.url())
 
 
-def main(trials: str = "6") -> None:
+def main(trials: str = "6", word: str = "") -> None:
     """Print a table."""
     with servers() as running, ThreadPoolExecutor(2) as pool:
         postgres, kubernetes = Postgres(running).create(), Kubernetes(running).create()
         print("| case | median s | max s |\n| --- | --- | --- |")
-        for name, trial in rows(postgres, kubernetes):
+        for name, trial in (it for it in rows(postgres, kubernetes) if word in it[0]):
             times = [it.result() for it in [pool.submit(trial) for _ in range(int(trials))]]
             print(f"| {name} | {statistics.median(times):.2f} | {max(times):.2f} |", flush=True)
-        for store in (postgres, kubernetes):
+        for store in () if word else (postgres, kubernetes):
             print(f"{type(store).__name__}: {load(store.url()):.1f} requests/s at rest", flush=True)
 
 
