@@ -37,6 +37,11 @@
       <groupId>org.springframework.integration</groupId>
       <artifactId>spring-integration-core</artifactId>
     </dependency>
+    <dependency>
+      <groupId>net.javacrumbs.shedlock</groupId>
+      <artifactId>shedlock-spring</artifactId>
+      <version>7.7.0</version>
+    </dependency>
   </dependencies>
   <build>
     <finalName>shop</finalName>

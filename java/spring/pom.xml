@@ -5,7 +5,7 @@
   <artifactId>seafoam-spring-boot-starter</artifactId>
   <version>0.2.0</version>
   <name>seafoam-spring-boot-starter</name>
-  <description>Cluster membership, leader election and cache invalidation for Spring Boot</description>
+  <description>Cluster membership, leader election, scheduler locks and cache invalidation for Spring Boot</description>
   <licenses>
     <license>
       <name>Apache-2.0</name>
@@ -16,6 +16,7 @@
   <properties>
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
+    <shedlock.version>6.6.1</shedlock.version>
     <output>${project.basedir}/../../target/java/spring</output>
   </properties>
 
@@ -77,10 +78,22 @@
       <artifactId>spring-integration-core</artifactId>
       <optional>true</optional>
     </dependency>
+    <dependency>
+      <groupId>net.javacrumbs.shedlock</groupId>
+      <artifactId>shedlock-core</artifactId>
+      <version>${shedlock.version}</version>
+      <optional>true</optional>
+    </dependency>
 
     <dependency>
       <groupId>org.springframework.boot</groupId>
       <artifactId>spring-boot-starter-test</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>net.javacrumbs.shedlock</groupId>
+      <artifactId>shedlock-test-support</artifactId>
+      <version>${shedlock.version}</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

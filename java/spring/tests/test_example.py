@@ -123,6 +123,26 @@ class Shop:
         now = time.time() * 1000
         return until(lambda: [it[2] for it in self.mail() if it[0] > now])[-1]
 
+    def reports(self) -> list[tuple[int, str, str]]:
+        """Return the time, the kind and the process of each begin and end of a report."""
+        pattern = re.compile(r"^report (begins|ends) at (\d+)\n", re.MULTILINE)
+        logs = {name: (self.directory / f"{name}.log").read_text() for name in NAMES}
+        found = ((name, pattern.findall(log)) for name, log in logs.items())
+        return sorted((int(at), kind, name) for name, lines in found for kind, at in lines)
+
+    def reporter(self) -> str:
+        """Wait until a report begins, and return who writes it."""
+        now = time.time() * 1000
+        return until(lambda: [it for it in self.reports() if it[0] > now and it[1] == "begins"])[0][
+            2
+        ]
+
+    def restart(self, name: str) -> None:
+        self.processes[name].terminate()
+        self.processes[name].wait(WORK_TIMEOUT_SECONDS - 1)
+        self.start(name)
+        until(lambda: all(map(self.is_healthy, NAMES)))
+
     def check_caches(self, cents: int) -> None:
         for name in NAMES:
             self.ask(name, "/prices/1")
@@ -139,7 +159,7 @@ def database(request: pytest.FixtureRequest) -> Iterator[Postgres | None]:
 @pytest.mark.parametrize(
     ("boot", "database"), [("3.5.16", "voters"), ("4.2.0", "arbiter")], indirect=["database"]
 )
-def test_one_mailer_and_fresh_prices_through_a_deployment_and_a_crash(
+def test_one_mailer_one_reporter_and_fresh_prices_through_a_deployment_and_a_crash(
     boot: str, database: Postgres | None, tmp_path: Path
 ) -> None:
     shop = Shop(build(boot, tmp_path), tmp_path, database)
@@ -155,18 +175,23 @@ def test_one_mailer_and_fresh_prices_through_a_deployment_and_a_crash(
         assert [shop.ask(name, "/prices/1") for name in NAMES] == ["100"] * len(NAMES)
 
         for cents, name in enumerate(NAMES):
-            shop.processes[name].terminate()
-            shop.processes[name].wait(WORK_TIMEOUT_SECONDS - 1)
-            shop.start(name)
-            until(lambda: all(map(shop.is_healthy, NAMES)))
+            shop.restart(name)
             shop.mailer()
             shop.check_caches(cents)
         assert {name for _, _, name in shop.mail()} > {first}
+
+        shop.restart(shop.reporter())
+        shop.reporter()
+        # Each report has ended before the next one began, also when its process got SIGTERM.
+        reports = [it[1:] for it in shop.reports()]
+        for begin, end in zip(reports[::2], reports[1::2], strict=False):
+            assert (begin, end) == (("begins", begin[1]), ("ends", begin[1])), reports
 
         crashed = shop.mailer()
         shop.processes[crashed].kill()
         shop.processes[crashed].wait()
         assert shop.mailer() != crashed
+        assert shop.reporter() != crashed
     finally:
         for process in shop.processes.values():
             process.kill()

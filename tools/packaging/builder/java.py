@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from xml.sax.saxutils import escape
 
-from builder import archive, command, legal, names, trial
+from builder import archive, command, legal, names, starter, trial
 from builder.archive import Entry
 from builder.platforms import Platform, own
 from builder.problem import ImpossibleError, ProblemError
@@ -35,8 +35,10 @@ def lacking() -> str:
     return ""
 
 
-def build(libraries: Mapping[Platform, Path], dist: Path) -> tuple[Path, Path]:
-    """Write the jar, and an archive of a repository that has it with its sources and Javadoc."""
+def build(
+    libraries: Mapping[Platform, Path], dist: Path, *, has_starter: bool = True
+) -> tuple[Path, Path]:
+    """Write the jar, and an archive of a repository with it and the Spring Boot starter."""
     work = BUILT / "java"
     words = ["make", "-C", str(TREE / "java"), "classes", "javadoc", f"OUT={work}"]
     command.run(words, log=command.log_file("java"))
@@ -58,20 +60,28 @@ def build(libraries: Mapping[Platform, Path], dist: Path) -> tuple[Path, Path]:
     files = {_stem(group) + ending: content for ending, content in parts.items()}
     if group != released_group:
         files[f"{_stem(released_group)}.pom"] = _pom("relocation.xml.in")
+    jar, repository = dist / f"seafoam-{version()}.jar", dist / f"{REPOSITORY}-{version()}.zip"
+    jar.write_bytes(parts[".jar"])
+    if has_starter:
+        made, stem = starter.build(jar, jdk()), _stem(group, starter.ARTIFACT)
+        files |= {
+            f"{stem}.jar": _jar(_files(made.classes), work),
+            f"{stem}-sources.jar": _jar(_files(made.sources), work),
+            f"{stem}-javadoc.jar": _jar(_files(made.javadoc), work),
+            f"{stem}.pom": starter.pom(parts[".pom"].decode()),
+        }
     # Maven Central requires both checksums.
     files |= {
         f"{path}.{kind}": hashlib.new(kind, content, usedforsecurity=False).hexdigest().encode()
         for path, content in files.items()
         for kind in ("md5", "sha1")
     }
-    jar, repository = dist / f"seafoam-{version()}.jar", dist / f"{REPOSITORY}-{version()}.zip"
-    jar.write_bytes(parts[".jar"])
     archive.write(repository, {path: Entry(content) for path, content in files.items()})
     return jar, repository
 
 
-def _stem(group: str) -> str:
-    return f"{REPOSITORY}/{group.replace('.', '/')}/seafoam/{version()}/seafoam-{version()}"
+def _stem(group: str, artifact: str = "seafoam") -> str:
+    return f"{REPOSITORY}/{group.replace('.', '/')}/{artifact}/{version()}/{artifact}-{version()}"
 
 
 def _pom(template: str) -> bytes:

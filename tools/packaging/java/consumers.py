@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Use the repository for Maven as users do: from Maven and from Gradle, in Java and in Kotlin.
+"""Use the repository for Maven as users do: from Maven and Gradle, in Java, Kotlin and Spring Boot.
 
 The jar has the library in target/release, or in LIBRARY_DIR. Each project is built in an empty
 folder, and two copies of its program greet each other. The last line counts the results.
@@ -18,7 +18,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from builder import command, java, names, trial  # the path above makes them importable
+from builder import command, java, names, starter, trial  # the path above makes them importable
 from builder.platforms import own
 from builder.problem import MissingError, ProblemError, missing
 from builder.runner import Runner
@@ -42,12 +42,22 @@ def maven(language: str, source: str, main_class: str, project: Path) -> Runner:
     # Maven would take the jar of an earlier run from its cache.
     cache = TOOLS / "maven"
     for group in (names.read().maven_group, names.PLACEHOLDERS.maven_group):
-        shutil.rmtree(cache.joinpath(*group.split("."), "seafoam"), ignore_errors=True)
+        for artifact in ("seafoam", starter.ARTIFACT):
+            shutil.rmtree(cache.joinpath(*group.split("."), artifact), ignore_errors=True)
     words = ["mvn", "--batch-mode", "--strict-checksums", f"-Dmaven.repo.local={cache}"]
     words += [f"-Dseafoam.version={version()}", "compile", "dependency:copy-dependencies"]
     command.run(words, cwd=project, environment=_environment(), log=LOG)
     path = f"{project}/target/classes:{project}/target/dependency/*"
     return java.runner(project, "--enable-native-access=ALL-UNNAMED", "-cp", path, main_class)
+
+
+def spring(project: Path) -> Runner:
+    """Build a Spring Boot application whose only dependency is the starter."""
+    pom = project / "pom.xml"
+    pom.write_text(
+        pom.read_text().replace("<artifactId>seafoam<", f"<artifactId>{starter.ARTIFACT}<")
+    )
+    return maven("java", str(trial.PROGRAMS / "SpringHello.java"), "SpringHello", project)
 
 
 def gradle(project: Path) -> Runner:
@@ -83,6 +93,7 @@ def main() -> int:
         "maven": partial(maven, "java", "Hello.java", "Hello"),
         "gradle": gradle,
         "kotlin": partial(maven, "kotlin", "Hello.kt", "HelloKt"),
+        "spring": spring,
     }
     libraries = Path(os.environ.get("LIBRARY_DIR") or target_folder().with_name("release"))
     counts: Counter[str] = Counter()

@@ -42,7 +42,7 @@ def packages(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, Path]:
     folders = {platform: tmp_path_factory.mktemp(platform.name) for platform in PLATFORMS}
     for platform, folder in folders.items():
         (folder / platform.libraries["shared"]).write_text(platform.name)
-    return java.build(folders, tmp_path_factory.mktemp("dist"))
+    return java.build(folders, tmp_path_factory.mktemp("dist"), has_starter=False)
 
 
 def test_the_jar_has_the_library_of_every_platform(packages: tuple[Path, Path]) -> None:
@@ -90,7 +90,7 @@ def test_a_chosen_group_gets_a_relocation_and_a_signed_bundle(
     chosen = names.Names(maven_group="org.example", developer="A & B")
     monkeypatch.setattr(names, "read", lambda: chosen)
     (tmp_path / "libseafoam.so").touch()
-    _, repository = java.build({PLATFORMS[0]: tmp_path}, tmp_path)
+    _, repository = java.build({PLATFORMS[0]: tmp_path}, tmp_path, has_starter=False)
     files, file = unpacked(repository.read_bytes()), f"seafoam/{version()}/seafoam-{version()}"
     moved = ElementTree.fromstring(files[f"seafoam-maven/seafoam/{file}.pom"])
     assert moved.findtext(".//{*}relocation/{*}groupId") == "org.example"

@@ -1,5 +1,6 @@
 package seafoam.spring;
 
+import net.javacrumbs.shedlock.core.LockProvider;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBooleanProperty;
@@ -34,6 +35,16 @@ public final class SeafoamAutoConfiguration {
   @Bean
   CacheOperations seafoamCacheOperations(ObjectProvider<CacheAspectSupport> aspects) {
     return new CacheOperations(aspects);
+  }
+
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(name = "net.javacrumbs.shedlock.core.LockProvider")
+  static final class ShedLock {
+    @Bean
+    @ConditionalOnMissingBean(LockProvider.class)
+    ClusterLockProvider seafoamLockProvider(Cluster cluster) {
+      return new ClusterLockProvider(cluster);
+    }
   }
 
   @Configuration(proxyBeanMethods = false)

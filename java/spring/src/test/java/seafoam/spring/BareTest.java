@@ -28,7 +28,7 @@ class BareTest {
             .filter(
                 it ->
                     !it.matches(
-                        ".*/(spring-boot-actuator|micrometer-core|spring-integration-core)/.*"))
+                        ".*/(spring-boot-actuator|micrometer-core|spring-integration-core|shedlock-core)/.*"))
             .collect(Collectors.joining(File.pathSeparator));
     var process =
         new ProcessBuilder(

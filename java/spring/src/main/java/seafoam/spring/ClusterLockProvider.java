@@ -1,0 +1,88 @@
+package seafoam.spring;
+
+import java.time.Duration;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import net.javacrumbs.shedlock.core.AbstractSimpleLock;
+import net.javacrumbs.shedlock.core.ExtensibleLockProvider;
+import net.javacrumbs.shedlock.core.LockConfiguration;
+import net.javacrumbs.shedlock.core.SimpleLock;
+import net.javacrumbs.shedlock.support.LockException;
+import org.apache.commons.logging.LogFactory;
+import seafoam.Cluster;
+import seafoam.ClusterLock;
+import seafoam.SeafoamException;
+
+/**
+ * Keeps the locks of ShedLock in the cluster. As in a database, a lock outlives its process until
+ * {@code lockAtMostFor} has passed. If nobody can decide within 5 s, {@link #lock} throws a {@link
+ * LockException}, and the method does not run.
+ */
+public final class ClusterLockProvider implements ExtensibleLockProvider {
+  private static final Duration SHORTEST = Duration.ofMillis(1);
+
+  private final Cluster cluster;
+
+  /** Creates a provider. It logs a warning if the cluster has neither an arbiter nor voters. */
+  public ClusterLockProvider(Cluster cluster) {
+    this.cluster = Objects.requireNonNull(cluster, "cluster");
+    if (cluster.get("arbiter").isEmpty() && cluster.get("lighthouses").isEmpty()) {
+      LogFactory.getLog(ClusterLockProvider.class)
+          .warn(
+              "Scheduler locks exclude only the replicas that can reach each other, by default"
+                  + " those on this machine and outside of containers. Set seafoam.arbiter and"
+                  + " seafoam.keys to exclude all.");
+    }
+  }
+
+  @Override
+  public Optional<SimpleLock> lock(LockConfiguration configuration) {
+    try {
+      var name = configuration.getName();
+      var lock = cluster.tryLock(name, configuration.getLockAtLeastFor(), atMost(configuration));
+      return lock.isAcquired() ? Optional.of(new Held(configuration, lock)) : Optional.empty();
+    } catch (SeafoamException failed) {
+      throw new LockException(failed.getMessage(), failed);
+    }
+  }
+
+  /** ShedLock accepts zero. */
+  private static Duration atMost(LockConfiguration configuration) {
+    var time = configuration.getLockAtMostFor();
+    return time.compareTo(SHORTEST) < 0 ? SHORTEST : time;
+  }
+
+  private static final class Held extends AbstractSimpleLock {
+    private final ClusterLock lock;
+    private final long expiresNanos;
+
+    Held(LockConfiguration configuration, ClusterLock lock) {
+      super(configuration);
+      this.lock = lock;
+      expiresNanos = System.nanoTime() + atMost(configuration).toNanos();
+    }
+
+    @Override
+    protected void doUnlock() {
+      lock.close();
+    }
+
+    @Override
+    protected Optional<SimpleLock> doExtend(LockConfiguration next) {
+      try {
+        if (lock.extend(next.getLockAtLeastFor(), atMost(next))) {
+          return Optional.of(new Held(next, lock));
+        }
+      } catch (SeafoamException failed) {
+        throw new LockException(failed.getMessage(), failed);
+      }
+      // ShedLock does not unlock it any more. The method may still run, so it is not released
+      // early.
+      CompletableFuture.delayedExecutor(expiresNanos - System.nanoTime(), TimeUnit.NANOSECONDS)
+          .execute(lock::close);
+      return Optional.empty();
+    }
+  }
+}
