@@ -4,6 +4,7 @@
 # make lint       the format, and the Javadoc
 # make fmt        rewrites the sources in the format
 # make bench      how events reach Java, and what 1,000 clusters leave behind; ARGS=events for the first
+# make rival      messages between three processes, beside Hazelcast
 # LIBRARY_DIR=folder takes a library that was built elsewhere. JAVA_HOME chooses among several JDKs.
 
 SHELL := /bin/bash
@@ -26,7 +27,7 @@ SYSTEM := $(if $(filter Darwin,$(shell uname -s)),macos,linux)
 PLATFORM := $(SYSTEM)-$(if $(filter x86_64,$(shell uname -m)),x64,arm64)$(if $(shell ldd /bin/sh 2>/dev/null | grep musl),-musl)
 LIBRARY := libseafoam.$(if $(filter macos,$(SYSTEM)),dylib,so)
 
-.PHONY: jar classes javadoc check lint fmt bench tools library
+.PHONY: jar classes javadoc check lint fmt bench rival tools library
 
 jar: $(OUT)/seafoam.jar
 classes: $(OUT)/classes/module-info.class
@@ -86,6 +87,16 @@ bench: classes $(BENCH_LIBRARY)
 	@$(subst --release $(RELEASE),--release 22,$(JAVAC)) -cp $(OUT)/classes -d $(OUT)/bench bench/seafoam/*.java
 	@$(JAVA) -Xms256m -Xmx256m -XX:+AlwaysPreTouch -Dseafoam.library=$(BENCH_LIBRARY) \
 	  -cp $(OUT)/classes:$(OUT)/bench seafoam.Bench $(ARGS)
+
+HAZELCAST := $(OUT)/rival/hazelcast-5.7.0.jar
+
+$(HAZELCAST):
+	@JAVA_HOME=$(JDK) mvn --quiet --batch-mode --strict-checksums org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy \
+	  -Dartifact=com.hazelcast:hazelcast:5.7.0 -DoutputDirectory=$(@D)
+
+rival: jar $(HAZELCAST)
+	@$(JDK)/bin/javac -cp $(OUT)/seafoam.jar:$(HAZELCAST) -d $(OUT)/rival bench/Rival.java
+	@$(JAVA) -Xmx512m -cp $(OUT)/seafoam.jar:$(HAZELCAST):$(OUT)/rival Rival
 
 $(TOOLS)/.ready: tools.xml
 	@command -v mvn >/dev/null || { echo 'Maven fetches the tools for Java, and is not installed. Run `make setup`.'; exit 1; }

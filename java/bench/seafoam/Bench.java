@@ -38,7 +38,7 @@ final class Bench {
     void publish(int count) throws Throwable;
   }
 
-  /** A way for broadcasts from a platform thread to a virtual one. */
+  /** A way for broadcasts from a platform thread to another thread. */
   private record Way(Producer producer, Callable<Event> consumer) {}
 
   public static void main(String[] arguments) throws Throwable {
@@ -111,8 +111,12 @@ final class Bench {
     print("million events a second between threads, subscription", rates[0]);
     print("million events a second between threads, ArrayBlockingQueue", rates[1]);
     print("ratio between threads", rates[2]);
-    print("microseconds to a waiting virtual thread, subscription", wakes(ours));
-    print("microseconds to a waiting virtual thread, ArrayBlockingQueue", wakes(theirs));
+    for (var kind : new Thread.Builder[] {Thread.ofVirtual(), Thread.ofPlatform()}) {
+      var name = kind instanceof Thread.Builder.OfVirtual ? "virtual" : "platform";
+      var what = "microseconds to a waiting " + name + " thread, ";
+      print(what + "subscription", wakes(ours, kind));
+      print(what + "ArrayBlockingQueue", wakes(theirs, kind));
+    }
   }
 
   /** Fills the queue and then times only the reader. */
@@ -139,7 +143,8 @@ final class Bench {
     var read = new AtomicInteger();
     var begin = System.nanoTime();
     var reader =
-        onVirtualThread(
+        onThread(
+            Thread.ofVirtual(),
             () -> {
               for (var count = 1; count <= EVENTS; count++) {
                 read(way);
@@ -159,11 +164,12 @@ final class Bench {
     return 1e3 * EVENTS / (System.nanoTime() - begin);
   }
 
-  private static double[] wakes(Way way) throws Throwable {
+  private static double[] wakes(Way way, Thread.Builder kind) throws Throwable {
     var micros = new double[2 * WAKES];
     var sentAt = new AtomicLong();
     var reader =
-        onVirtualThread(
+        onThread(
+            kind,
             () -> {
               for (var index = 0; index < micros.length; index++) {
                 way.consumer.call();
@@ -182,9 +188,9 @@ final class Bench {
     return Arrays.copyOfRange(micros, WAKES, micros.length); // the first half warms up
   }
 
-  private static FutureTask<Void> onVirtualThread(Callable<Void> work) {
+  private static FutureTask<Void> onThread(Thread.Builder kind, Callable<Void> work) {
     var task = new FutureTask<>(work);
-    Thread.startVirtualThread(task);
+    kind.start(task);
     return task;
   }
 

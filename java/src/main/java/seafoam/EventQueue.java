@@ -1,13 +1,15 @@
 package seafoam;
 
 import java.util.Optional;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * The reading end of a subscription in C. Readers pull batches themselves. While there is none,
- * they park, and one platform thread waits in C without reading.
+ * they park, and one platform thread waits in C without reading. For a moment, that can be the
+ * reader itself, which saves the wake-up of a second thread.
  *
  * <p>A cleaner refers to this object, so it must keep no {@link Recovery}: that leads to the
  * cluster, its groups and their subscriptions, which could then never be collected.
@@ -15,6 +17,9 @@ import java.util.concurrent.locks.ReentrantLock;
 final class EventQueue {
   /** Ends a wait in C whose wake-up was used by a reader that was faster. */
   private static final long WATCH_MILLIS = 1000;
+
+  /** How long a reader waits in C itself. It notices an interrupt only afterwards. */
+  private static final long DIRECT_MILLIS = 10;
 
   private final Handle handle;
   private final ReentrantLock lock = new ReentrantLock();
@@ -69,6 +74,7 @@ final class EventQueue {
   private Event refill(long timeoutNanos, Recovery recovery) throws InterruptedException {
     lock.lockInterruptibly();
     try {
+      var mayWaitDirectly = !Threads.isCurrentVirtual();
       for (var nanos = timeoutNanos; ; ) {
         var event = pulled.take();
         if (event != null) {
@@ -81,8 +87,15 @@ final class EventQueue {
           if (nanos <= 0) {
             return null;
           }
-          watch(recovery);
-          nanos = changed.awaitNanos(nanos);
+          if (mayWaitDirectly
+              && !isWatched
+              && nanos > TimeUnit.MILLISECONDS.toNanos(DIRECT_MILLIS)) {
+            nanos -= waitDirectly();
+          } else {
+            watch(recovery);
+            nanos = changed.awaitNanos(nanos);
+          }
+          mayWaitDirectly = false;
         }
       }
     } finally {
@@ -105,6 +118,26 @@ final class EventQueue {
     }
     changed.signalAll();
     return true;
+  }
+
+  /** Waits without the lock, and returns the nanoseconds that have passed. */
+  private long waitDirectly() throws InterruptedException {
+    var begin = System.nanoTime();
+    isWatched = true;
+    lock.unlock();
+    try {
+      C.flatWait(handle, DIRECT_MILLIS);
+    } catch (SeafoamException closed) {
+      // The caller finds that out itself.
+    } finally {
+      lock.lock();
+      isWatched = false;
+      changed.signalAll(); // another reader may have to watch now
+    }
+    if (Thread.interrupted()) {
+      throw new InterruptedException();
+    }
+    return System.nanoTime() - begin;
   }
 
   private void watch(Recovery recovery) {
