@@ -70,9 +70,10 @@ $(DOCS)/.ready: tools/requirements-docs.txt
 	@$(DOCS)/bin/python -m pip install --quiet --disable-pip-version-check --requirement $<
 	@touch $@
 
-docs: $(DOCS)/.ready ## Build the manual as a site: build/site/html/index.html
+docs: $(DOCS)/.ready ## Build the manual as a site: build/site/html/index.html; REFERENCES=0 leaves out the languages' references (minutes)
 	@$(PYTHON) tools/site_pages.py
 	@$(DOCS)/bin/zensical build --strict --config-file build/site/zensical.toml
+	@$(if $(filter 0,$(REFERENCES)),true,$(PYTHON) tools/references.py)
 
 lint: ## Run only the checks that read the sources
 	@$(RUN) --only lint/

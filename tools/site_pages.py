@@ -22,6 +22,7 @@ sys.path[:0] = [str(TREE / "tools"), str(TREE / "tools" / "packaging")]
 
 from builder import names  # noqa: E402
 from checks.docs import CODE, FENCED, anchor  # noqa: E402
+from references import LANGUAGES  # noqa: E402
 
 CONFIG = TREE / "docs" / "site.toml"
 OUT = TREE / "build" / "site"
@@ -101,6 +102,12 @@ def with_tabs(text: str) -> str:
     return _TABS.sub(tabs, text)
 
 
+def with_references(text: str) -> str:
+    """Replace a marker in a page of `docs` with links to what references.py renders."""
+    links = (f'<a href="../references/{it.lower()}/index.html">{it}</a>' for it in LANGUAGES)
+    return text.replace("<!-- references -->", f"Rendered references: {', '.join(links)}.")
+
+
 def without_comments(text: str) -> str:
     """Remove the markers of generated blocks. The generator would take one for a table's row."""
     return _outside(CODE, _COMMENT.pattern, lambda _: "", text)
@@ -122,7 +129,8 @@ def main() -> None:
     for page in pages:
         text, shown = with_links((TREE / page).read_text(encoding="utf-8"), page, pages, repository)
         images |= shown
-        target(page).write_text(with_anchors(without_comments(with_tabs(text))), encoding="utf-8")
+        text = without_comments(with_references(with_tabs(text)))
+        target(page).write_text(with_anchors(text), encoding="utf-8")
     for image in images:
         shutil.copy(TREE / image, target(image))
     (OUT / "zensical.toml").write_text(config, encoding="utf-8")

@@ -13,15 +13,18 @@ concurrency: site
 jobs:
   publish:
     runs-on: ubuntu-24.04
-    timeout-minutes: 10
+    timeout-minutes: 30
     permissions:
       contents: write
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - uses: ./.github/actions/linux
       - name: Build the site
-        run: make docs
+        run: |
+          sudo apt-get update && sudo apt-get install --yes doxygen
+          make docs
       - name: Replace the branch gh-pages
         working-directory: build/site/html
         env:

@@ -20,6 +20,8 @@ Each call has its arguments, its result, its errors, and its name in each langua
 [api.md](api.md) explains how the languages spell types and wait for results, and describes the
 events and error codes.
 
+<!-- references -->
+
 A call of a cluster or group can also fail with `closed` after `close`, and with `forked` in a child
 process. A *node argument* is the name or the address of a node.
 """

@@ -30,3 +30,8 @@ def test_headings_keep_their_anchors() -> None:
 def test_marked_sections_become_tabs() -> None:
     text = "<!-- tabs -->\n### Go\n\none\n\n### C\n\ntwo\n<!-- end of tabs -->\n### Rest\n"
     assert site_pages.with_tabs(text) == '=== "Go"\n\n    one\n\n=== "C"\n\n    two\n\n### Rest\n'
+
+
+def test_the_reference_links_to_that_of_each_language() -> None:
+    text = site_pages.with_references((TREE / "docs" / "reference.md").read_text(encoding="utf-8"))
+    assert '<a href="../references/rust/index.html">Rust</a>.' in text
