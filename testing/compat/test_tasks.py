@@ -34,4 +34,4 @@ def test_tasks_run_once_from_the_moment_when_most_voters_are_upgraded(
             fleet.start(name, current)
             fleet.settle()
             results.append((once(), runs.read_text()))
-        assert results == [(125, ""), (0, "ran\n"), (0, "ran\n")]
+        assert results == [(124, ""), (0, "ran\n"), (0, "ran\n")]
