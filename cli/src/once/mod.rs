@@ -34,9 +34,10 @@ pub const HELP: &str = "\
 The command runs at most once for each NAME: if it fails, or its host crashes, no other host repeats
 it. Put the date into the name, as in nightly-$(date +%F).
 
-With --task, NAME has no date, and the command runs once for each minute in which hosts call it. It gets
-SEAFOAM_TOKEN for fencing, and SEAFOAM_ATTEMPT. If its lease is lost, it gets SIGTERM, and SIGKILL half a
-second later. This command then always starts a member, so it needs the configuration of the cluster.
+With --task, NAME has no date, and the command runs once for each minute in which hosts call it.
+It gets SEAFOAM_TOKEN for fencing, and SEAFOAM_ATTEMPT. If its lease is not renewed, it gets
+SIGTERM, and SIGKILL before another host can start. --task always starts a member, so it needs
+the configuration of the cluster.
 
 The node at --admin claims the name, or else a node of the configured cluster at the default address.
 If there is none, this command starts a member; --help lists an option for each configuration key.
