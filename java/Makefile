@@ -89,6 +89,10 @@ bench: classes $(BENCH_LIBRARY)
 	  -cp $(OUT)/classes:$(OUT)/bench seafoam.Bench $(ARGS)
 
 HAZELCAST := $(OUT)/rival/hazelcast-5.7.0.jar
+# Hazelcast asks for these options, for its best performance.
+OPENED := --add-modules=java.se --add-exports=java.base/jdk.internal.ref=ALL-UNNAMED \
+  $(patsubst %,--add-opens=%=ALL-UNNAMED,java.base/java.lang java.base/sun.nio.ch java.management/sun.management \
+    jdk.management/com.sun.management.internal)
 
 $(HAZELCAST):
 	@JAVA_HOME=$(JDK) mvn --quiet --batch-mode --strict-checksums org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy \
@@ -96,7 +100,7 @@ $(HAZELCAST):
 
 rival: jar $(HAZELCAST)
 	@$(JDK)/bin/javac -cp $(OUT)/seafoam.jar:$(HAZELCAST) -d $(OUT)/rival bench/Rival.java
-	@$(JAVA) -Xmx512m -cp $(OUT)/seafoam.jar:$(HAZELCAST):$(OUT)/rival Rival
+	@$(JAVA) $(OPENED) -Xmx512m -cp $(OUT)/seafoam.jar:$(HAZELCAST):$(OUT)/rival Rival
 
 $(TOOLS)/.ready: tools.xml
 	@command -v mvn >/dev/null || { echo 'Maven fetches the tools for Java, and is not installed. Run `make setup`.'; exit 1; }

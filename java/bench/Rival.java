@@ -6,6 +6,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -25,8 +26,8 @@ import seafoam.Seafoam;
 final class Rival {
   private static final int PROCESSES = 3;
   private static final int ROUNDS = 3;
-  private static final int WARM_BATCHES = 10;
-  private static final int BATCHES = 10;
+  private static final Duration WARM_UP = Duration.ofSeconds(12);
+  private static final int BATCHES = 25;
   private static final int BATCH = 50_000;
   private static final byte[] PAYLOAD = new byte[100];
   private static final AtomicLong RECEIVED = new AtomicLong();
@@ -76,18 +77,26 @@ final class Rival {
       }
       var outputs = members.stream().map(Process::inputReader).toList();
       expect(outputs, "ready");
-      var rates = new double[WARM_BATCHES + BATCHES];
-      for (var batch = 0; batch < rates.length; batch++) {
-        var begin = System.nanoTime();
-        members.get(0).getOutputStream().write(0);
-        members.get(0).getOutputStream().flush();
-        expect(outputs.subList(1, PROCESSES), "received");
-        rates[batch] = 1e9 * BATCH / (System.nanoTime() - begin);
+      for (var end = Instant.now().plus(WARM_UP); Instant.now().isBefore(end); ) {
+        batch(members.get(0), outputs);
       }
-      return Arrays.stream(rates).skip(WARM_BATCHES).sorted().toArray()[BATCHES / 2];
+      var rates = new double[BATCHES];
+      for (var index = 0; index < BATCHES; index++) {
+        rates[index] = batch(members.get(0), outputs);
+      }
+      Arrays.sort(rates);
+      return rates[BATCHES / 2];
     } finally {
       members.forEach(it -> it.destroyForcibly().onExit().join());
     }
+  }
+
+  private static double batch(Process sender, List<BufferedReader> outputs) throws IOException {
+    var begin = System.nanoTime();
+    sender.getOutputStream().write(0);
+    sender.getOutputStream().flush();
+    expect(outputs.subList(1, PROCESSES), "received");
+    return 1e9 * BATCH / (System.nanoTime() - begin);
   }
 
   private static void expect(List<BufferedReader> outputs, String wanted) throws IOException {

@@ -139,13 +139,13 @@ def storage() -> None:
     """Print the largest size of a voter's directory while the number of runs grows."""
     with tempfile.TemporaryDirectory() as directory, cluster(directory) as (member, _):
         first, largest = time.time() - 86_400, 0
-        for minute in range(1440):
+        for minute in range(720):
             for task in range(TASKS):
                 assert member.run_task(f"task-{task}", first + 60 * minute, id, grace=200_000)
             with contextlib.suppress(FileNotFoundError):  # the voter has just renamed a file
                 files = Path(directory, "a").iterdir()
                 largest = max(largest, sum(file.stat().st_size for file in files))
-            if minute + 1 in (60, 720, 1440):
+            if minute + 1 in (60, 720):
                 print(f"{(minute + 1) * TASKS} runs: at most {largest} bytes", flush=True)
 
 
