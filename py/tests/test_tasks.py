@@ -158,13 +158,16 @@ def test_a_lock_excludes_threads_and_names_its_holder(config: dict[str, Any]) ->
         assert until(lambda: bool(clusters[0].try_lock("short", at_most=0.2)))
 
 
-def test_the_function_of_a_leader_is_retried_and_stopped(caplog: pytest.LogCaptureFixture) -> None:
+@pytest.mark.parametrize("error", [LookupError, asyncio.CancelledError])
+def test_the_function_of_a_leader_is_retried_and_stopped(
+    caplog: pytest.LogCaptureFixture, error: type[BaseException]
+) -> None:
     steps: list[str] = []
 
     async def work(run: seafoam.Run) -> None:
         steps.append(f"attempt {run.attempt}")
         if run.attempt == 1:
-            raise LookupError("intended")
+            raise error("intended")
         try:
             await asyncio.Event().wait()
         finally:
@@ -178,7 +181,7 @@ def test_the_function_of_a_leader_is_retried_and_stopped(caplog: pytest.LogCaptu
             assert not cluster.is_leader(job="mailer")
 
     run(main())
-    assert until(lambda: "LookupError: intended" in caplog.text)
+    assert until(lambda: f"{error.__name__}: intended" in caplog.text)
     assert "LeadershipLost" not in caplog.text
 
 

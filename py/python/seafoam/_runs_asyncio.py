@@ -45,7 +45,10 @@ async def call_while_held(function: Function, run: Run) -> None:
         await asyncio.wait([work, lost])  # the run must not end before its work has stopped
     if is_lost and work.cancelled():
         raise LeadershipLost(run.token)
-    work.result()
+    try:
+        work.result()
+    except asyncio.CancelledError as error:  # it must not look like a cancellation of the caller
+        raise RuntimeError("the function was cancelled, but not by seafoam") from error
 
 
 async def drive(runner: NativeRunner, function: Function) -> bool:
