@@ -514,6 +514,14 @@ enum {
 #define SEAFOAM_DEFAULT_LEADER_LEASE_MILLIS "3000"
 
 /**
+ * With voters, give each job a lease of its own, so that it moves one lease after a crash instead of two or three. Its holder then loses it after a pause of four fifths of a lease. All nodes need the same value.
+ * Takes true or false; fixed at start.
+ */
+#define SEAFOAM_KEY_JOB_LEASES "job_leases"
+#define SEAFOAM_ENV_JOB_LEASES "SEAFOAM_JOB_LEASES"
+#define SEAFOAM_DEFAULT_JOB_LEASES "false"
+
+/**
  * Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately, and do the same for others. Linux only.
  * Takes true or false; fixed at start.
  */

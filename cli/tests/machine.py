@@ -18,13 +18,14 @@ import tempfile
 import time
 import uuid
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from contender import KEYS
 from program import LONG_S, PROGRAM, environment, until
 from seafoam import blocking
+from stores import free_port
 
 CONTENDER = Path(__file__).with_name("contender.py")
 # The command for `seafoam lead`. It writes the same lines as the contender.
@@ -170,6 +171,25 @@ def replicas(
         "SEAFOAM_LEADER_LEASE_MILLIS": "1500",
     }
     return _running(Machine(directory, {**own, **variables}))
+
+
+@contextlib.contextmanager
+def voters(directory: Path, **variables: str) -> Iterator[tuple[Machine, Callable[..., int]]]:
+    """Yield a new cluster without last wills, and a function that starts the voter a, b or c."""
+    ports = {name: free_port() for name in "abc"}
+    own = {
+        "SEAFOAM_CLUSTER_NAME": f"voters-{uuid.uuid4()}",
+        "SEAFOAM_LIGHTHOUSES": ",".join(f"{it}=127.0.0.1:{port}" for it, port in ports.items()),
+        "SEAFOAM_LISTEN_PORT": "0",
+        "SEAFOAM_LAST_WILL": "false",
+    }
+    with _running(Machine(directory, {**own, **variables})) as made:
+
+        def start(name: str, *arguments: str, **more: str) -> int:
+            voter = {"SEAFOAM_NAME": name, "SEAFOAM_LISTEN_PORT": str(ports[name])}
+            return made.program(*arguments, **voter, **more)
+
+        yield made, start
 
 
 @contextlib.contextmanager

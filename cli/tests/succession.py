@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the arbiter with its default leases, beside client-go's election and etcd's lock.
+"""Measures the arbiter and voters with default leases, beside client-go's election and etcd's lock.
 
     succession.py [TRIALS] [WORD]
 
@@ -22,7 +22,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 
-from machine import Machine, replicas
+from machine import Machine, replicas, voters
 from program import until
 from seafoam import blocking
 from stores import ENVIRONMENT, Kubernetes, Postgres, servers
@@ -77,6 +77,30 @@ def from_zero(url: str) -> float:
         return (made.latest("mailer", after=first).begin - started) / 1e9
 
 
+def with_voters(job_leases: str, case: str) -> float:
+    """Return the seconds to the first job of three new voters, or from a kill to its successor."""
+    settings = {"SEAFOAM_JOB_LEASES": job_leases, "SEAFOAM_LEADER_LEASE_MILLIS": ""}
+    with (
+        tempfile.TemporaryDirectory() as directory,
+        voters(Path(directory), **settings) as (made, start),
+    ):
+        started = time.time_ns()
+        holder = start("a", "all", SEAFOAM_LEADER_ELIGIBLE=str(case != "holder").lower())
+        for name in "bc":
+            start(name, "work")
+        first = made.latest("mailer")
+        if case == "start from zero":
+            return (first.begin - started) / 1e9
+        made.program("lead", "--job=mailer")
+        settle()
+        assert case == "holder" or made.latest().process == holder
+        killed = made.kill(holder)
+        time.sleep(2)
+        moved = (made.latest("mailer", after=first).begin - killed) / 1e9
+        assert not made.overlaps(), made.overlaps()
+        return moved
+
+
 def retry(url: str) -> float:
     """Return the seconds from the kill of the process that runs a task, to the retry."""
     with cluster(url) as made:
@@ -121,10 +145,11 @@ def client_go(kubernetes: Kubernetes, how: signal.Signals) -> float:
     return rival(words, "uccessfully acquired lease", how)
 
 
-def etcd(kubernetes: Kubernetes, how: signal.Signals) -> float:
-    """etcdctl holds a lock with a lease as long as that of PostgreSQL."""
+def etcd(kubernetes: Kubernetes, how: signal.Signals, ttl: int = 5) -> float:
+    """etcdctl holds a lock with a lease of `ttl` seconds."""
     name = f"trial-{time.time_ns()}"
-    return rival(["etcdctl", f"--endpoints={kubernetes.etcd}", "lock", "--ttl=5", name], name, how)
+    words = ["etcdctl", f"--endpoints={kubernetes.etcd}", "lock", f"--ttl={ttl}", name]
+    return rival(words, name, how)
 
 
 def load(url: str) -> float:
@@ -160,6 +185,10 @@ def rows(postgres: Postgres, kubernetes: Kubernetes) -> Iterable[tuple[str, Tria
     for store in (postgres, kubernetes):
         yield f"start from zero, {type(store).__name__}", partial(from_zero, store.url())
         yield f"SIGKILL, {type(store).__name__}, retry of a task", partial(retry, store.url())
+    for job_leases in ("true", "false"):
+        for case in ("holder", "holder that leads", "start from zero"):
+            yield f"voters, job_leases={job_leases}, {case}", partial(with_voters, job_leases, case)
+    yield "etcd with the lease of voters", partial(etcd, kubernetes, signal.SIGKILL, 3)
 
 
 def main(trials: str = "6", word: str = "") -> None:

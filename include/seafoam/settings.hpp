@@ -185,6 +185,14 @@ public:
     return self().set("leader_lease_millis", std::to_string(value));
   }
 
+  /// With voters, give each job a lease of its own, so that it moves one lease after a crash
+  /// instead of two or three. Its holder then loses it after a pause of four fifths of a lease. All
+  /// nodes need the same value.
+  /// Takes true or false; default `false`; fixed at start.
+  Self& job_leases(detail::Flag value) {
+    return self().set("job_leases", value.text());
+  }
+
   /// Let another member on this host report the exit of this process, so that its leadership and
   /// exclusive work move immediately, and do the same for others. Linux only.
   /// Takes true or false; default `true`; fixed at start.

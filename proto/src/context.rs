@@ -76,6 +76,8 @@ pub(crate) struct Context {
     pub(crate) accepts_aes: bool,
     /// Whether an arbiter decides who leads.
     pub(crate) has_arbiter: bool,
+    /// Whether jobs need a lease from the voters.
+    pub(crate) has_job_leases: bool,
     /// Why this node cannot know yet whether other members exist. The driver sets it.
     pub(crate) unreached_seeds: Option<Arc<str>>,
     /// Why this node must not decide with its voter list now: other voters may decide without it.
@@ -106,6 +108,7 @@ impl Context {
             traces: false,
             accepts_aes: false,
             has_arbiter: false,
+            has_job_leases: false,
             unreached_seeds: None,
             list_conflict: None,
         }

@@ -23,6 +23,7 @@ pub mod engine;
 mod gossip_queue;
 mod groups;
 pub mod hash;
+mod job_leases;
 mod key_rotation;
 pub mod limits;
 mod links;

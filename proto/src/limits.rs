@@ -94,6 +94,8 @@ pub const GROUP_NAMES_BYTES: usize = 200;
 pub const GROUP_WEIGHT: u8 = 100;
 /// Maximum number of jobs that one node waits for or holds.
 pub const JOBS: usize = 256;
+/// Number of jobs for which a voter stores leases. The leader assigns as many.
+pub(crate) const JOB_RECORDS: usize = 1024;
 /// Maximum number of keys that the members of a group share.
 pub const GROUP_KEYS: usize = 100_000;
 /// Maximum length of such a key, in bytes.

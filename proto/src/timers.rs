@@ -111,6 +111,10 @@ pub(crate) enum Timer {
     Register(ClaimKey),
     /// Sends the next request about registers to the arbiter.
     StoreRegisters,
+    /// Sends the next requests for the leases of jobs.
+    JobLeases,
+    /// Lets a new leader nominate the holders of free jobs.
+    JobNominations,
 }
 
 #[derive(Default)]

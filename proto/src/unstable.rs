@@ -28,6 +28,11 @@ pub mod arbiter_rules {
     };
 }
 
+/// The rules of the leases of jobs, for the model checker.
+pub mod job_lease_rules {
+    pub use crate::job_leases::rules::{Electorate, Intent, JobRecord, Lessee};
+}
+
 /// The rules of the registers of keepers, for the model checker.
 pub mod register_rules {
     pub use crate::register::{Ballot, Content, Reading, Register, RegisterState};

@@ -36,8 +36,8 @@ pub struct Outcome {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Changes {
     None,
-    /// Nodes restart with this lease.
-    Lease(Duration),
+    /// Nodes restart with this lease, and this value of `job_leases`.
+    Lease(Duration, bool),
     Lighthouses,
 }
 
@@ -49,9 +49,14 @@ pub fn run(seed: u64) -> Outcome {
     let lighthouses = [1, 3, 3, 5][random.place(4)];
     let nodes = lighthouses + random.place(5);
     let [lease, other] = [(); 2].map(|()| Duration::from_millis(500 + random.below(2600)));
-    let changes = [Changes::None, Changes::Lease(other), Changes::Lighthouses][random.place(3)];
+    let [job_leases, later] = [seed % 2 == 1, seed % 4 >= 2];
+    let other = if job_leases != later && seed % 8 >= 4 { lease } else { other };
+    let changes = [Changes::None, Changes::Lease(other, later), Changes::Lighthouses];
+    let changes = changes[random.place(3)];
     let has_disks = changes != Changes::None || random.chance(300);
     let mut workers = Workers::new(seed, lighthouses, lease);
+    workers.set_job_leases(job_leases);
+    workers.set_lease(lease);
     if has_disks {
         workers.world.give_disks();
     }
@@ -61,7 +66,7 @@ pub fn run(seed: u64) -> Outcome {
     workers.world.network.loss_permille = loss;
     let drawn = format!(
         "{nodes} nodes, {lighthouses} lighthouses, disks {has_disks}, lease {lease:?}, loss {loss} \
-         permille, changes {changes:?}"
+         permille, job leases {job_leases}, changes {changes:?}"
     );
     let outcome = disturb(&mut workers, &mut random, lease, changes);
     let outcome = outcome.and_then(|()| heal(&mut workers, changes));
@@ -78,8 +83,7 @@ pub fn run(seed: u64) -> Outcome {
 fn heal(workers: &mut Workers, changes: Changes) -> Result<(), String> {
     workers.world.network.heal();
     workers.world.network.loss_permille = 0;
-    if let Changes::Lease(lease) = changes {
-        workers.set_lease(lease);
+    if let Changes::Lease(lease, _) = changes {
         for node in 0..workers.programs.len() {
             workers.restart(node);
             workers.run(lease)?;
@@ -101,9 +105,10 @@ fn disturb(
 ) -> Result<(), String> {
     let (nodes, rounds) = (workers.programs.len(), random.between(4, 24));
     for round in 0..ROUNDS {
-        if let Changes::Lease(other) = changes
+        if let Changes::Lease(other, job_leases) = changes
             && round == ROUNDS / 4
         {
+            workers.set_job_leases(job_leases);
             workers.set_lease(other);
         }
         let node = random.place(nodes);

@@ -1,70 +1,55 @@
-"""Jobs and the kernel lock with processes of a release and of the current version."""
+"""A job through an upgrade of released voters that also switches `job_leases` on, and back."""
 
 from __future__ import annotations
 
-import signal
+import shlex
+from itertools import groupby
 from pathlib import Path
 
 import pytest
 
-from members import KEYS, Fleet, tenures, wrong_leaders
+from members import SECONDS, Fleet, Member
+from releases import Release, current_command
 
 pytestmark = pytest.mark.with_claims
 
 
-@pytest.mark.parametrize(
-    ("voters", "job", "key"),
-    [
-        ("abc", "mailer", ""),
-        ("", "", ""),
-        ("", "", KEYS[0]),
-        ("", "mailer", ""),
-        ("", "mailer", KEYS[0]),
-    ],
-    ids=["job with voters", "lock", "lock with a key", "job on a lock", "job on a lock with a key"],
-)
-@pytest.mark.parametrize("first", ["released", "current"])
-def test_there_are_never_two_holders(
-    program: Path,
-    released: Path,
-    current: Path,
-    tmp_path: Path,
-    voters: str,
-    job: str,
-    key: str,
-    first: str,
+@pytest.mark.parametrize("has_disks", [True, False], ids=["disks", "no disks"])
+def test_a_job_has_one_holder_while_job_leases_are_rolled_out_and_back(
+    program: Path, tmp_path: Path, release: Release, has_disks: bool
 ) -> None:
-    """End each holder in turn, and replace it by a process of the other version."""
-    other = {released: current, current: released}
-    start = released if first == "released" else current
-    versions = {"a": start, "b": other[start], "c": start, "d": other[start]}
-    with Fleet(program, tmp_path, lighthouses=voters, keys=key) as fleet:
-        fleet.seed_with("abcd")
-        fleet.start("a", versions["a"]).ask("lead", job)
-        if not voters:
-            fleet.leader()  # so that each version is the first holder in one of the cases
-        for name in "bcd":
-            fleet.start(name, versions[name]).ask("lead", job)
-        fleet.settle()
-        fleet.leader()
-        for fault in ("pause", "kill", "leave", "kill", "pause", "leave"):
-            fleet.watch(seconds=0.5)  # a second holder would show now
-            last = tenures(fleet.history)[-1]
-            holder = fleet.members[last.member]
-            if fault == "pause":
-                holder.process.send_signal(signal.SIGSTOP)
-                fleet.watch(seconds=4.0)  # longer than a job lasts without its holder
-                holder.process.send_signal(signal.SIGCONT)
-                fleet.settle()
-                continue
-            if fault == "kill":
-                holder.kill()
-            else:
-                holder.leave()
-            fleet.leader(above=last.term)
-            versions[holder.name] = other[versions[holder.name]]
-            fleet.start(holder.name, versions[holder.name]).ask("lead", job)
-            fleet.settle()
-        fleet.watch(seconds=0.5)
-        assert len(tenures(fleet.history)) >= 5
-        assert wrong_leaders(fleet.history) == []
+    book = tmp_path / "book"
+    book.touch()
+    script = f"while echo $SEAFOAM_TERM >>{shlex.quote(str(book))}; do sleep 0.01; done"
+
+    def terms() -> list[int]:
+        return [int(line) for line in book.read_text().split("\n")[:-1]]
+
+    with Fleet(program, tmp_path, lighthouses="abc", last_will="false") as fleet:
+
+        def start(name: str, is_current: bool) -> Member:
+            command = current_command() if is_current else release.command()
+            settings = {
+                "listen_port": str(fleet.ports[name]),
+                "state_dir": str(tmp_path / name) if has_disks else "",
+                **({"job_leases": "true"} if is_current else {}),
+            }
+            words = [command, "lead", "--job=mailer", "--", "sh", "-c", script]
+            return fleet.spawn(name, words, {}, settings)
+
+        def await_work() -> None:
+            fleet.watch(2)  # a voter is silent for a lease after its start
+            before = len(terms())
+            fleet.wait("the job runs", lambda: len(terms()) > before + 20)
+
+        members = {name: start(name, is_current=False) for name in "abc"}
+        await_work()
+        for is_current in (True, False):
+            for name in "abc":
+                members[name].process.terminate()
+                members[name].process.wait(SECONDS)
+                members[name] = start(name, is_current)
+                await_work()
+    tenures = [term for term, _ in groupby(terms())]
+    assert len(tenures) > 2
+    assert tenures == sorted(set(tenures)), "the lines of two tenures alternate, or a term fell"

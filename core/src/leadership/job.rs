@@ -31,6 +31,8 @@ impl Cluster {
 /// node keeps the job while its permit is renewed, even if the cluster elects another leader. The
 /// terms of one job rise from tenure to tenure. They are not comparable with those of other jobs.
 ///
+/// With voters, the setting `job_leases` lets a job move sooner after a crash.
+///
 /// All values with the same name, of one cluster, refer to the same job and share its tenures.
 ///
 /// ```no_run

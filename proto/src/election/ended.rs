@@ -49,6 +49,7 @@ impl Election {
         self.detect_voter_pause(ctx, now);
         self.ended.insert(will.short_id, now + self.timing.lease * 2);
         self.release_for(ctx, now, local, will);
+        self.voter.iter_mut().for_each(|voter| voter.jobs.on_holder_ended(will.owner.instance));
         let member = member_of(ctx, will.owner).and_then(|id| ctx.members.get(id));
         // FREE can arrive first, while the ended process still counts as an earlier candidate.
         if member.is_some_and(|member| member.is_leader) || self.campaign.lease_free {

@@ -31,7 +31,7 @@ use crate::election::peers::Peer;
 use crate::election::recovery::Recovery;
 use crate::election::rules::{Ballot, HighestTerm};
 use crate::election::voter::Voter;
-use crate::election::{Effects, Election, LocalState, bit, configuration, index_of, names};
+use crate::election::{Effects, Election, LocalState, bit, index_of, names};
 use crate::limits;
 use crate::members::{Member, MemberId, SELF};
 use crate::output::{Notice, Transmit};
@@ -184,7 +184,7 @@ impl Election {
         if file.version > 0 {
             list.updates.next = Time::ZERO;
         }
-        self.configuration = configuration(&ctx.settings, self.scope, &self.voters, file.version);
+        self.configuration = self.configuration_of(ctx, file.version);
         self.update_own_list(ctx);
     }
 
@@ -623,7 +623,7 @@ impl Election {
         list.entries = entries.to_vec();
         list.updates.rounds_left = UPDATE_ROUNDS + ctx.members.healthy().max(1).ilog2();
         list.updates.next = now;
-        self.configuration = configuration(&ctx.settings, self.scope, &self.voters, version);
+        self.configuration = self.configuration_of(ctx, version);
         ctx.settings.lighthouses = entries.iter().map(LighthouseEntry::render).collect();
         self.update_own_list(ctx);
     }

@@ -62,6 +62,11 @@ impl Election {
             self.on_published(ctx, now, local, sender, head, list);
             self.handle_own_messages(ctx, now, local);
         } else if self.configuration != configuration {
+            let is_previous =
+                self.list.version > 0 && configuration == self.list.previous_configuration;
+            if matches!(message, ElectionMessage::Prepare(_)) && !is_previous {
+                self.on_foreign_candidate(ctx, now);
+            }
             self.send_changed_list(ctx, now, sender);
             self.ignore_other_configuration(ctx, now, sender, configuration);
         } else {
@@ -141,8 +146,9 @@ impl Election {
                 own.electors.join(", ")
             ),
             None => format!(
-                "{name} takes part in an election with another configuration (lighthouses, leader_scope \
-                 or leader_lease_millis): the two nodes ignore each other's votes; give all nodes the same"
+                "{name} takes part in an election with another configuration (lighthouses, leader_scope, \
+                 job_leases or leader_lease_millis): the two nodes ignore each other's votes; give all \
+                 nodes the same"
             ),
         };
         ctx.log(if is_change { LogLevel::Info } else { LogLevel::Warn }, text);
@@ -224,12 +230,12 @@ impl Election {
     }
 
     /// Returns the index of a member in the list of lighthouses.
-    fn index_of_member(&self, ctx: &Context, id: MemberId) -> Option<u8> {
+    pub(crate) fn index_of_member(&self, ctx: &Context, id: MemberId) -> Option<u8> {
         index_of(&self.voters, &ctx.members.get(id)?.identity.name)
     }
 
     /// Returns the member that is the lighthouse at `index`, if this node knows it.
-    fn member_at(&self, ctx: &Context, index: u8) -> Option<MemberId> {
+    pub(super) fn member_at(&self, ctx: &Context, index: u8) -> Option<MemberId> {
         let id = ctx.members.by_name(self.voters.get(usize::from(index))?)?;
         let status = ctx.members.get(id)?.status;
         (status != Status::Left).then_some(id)

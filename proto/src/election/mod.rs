@@ -9,6 +9,7 @@ mod campaign;
 mod candidates;
 mod conflict;
 mod ended;
+mod job_voters;
 mod lighthouse_list;
 mod list_change;
 mod list_file;
@@ -147,7 +148,8 @@ impl Election {
         }
         let voters = names(&entries);
         let timing = Timing::of(settings.leader_lease());
-        let configuration = configuration(settings, scope, &voters, 0);
+        let leases = Leases { millis: settings.leader_lease_millis, for_jobs: false };
+        let configuration = configuration(settings, leases, scope, &voters, 0);
         Some(Self {
             configuration,
             peers: Peers::new(PeerList::new(
@@ -177,6 +179,35 @@ impl Election {
     /// together.
     pub(crate) const fn configuration(&self) -> u64 {
         self.configuration
+    }
+
+    /// Applies the setting `job_leases`. Call this once, before any other input. The setting is part of the
+    /// configuration, so no voter accepts a leader with another value.
+    pub(crate) fn use_job_leases(&mut self, ctx: &mut Context) {
+        ctx.has_job_leases = true;
+        self.configuration = self.configuration_of(ctx, 0);
+        let entries = ctx.settings.lighthouse_entries();
+        self.peers = Peers::new(PeerList::new(&entries, 0, self.scope, self.configuration));
+    }
+
+    fn configuration_of(&self, ctx: &Context, version: u32) -> u64 {
+        let leases =
+            Leases { millis: ctx.settings.leader_lease_millis, for_jobs: ctx.has_job_leases };
+        configuration(&ctx.settings, leases, self.scope, &self.voters, version)
+    }
+
+    /// Returns whether a file was written under the present list, perhaps with other leases.
+    fn is_of_present_list(&self, ctx: &Context, file: &TermFile) -> bool {
+        // The file does not have its lease, but the silence that follows from it.
+        let stored = Timing::lease_millis_of(file.silence);
+        let lengths = [ctx.settings.leader_lease_millis, stored, stored.saturating_add(1)];
+        let leases =
+            lengths.map(|millis| [false, true].map(|for_jobs| Leases { millis, for_jobs }));
+        leases.into_iter().flatten().any(|leases| {
+            let version = self.list.version;
+            configuration(&ctx.settings, leases, self.scope, &self.voters, version)
+                == file.configuration
+        })
     }
 
     /// Returns the number of lighthouses that must grant a lease.
@@ -235,13 +266,27 @@ fn index_of(voters: &[Arc<str>], name: &Arc<str>) -> Option<u8> {
     voters.iter().position(|voter| voter == name).and_then(|index| u8::try_from(index).ok())
 }
 
+/// The settings of a configuration that an operator can change without changing the voters.
+#[derive(Clone, Copy)]
+struct Leases {
+    millis: u32,
+    for_jobs: bool,
+}
+
 /// Returns the digest of everything that the rules depend on. Each change of the list at run time
 /// gives another digest, even if an earlier list had the same names.
-fn configuration(settings: &Settings, scope: u8, voters: &[Arc<str>], version: u32) -> u64 {
-    let lease = settings.leader_lease_millis.to_string();
+fn configuration(
+    settings: &Settings,
+    leases: Leases,
+    scope: u8,
+    voters: &[Arc<str>],
+    version: u32,
+) -> u64 {
+    let lease = leases.millis.to_string();
     let scope = scope.to_string();
     let change = format!("change {version}"); // no name has a space
     let first = [settings.cluster_name.as_str(), &scope, &lease];
-    let last = (version > 0).then_some(&*change);
+    let last = (version > 0).then_some(&*change).into_iter();
+    let last = last.chain(leases.for_jobs.then_some("job leases"));
     hash::configuration(first.into_iter().chain(voters.iter().map(AsRef::as_ref)).chain(last))
 }

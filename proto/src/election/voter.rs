@@ -12,6 +12,7 @@ use crate::election::rules::{
 use crate::election::succession::Legacy;
 use crate::election::{Effects, Election, LocalState, StoredTerm, TermFile};
 use crate::groups::hold_of;
+use crate::job_leases::JobRecords;
 use crate::members::MemberId;
 use crate::output::Transmit;
 use crate::time::Time;
@@ -32,6 +33,7 @@ pub(super) struct Voter {
     pub(super) index: u8,
     /// The state of the rules.
     pub(super) acceptor: Acceptor,
+    pub(super) jobs: JobRecords,
     /// Limits the Prepare messages that it answers.
     prepares: Bucket,
     /// The last time at which this process was seen running.
@@ -57,6 +59,7 @@ impl Voter {
         Self {
             index,
             acceptor: Acceptor::new(now, timing, None),
+            jobs: JobRecords::default(),
             prepares: Bucket::new(now, PREPARES_PER_SECOND, PREPARES_PER_SECOND),
             last_active: now,
             check_interval: timing.lease / 4,
@@ -74,6 +77,13 @@ impl Voter {
     pub(super) fn restore(&mut self, now: Time, timing: &Timing, highest: Option<HighestTerm>) {
         self.has_disk = highest.is_some();
         self.acceptor = Acceptor::new(now, timing, highest);
+    }
+
+    /// Makes the next leaders wait for permits that a leader with another configuration may have given.
+    /// Until then, the file has a longer silence than `timing`, so that a restart does not end the wait.
+    pub(super) fn expect_permits(&mut self, until: Time, timing: &Timing) {
+        self.legacy.longer_permits = self.legacy.longer_permits.max(until);
+        self.longer_silence = self.longer_silence.max(timing.silence + Duration::from_millis(2));
     }
 
     /// Changes to another list of lighthouses. It does not vote before the recovery is complete.
@@ -102,6 +112,8 @@ impl Election {
     pub(crate) fn restore_terms(&mut self, ctx: &mut Context, now: Time, stored: StoredTerm) {
         let list_changed = self.list.version > 0;
         let voters = self.voters.len();
+        let is_present =
+            matches!(&stored, StoredTerm::Found(file) if self.is_of_present_list(ctx, file));
         let Some(voter) = &mut self.voter else { return };
         let mut timing = self.timing;
         let highest = match stored {
@@ -117,7 +129,7 @@ impl Election {
             StoredTerm::Found(file) => {
                 // A file of the present configuration exists only after the recovery that follows a
                 // change of the list.
-                if list_changed && file.configuration != self.configuration {
+                if list_changed && !is_present {
                     let is_previous = file.configuration == self.list.previous_configuration;
                     let own = is_previous.then_some(file.floor);
                     voter.recovery = Some(Recovery::after_change(voters, own));
@@ -125,7 +137,11 @@ impl Election {
                 // A lease of the other configuration may not have expired yet.
                 if file.silence > timing.silence {
                     (timing.silence, voter.longer_silence) = (file.silence, file.silence);
-                    voter.legacy.longer_permits = now + file.silence + hold_of(file.silence);
+                }
+                let may_be_switched =
+                    ctx.has_job_leases && file.configuration != self.configuration;
+                if may_be_switched || file.silence > self.timing.silence {
+                    voter.expect_permits(now + file.silence + hold_of(file.silence), &self.timing);
                 }
                 Some(file.floor)
             }

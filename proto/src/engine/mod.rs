@@ -57,6 +57,7 @@ use crate::context::Context;
 use crate::election::Election;
 use crate::groups::Groups;
 use crate::hash;
+use crate::job_leases::JobLeaseRequests;
 use crate::key_rotation::KeyRotation;
 use crate::links::LinkMonitor;
 use crate::machine::MachineLock;
@@ -122,6 +123,7 @@ pub struct Engine {
     claims: Box<Claims>,
     tasks: Tasks,
     groups: Groups,
+    job_lease_requests: JobLeaseRequests,
     syncs: Syncs,
     discovery: Discovery,
     forgotten: Forgotten,
@@ -205,6 +207,7 @@ impl Engine {
             claims: Box::new(Claims::new(now)),
             tasks: Tasks::default(),
             groups: Groups::default(),
+            job_lease_requests: JobLeaseRequests::default(),
             syncs: Syncs::new(now),
             discovery: Discovery::new(now),
             forgotten: Forgotten::default(),
@@ -337,6 +340,8 @@ impl Engine {
                     self.with_claims(now, |claims, ctx| claims.register_timer(ctx, now, key));
                 }
                 Timer::StoreRegisters => self.with_tasks(now, |_, _| ()),
+                Timer::JobLeases => self.job_lease_timer(now),
+                Timer::JobNominations => self.nominate_for_jobs(now),
             }
         }
     }

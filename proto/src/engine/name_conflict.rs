@@ -186,8 +186,11 @@ impl Engine {
     // Waiting for the name.
 
     /// Applies the keys that `Settings` lacks. The driver calls this before any input.
-    pub(crate) const fn apply_later_settings(&mut self, settings: &AllSettings) {
+    pub(crate) fn apply_later_settings(&mut self, settings: &AllSettings) {
         self.own_name.waits = settings.wait_for_name;
+        if let Some(election) = self.election.as_mut().filter(|_| settings.job_leases) {
+            election.use_job_leases(&mut self.ctx);
+        }
     }
 
     /// Applies the records of a table that have this node's name before all others, so that a node that

@@ -132,6 +132,10 @@ impl Engine {
                 let piece = self.handle_records(now, from, sender, records);
                 self.on_register_message(now, from, known, &piece);
             }
+            Message::JobLease { configuration, .. } => {
+                let piece = self.handle_records(now, from, sender, records);
+                self.on_job_lease_message(now, from, known, configuration, &piece);
+            }
             Message::KeysAsk { sequence, first, .. } => {
                 if known.is_some() {
                     self.on_keys_query(from, sequence, first);

@@ -85,6 +85,11 @@ impl Engine {
             ("votes on claims", self.claims.sizes().1, limits::CLAIM_ANSWERS),
             ("registers", self.claims.registers(), limits::REGISTER_ROWS),
             ("calls for tasks and locks", self.tasks.len(), limits::RUN_CALLS),
+            (
+                "records of jobs",
+                self.election.as_ref().map_or(0, |election| election.job_records()),
+                limits::JOB_RECORDS,
+            ),
             ("surveys", self.key_rotation.len(), limits::SURVEYS),
             ("lighthouses", self.quorum.len(), limits::LIGHTHOUSES),
             (

@@ -335,6 +335,10 @@ impl Assigner {
         self.highest - self.base > VERSIONS_PER_TENURE / 4 * 3
     }
 
+    pub(crate) const fn tenure(&self) -> Tenure {
+        self.tenure
+    }
+
     /// Returns the workers by their short ids.
     pub fn workers(&self) -> impl Iterator<Item = (u32, &Record)> + Clone {
         self.workers.iter().map(|(id, record)| (*id, record))
@@ -425,6 +429,11 @@ impl Assigner {
                 self.give(id, keys, ask.version);
             }
         }
+        self.renew(id, ask)
+    }
+
+    /// Answers the question that [`on_ask`](Self::on_ask) has just noted, without any change.
+    pub(crate) fn renew(&self, id: u32, ask: &Ask) -> Option<Assignment> {
         let (version, keys) = self.workers.get(&id)?.told.clone();
         Some(Assignment { sent: ask.sent, permit: self.tenure.permit, version, keys })
     }

@@ -7,12 +7,18 @@ use std::sync::Arc;
 
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
-use crate::groups::assignment::{Ask, Assignment, Offer, token_of};
+use crate::groups::assignment::{Ask, Offer, token_of};
+use crate::groups::handover::name_hash;
 use crate::groups::permit::Permit;
+use crate::groups::work_wire::WorkResponse;
 use crate::groups::{Groups, is_valid_group_name};
+use crate::job_leases::length_of;
+use crate::job_leases::rules::{Intent, Lessee};
 use crate::limits;
 use crate::output::WorkNotice;
 use crate::time::Time;
+use crate::timers::Timer;
+use crate::wire::job_leases::JobLeaseRow;
 
 /// First character of the name under which the leader knows a job.
 const MARK: char = '#';
@@ -38,25 +44,41 @@ pub(super) struct Job {
     confirms: bool,
     /// The term of a lost tenure whose work has not stopped. No other node gets the job meanwhile.
     stopping: Option<u64>,
+    /// The lease from the voters, from the nomination until the work has stopped.
+    lease: Option<Lessee>,
+    /// The version of a lease whose release has not been sent yet.
+    released: Option<u64>,
+    /// End of the last permit of this tenure that needed no lease.
+    unleased_until: Time,
 }
 
 impl Job {
+    /// Returns until when the application may work in the present tenure.
+    pub(super) fn until(&self) -> Time {
+        let leased = self.lease.as_ref().map_or(Time::ZERO, Lessee::held_until);
+        self.permit.worker.until().min(leased.max(self.unleased_until))
+    }
+
     fn report(&self, ctx: &mut Context) {
-        let lease = self.tenure.map(|(term, _)| (term, self.permit.worker.until()));
+        let lease = self.tenure.map(|(term, _)| (term, self.until()));
         let job = job_of(&self.name).unwrap_or_default().into();
         ctx.work_notices.push_back(WorkNotice::JobLease { job, lease });
     }
 
-    /// Ends the tenure. An application that does not confirm this stops by the clock.
+    /// Ends the tenure or the nomination. An application that does not confirm this stops by the clock.
     fn end_tenure(&mut self, ctx: &mut Context, now: Time) {
-        self.permit.worker.release(0);
+        let had_key = !self.permit.worker.release(0).removed.is_empty();
+        self.unleased_until = Time::ZERO;
         if let Some((term, _)) = self.tenure.take() {
             self.stopping = self.confirms.then_some(term);
             self.report(ctx);
             self.permit.hurry(ctx, now);
+        } else if had_key {
+            self.permit.hurry(ctx, now);
         }
         if self.stopping.is_none() {
             self.permit.worker.stopped_all();
+            self.release_lease(ctx, now);
         }
     }
 
@@ -65,11 +87,28 @@ impl Job {
         if self.stopping.take().is_some() {
             self.permit.worker.stopped_all();
             self.permit.hurry(ctx, now);
+            self.release_lease(ctx, now);
         }
     }
 
+    fn release_lease(&mut self, ctx: &mut Context, now: Time) {
+        if let Some(lease) = self.lease.take() {
+            self.released = Some(lease.version());
+            ctx.timers.arm(now, Timer::JobLeases);
+        }
+    }
+
+    fn take_release(&mut self) -> Option<JobLeaseRow> {
+        let version = self.released.take()?;
+        Some(JobLeaseRow { job: name_hash(&self.name), version, intent: Intent::Release })
+    }
+
     fn expire(&mut self, ctx: &mut Context, now: Time) {
-        if now >= self.permit.worker.until() {
+        let has_expired = match self.tenure {
+            Some(_) => now >= self.until(),
+            None => self.lease.is_some_and(|lease| lease.has_expired(now)),
+        };
+        if has_expired || now >= self.permit.worker.until() {
             self.end_tenure(ctx, now);
         }
     }
@@ -80,15 +119,35 @@ impl Job {
         self.permit.ask(ctx, now, term, Offer { weight: 1, ..Offer::default() })
     }
 
-    pub(super) fn on_answer(&mut self, ctx: &mut Context, now: Time, answer: &Assignment) {
+    pub(super) fn on_answer(&mut self, ctx: &mut Context, now: Time, response: &WorkResponse) {
         self.expire(ctx, now);
-        let before = self.permit.worker.until();
+        let (before, answer) = (self.until(), &response.assignment);
+        if !self.permit.worker.accepts(now, answer) {
+            return;
+        }
         self.permit.on_answer(ctx, now, answer, 0);
-        let worker = &self.permit.worker;
-        if worker.keys().is_empty() {
-            self.end_tenure(ctx, now);
-        } else if self.tenure.is_none() || worker.until() != before {
-            self.tenure.get_or_insert((token_of(worker.version()), now));
+        let is_nominated = self.lease.is_some_and(|lease| lease.version() == answer.version);
+        // A leader without job leases takes a nomination for a tenure, although another node may hold the job.
+        let is_mistaken = is_nominated && self.tenure.is_none() && !response.needs_lease;
+        if self.permit.worker.keys().is_empty() || is_mistaken {
+            return self.end_tenure(ctx, now);
+        }
+        if !response.needs_lease {
+            self.unleased_until = self.permit.worker.until();
+            self.release_lease(ctx, now);
+        } else if !is_nominated {
+            let length = length_of(ctx.settings.leader_lease());
+            self.lease = Some(Lessee::new(answer.version, answer.sent, length));
+            ctx.timers.arm(now, Timer::JobLeases);
+        }
+        self.begin_or_extend(ctx, now, before);
+    }
+
+    /// Reports the tenure if it begins, or if its end is no longer `before`.
+    fn begin_or_extend(&mut self, ctx: &mut Context, now: Time, before: Time) {
+        let may_work = now < self.until() && !self.permit.worker.keys().is_empty();
+        if may_work && (self.tenure.is_none() || self.until() != before) {
+            self.tenure.get_or_insert((token_of(self.permit.worker.version()), now));
             self.report(ctx);
         }
     }
@@ -116,7 +175,13 @@ impl Groups {
         let (id, name) = (ctx.next_token(), Arc::<str>::from(format!("{MARK}{name}")));
         let permit = self.departures.resume(ctx, now, &name, id);
         let confirms = self.confirms_jobs;
-        self.jobs.insert(id, Job { name, permit, tenure: None, confirms, stopping: None });
+        let (tenure, stopping, lease, released) = (None, None, None, None);
+        let unleased_until = Time::ZERO;
+        let job = Job { name, permit, tenure, confirms, stopping, lease, released, unleased_until };
+        self.jobs.insert(id, job);
+        if ctx.has_job_leases {
+            ctx.timers.arm(now, Timer::JobLeases);
+        }
         Ok(())
     }
 
@@ -127,6 +192,7 @@ impl Groups {
             let Some(mut job) = self.jobs.remove(&id) else { continue };
             job.end_tenure(ctx, now);
             job.confirm_stop(ctx, now);
+            self.dropped_leases.extend(job.take_release());
             self.departures.add(ctx, now, job.name, job.permit, None);
         }
     }
@@ -140,6 +206,55 @@ impl Groups {
         }
         if job.stopping == Some(term) {
             job.confirm_stop(ctx, now);
+        }
+    }
+
+    pub(crate) fn has_jobs(&self) -> bool {
+        !self.jobs.is_empty()
+    }
+
+    /// Returns whether this node works under a lease from the voters. `name` has the [`MARK`].
+    pub(crate) fn holds_job_lease(&self, now: Time, name: &str) -> bool {
+        let job = self.jobs.values().find(|job| *job.name == *name && job.tenure.is_some());
+        job.and_then(|job| job.lease).is_some_and(|lease| now < lease.held_until())
+    }
+
+    /// Returns the request for each lease with the present end of that lease, and the new releases. A lease
+    /// is requested even after it has expired, for as long as the work has not stopped.
+    pub(crate) fn job_leases(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+    ) -> (Vec<(JobLeaseRow, Time)>, Vec<JobLeaseRow>) {
+        let (mut leases, mut releases) = (Vec::new(), std::mem::take(&mut self.dropped_leases));
+        for job in self.jobs.values_mut() {
+            job.expire(ctx, now);
+            releases.extend(job.take_release());
+            leases.extend(job.lease.map(|lease| {
+                let (version, intent) = (lease.version(), lease.intent());
+                (JobLeaseRow { job: name_hash(&job.name), version, intent }, lease.held_until())
+            }));
+        }
+        (leases, releases)
+    }
+
+    /// Counts a voter's grant for the lease that `row` names.
+    pub(crate) fn on_job_grant(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        row: JobLeaseRow,
+        count: impl FnOnce(&mut Lessee),
+    ) {
+        let is_named = |job: &&mut Job| {
+            job.lease.is_some_and(|lease| lease.version() == row.version)
+                && name_hash(&job.name) == row.job
+        };
+        if let Some(job) = self.jobs.values_mut().find(is_named) {
+            job.expire(ctx, now);
+            let before = job.until();
+            job.lease.as_mut().map(count);
+            job.begin_or_extend(ctx, now, before);
         }
     }
 }

@@ -5,20 +5,28 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::api::level::LogLevel;
 use crate::context::Context;
-use crate::groups::assignment::{Ask, Assigner, Assignment, SLOTS, Tenure};
+use crate::groups::assignment::{Assigner, SLOTS, Tenure};
 use crate::groups::entry::Entry;
-use crate::groups::handover::{Holders, Note, name_hash};
+use crate::groups::handover::{Holders, Note, UNKNOWN, name_hash};
 use crate::groups::jobs::job_of;
+use crate::groups::work_wire::{WorkRequest, WorkResponse};
 use crate::hash::score;
+use crate::job_leases::Standing;
 use crate::sorted::SortedMap;
 use crate::time::Time;
+use crate::timers::Timer;
 use crate::wire::Status;
 
 /// Number of groups and jobs with workers for which a leader assigns work. It ignores others.
 const MAX_GROUPS: usize = 1024;
 /// Number of ended processes that a node remembers.
 const MAX_ENDED: usize = 256;
+/// Time for which a new leader collects candidates for leased jobs, so that it can spread the jobs.
+const GATHERING: Duration = Duration::from_millis(100);
+/// Minimum interval between two warnings about workers that take no leases.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Returns the duration of a permit. Work goes on while another leader is elected.
 fn permit_of(lease: Duration) -> Duration {
@@ -56,6 +64,9 @@ struct Table {
     holders: (usize, u32),
     /// The last holder of a job.
     last: Option<u32>,
+    /// For a leased job: when all its permits have expired. The assigner forgets them earlier, but a
+    /// successor without job leases must wait for them.
+    permits_until: Option<Time>,
 }
 
 /// The state of this node as the leader.
@@ -73,6 +84,10 @@ pub(crate) struct Leader {
     revision: u64,
     /// Whether the last note says that unknown workers may hold permits.
     is_waiting: bool,
+    /// Set if jobs need a lease from the voters: when the first holders are nominated. It outlasts tenures.
+    nominates_from: Option<Time>,
+    /// Earliest time of the next warning about a worker that takes no leases.
+    next_warning: Time,
 }
 
 impl Leader {
@@ -97,7 +112,29 @@ impl Leader {
     /// Forgets the tenure.
     pub(crate) fn end(&mut self) {
         let (ended, revision) = (std::mem::take(&mut self.ended), self.revision + 1);
-        *self = Self { ended, revision, ..Self::default() };
+        *self = Self { ended, revision, nominates_from: self.nominates_from, ..Self::default() };
+    }
+
+    /// Leaves it to the voters to keep two holders of a job apart. `unleased` is the time for which
+    /// permits without a lease can still be valid.
+    pub(crate) fn rely_on_job_leases(&mut self, ctx: &mut Context, now: Time, unleased: Duration) {
+        let from = (now + unleased.max(GATHERING)).max(self.nominates_from.unwrap_or_default());
+        self.nominates_from = Some(from);
+        ctx.timers.arm(from, Timer::JobNominations);
+    }
+
+    fn is_leased(&self, name: &str) -> bool {
+        self.nominates_from.is_some() && job_of(name).is_some()
+    }
+
+    /// Chooses the holders of all jobs. Returns the names of the groups and jobs.
+    pub(crate) fn choose_holders(&mut self, ctx: &Context, now: Time) -> Vec<Arc<str>> {
+        let names: Vec<_> = self.tables.keys().cloned().collect();
+        for name in &names {
+            self.choose_holder(ctx, now, name);
+            self.revise(now, name);
+        }
+        names
     }
 
     /// Returns the term of the tenure.
@@ -134,7 +171,10 @@ impl Leader {
     fn permits(&self, now: Time) -> Option<Note> {
         let mut groups = self.inherited.clone();
         groups.iter_mut().for_each(|(_, holders)| holders.retain(|(_, until)| now < *until));
-        let holders = |table: &Table| table.assigner.holders(now).collect();
+        let holders = |table: &Table| match table.permits_until {
+            Some(until) => Vec::from_iter((now < until).then_some((UNKNOWN, until))),
+            None => table.assigner.holders(now).collect(),
+        };
         groups.extend(self.tables.iter().map(|(name, table)| (name_hash(name), holders(table))));
         Some(Note { ready: self.tenure?.ready, groups })
     }
@@ -152,23 +192,49 @@ impl Leader {
     /// Answers the worker with this short id.
     pub(crate) fn assign(
         &mut self,
-        ctx: &Context,
+        ctx: &mut Context,
         now: Time,
         id: u32,
-        (name, ask): (&str, &Ask),
-    ) -> Option<Assignment> {
-        let member = ctx.members.get(ctx.members.by_short_id(id)?)?;
+        name: &str,
+        WorkRequest { mut ask, standing }: WorkRequest,
+    ) -> Option<WorkResponse> {
+        let worker = Arc::clone(&ctx.members.get(ctx.members.by_short_id(id)?)?.identity.name);
+        let (needs_lease, hold) = (self.is_leased(name), self.tenure?.hold);
+        match standing {
+            Standing::Unleased if needs_lease => {
+                self.warn_of_unleased(ctx, now, &worker);
+                return None;
+            }
+            Standing::Unreachable if needs_lease => ask.offer.weight = 0,
+            _ => {}
+        }
         // The last note may lack this worker, if its permit had expired.
         self.revise(now, name);
         let is_noted = !self.ended.contains(&id)
-            && self.table(now, name)?.assigner.on_ask(now, id, &member.identity.name, ask);
-        let answer = is_noted.then(|| {
+            && self.table(now, name)?.assigner.on_ask(now, id, &worker, &ask);
+        let assignment = is_noted.then(|| {
             self.choose_holder(ctx, now, name);
-            let assigner = &mut self.tables.get_mut(name)?.assigner;
-            assigner.answer(now, id, ask, || !is_shared_otherwise(ctx, name))
+            let table = self.tables.get_mut(name)?;
+            table.permits_until = table.permits_until.map(|until| until.max(now + hold));
+            // The holder keeps the job even if another node was nominated while it was silent.
+            match needs_lease && standing == Standing::Holder {
+                true => table.assigner.renew(id, &ask),
+                false => table.assigner.answer(now, id, &ask, || !is_shared_otherwise(ctx, name)),
+            }
         });
         self.revise(now, name);
-        answer?
+        Some(WorkResponse { assignment: assignment??, needs_lease })
+    }
+
+    fn warn_of_unleased(&mut self, ctx: &mut Context, now: Time, worker: &str) {
+        if now >= self.next_warning {
+            self.next_warning = now + WARNING_INTERVAL;
+            let text = format!(
+                "{worker} gets no jobs, because job_leases is true at the leader and not there: give all \
+                 nodes the same value"
+            );
+            ctx.log(LogLevel::Warn, text);
+        }
     }
 
     /// Returns the workers of a group or job that should ask now.
@@ -187,23 +253,25 @@ impl Leader {
         self.ended.push_back(id);
         self.inherited.iter_mut().for_each(|(_, all)| all.retain(|(holder, _)| *holder != id));
         self.tables.values_mut().for_each(|table| table.assigner.remove(id));
-        let names: Vec<_> = self.tables.keys().cloned().collect();
-        for name in &names {
-            self.choose_holder(ctx, now, name);
-            self.revise(now, name);
-        }
-        names
+        self.choose_holders(ctx, now)
     }
 
     fn table(&mut self, now: Time, name: &str) -> Option<&mut Table> {
         if !self.tables.contains_key(name) {
-            let tenure = self.tenure.filter(|_| self.make_room(now))?;
+            let mut tenure = self.tenure.filter(|_| self.make_room(now))?;
             let hash = name_hash(name);
             let inherited = self.inherited.extract_if(.., |(group, _)| *group == hash);
-            let unreported = inherited.flat_map(|(_, holders)| holders).collect();
+            let mut unreported: Holders = inherited.flat_map(|(_, holders)| holders).collect();
+            let mut permits_until = None;
+            if let Some(from) = self.nominates_from.filter(|_| job_of(name).is_some()) {
+                permits_until = Some(unreported.drain(..).map(|it| it.1).fold(now, Time::max));
+                // A successor is nominated before the lease of a silent holder expires.
+                (tenure.hold, tenure.ready) = (tenure.permit * 7 / 20, from);
+            }
             let count = if job_of(name).is_some() { 1 } else { SLOTS };
             let assigner = Assigner::new(tenure, unreported, count)?.above(self.forgotten);
-            self.tables.insert(name.into(), Table { assigner, holders: (0, 0), last: None });
+            let table = Table { assigner, holders: (0, 0), last: None, permits_until };
+            self.tables.insert(name.into(), table);
         }
         self.tables.get_mut(name)
     }
@@ -213,7 +281,8 @@ impl Leader {
         if self.tables.len() >= MAX_GROUPS {
             let forgotten = &mut self.forgotten;
             self.tables.retain(|_, table| {
-                let version = table.assigner.finished(now);
+                let has_permits = table.permits_until.is_some_and(|until| now < until);
+                let version = table.assigner.finished(now).filter(|_| !has_permits);
                 *forgotten = version.unwrap_or(0).max(*forgotten);
                 version.is_none()
             });
@@ -242,7 +311,8 @@ impl Leader {
         let chosen = holder.or_else(|| {
             let jobs = self.job_holders(ctx, now);
             // A candidate that has missed a question may be gone, and the job would wait for it.
-            let recent = self.tenure.map(|tenure| now + tenure.hold - tenure.permit / 6)?;
+            let tenure = table.assigner.tenure();
+            let recent = now + tenure.hold - tenure.permit / 6;
             let candidates = waiting.filter(|(_, record)| record.until >= recent);
             let ranked = candidates.filter_map(|(id, record)| {
                 let host = host_of(ctx, id)?;
@@ -282,7 +352,7 @@ fn is_shared_otherwise(ctx: &Context, name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::groups::assignment::{KeySet, Offer};
+    use crate::groups::assignment::{Ask, KeySet, Offer};
 
     const TIMES: PermitTimes =
         PermitTimes { permit: Duration::from_secs(6), hold: Duration::from_secs(7) };
@@ -292,57 +362,58 @@ mod tests {
     }
 
     /// Lets the leader's own node ask. Returns the version of the answer.
-    fn ask(leader: &mut Leader, ctx: &Context, now: Time, name: &str) -> Option<u64> {
+    fn ask(leader: &mut Leader, ctx: &mut Context, now: Time, name: &str) -> Option<u64> {
         let offer = Offer { weight: 1, ..Offer::default() };
         let (keys, stopping, term) = (KeySet::default(), KeySet::default(), leader.term()?);
         let ask = Ask { sent: now, term, version: 0, offer, keys, stopping };
-        leader.assign(ctx, now, ctx.short_id(), (name, &ask)).map(|answer| answer.version)
+        let (id, request) = (ctx.short_id(), WorkRequest { ask, standing: Standing::Ready });
+        leader.assign(ctx, now, id, name, request).map(|it| it.assignment.version)
     }
 
     #[test]
     fn a_leader_forgets_groups_without_workers_but_not_their_versions() {
-        let (ctx, mut leader) = (Context::for_test(&[]), Leader::default());
+        let (mut ctx, mut leader) = (Context::for_test(&[]), Leader::default());
         leader.begin(at(0), (5, TIMES), None, at(7));
         for number in 0..MAX_GROUPS {
-            assert_eq!(ask(&mut leader, &ctx, at(1), &format!("group-{number}")), Some(0));
+            assert_eq!(ask(&mut leader, &mut ctx, at(1), &format!("group-{number}")), Some(0));
         }
-        assert_eq!(ask(&mut leader, &ctx, at(1), "more"), None, "all groups have a worker");
-        let first = ask(&mut leader, &ctx, at(8), "group-0").expect("an answer");
+        assert_eq!(ask(&mut leader, &mut ctx, at(1), "more"), None, "all groups have a worker");
+        let first = ask(&mut leader, &mut ctx, at(8), "group-0").expect("an answer");
         assert!(first > 5 << 18, "the worker gets keys");
-        assert!(ask(&mut leader, &ctx, at(20), "more").is_some(), "there is room again");
-        assert!(ask(&mut leader, &ctx, at(21), "group-0") > Some(first));
+        assert!(ask(&mut leader, &mut ctx, at(20), "more").is_some(), "there is room again");
+        assert!(ask(&mut leader, &mut ctx, at(21), "group-0") > Some(first));
     }
 
     #[test]
     fn leaders_that_follow_each_other_wait_only_once_for_unknown_permits() {
-        let (ctx, mut leader) = (Context::for_test(&[]), Leader::default());
+        let (mut ctx, mut leader) = (Context::for_test(&[]), Leader::default());
         leader.begin(at(0), (5, TIMES), None, at(7));
         let note = leader.note(at(5));
         leader.begin(at(5), (9000, TIMES), note.as_deref(), at(12));
-        assert_eq!(ask(&mut leader, &ctx, at(6), "jobs"), Some(0));
-        assert!(ask(&mut leader, &ctx, at(7), "jobs") > Some(0));
+        assert_eq!(ask(&mut leader, &mut ctx, at(6), "jobs"), Some(0));
+        assert!(ask(&mut leader, &mut ctx, at(7), "jobs") > Some(0));
     }
 
     #[test]
     fn a_leader_waits_for_the_permits_of_a_longer_lease() {
-        let (ctx, mut leader) = (Context::for_test(&[]), Leader::default());
+        let (mut ctx, mut leader) = (Context::for_test(&[]), Leader::default());
         leader.begin(at(0), (5, TIMES), None, at(20));
-        assert_eq!(ask(&mut leader, &ctx, at(19), "jobs"), Some(0));
-        assert!(ask(&mut leader, &ctx, at(20), "jobs") > Some(0));
+        assert_eq!(ask(&mut leader, &mut ctx, at(19), "jobs"), Some(0));
+        assert!(ask(&mut leader, &mut ctx, at(20), "jobs") > Some(0));
     }
 
     #[test]
     fn the_revision_rises_with_each_new_holder_and_a_process_that_has_ended_gets_nothing() {
-        let (ctx, mut leader) = (Context::for_test(&[]), Leader::default());
+        let (mut ctx, mut leader) = (Context::for_test(&[]), Leader::default());
         leader.begin(at(0), (5, TIMES), Some(&Leader::empty_note()), at(7));
         let before = leader.revision();
-        assert!(ask(&mut leader, &ctx, at(1), "#mailer") > Some(0));
+        assert!(ask(&mut leader, &mut ctx, at(1), "#mailer") > Some(0));
         assert!(leader.revision() > before);
         let holders = |note: Option<Vec<u8>>| Some(Note::from_bytes(at(1), &note?)?.groups.len());
         assert_eq!(holders(leader.lasting_note(at(1), 0)), Some(1));
         assert_eq!(holders(leader.lasting_note(at(1), ctx.short_id())), Some(0));
         leader.on_ended(&ctx, at(1), ctx.short_id());
         assert_eq!(holders(leader.note(at(1))), Some(0));
-        assert_eq!(ask(&mut leader, &ctx, at(2), "#mailer"), None);
+        assert_eq!(ask(&mut leader, &mut ctx, at(2), "#mailer"), None);
     }
 }

@@ -60,6 +60,7 @@ use crate::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::Status;
+use crate::wire::job_leases::JobLeaseRow;
 use absent::{AbsentMembers, Returned};
 use calls::Calls;
 use connections::Connection;
@@ -138,6 +139,8 @@ pub(crate) struct Groups {
     actions: VecDeque<GroupAction>,
     /// By the ids of their timers.
     jobs: SortedMap<u64, Job>,
+    /// The releases of jobs that this node no longer wants, until the timer of the leases takes them.
+    dropped_leases: Vec<JobLeaseRow>,
     /// Whether a lost job stays with this node until the application resigns it.
     pub(crate) confirms_jobs: bool,
     departures: Departures,

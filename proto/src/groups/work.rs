@@ -72,6 +72,7 @@ mod tests {
     use super::*;
     use crate::api::event::GroupEvent;
     use crate::groups::assignment::{Ask, Assignment, KeySet, SLOTS, hash_of};
+    use crate::groups::work_wire::WorkResponse;
     use crate::output::Notice;
 
     const PERMIT: Duration = Duration::from_secs(6);
@@ -112,7 +113,12 @@ mod tests {
     fn tell(ctx: &mut Context, groups: &mut Groups, group: u64, sent: Time, version: u64) {
         ask(ctx, groups, group, sent);
         let answer = Assignment { sent, permit: PERMIT, version, keys: KeySet::of_slots(0..SLOTS) };
-        groups.on_assignment(ctx, sent, "jobs", &answer);
+        groups.on_assignment(
+            ctx,
+            sent,
+            "jobs",
+            &WorkResponse { assignment: answer, needs_lease: false },
+        );
     }
 
     /// Lets the node give its permit back, and returns the first question about that.
@@ -237,7 +243,12 @@ mod tests {
         ask(&mut ctx, &mut groups, group, sent);
         let answer =
             Assignment { sent, permit: PERMIT, version: 7, keys: KeySet::of_slots(0..SLOTS) };
-        groups.on_assignment(&mut ctx, now, "jobs", &answer);
+        groups.on_assignment(
+            &mut ctx,
+            now,
+            "jobs",
+            &WorkResponse { assignment: answer, needs_lease: false },
+        );
         assert_eq!(groups.fence(now, group, "job 1"), None);
     }
 }

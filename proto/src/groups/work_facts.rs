@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::api::work::WorkerState;
 use crate::context::Context;
-use crate::groups::assignment::{KeySet, MAX_EXCEPTIONS, Record, SLOTS, token_of};
+use crate::groups::assignment::{Assigner, KeySet, MAX_EXCEPTIONS, Record, SLOTS, token_of};
 use crate::groups::entry::Entry;
 use crate::groups::jobs::{Job, job_of};
 use crate::groups::key_lists::MAX_LISTS;
@@ -94,12 +94,13 @@ impl Groups {
             let job = job_of(name);
             let name = Some(job.unwrap_or(name)).filter(|name| is_wanted(name))?;
             let records = assigner.workers().map(|(_, it)| it).filter(|it| now < it.until);
-            let is_candidate = |it: &Record| it.offer.weight > 0 && silence(ctx, now, it).is_none();
+            let is_candidate =
+                |it: &Record| it.offer.weight > 0 && silence(ctx, now, assigner, it).is_none();
             let records =
                 records.filter(|it| !it.held.is_empty() || job.is_some() && is_candidate(it));
             let permits = records.map(|record| Permit {
                 member: Arc::clone(&record.name),
-                silent_millis: silence(ctx, now, record).map_or(0, millis),
+                silent_millis: silence(ctx, now, assigner, record).map_or(0, millis),
                 remaining_millis: millis(record.until.since(now)),
                 held: bitmap(&record.held),
                 stopping: bitmap(&record.held.without(&record.told.1)),
@@ -120,7 +121,8 @@ impl Groups {
     pub(crate) fn outlooks(&self, ctx: &Context, now: Time) -> Vec<(Subject, Outlook)> {
         let outlooks = self.leader.assigners().filter_map(|(name, assigner)| {
             let records = assigner.workers().map(|(_, it)| it).filter(|it| now < it.until);
-            let heard = records.clone().filter(|record| silence(ctx, now, record).is_none());
+            let heard =
+                records.clone().filter(|record| silence(ctx, now, assigner, record).is_none());
             if let Some(job) = job_of(name) {
                 heard.clone().find(|record| record.offer.weight > 0)?;
                 let is_idle = heard.clone().all(|record| record.told.1.is_empty());
@@ -193,14 +195,13 @@ fn has_too_many_lists(ctx: &Context, group: &str) -> bool {
 }
 
 /// Returns the time since the last question of a worker, if it has missed one.
-fn silence(ctx: &Context, now: Time, record: &Record) -> Option<Duration> {
-    let times = ctx.permit_times();
-    let silence = times.hold.saturating_sub(record.until.since(now));
-    (silence > times.permit / 4).then_some(silence)
+fn silence(ctx: &Context, now: Time, assigner: &Assigner, record: &Record) -> Option<Duration> {
+    let silence = assigner.tenure().hold.saturating_sub(record.until.since(now));
+    (silence > ctx.permit_times().permit / 4).then_some(silence)
 }
 
 fn held_job(job: &Job, now: Time) -> Option<Held> {
-    let (term, since) = job.tenure.filter(|_| now < job.permit.worker.until())?;
+    let (term, since) = job.tenure.filter(|_| now < job.until())?;
     Some(held(now, term, since))
 }
 

@@ -35,7 +35,7 @@ impl Groups {
     pub(crate) fn local_work(&self, now: Time) -> Vec<LocalWork> {
         let jobs = self.jobs.values().map(|job| {
             let name = Arc::<str>::from(job_of(&job.name).unwrap_or_default());
-            let held = job.tenure.filter(|_| now < job.permit.worker.until());
+            let held = job.tenure.filter(|_| now < job.until());
             let keys = vec![LocalKey { key: Arc::clone(&name), held }];
             LocalWork { name, is_job: true, keys, is_paused: false, hangs: false }
         });

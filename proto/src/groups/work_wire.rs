@@ -9,9 +9,11 @@
 //! | 39 | WORK_TELL | from u32, to u32, time u64 of the question, version u64; a piece follows: slots 128 bytes of the receiver, name of the group |
 //!
 //! **WORK_DETAILS** of a WORK_ASK: term u64 of the leader that it is for, flags u8 (bit 0: the
-//! sender accepts exceptions), the exceptions of its two sets of slots, and optionally the slots
+//! sender accepts exceptions; bits 1 and 2: it takes no leases for jobs 0, reaches no majority of the voters 1,
+//! reaches one 2, holds the lease 3), the exceptions of its two sets of slots, and optionally the slots
 //! (128 bytes) and exceptions that it declines. Of a WORK_TELL: duration of the permit in
-//! milliseconds u32, and the exceptions of its slots. *Exceptions* are two lists, each a count u8
+//! milliseconds u32, the exceptions of its slots, and the byte 1 if the permit counts only with a lease
+//! from the voters. *Exceptions* are two lists, each a count u8
 //! and the low 32 bits of the scores of keys: those that the set has without the rest of their
 //! slot, and those that it lacks. The slots of both are set in the 128 bytes. A WORK_TELL with the
 //! time 0 requests a WORK_ASK. The name of a job begins with `#`.
@@ -26,12 +28,19 @@ use std::time::Duration;
 use crate::context::Context;
 use crate::groups::assignment::{Ask, Assignment, KeySet, Offer};
 use crate::groups::jobs::is_valid_work_name;
+use crate::job_leases::Standing;
 use crate::output::Transmit;
 use crate::time::Time;
 use crate::wire::{Message, PacketWriter, Record, RecordIter};
 
 /// Flag of a question: the worker accepts sets with exceptions.
 const TAKES_EXCEPTIONS: u8 = 1;
+/// The standings, in the order of their numbers in the flags.
+const STANDINGS: [Standing; 4] =
+    [Standing::Unleased, Standing::Unreachable, Standing::Ready, Standing::Holder];
+const STANDING_SHIFT: u8 = 1;
+/// Last byte of an answer whose permit counts only with a lease.
+const NEEDS_LEASE: u8 = 1;
 /// Size of the longest question.
 const LONGEST_BYTES: u32 = 900;
 /// Duration of a permit with the longest lease that can be configured.
@@ -40,17 +49,39 @@ const LONGEST_PERMIT: Duration = Duration::from_secs(1200);
 /// A member's address and short id.
 pub(crate) type Receiver = (SocketAddr, u32);
 
+/// A worker's request to the leader.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct WorkRequest {
+    pub(crate) ask: Ask,
+    pub(crate) standing: Standing,
+}
+
+/// The leader's response.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct WorkResponse {
+    pub(crate) assignment: Assignment,
+    /// Whether the permit counts only together with a lease from the voters.
+    pub(crate) needs_lease: bool,
+}
+
 /// Returns whether the datagrams of this node have room for sets with exceptions.
 pub(super) fn has_room_for_exceptions(ctx: &Context) -> bool {
     ctx.settings.max_datagram_bytes >= LONGEST_BYTES
 }
 
 /// Sends a question to the leader.
-pub(crate) fn send_ask(ctx: &mut Context, (address, to): Receiver, name: &str, ask: &Ask) {
+pub(crate) fn send_ask(
+    ctx: &mut Context,
+    (address, to): Receiver,
+    name: &str,
+    request: &WorkRequest,
+) {
+    let WorkRequest { ask, standing } = request;
     let (from, sent, version) = (ctx.short_id(), ask.sent.0, ask.version);
     let message = Message::WorkAsk { from, to, sent, version, weight: ask.offer.weight };
     let mut details = ask.term.to_le_bytes().to_vec();
-    details.push(if ask.offer.takes_exceptions { TAKES_EXCEPTIONS } else { 0 });
+    let flags = if ask.offer.takes_exceptions { TAKES_EXCEPTIONS } else { 0 };
+    details.push(flags | (*standing as u8) << STANDING_SHIFT);
     let mut piece = Vec::new();
     for keys in [&ask.keys, &ask.stopping] {
         keys.write_slots(&mut piece);
@@ -67,13 +98,15 @@ pub(crate) fn send_ask(ctx: &mut Context, (address, to): Receiver, name: &str, a
 }
 
 /// Sends an answer to a worker.
-pub(crate) fn send_answer(ctx: &mut Context, to: Receiver, name: &str, answer: &Assignment) {
+pub(crate) fn send_answer(ctx: &mut Context, to: Receiver, name: &str, response: &WorkResponse) {
+    let answer = &response.assignment;
     let ((address, to), sent, version) = (to, answer.sent.0, answer.version);
     let message = Message::WorkTell { from: ctx.short_id(), to, sent, version };
     let millis = u32::try_from(answer.permit.as_millis()).unwrap_or(u32::MAX);
     let (mut piece, mut details) = (Vec::new(), millis.to_le_bytes().to_vec());
     answer.keys.write_slots(&mut piece);
     answer.keys.write_exceptions(&mut details);
+    details.extend(response.needs_lease.then_some(NEEDS_LEASE));
     piece.extend(name.as_bytes());
     send(ctx, address, &message, piece, [&*details].into_iter());
 }
@@ -112,21 +145,24 @@ pub(crate) fn read_ask<'a>(
     (sent, version, weight): (u64, u64, u8),
     mut piece: &'a [u8],
     details: Option<&[u8]>,
-) -> Option<(&'a str, Ask)> {
+) -> Option<(&'a str, WorkRequest)> {
     let (keys, stopping) = (KeySet::read_slots(&mut piece)?, KeySet::read_slots(&mut piece)?);
     let offer = Offer { weight, ..Offer::default() };
     let mut ask = Ask { sent: Time(sent), term: 0, version, offer, keys, stopping };
+    let mut standing = Standing::Unleased;
     if let Some(details) = details {
         let (term, mut rest) = details.split_first_chunk()?;
         ask.term = u64::from_le_bytes(*term);
-        ask.offer.takes_exceptions = rest.split_off_first()? & TAKES_EXCEPTIONS != 0;
+        let flags = rest.split_off_first()?;
+        ask.offer.takes_exceptions = flags & TAKES_EXCEPTIONS != 0;
+        standing = *STANDINGS.get(usize::from(flags >> STANDING_SHIFT) % STANDINGS.len())?;
         ask.keys = ask.keys.read_exceptions(&mut rest)?;
         ask.stopping = ask.stopping.read_exceptions(&mut rest)?;
         if !rest.is_empty() {
             ask.offer.declined = KeySet::read_slots(&mut rest)?.read_exceptions(&mut rest)?;
         }
     }
-    Some((read_name(piece)?, ask))
+    Some((read_name(piece)?, WorkRequest { ask, standing }))
 }
 
 /// Decodes an answer with these fields: the time of the question, and the version. A leader of version
@@ -136,15 +172,18 @@ pub(crate) fn read_answer<'a>(
     mut piece: &'a [u8],
     details: Option<&[u8]>,
     permit: Duration,
-) -> Option<(&'a str, Assignment)> {
+) -> Option<(&'a str, WorkResponse)> {
     let keys = KeySet::read_slots(&mut piece)?;
     let mut answer = Assignment { sent: Time(sent), permit, version, keys };
+    let mut needs_lease = false;
     if let Some(details) = details {
         let (millis, mut rest) = details.split_first_chunk()?;
         answer.permit = Duration::from_millis(u32::from_le_bytes(*millis).into());
         answer.keys = answer.keys.read_exceptions(&mut rest)?;
+        needs_lease = rest.first().is_some_and(|flags| flags & NEEDS_LEASE != 0);
     }
-    Some((read_name(piece)?, answer)).filter(|(_, answer)| answer.permit <= LONGEST_PERMIT)
+    let assignment = Some(answer).filter(|answer| answer.permit <= LONGEST_PERMIT)?;
+    Some((read_name(piece)?, WorkResponse { assignment, needs_lease }))
 }
 
 fn read_name(bytes: &[u8]) -> Option<&str> {
@@ -180,23 +219,26 @@ mod tests {
         let offer = Offer { weight: 3, declined: largest_set(0), takes_exceptions: true };
         let (keys, stopping) = (largest_set(100), largest_set(200));
         let ask = Ask { sent: Time(5), term: 9, version: 8, offer, keys, stopping };
-        send_ask(&mut ctx, TO, &name, &ask);
+        let request = WorkRequest { ask: ask.clone(), standing: Standing::Holder };
+        send_ask(&mut ctx, TO, &name, &request);
         let (size, piece, details) = sent(&mut ctx);
         assert!(size <= LONGEST_BYTES as usize, "{size}");
-        assert_eq!(read_ask((5, 8, 3), &piece, Some(&details)), Some((&*name, ask.clone())));
+        assert_eq!(read_ask((5, 8, 3), &piece, Some(&details)), Some((&*name, request)));
         assert_eq!(read_ask((5, 8, 3), &piece, Some(&details[..details.len() - 1])), None);
         let (_, older) = read_ask((5, 8, 3), &piece, None).expect("what version 0.1.0 reads");
-        assert_eq!((older.term, older.keys), (0, ask.keys.rounded_up()));
+        assert_eq!((older.ask.term, older.ask.keys), (0, ask.keys.rounded_up()));
     }
 
     #[test]
     fn an_answer_states_the_duration_of_its_permit() {
         let mut ctx = Context::for_test(&[]);
         let (permit, own) = (Duration::from_secs(2), Duration::from_secs(12));
-        let answer = Assignment { sent: Time(5), permit, version: 8, keys: largest_set(0) };
+        let assignment = Assignment { sent: Time(5), permit, version: 8, keys: largest_set(0) };
+        let answer = WorkResponse { assignment, needs_lease: true };
         send_answer(&mut ctx, TO, "jobs", &answer);
         let (_, piece, details) = sent(&mut ctx);
         assert_eq!(read_answer((5, 8), &piece, Some(&details), own), Some(("jobs", answer)));
-        assert_eq!(read_answer((5, 8), &piece, None, own).map(|(_, it)| it.permit), Some(own));
+        let older = read_answer((5, 8), &piece, None, own).map(|(_, it)| it.assignment.permit);
+        assert_eq!(older, Some(own));
     }
 }

@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use crate::api::error::Result;
 use crate::context::Context;
-use crate::groups::assignment::{Ask, Assignment};
+use crate::groups::assignment::Ask;
 use crate::groups::exclusive::{Exclusive, work_timeout};
 use crate::groups::permit::Permit;
 use crate::groups::sharing::{check_weight, checked_keys, shares_otherwise};
+use crate::groups::work_wire::WorkResponse;
 use crate::groups::{Groups, left};
 use crate::output::WorkNotice;
 use crate::time::Time;
@@ -152,11 +153,12 @@ impl Groups {
         ctx: &mut Context,
         now: Time,
         name: &str,
-        answer: &Assignment,
+        response: &WorkResponse,
     ) {
+        let answer = &response.assignment;
         self.departures.on_answer(ctx, now, name, answer);
         if let Some(job) = self.jobs.values_mut().find(|job| *job.name == *name) {
-            job.on_answer(ctx, now, answer);
+            job.on_answer(ctx, now, response);
         }
         let Some(id) = self.find(name) else { return };
         self.expire_work(ctx, now, id); // a paused process reads datagrams before its timers run

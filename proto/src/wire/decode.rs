@@ -136,6 +136,7 @@ fn decode_message(kind: u8, mut fields: Reader<'_>) -> Result<Message, DecodeErr
         kind::REPORT_TELL => Message::ReportTell { from: fields.u32()? },
         kind::CLAIM_ROWS => Message::ClaimRows { from: fields.u32()?, to: fields.u32()? },
         kind::REGISTER => Message::Register { from: fields.u32()? },
+        kind::JOB_LEASE => Message::JobLease { from: fields.u32()?, configuration: fields.u64()? },
         kind::WATCH_OPEN => Message::WatchOpen { from: fields.u32()?, to: fields.u32()? },
         kind::GROUP_OPEN => Message::GroupOpen {
             from: fields.u32()?,

@@ -198,6 +198,11 @@ fn put_fields(out: &mut impl Sink, message: &Message) -> u8 {
             put_u32s(out, &[*from]);
             message_kind::REGISTER
         }
+        Message::JobLease { from, configuration } => {
+            put_u32s(out, &[*from]);
+            out.put(&configuration.to_le_bytes());
+            message_kind::JOB_LEASE
+        }
         Message::WatchOpen { from, to } => {
             put_u32s(out, &[*from, *to]);
             message_kind::WATCH_OPEN

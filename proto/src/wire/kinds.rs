@@ -52,6 +52,7 @@ pub(crate) mod message {
     pub const CLAIM_ROWS: u8 = 60;
     pub const WATCH_OPEN: u8 = 61;
     pub const REGISTER: u8 = 62;
+    pub const JOB_LEASE: u8 = 63;
 }
 
 /// Record kinds.

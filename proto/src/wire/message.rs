@@ -223,6 +223,13 @@ pub enum Message {
         /// Short id of the sender.
         from: u32,
     },
+    /// A request for the leases of jobs, or the response of a voter. It follows as a piece.
+    JobLease {
+        /// Short id of the sender.
+        from: u32,
+        /// Digest of the settings of its election.
+        configuration: u64,
+    },
     /// Opens a watch connection; stream only. It has no answer.
     WatchOpen {
         /// Short id of the sender.
@@ -310,6 +317,7 @@ impl Message {
             | Self::Nack { from, .. }
             | Self::Claim { from, .. }
             | Self::Register { from }
+            | Self::JobLease { from, .. }
             | Self::Gossip { from }
             | Self::SyncRequest { from, .. }
             | Self::SyncResponse { from, .. }
@@ -346,6 +354,7 @@ impl Message {
             | Self::Nack { .. }
             | Self::Claim { .. }
             | Self::Register { .. }
+            | Self::JobLease { .. }
             | Self::Gossip { .. }
             | Self::KeysAsk { .. }
             | Self::KeysTell { .. }

@@ -11,6 +11,7 @@ mod encode;
 mod error;
 mod fields;
 mod frame;
+pub(crate) mod job_leases;
 mod kinds;
 mod message;
 mod record;

@@ -166,6 +166,13 @@ class Options(TypedDict, total=False):
 
     Environment: SEAFOAM_LEADER_LEASE_MILLIS. Default: 3000.
     """
+    job_leases: bool | str | None
+    """With voters, give each job a lease of its own, so that it moves one lease after a crash
+    instead of two or three. Its holder then loses it after a pause of four fifths of a lease.
+    All nodes need the same value.
+
+    Environment: SEAFOAM_JOB_LEASES. Default: false.
+    """
     last_will: bool | str | None
     """Let another member on this host report the exit of this process, so that its leadership and
     exclusive work move immediately, and do the same for others. Linux only.

@@ -14,6 +14,7 @@ pub(super) fn run(asked: &Asked) -> bool {
     (options.only, options.logs) = (asked.only.clone(), asked.verbose && is_single);
     let scenario = &asked.scenario;
     (options.has_arbiter, options.has_tasks) = (scenario == "arbiter", scenario == "tasks");
+    options.has_job_leases = scenario == "jobs";
     let only =
         if asked.only.is_empty() { String::new() } else { format!(" --only {}", asked.only) };
     let work = |seed| deployments::run(seed, &options);

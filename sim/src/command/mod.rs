@@ -38,6 +38,7 @@ Scenarios that look for errors
               or winner, and progress afterwards
   arbiter     the same with an arbiter, and with kills, pauses, and a store that fails or loses writes
   tasks       both with scheduled tasks and wrong clocks: no second run, no overlap, no gap without a record
+  jobs        deployments with job_leases, kills and pauses, in which the setting is also switched off and on
 
 Scenarios that measure
   crash       killed processes whose hosts still answer: seconds until all others report DEAD
@@ -195,7 +196,7 @@ pub fn run(asked: &Asked) -> Result<bool, Failure> {
             Ok(true)
         }
         "traces" => traces::run(asked),
-        "deployments" | "arbiter" | "tasks" => Ok(deployments::run(asked)),
+        "deployments" | "arbiter" | "tasks" | "jobs" => Ok(deployments::run(asked)),
         "swarm" | "programs" => seeds::run(asked),
         "leaders" | "workers" | "claims" | "members" => rules::run(asked),
         name => match measure::SCENARIOS.iter().find(|scenario| scenario.0 == name) {

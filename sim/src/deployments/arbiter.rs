@@ -31,8 +31,12 @@ impl Platform {
 
     pub(super) fn kill(&mut self) {
         let Some(node) = self.victim() else { return };
+        let (role, name) = (self.pods[&node].role, self.pods[&node].name.clone());
         self.remove(node);
-        self.create(Role::Replica);
+        match role {
+            Role::Voter => self.restart_voter(&name),
+            Role::Replica | Role::Command => drop(self.create(Role::Replica)),
+        }
     }
 
     pub(super) fn pause(&mut self) {

@@ -99,13 +99,15 @@ pub(super) struct Drawn {
     pub(super) nodes_per_machine: usize,
     pub(super) control: Option<Control>,
     pub(super) has_tasks: bool,
+    pub(super) has_job_leases: bool,
 }
 
 impl Drawn {
     pub(super) fn new(seed: u64, random: &mut Random, options: &Options) -> Self {
-        let &Options { has_arbiter, has_tasks, control, .. } = options;
+        let &Options { has_arbiter, has_tasks, has_job_leases, control, .. } = options;
         let has_arbiter = has_arbiter || has_tasks && seed % 4 == 3;
-        let mode = if has_arbiter { Mode::Arbiter } else { Mode::ALL[(seed % 3) as usize] };
+        let modes = if has_job_leases { 2 } else { 3 };
+        let mode = if has_arbiter { Mode::Arbiter } else { Mode::ALL[(seed % modes) as usize] };
         let has_voters = matches!(mode, Mode::Disks | Mode::Memory);
         let leases = if has_arbiter { [2000, 5000, 10_000] } else { [1000, 3000, 3000] };
         let mut one_of = |values: &[u64]| random.pick(values).copied().unwrap_or_default();
@@ -132,6 +134,7 @@ impl Drawn {
             nodes_per_machine: if has_arbiter { one_of(&[0, 0, 3, 1000]) as usize } else { 0 },
             control,
             has_tasks,
+            has_job_leases,
         }
     }
 

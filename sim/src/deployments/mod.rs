@@ -45,6 +45,8 @@ pub struct Options {
     /// Whether the replicas run scheduled tasks instead of jobs, with clocks that differ by up to a minute.
     /// Every fourth seed then has an arbiter.
     pub has_tasks: bool,
+    /// Whether all seeds have voters, and the setting `job_leases`, which a deployment can switch.
+    pub has_job_leases: bool,
     /// Whether the story includes the log lines of the nodes.
     pub logs: bool,
 }

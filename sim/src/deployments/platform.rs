@@ -73,6 +73,8 @@ pub(super) struct Platform {
     pub(super) pods: BTreeMap<usize, Pod>,
     /// The voter list in the configuration of new pods.
     pub(super) list: Vec<String>,
+    /// The value of `job_leases` in that configuration.
+    pub(super) job_leases: bool,
     /// The last node of each voter, which has its disk.
     volumes: BTreeMap<String, usize>,
     /// Number of names that were given to pods.
@@ -103,13 +105,14 @@ impl Platform {
             dns: Dns::new(drawn.dns_cache),
             pods: BTreeMap::new(),
             list: Vec::new(),
+            job_leases: drawn.has_job_leases,
             volumes: BTreeMap::new(),
             names: 0,
             may_stall: false,
             next_tick: Time::ZERO,
             report: Report::default(),
             leaders: Leaders::default(),
-            work: Work::new(drawn.lease, drawn.mode == Mode::Arbiter),
+            work: Work::new(drawn.lease, drawn.mode == Mode::Arbiter, drawn.has_job_leases),
             claims: Claims::default(),
             schedule: Schedule::default(),
             drawn,
@@ -225,7 +228,7 @@ impl Platform {
         let has_arbiter = self.drawn.mode == Mode::Arbiter;
         let config = match has_arbiter {
             true => config.arbiter("custom").leader_eligible(pod.role != Role::Command),
-            false => config.lighthouses(entries(&pod.list)),
+            false => config.lighthouses(entries(&pod.list)).job_leases(self.job_leases),
         };
         self.world.configure(config);
         self.world.start_as(node, &pod.name, &[]);

@@ -39,14 +39,16 @@ pub enum Kind {
     VotersByConfiguration,
     /// The same with a list whose majorities need not overlap with the old ones. The manual forbids it.
     MistakenVoters,
-    /// With an arbiter or tasks: processes are killed and replaced.
+    /// With an arbiter, tasks or job leases: processes are killed and replaced.
     Kills,
-    /// With an arbiter or tasks: processes are paused for up to three leases.
+    /// With an arbiter, tasks or job leases: processes are paused for up to three leases.
     Pauses,
     /// The store rejects requests, stalls, or is out of one node's reach.
     StoreOutage,
     /// The store loses the record of the leader, or its last writes.
     LostRecord,
+    /// `job_leases` is switched on or off, and all processes restart one at a time.
+    SwitchJobLeases,
 }
 
 impl Platform {
@@ -67,6 +69,9 @@ impl Platform {
         }
         if self.drawn.has_tasks && matches!(self.drawn.mode, Mode::Disks | Mode::Memory) {
             kinds.extend([Kind::Kills, Kind::Pauses]);
+        }
+        if self.drawn.has_job_leases {
+            kinds.extend([Kind::Kills, Kind::Pauses, Kind::SwitchJobLeases]);
         }
         kinds.retain(|kind| format!("{kind:?}").to_lowercase().contains(&only.to_lowercase()));
         self.random.pick(&kinds).copied()
@@ -93,6 +98,7 @@ impl Platform {
             Kind::Pauses => self.repeat(Self::pause),
             Kind::StoreOutage => self.repeat(Self::interrupt_store),
             Kind::LostRecord => self.repeat(Self::lose_record),
+            Kind::SwitchJobLeases => self.switch_job_leases(),
         }
         self.claim_again(8);
         self.check_progress();
@@ -153,6 +159,16 @@ impl Platform {
             self.await_ready(&[new]);
             self.terminate(old);
         }
+    }
+
+    fn switch_job_leases(&mut self) {
+        self.job_leases = !self.job_leases;
+        if self.drawn.mode == Mode::Memory && self.list.len() == 1 {
+            return self.restart_all(); // a sole voter without a disk cannot learn of earlier permits
+        }
+        let mut steps = [Self::roll_replicas, Self::roll_voters];
+        self.random.shuffle(&mut steps);
+        steps.iter().for_each(|step| step(self));
     }
 
     fn blue_green(&mut self) {

@@ -26,7 +26,7 @@ impl Platform {
     }
 
     /// Stops a voter if it runs, and starts it at a new address with the present configuration.
-    fn restart_voter(&mut self, name: &str) {
+    pub(super) fn restart_voter(&mut self, name: &str) {
         self.stop(self.voter(name).as_slice());
         self.wait_up_to(2000);
         let node = self.create_as(Role::Voter, name);

@@ -3,10 +3,14 @@
 use seafoam_sim::deployments::{self, Check, Control, Mode, Options, Summary};
 use seafoam_sim::parallel;
 
+const ARBITER: &[Mode] = &[Mode::Arbiter];
+/// The modes of the seeds that have `job_leases`.
+const JOB_LEASES: &[Mode] = &[Mode::Disks, Mode::Memory];
+
 /// Runs seeds, and asserts that no checker has found anything and that each has judged cases.
-fn assert_safe(seeds: std::ops::Range<u64>, has_arbiter: bool) -> Summary {
+fn assert_safe(seeds: std::ops::Range<u64>, modes: &[Mode]) -> Summary {
     let mut options = Options::default();
-    options.has_arbiter = has_arbiter;
+    (options.has_arbiter, options.has_job_leases) = (modes == ARBITER, modes == JOB_LEASES);
     let (mut summary, mut failures) = (Summary::default(), Vec::new());
     let run = |seed| deployments::run(seed, &options);
     parallel::each_seed(seeds, parallel::cores(), run, |seed, outcome| {
@@ -14,7 +18,7 @@ fn assert_safe(seeds: std::ops::Range<u64>, has_arbiter: bool) -> Summary {
         failures.extend(outcome.violations.iter().map(|it| format!("seed {seed}: {it}")));
     });
     assert!(failures.is_empty(), "{}\n{summary}", failures.join("\n"));
-    for &mode in if has_arbiter { &[Mode::Arbiter][..] } else { &Mode::ALL } {
+    for &mode in modes {
         let concerns_claims = [Check::OneWinner, Check::FailedClaims, Check::Progress];
         let checks = if mode == Mode::NoVoters { &concerns_claims[..] } else { &Check::ALL };
         for check in checks.iter().filter(|check| !Check::OF_TASKS.contains(check)) {
@@ -27,19 +31,24 @@ fn assert_safe(seeds: std::ops::Range<u64>, has_arbiter: bool) -> Summary {
 
 #[test]
 fn a_few_deployments_keep_the_guarantees() {
-    assert_safe(0..12, false);
+    assert_safe(0..12, &Mode::ALL);
 }
 
 #[test]
 fn a_few_deployments_with_an_arbiter_keep_the_guarantees() {
-    assert_safe(0..6, true);
+    assert_safe(0..6, ARBITER);
+}
+
+#[test]
+fn a_few_deployments_with_job_leases_keep_the_guarantees() {
+    assert_safe(0..4, JOB_LEASES);
 }
 
 #[test]
 #[ignore = "long"]
 fn five_thousand_deployments_keep_the_guarantees() {
-    for has_arbiter in [false, true] {
-        let summary = assert_safe(0..840, has_arbiter);
+    for modes in [&Mode::ALL, ARBITER, JOB_LEASES] {
+        let summary = assert_safe(0..840, modes);
         assert!(summary.deployments() >= 5000, "{summary}");
     }
 }

@@ -22,6 +22,7 @@ mod group_work;
 mod groups;
 mod heartbeats;
 mod hints;
+mod job_leases;
 mod joining;
 mod leaders;
 mod leaving;

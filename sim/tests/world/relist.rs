@@ -53,6 +53,21 @@ fn next_leader(world: &mut World, term: u64, what: &str) -> (usize, Duration) {
     (later(world).unwrap().0, world.now.since(begun))
 }
 
+#[test]
+fn voters_keep_their_terms_if_the_leases_change_after_the_list() {
+    let settings = [(3000, true), (500, false), (2999, false), (7001, true)];
+    for (lease, job_leases) in settings {
+        let (mut world, leader) = led(1, 4);
+        world.relist(leader, &[0, 1, 2, 3]).unwrap();
+        world.run(seconds(8));
+        let term = last_term(&world);
+        world.configure(config(3).leader_lease_millis(lease).job_leases(job_leases));
+        (0..4).for_each(|node| world.restart(node, &[0]));
+        next_leader(&mut world, term, &format!("{lease} ms, {job_leases}"));
+        sound(&world, "after the restart");
+    }
+}
+
 fn all_have(world: &World, nodes: usize, version: u32) -> bool {
     (0..nodes).all(|node| world.list_version(node) == Some(version))
 }

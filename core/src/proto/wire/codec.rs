@@ -46,6 +46,9 @@ impl<'a> Packet<'a> {
         if matches!(message, now::Message::Register { .. }) {
             return Err(DecodeError::UnknownKind(62));
         }
+        if matches!(message, now::Message::JobLease { .. }) {
+            return Err(DecodeError::UnknownKind(63));
+        }
         if matches!(message, now::Message::WorkAsk { .. }) {
             return Err(DecodeError::UnknownKind(38));
         }

@@ -89,6 +89,7 @@ renamed! {
         | Now::ReportTell { .. }
         | Now::ClaimRows { .. }
         | Now::Register { .. }
+        | Now::JobLease { .. }
         | Now::WatchOpen { .. }
         | Now::Ended { .. }
         | Now::EndedAck { .. }

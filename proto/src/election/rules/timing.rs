@@ -36,4 +36,12 @@ impl Timing {
         let record = outlasts + MARGIN;
         Self { lease, record, silence: record, guard: GUARD }
     }
+
+    /// Returns the lease that has this silence in milliseconds, or one less if the silence was rounded down.
+    pub(crate) fn lease_millis_of(silence: Duration) -> u32 {
+        let outlasts = silence.saturating_sub(MARGIN).as_millis();
+        let millis = outlasts * u128::from(1_000_000 - MAX_DRIFT_PPM)
+            / u128::from(1_000_000 + MAX_DRIFT_PPM);
+        u32::try_from(millis).unwrap_or(u32::MAX)
+    }
 }

@@ -50,6 +50,9 @@ impl Engine {
     fn apply_election_effects(&mut self, now: Time, effects: Effects) {
         if let Some((term, inherited)) = effects.began {
             self.begin_work_tenure(now, term, inherited.note.as_deref(), inherited.longer_permits);
+            if self.ctx.has_job_leases {
+                self.groups.leader.rely_on_job_leases(&mut self.ctx, now, inherited.longer_permits);
+            }
             self.require_will(now);
         }
         if let Some(term) = effects.continued {
@@ -107,7 +110,7 @@ impl Engine {
         }
     }
 
-    fn local_state(&self) -> LocalState {
+    pub(super) fn local_state(&self) -> LocalState {
         LocalState {
             is_valid: self.is_valid(),
             is_leaving: self.leaving.is_some(),

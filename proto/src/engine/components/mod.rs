@@ -9,6 +9,7 @@ mod decider;
 mod election;
 pub(super) mod encryption;
 mod groups;
+mod job_leases;
 mod key_rotation;
 mod links;
 mod machine;

@@ -7,8 +7,9 @@ use std::time::Duration;
 
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::engine::Engine;
-use crate::groups::assignment::{Ask, Assignment, KeySet, token_of};
+use crate::groups::assignment::{Assignment, KeySet, token_of};
 use crate::groups::work_view::LocalWork;
+use crate::groups::work_wire::{WorkRequest, WorkResponse};
 use crate::groups::{Leader, work_wire};
 use crate::members::{MemberId, SELF};
 use crate::output::WorkNotice;
@@ -156,6 +157,12 @@ impl Engine {
         }
     }
 
+    pub(in crate::engine) fn nominate_for_jobs(&mut self, now: Time) {
+        for name in self.groups.leader.choose_holders(&self.ctx, now) {
+            self.wake_workers(now, &name);
+        }
+    }
+
     /// Lets the workers of this node report to a new leader at once.
     pub(in crate::engine) fn leader_changed(&mut self, now: Time) {
         self.groups.hurry(&mut self.ctx, now, None);
@@ -198,10 +205,11 @@ impl Engine {
         let leader = self.work_leader();
         let question = self.groups.lease_timer(&mut self.ctx, now, id, leader.map(|it| it.1));
         let (Some((name, ask)), Some((leader, _))) = (question, leader) else { return };
+        let request = WorkRequest { ask, standing: self.job_standing(now, &name) };
         if leader == SELF {
-            self.answer_worker(now, SELF, (&name, &ask));
+            self.answer_worker(now, SELF, &name, request);
         } else if let Some(to) = self.work_receiver(leader) {
-            work_wire::send_ask(&mut self.ctx, to, &name, &ask);
+            work_wire::send_ask(&mut self.ctx, to, &name, &request);
         }
     }
 
@@ -218,7 +226,7 @@ impl Engine {
             && to == me
         {
             match work_wire::read_ask((sent, version, weight), piece, details) {
-                Some((name, ask)) => self.answer_worker(now, id, (name, &ask)),
+                Some((name, request)) => self.answer_worker(now, id, name, request),
                 None => self.ctx.stats.dropped_malformed += 1,
             }
         } else if let Message::WorkTell { to, sent, version, .. } = *message
@@ -232,8 +240,8 @@ impl Engine {
         }
     }
 
-    fn on_work_answer(&mut self, now: Time, name: &str, answer: &Assignment) {
-        if answer.sent == UNASKED {
+    fn on_work_answer(&mut self, now: Time, name: &str, answer: &WorkResponse) {
+        if answer.assignment.sent == UNASKED {
             self.groups.hurry(&mut self.ctx, now, Some(name));
         } else {
             self.groups.on_assignment(&mut self.ctx, now, name, answer);
@@ -241,13 +249,14 @@ impl Engine {
     }
 
     /// Answers a worker, if this node leads.
-    fn answer_worker(&mut self, now: Time, worker: MemberId, (name, ask): (&str, &Ask)) {
+    fn answer_worker(&mut self, now: Time, worker: MemberId, name: &str, request: WorkRequest) {
         let term = self.work_tenure(now).filter(|term| Some(*term) == self.groups.leader.term());
         let (Some(_), Some((_, id))) = (term, self.work_receiver(worker)) else { return };
-        let answer = self.groups.leader.assign(&self.ctx, now, id, (name, ask));
+        let answer = self.groups.leader.assign(&mut self.ctx, now, id, name, request);
         if let Some(mut answer) = answer {
             if let Some(arbiter) = &self.arbiter {
-                answer.permit = answer.permit.min(arbiter.longest_permit(now));
+                let permit = &mut answer.assignment.permit;
+                *permit = arbiter.longest_permit(now).min(*permit);
             }
             self.tell_worker(now, worker, name, &answer);
         }
@@ -260,7 +269,8 @@ impl Engine {
     /// Requests a question from the workers whose keys can change now.
     fn wake_workers(&mut self, now: Time, name: &str) {
         let (permit, keys) = (Duration::ZERO, KeySet::default());
-        let request = Assignment { sent: UNASKED, permit, version: 0, keys };
+        let assignment = Assignment { sent: UNASKED, permit, version: 0, keys };
+        let request = WorkResponse { assignment, needs_lease: false };
         for id in self.groups.leader.wake(now, name) {
             if let Some(worker) = self.ctx.members.by_short_id(id) {
                 self.tell_worker(now, worker, name, &request);
@@ -268,7 +278,7 @@ impl Engine {
         }
     }
 
-    fn tell_worker(&mut self, now: Time, worker: MemberId, name: &str, answer: &Assignment) {
+    fn tell_worker(&mut self, now: Time, worker: MemberId, name: &str, answer: &WorkResponse) {
         if worker == SELF {
             self.on_work_answer(now, name, answer);
         } else if let Some(to) = self.work_receiver(worker) {

@@ -185,6 +185,7 @@ fn messages() -> Vec<Case> {
         ("report_ask", Message::ReportAsk { from, to }, vec![Record::Piece([0; 4].into())]),
         ("watch_open", Message::WatchOpen { from, to }, vec![]),
         ("register", Message::Register { from }, vec![Record::Piece([1].into())]),
+        ("job_lease", Message::JobLease { from, configuration: 9 }, vec![]),
         ("claim_rows", Message::ClaimRows { from, to }, vec![Record::Piece([1].into())]),
         ("report_tell", Message::ReportTell { from }, vec![]),
         ("keys_ask", Message::KeysAsk { sequence, from, first: 0 }, vec![]),

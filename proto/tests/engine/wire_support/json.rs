@@ -83,6 +83,9 @@ pub fn message(message: &Message) -> Value {
         Message::ReportAsk { from, to } => json!({ "kind": "report_ask", "from": from, "to": to }),
         Message::ReportTell { from } => json!({ "kind": "report_tell", "from": from }),
         Message::Register { from } => json!({ "kind": "register", "from": from }),
+        Message::JobLease { from, configuration } => {
+            json!({ "kind": "job_lease", "from": from, "configuration": configuration })
+        }
         Message::ClaimRows { from, to } => json!({ "kind": "claim_rows", "from": from, "to": to }),
         Message::WatchOpen { from, to } => json!({ "kind": "watch_open", "from": from, "to": to }),
         Message::GroupOpen { from, to, epoch, acknowledged } => json!({

@@ -262,6 +262,16 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
+   * With voters, give each job a lease of its own, so that it moves one lease after a crash instead
+   * of two or three. Its holder then loses it after a pause of four fifths of a lease. All nodes
+   * need the same value. Takes true or false. Default: <code>false</code>. Variable:
+   * <code>SEAFOAM_JOB_LEASES</code>.
+   */
+  public Config jobLeases(boolean value) {
+    return set("job_leases", Boolean.toString(value));
+  }
+
+  /**
    * Let another member on this host report the exit of this process, so that its leadership and
    * exclusive work move immediately, and do the same for others. Linux only. Takes true or false.
    * Default: <code>true</code>. Variable: <code>SEAFOAM_LAST_WILL</code>.

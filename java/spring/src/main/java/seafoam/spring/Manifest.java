@@ -34,6 +34,7 @@ final class Manifest {
           new Settings.Key("leader_priority", Settings.Shape.TEXT),
           new Settings.Key("prefer_datacenters", Settings.Shape.LIST),
           new Settings.Key("leader_lease_millis", Settings.Shape.TEXT),
+          new Settings.Key("job_leases", Settings.Shape.TEXT),
           new Settings.Key("last_will", Settings.Shape.TEXT),
           new Settings.Key("last_will_awaits_children", Settings.Shape.TEXT),
           new Settings.Key("wait_for_name", Settings.Shape.TEXT),

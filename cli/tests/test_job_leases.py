@@ -1,0 +1,49 @@
+"""The setting `job_leases`, with three voters as real processes."""
+
+from __future__ import annotations
+
+import os
+import signal
+import time
+from pathlib import Path
+
+import pytest
+from machine import voters
+from program import until
+
+
+def test_a_job_continues_without_the_leader_and_moves_when_its_holder_is_killed(
+    tmp_path: Path,
+) -> None:
+    with voters(tmp_path, SEAFOAM_JOB_LEASES="true") as (made, start):
+        leading = start("a", "lead")
+        start("b", "lead", "--job=mailer", SEAFOAM_LEADER_ELIGIBLE="false")
+        first = made.latest("mailer")
+        assert made.latest().process == leading
+        start("c", "lead", "--job=mailer")
+        made.program("lead", "--job=mailer")
+        until("c can vote", lambda: time.time_ns() > first.begin + 4 * 10**9)
+
+        killed = made.kill(leading)
+        until("work after a lease", lambda: made.latest("mailer").end > killed + 4 * 10**9)
+        assert made.latest("mailer").number == first.number
+
+        made.kill(first.process)
+        start("a", "lead")
+        assert made.latest("mailer", after=first).process != first.process
+        assert made.overlaps() == []
+
+
+@pytest.mark.slow
+def test_a_job_leaves_a_paused_holder(tmp_path: Path) -> None:
+    with voters(tmp_path, SEAFOAM_JOB_LEASES="true") as (made, start):
+        for name in "abc":
+            start(name, "lead", "--job=mailer")
+        for _ in range(3):
+            held = made.latest("mailer")
+            os.kill(held.process, signal.SIGSTOP)
+            made.latest("mailer", after=held)
+            os.kill(held.process, signal.SIGCONT)
+            resumed = time.time_ns()
+            until("it can vote again", lambda at=resumed: time.time_ns() > at + 4 * 10**9)
+        assert made.overlaps() == []

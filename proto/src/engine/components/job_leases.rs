@@ -1,0 +1,95 @@
+//! The leases of jobs: the messages between their holders and the voters.
+
+use std::net::SocketAddr;
+
+use crate::engine::Engine;
+use crate::job_leases::Standing;
+use crate::members::{MemberId, SELF};
+use crate::time::Time;
+use crate::wire::Message;
+use crate::wire::job_leases::{JOB_LEASE_ROWS, JobLeaseMessage};
+
+impl Engine {
+    /// Returns what to tell the leader about this node's lease for a group or job.
+    pub(super) fn job_standing(&self, now: Time, name: &str) -> Standing {
+        if !self.ctx.has_job_leases {
+            Standing::Unleased
+        } else if self.groups.holds_job_lease(now, name) {
+            Standing::Holder
+        } else if self.job_lease_requests.reaches_voters(now) {
+            Standing::Ready
+        } else {
+            Standing::Unreachable
+        }
+    }
+
+    /// Sends the requests that are due to all voters.
+    pub(in crate::engine) fn job_lease_timer(&mut self, now: Time) {
+        let Some(election) = self.election.as_ref().filter(|_| self.ctx.has_job_leases) else {
+            return;
+        };
+        let (leases, releases) = self.groups.job_leases(&mut self.ctx, now);
+        releases.into_iter().for_each(|row| self.job_lease_requests.release(row));
+        let has_jobs = self.groups.has_jobs();
+        let round = self.job_lease_requests.next_round(&mut self.ctx, now, has_jobs, &leases);
+        let Some(rows) = round else { return };
+        let (voters, parts) =
+            (election.voter_members(&self.ctx), rows.len().div_ceil(JOB_LEASE_ROWS));
+        for part in 0..parts.max(1) {
+            let rows = rows.iter().skip(part * JOB_LEASE_ROWS).take(JOB_LEASE_ROWS).copied();
+            let request = JobLeaseMessage { is_response: false, sent: now, rows: rows.collect() };
+            voters.iter().for_each(|voter| self.send_job_lease(now, *voter, request.clone()));
+        }
+    }
+
+    fn send_job_lease(&mut self, now: Time, to: MemberId, message: JobLeaseMessage) {
+        let address = self.ctx.members.get(to).map(|member| member.address());
+        if to == SELF {
+            self.handle_job_lease(now, SELF, message);
+        } else if let Some((address, configuration)) = address.zip(self.election_configuration()) {
+            let head = Message::JobLease { from: self.ctx.short_id(), configuration };
+            self.ctx.send_piece(address, &head, message.encode());
+        }
+    }
+
+    /// Handles JOB_LEASE, if it is from a member with the same voters and settings.
+    pub(in crate::engine) fn on_job_lease_message(
+        &mut self,
+        now: Time,
+        from: SocketAddr,
+        sender: Option<MemberId>,
+        configuration: u64,
+        piece: &[u8],
+    ) {
+        let is_same =
+            self.ctx.has_job_leases && self.election_configuration() == Some(configuration);
+        let Some(sender) = sender.filter(|id| is_same && self.speaks_at(*id, from)) else {
+            self.ctx.stats.election_ignored += 1;
+            return;
+        };
+        match JobLeaseMessage::decode(piece) {
+            Ok(message) => self.handle_job_lease(now, sender, message),
+            Err(error) => self.count_refused(error),
+        }
+    }
+
+    fn handle_job_lease(&mut self, now: Time, sender: MemberId, message: JobLeaseMessage) {
+        let (local, ctx) = (self.local_state(), &mut self.ctx);
+        let instance = ctx.members.get(sender).map(|member| member.identity.instance);
+        let (Some(election), Some(instance)) = (&mut self.election, instance) else { return };
+        let JobLeaseMessage { is_response, sent, rows } = message;
+        if !is_response {
+            if let Some(rows) = election.grant_jobs(ctx, now, local, instance, rows) {
+                self.send_job_lease(now, sender, JobLeaseMessage { is_response: true, sent, rows });
+            }
+        } else if let Some(index) = election.index_of_member(ctx, sender) {
+            let voters = election.electorate();
+            if self.job_lease_requests.on_response(ctx, now, voters, index) {
+                self.groups.hurry(ctx, now, None);
+            }
+            for row in rows {
+                self.groups.on_job_grant(ctx, now, row, |it| it.on_grant(now, voters, index, sent));
+            }
+        }
+    }
+}

@@ -1,0 +1,271 @@
+//! The setting `job_leases`: a job moves within about one lease, and never has two holders.
+
+#![allow(clippy::expect_used)] // in the helpers of tests
+
+use std::time::Duration;
+
+use crate::support::{millis, seconds};
+use seafoam_proto::unstable::EngineExt;
+use seafoam_proto::{Config, Notice, limits};
+use seafoam_sim::{Happening, World};
+
+const NODES: usize = 6;
+const JOB: &str = "mailer";
+const GOAL: Duration = Duration::from_millis(3500);
+
+fn config(job_leases: bool) -> Config {
+    let voters: Vec<_> = (0..3).map(|node| World::address(node).to_string()).collect();
+    Config::new().insecure(true).listen_ip("10.0.0.0").lighthouses(voters).job_leases(job_leases)
+}
+
+fn started(seed: u64, job_leases: bool, has_disks: bool) -> World {
+    let mut world = World::new(seed, config(job_leases));
+    if has_disks {
+        world.give_disks();
+    }
+    (0..NODES).for_each(|_| _ = world.start(&[0]));
+    world
+}
+
+fn want(world: &mut World, node: usize, job: &str) {
+    let wanted = world.command(node, |engine, now| {
+        engine.confirm_lost_jobs();
+        engine.want_job(now, job, true)
+    });
+    assert_eq!(wanted, Some(Ok(())));
+}
+
+/// Returns the holder of a job and its term. Fails if there are two.
+fn holder(world: &mut World, job: &str) -> Option<(usize, u64)> {
+    let term = |node| Some((node, world.command(node, |it, now| it.job_term(now, job))??));
+    let holders: Vec<_> = (0..NODES).filter_map(term).collect();
+    assert!(holders.len() <= 1, "{holders:?} at {:?}", world.now);
+    holders.first().copied()
+}
+
+/// Returns the time until a job has a holder in a term above `after`.
+fn time_to_holder(world: &mut World, job: &str, after: u64) -> Duration {
+    let began = world.now;
+    while holder(world, job).is_none_or(|(_, term)| term <= after) {
+        assert!(world.now < began + seconds(30), "{job} has no holder");
+        world.run(millis(10));
+    }
+    world.now.since(began)
+}
+
+/// Asserts that a job keeps its tenure without a gap.
+fn assert_kept(world: &mut World, job: &str, span: Duration) {
+    let (before, end) = (holder(world, job).expect("a holder"), world.now + span);
+    while world.now < end {
+        world.run(millis(10));
+        assert_eq!(holder(world, job), Some(before), "at {:?}", world.now);
+    }
+}
+
+fn leader(world: &World) -> usize {
+    world.leading().next().expect("a leader").0
+}
+
+/// Lets one node get a job for which all others wait. Returns its term.
+fn give(world: &mut World, node: usize, job: &str) -> u64 {
+    want(world, node, job);
+    time_to_holder(world, job, 0);
+    (0..NODES).for_each(|other| want(world, other, job));
+    world.run(seconds(2));
+    let (holder, term) = holder(world, job).expect("a holder");
+    assert_eq!(holder, node);
+    term
+}
+
+/// Returns a cluster with a leader, and a node that neither leads nor votes.
+fn led(seed: u64, job_leases: bool) -> (World, usize) {
+    let mut world = started(seed, job_leases, true);
+    world.run(seconds(12) + millis(seed * 137));
+    let follower = (3..NODES).find(|node| *node != leader(&world)).expect("a follower");
+    (world, follower)
+}
+
+fn cut_off(world: &mut World, node: usize, from: impl Iterator<Item = usize>) {
+    world.network.partition(&[node], &from.filter(|other| *other != node).collect::<Vec<_>>());
+}
+
+#[test]
+fn a_job_moves_within_a_lease_after_a_crash_even_if_its_holder_led() {
+    for (seed, leads) in (0..8).flat_map(|seed| [(seed, false), (seed, true)]) {
+        let (mut world, follower) = led(seed, true);
+        let node = if leads { leader(&world) } else { follower };
+        let term = give(&mut world, node, JOB);
+        world.run(millis(seed * 130));
+        world.crash(node);
+        let moved = time_to_holder(&mut world, JOB, term);
+        assert!((seconds(2)..GOAL).contains(&moved), "seed {seed}, {leads}: {moved:?}");
+    }
+}
+
+#[test]
+fn the_first_job_begins_a_lease_after_the_start() {
+    for has_disks in [false, true] {
+        let mut world = started(1, true, has_disks);
+        for _ in 0..2 {
+            (0..NODES).for_each(|node| want(&mut world, node, JOB));
+            let first = time_to_holder(&mut world, JOB, 0);
+            assert!(first < millis(4500), "disks {has_disks}: {first:?}");
+            (0..NODES).for_each(|node| world.crash(node));
+            (0..NODES).for_each(|node| world.restart(node, &[0]));
+        }
+    }
+}
+
+#[test]
+fn other_jobs_continue_when_the_leader_or_a_voter_crashes() {
+    for seed in 0..6 {
+        let (mut world, follower) = led(seed, true);
+        give(&mut world, follower, JOB);
+        let node = if seed % 2 == 0 { leader(&world) } else { 2 };
+        world.crash(node);
+        assert_kept(&mut world, JOB, seconds(10));
+    }
+}
+
+#[test]
+fn a_holder_that_cannot_reach_the_leader_for_a_lease_keeps_its_job() {
+    let (mut world, follower) = led(2, true);
+    give(&mut world, follower, JOB);
+    let leader = leader(&world);
+    cut_off(&mut world, follower, [leader].into_iter());
+    assert_kept(&mut world, JOB, seconds(4));
+    world.network.heal();
+    assert_kept(&mut world, JOB, seconds(10));
+}
+
+#[test]
+fn a_holder_that_is_cut_off_has_a_fifth_of_a_lease_to_stop() {
+    let (mut world, follower) = led(3, true);
+    let term = give(&mut world, follower, JOB);
+    cut_off(&mut world, follower, 0..NODES);
+    let began = world.now;
+    while holder(&mut world, JOB).is_some() {
+        world.run(millis(10));
+    }
+    assert!(world.now.since(began) <= millis(2410));
+    assert!(time_to_holder(&mut world, JOB, term) >= millis(600));
+}
+
+#[test]
+fn a_lost_job_waits_for_its_work_to_stop_although_the_leader_changes() {
+    let (mut world, follower) = led(4, true);
+    let term = give(&mut world, follower, JOB);
+    cut_off(&mut world, follower, 0..NODES);
+    world.run(millis(2500));
+    world.network.heal();
+    assert_eq!(holder(&mut world, JOB), None);
+    world.crash(leader(&world));
+    world.run(seconds(10));
+    assert_eq!(holder(&mut world, JOB), None);
+    world.command(follower, |engine, now| engine.resign_job(now, JOB, term));
+    assert!(time_to_holder(&mut world, JOB, term) < millis(300));
+}
+
+#[test]
+fn a_job_moves_immediately_after_a_leave_or_a_last_will() {
+    for has_will in [false, true] {
+        let mut world = World::new(5, config(true));
+        world.share_machines(if has_will { NODES } else { 1 });
+        world.start_many(NODES);
+        world.run(seconds(12));
+        let term = give(&mut world, 4, JOB);
+        match has_will {
+            true => world.crash(4),
+            false => drop(world.command(4, |engine, now| engine.leave(now))),
+        }
+        let moved = time_to_holder(&mut world, JOB, term);
+        assert!(moved < millis(300), "will {has_will}: {moved:?}");
+    }
+}
+
+#[test]
+fn a_node_that_reaches_only_the_leader_is_not_nominated() {
+    let (mut world, follower) = led(6, true);
+    let leader = leader(&world);
+    cut_off(&mut world, follower, (0..3).filter(|voter| *voter != leader));
+    want(&mut world, follower, JOB);
+    world.run(seconds(5));
+    assert_eq!(holder(&mut world, JOB), None);
+    want(&mut world, leader, JOB);
+    assert!(time_to_holder(&mut world, JOB, 0) < millis(300));
+}
+
+#[test]
+fn a_process_can_hold_as_many_jobs_as_without_leases() {
+    let (mut world, follower) = led(7, true);
+    let jobs: Vec<_> = (0..limits::JOBS).map(|number| format!("job-{number}")).collect();
+    jobs.iter().for_each(|job| want(&mut world, follower, job));
+    world.run(seconds(1));
+    let before: Vec<_> = jobs.iter().map(|job| holder(&mut world, job).expect("held")).collect();
+    world.run(seconds(4));
+    assert!(jobs.iter().zip(before).all(|(job, it)| holder(&mut world, job) == Some(it)));
+}
+
+#[test]
+fn a_node_without_the_setting_gets_no_job_and_the_leader_names_it() {
+    let (mut world, follower) = led(8, true);
+    world.watch();
+    world.configure(config(false));
+    world.restart(follower, &[0]);
+    want(&mut world, follower, JOB);
+    world.run(seconds(10));
+    assert_eq!(holder(&mut world, JOB), None);
+    let warning = format!("{} gets no jobs, because job_leases", World::address(follower));
+    assert!(world.take_happened().iter().any(|it| {
+        matches!(&it.what, Happening::Told(Notice::Log(_, line)) if line.contains(&warning))
+    }));
+}
+
+/// Restarts all nodes but the holder with the other value of the setting, while the holder is cut off.
+/// Returns the time until the job has a successor.
+fn switch_beside_a_holder(from: bool, has_disks: bool, restarts: usize) -> Duration {
+    let mut world = started(9, from, has_disks);
+    world.run(seconds(12));
+    let term = give(&mut world, 5, JOB);
+    cut_off(&mut world, 5, 0..NODES);
+    world.configure(config(!from));
+    let began = world.now;
+    for restart in 0..restarts {
+        if restart > 0 {
+            world.run_until(seconds(5), |world| world.leading().next().is_some());
+        }
+        (0..5).for_each(|node| world.restart(node, &[0]));
+        (0..5).for_each(|node| want(&mut world, node, JOB));
+    }
+    time_to_holder(&mut world, JOB, term);
+    world.now.since(began)
+}
+
+#[test]
+fn voters_with_disks_wait_for_the_permits_from_before_the_setting() {
+    for (from, restarts) in [(false, 1), (false, 2), (true, 1)] {
+        let moved = switch_beside_a_holder(from, true, restarts);
+        assert!(moved > seconds(10), "from {from}, {restarts} restarts: {moved:?}");
+    }
+}
+
+/// The manual therefore asks to stop all nodes.
+#[test]
+#[should_panic(expected = "(5, ")]
+fn voters_without_disks_cannot_know_of_a_holder_that_is_cut_off() {
+    switch_beside_a_holder(false, false, 1);
+}
+
+#[test]
+fn a_holder_with_the_setting_keeps_its_job_while_the_voters_get_it() {
+    let (mut world, follower) = led(10, false);
+    world.configure(config(true));
+    (3..NODES).for_each(|node| world.restart(node, &[0]));
+    world.run(seconds(12));
+    give(&mut world, follower, JOB);
+    for voter in 0..3 {
+        world.restart(voter, &[follower]);
+        assert_kept(&mut world, JOB, seconds(5));
+    }
+    assert_kept(&mut world, JOB, seconds(12));
+}
