@@ -12,7 +12,7 @@ use seafoam_proto::Config;
 use seafoam_proto::Goal;
 use seafoam_proto::secure::{Key, KeyList, Seeded};
 use seafoam_sim::swarm_options::Options;
-use seafoam_sim::{World, parallel, swarm, swarm_leaders};
+use seafoam_sim::{World, deployments, parallel, swarm, swarm_groups, swarm_leaders, swarm_work};
 
 use super::{Asked, Failure};
 
@@ -29,7 +29,17 @@ const SCENARIOS: &[Scenario] = &[
     ("programs", 100, |seed| swarm::run(Options::draw(seed, None).with_programs()).trace),
     ("leaders", 200, |seed| swarm_leaders::run(seed, Duration::from_secs(60)).trace),
     ("keys", 20, rotate_keys),
+    ("members", 100, |seed| swarm_groups::run(seed, "").trace),
+    ("workers", 30, |seed| swarm_work::run(seed).trace),
+    ("deployments", 30, deploy),
 ];
+
+/// Runs deployments, of which some have an arbiter and some `job_leases`.
+fn deploy(seed: u64) -> u64 {
+    let mut options = deployments::Options::default();
+    (options.has_arbiter, options.has_job_leases) = (seed % 5 == 0, seed % 5 == 1);
+    deployments::run(seed, &options).trace
+}
 
 /// Runs a cluster that replaces its key while packets are lost.
 fn rotate_keys(seed: u64) -> u64 {
