@@ -23,6 +23,8 @@ pub mod engine;
 mod gossip_queue;
 mod groups;
 pub mod hash;
+mod ids;
+mod invariant;
 mod job_leases;
 mod key_rotation;
 pub mod limits;
@@ -33,6 +35,7 @@ mod ordered;
 pub mod output;
 mod quorum;
 mod register;
+mod roles;
 mod rtt;
 pub mod secure;
 mod seed_evidence;
@@ -41,6 +44,7 @@ mod tasks;
 pub mod time;
 mod timers;
 mod token_bucket;
+mod transport;
 mod turns;
 mod unicast;
 #[doc(hidden)]
@@ -48,6 +52,7 @@ pub mod unstable;
 pub mod will;
 mod window;
 pub mod wire;
+mod work;
 mod work_report;
 
 pub use api::about::About;
@@ -75,9 +80,6 @@ pub use api::validity::{
 pub use api::value::{LeaderScope, Profile};
 pub use api::work::WorkReport;
 pub use engine::{Engine, LocalNode, Others, Size};
-pub use groups::work_view::{LocalKey, LocalWork};
-pub use groups::{GroupAction, GroupFlow, GroupFrame, GroupFrameHead, GroupFrameKind, GroupRun};
-pub use groups::{assignment, check_job_name};
 pub use key_rotation::Goal;
 pub use machine::{MachineInput, MachinePlan};
 #[doc(hidden)]
@@ -88,6 +90,9 @@ pub use output::{
 };
 pub use sorted::SortedMap;
 pub use time::Time;
+pub use transport::{GroupAction, GroupFlow, GroupFrame, GroupFrameHead, GroupFrameKind, GroupRun};
+pub use work::view::{LocalKey, LocalWork};
+pub use work::{assignment, check_job_name};
 pub use work_report::{WorkGauges, WorkQuery};
 
 /// Version of this library: that of its package.

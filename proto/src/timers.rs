@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
+use crate::ids::{GroupId, PeerRef, Ticket};
 use crate::members::MemberId;
 use crate::tasks::RunId;
 use crate::time::Time;
@@ -76,23 +77,23 @@ pub(crate) enum Timer {
     /// Opens lost connections of groups again.
     GroupConnect,
     /// Exchanges the state of a group with one of its members.
-    GroupState(u64),
+    GroupState(GroupId),
     /// Divides the work of a group among its members.
-    GroupWork(u64),
+    GroupWork(GroupId),
     /// Lets the program take part in the work of a group again, after it has failed.
-    GroupPause(u64),
+    GroupPause(GroupId),
     /// Asks the leader again for exclusive work or a job, or ends that work.
     GroupLease(u64),
     /// Ends a request to members of a group.
-    GroupRequest(u64),
+    GroupRequest(Ticket),
     /// Ends a call that waits for members of a group to take a message.
-    GroupDelivery(u64),
+    GroupDelivery(Ticket),
     /// Ends the calls that wait for a member of a group that takes nothing.
-    GroupSlow(u64, MemberId),
+    GroupSlow(PeerRef),
     /// Removes a member from the groups that it has left.
     GroupLeft(MemberId),
     /// Sends messages of a group to one of its members again, as datagrams.
-    GroupCopies(u64, MemberId),
+    GroupCopies(PeerRef),
     /// Removes old answers to members of groups.
     GroupAnswers,
     /// Continues to leave groups: checks what they still wait for.
@@ -131,6 +132,13 @@ impl Timers {
         self.disarm(timer);
         self.armed.insert(timer, (at, self.serial));
         self.queue.insert((at, self.serial, timer));
+    }
+
+    /// Sets a timer, unless it is set for an earlier time.
+    pub(crate) fn arm_by(&mut self, at: Time, timer: Timer) {
+        if self.when(timer).is_none_or(|armed| at < armed) {
+            self.arm(at, timer);
+        }
     }
 
     /// Cancels a timer.

@@ -58,6 +58,20 @@ def _reachable(start: Name, imports: Mapping[Name, set[Name]]) -> set[Name]:
     return found
 
 
+def cycles(edges: Mapping[Name, set[Name]]) -> Iterator[list[Name]]:
+    """Yield each set of modules that all depend on each other, directly or not."""
+    reach = {module: _reachable(module, edges) for module in edges}
+    for module, others in reach.items():
+        cycle = sorted(other for other in others if module in reach[other])
+        if len(cycle) > 1 and cycle[0] == module:
+            yield cycle
+
+
+def code_of(text: str) -> str:
+    """Return a module without its comments, strings and tests."""
+    return _NOT_CODE.sub("", _TESTS.split(text)[0])
+
+
 class Crate:
     """The modules of a crate and the paths that each of them names."""
 
@@ -66,7 +80,7 @@ class Crate:
         self._paths: dict[Name, list[Name]] = {}
         self._exports: dict[Name, dict[str, Name]] = {}
         for module, text in modules.items():
-            code = _NOT_CODE.sub("", _TESTS.split(text)[0])
+            code = code_of(text)
             uses = [
                 (public, path) for public, tree in _USE.findall(code) for path in flattened(tree)
             ]
@@ -91,16 +105,12 @@ class Crate:
         return module
 
     def cycles(self) -> Iterator[list[Name]]:
-        """Yield each set of modules that all depend on each other, directly or not."""
+        """Return each set of modules that all import each other."""
         imports = {
             module: {owner for path in paths if (owner := self._owner(module, path))}
             for module, paths in self._paths.items()
         }
-        reach = {module: _reachable(module, imports) for module in imports}
-        for module, others in reach.items():
-            cycle = sorted(other for other in others if module in reach[other])
-            if len(cycle) > 1 and cycle[0] == module:
-                yield cycle
+        return cycles(imports)
 
 
 def problems(modules: Mapping[Name, str]) -> list[str]:

@@ -7,8 +7,8 @@
 use std::time::Duration;
 
 use crate::election::rules::Timing as DriftBounds;
-use crate::groups::assignment::TERM_STEP;
 use crate::time::Time;
+use crate::work::assignment::TERM_STEP;
 
 /// The durations of one node. Nodes can have different ones, because each record states its own.
 #[derive(Clone, Copy, Debug)]

@@ -9,12 +9,12 @@ use super::{Arbiter, LocalState, SUCCEEDS, clock_term};
 use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::election::candidate_key;
-use crate::groups::assignment::TERM_STEP;
-use crate::groups::term_of_note;
 use crate::limits::TERMS_PER_MILLI;
 use crate::members::{Member, MemberId, SELF};
 use crate::time::Time;
 use crate::wire::Status;
+use crate::work::assignment::TERM_STEP;
+use crate::work::term_of_note;
 
 /// Number of candidates that get each announcement directly, and keep a connection to the store.
 const STANDBYS: usize = 2;

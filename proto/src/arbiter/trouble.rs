@@ -7,9 +7,9 @@ use super::record::LeaderRecord;
 use super::{Arbiter, healthy};
 use crate::api::level::LogLevel;
 use crate::context::Context;
-use crate::groups::hold_of;
 use crate::time::Time;
 use crate::wire::Status;
+use crate::work::hold_of;
 
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 

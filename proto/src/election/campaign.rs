@@ -12,11 +12,11 @@ use crate::election::rules::{
 use crate::election::succession::Succession;
 use crate::election::transfer::{LeadershipTransfer, Release};
 use crate::election::{Effects, Election, LocalState, bit, wall_term};
-use crate::groups::assignment::TERM_STEP;
 use crate::limits::TERMS_PER_MILLI;
 use crate::output::Notice;
 use crate::time::Time;
 use crate::wire::{ElectionMessage, NO_DATACENTER};
+use crate::work::assignment::TERM_STEP;
 
 /// Interval at which a candidate repeats a message that a lighthouse has not answered.
 const RESEND: Duration = Duration::from_millis(100);

@@ -2,11 +2,11 @@
 
 use crate::context::Context;
 use crate::election::{Election, LocalState};
-use crate::groups::hold_of;
 use crate::job_leases::rules::Electorate;
 use crate::members::MemberId;
 use crate::time::Time;
 use crate::wire::job_leases::JobLeaseRow;
+use crate::work::hold_of;
 
 impl Election {
     pub(crate) fn electorate(&self) -> Electorate {

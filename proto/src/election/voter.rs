@@ -11,13 +11,13 @@ use crate::election::rules::{
 };
 use crate::election::succession::Legacy;
 use crate::election::{Effects, Election, LocalState, StoredTerm, TermFile};
-use crate::groups::hold_of;
 use crate::job_leases::JobRecords;
 use crate::members::MemberId;
 use crate::output::Transmit;
 use crate::time::Time;
 use crate::token_bucket::Bucket;
 use crate::wire::ElectionMessage;
+use crate::work::hold_of;
 
 /// Maximum number of candidates' Prepare messages that are answered per second. Those of the leader
 /// do not count.

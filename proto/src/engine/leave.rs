@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::Engine;
 use super::probe::{Probe, ProbeKind};
+use crate::groups::Group;
 use crate::members::SELF;
 use crate::output::Notice;
 use crate::sorted::SortedMap;
@@ -49,7 +50,7 @@ impl Engine {
         if let Some(arbiter) = &mut self.arbiter {
             arbiter.abandon_claims(&mut self.ctx);
         }
-        self.groups.repeat_last_answers(&mut self.ctx, now, None);
+        self.with_groups(now, |groups, env| groups.each(env, Group::repeat_last_answers));
         let incarnation = self.ctx.me().incarnation.saturating_add(1);
         self.set_status(now, SELF, Status::Left, incarnation, 0);
         self.emit_status(SELF, crate::api::node::NodeStatus::Alive);

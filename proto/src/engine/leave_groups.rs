@@ -7,6 +7,8 @@
 use std::time::Duration;
 
 use super::Engine;
+use crate::groups::Group;
+use crate::ids::GroupId;
 use crate::limits;
 use crate::members::MemberId;
 use crate::tasks::Tasks;
@@ -42,15 +44,15 @@ impl Engine {
             return;
         }
         let budget = timeout.saturating_sub(RESERVED.min(timeout / 2));
-        self.groups.leave_budget = self.leaves_cluster_at.is_none().then_some(budget);
-        self.leaves_cluster_at = Some(now + self.groups.leave_budget.unwrap_or_default());
-        self.groups.drop_jobs(&mut self.ctx, now, None);
+        self.leave_budget = self.leaves_cluster_at.is_none().then_some(budget);
+        self.leaves_cluster_at = Some(now + self.leave_budget.unwrap_or_default());
+        self.work.drop_jobs(&mut self.ctx, now, None);
         self.leave_all_groups(now);
     }
 
     /// Leaves all groups, but not the cluster.
     pub(crate) fn leave_all_groups(&mut self, now: Time) {
-        for group in self.groups.staying() {
+        for group in self.group_ids(|group| !group.is_leaving()) {
             self.begin_leaving_group(now, group);
         }
         self.continue_leaving(now);
@@ -59,15 +61,15 @@ impl Engine {
     /// Returns whether the application may still be working on exclusive keys of a group that it has left.
     #[must_use]
     pub(crate) fn is_stopping_work(&self, now: Time) -> bool {
-        self.groups.is_any_working(now)
+        self.work.is_any_stopping(now)
     }
 
     /// Stops waiting for the work in a group that the application leaves, because it cannot confirm the
     /// end. With `has_stopped`, its keys move immediately, unless it has read their removal and not
     /// replied. Otherwise they move when the permit expires.
     pub(crate) fn end_work_wait(&mut self, now: Time, group: u64, has_stopped: bool) {
-        if self.groups.is_working(group) {
-            self.groups.end_work_wait(group, has_stopped);
+        if self.work.is_stopping(GroupId(group)) {
+            self.with_group(now, GroupId(group), |group, io| group.end_work_wait(io, has_stopped));
             self.continue_leaving(now);
         }
     }
@@ -75,33 +77,36 @@ impl Engine {
     /// Makes later jobs stay with this node after a lost tenure, until
     /// [`resign_job`](Self::resign_job) confirms that the work has stopped. The caller must limit that time.
     pub(crate) fn confirm_lost_jobs(&mut self) {
-        self.groups.confirms_jobs = true;
+        self.work.jobs.confirms = true;
     }
 
     /// Leaves a group: other members stop to send to this one. The program still gets what arrives, then
     /// [`GroupEvent::Closed`](crate::GroupEvent::Closed), and can answer all requests. After that, calls
     /// that wait for members of the group fail.
     pub fn leave_group(&mut self, now: Time, group: u64) {
-        self.begin_leaving_group(now, group);
+        self.begin_leaving_group(now, GroupId(group));
         self.continue_leaving(now);
     }
 
     /// Leaves a group whose events nobody reads any more. Requests of other members are refused.
     pub fn abandon_group(&mut self, now: Time, group: u64) {
-        for id in self.groups.unanswered_of(group) {
+        for id in self.groups.unanswered(GroupId(group)) {
             let _ = self.reply(now, id, Err("its program has left the group")); // this cannot be too large
         }
-        self.groups.read_to_end(group);
+        self.with_group(now, GroupId(group), Group::read_to_end);
         self.leave_group(now, group);
-        self.groups.read_to_end(group);
+        self.with_group(now, GroupId(group), Group::read_to_end);
         self.end_work_wait(now, group, true);
     }
 
-    fn begin_leaving_group(&mut self, now: Time, group: u64) {
-        self.groups.stop_work(&mut self.ctx, now, group);
-        self.groups.begin_leaving(now, group);
+    fn group_ids(&self, is_meant: fn(&Group) -> bool) -> Vec<GroupId> {
+        self.groups.iter().filter(|group| is_meant(group)).map(Group::id).collect()
+    }
+
+    fn begin_leaving_group(&mut self, now: Time, group: GroupId) {
+        self.with_group(now, group, Group::begin_leaving);
         self.publish_groups(now);
-        let members: Vec<MemberId> = self.groups.members(group).take(TOLD).collect();
+        let members: Vec<MemberId> = self.other_members(group.0).take(TOLD).collect();
         for id in members {
             let Some(address) = self.ctx.members.get(id).map(|member| member.address()) else {
                 continue;
@@ -114,27 +119,27 @@ impl Engine {
     /// Gives up the groups in which nothing is left to do, and then the cluster if the program leaves it.
     pub(super) fn continue_leaving(&mut self, now: Time) {
         let is_urgent = self.leaves_cluster_at.is_some();
-        let budget = self.groups.leave_budget.filter(|_| is_urgent);
-        let budget = budget.filter(|_| self.groups.is_any_working(now));
+        let budget = self.leave_budget.filter(|_| is_urgent);
+        let budget = budget.filter(|_| self.work.is_any_stopping(now));
         if let Some(budget) = budget {
             self.leaves_cluster_at = Some(now + budget);
         }
         let awaits_work = budget.is_some();
         let is_over = !awaits_work && self.leaves_cluster_at.is_some_and(|until| until <= now);
-        for group in self.groups.leaving() {
-            let is_done = self.groups.continue_leaving(&mut self.ctx, now, (group, is_urgent));
-            if is_done || is_over {
+        for group in self.group_ids(Group::is_leaving) {
+            let is_done = self.with_group(now, group, |it, io| it.continue_leaving(io, is_urgent));
+            if is_done != Some(false) || is_over {
                 self.leave_group_now(now, group);
-            } else if !self.groups.is_working(group) {
-                self.groups.end_exclusive_work(&mut self.ctx, now, Some(group));
+            } else if !self.work.is_stopping(group) {
+                self.work.give_back(&mut self.ctx, now, group);
             }
         }
         // Without a quorum there is no leader that could confirm.
         let is_giving_back =
-            is_urgent && !is_over && self.groups.is_giving_back(now) && self.has_work_quorum();
+            is_urgent && !is_over && self.work.is_giving_back(now) && self.has_work_quorum();
         let ends_runs = is_urgent && !is_over && !awaits_work && self.with_tasks(now, Tasks::leave);
         let is_waiting =
-            !self.groups.leaving().is_empty() || is_giving_back || awaits_work || ends_runs;
+            self.groups.iter().any(Group::is_leaving) || is_giving_back || awaits_work || ends_runs;
         // The application can make claims until its groups are done, or until time is running out.
         let is_late = self.leaves_cluster_at.is_some_and(|until| until <= now + CLAIMS_RESERVED);
         let may_hand_over = is_urgent && !is_over && !awaits_work && (!is_waiting || is_late);
@@ -148,9 +153,9 @@ impl Engine {
 
     /// Leaves the group with this name at once if the program has left it, so that it can join again.
     pub(super) fn finish_leaving(&mut self, now: Time, name: &str) {
-        let left = self.groups.find(name).filter(|id| self.groups.leaving().contains(id));
+        let left = self.groups.find(name).filter(|group| group.is_leaving()).map(Group::id);
         if let Some(group) = left {
-            self.groups.skip_missing_reader(group);
+            self.with_group(now, group, Group::skip_missing_reader);
             self.leave_group_now(now, group);
         }
     }

@@ -74,6 +74,7 @@ use crate::timers::Timer;
 use crate::unicast::Unicast;
 use crate::will::Wills;
 use crate::wire::{Candidacy, Identity, MemberRecord, Status};
+use crate::work::{KeyWork, Work};
 use crate::work_report::WorkReports;
 use absence::Absence;
 use awareness::Awareness;
@@ -123,6 +124,7 @@ pub struct Engine {
     claims: Box<Claims>,
     tasks: Tasks,
     groups: Groups,
+    work: Work,
     job_lease_requests: JobLeaseRequests,
     syncs: Syncs,
     discovery: Discovery,
@@ -133,6 +135,9 @@ pub struct Engine {
     datacenters: Datacenters,
     /// When this node leaves the cluster, even if its groups still wait for something.
     leaves_cluster_at: Option<Time>,
+    /// Time that a leave of the cluster may take after the work has stopped. `None` if it does not wait
+    /// for the work.
+    leave_budget: Option<Duration>,
     leaving: Option<Leaving>,
     pending_leaves: PendingLeaves,
     quorum: Quorum,
@@ -207,6 +212,7 @@ impl Engine {
             claims: Box::new(Claims::new(now)),
             tasks: Tasks::default(),
             groups: Groups::default(),
+            work: Work::default(),
             job_lease_requests: JobLeaseRequests::default(),
             syncs: Syncs::new(now),
             discovery: Discovery::new(now),
@@ -216,6 +222,7 @@ impl Engine {
             reconnection: Reconnection::default(),
             datacenters: Datacenters::default(),
             leaves_cluster_at: None,
+            leave_budget: None,
             leaving: None,
             pending_leaves: PendingLeaves::default(),
             quorum,
@@ -303,24 +310,22 @@ impl Engine {
                 }
                 Timer::GroupEntries => self.publish_groups(now),
                 Timer::MissingBroadcasts => self.broadcasts.missing_timer(&mut self.ctx, now),
-                Timer::GroupConnect => self.groups.connect_timer(&mut self.ctx, now),
+                Timer::GroupConnect => self.with_groups(now, Groups::connect_timer),
                 Timer::GroupState(id) => self.group_state_timer(now, id),
-                Timer::GroupWork(id) => self.groups.work_timer(&mut self.ctx, now, id),
-                Timer::GroupPause(id) => self.groups.pause_timer(&mut self.ctx, now, id),
+                Timer::GroupWork(id) => self.key_work_timer(now, id, KeyWork::division_timer),
+                Timer::GroupPause(id) => self.key_work_timer(now, id, KeyWork::pause_timer),
                 Timer::GroupLease(id) => self.group_lease_timer(now, id),
-                Timer::GroupCopies(group, id) => {
-                    self.groups.send_copies(&mut self.ctx, now, group, id);
-                }
-                Timer::GroupLeft(id) => self.groups.update_member(&mut self.ctx, now, id),
+                Timer::GroupCopies(at) => self.with_groups(now, |it, env| it.copies_timer(env, at)),
+                Timer::GroupLeft(id) => self.with_groups(now, |it, env| it.update_member(env, id)),
                 Timer::LeaveGroups => self.continue_leaving(now),
                 Timer::GroupAnswers => self.groups.answers_timer(&mut self.ctx, now),
                 Timer::GroupRequest(ticket) => {
                     self.groups.request_timer(&mut self.ctx, now, ticket);
                 }
-                Timer::GroupDelivery(ticket) => self.groups.delivery_timer(&mut self.ctx, ticket),
-                Timer::GroupSlow(group, id) => {
-                    self.groups.slow_timer(&mut self.ctx, now, group, id);
+                Timer::GroupDelivery(ticket) => {
+                    self.with_groups(now, |groups, env| groups.delivery_timer(env, ticket));
                 }
+                Timer::GroupSlow(at) => self.with_groups(now, |it, env| it.slow_timer(env, at)),
                 Timer::About => self.abouts.round(&mut self.ctx, now),
                 Timer::Announce => self.announce(now),
                 Timer::Answer(to) => self.answer_announcement(now, to),
@@ -465,7 +470,7 @@ impl Engine {
             probes_waiting: self.probing.waiting.len() as u64,
             links_one_way: self.links.one_way(),
             will_deposited: u64::from(self.has_witness()),
-            group_members_stuck: self.groups.stuck_members(),
+            group_members_stuck: self.groups.stuck().count() as u64,
             health: u64::from(self.awareness.score()),
             ..self.ctx.stats
         };

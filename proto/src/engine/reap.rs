@@ -27,7 +27,9 @@ impl Engine {
         self.forget_probes(id);
         self.abouts.remove(id);
         self.unicast.fail_messages_to(&mut self.ctx, now, id);
-        self.groups.remove_member(&mut self.ctx, now, id);
+        self.with_groups(now, |groups, env| {
+            groups.each(env, |group, io| group.remove_peer(io, id));
+        });
         self.ctx.members.remove(id)
     }
 

@@ -8,7 +8,6 @@ use super::Engine;
 use super::merge::UpdateSource;
 use super::probe::ProbeKind;
 use crate::api::level::LogLevel;
-use crate::groups::work_wire::work_details;
 use crate::links::LinkRecord;
 use crate::members::{MemberId, SELF};
 use crate::quorum::Beacon;
@@ -17,6 +16,7 @@ use crate::unicast::Header;
 use crate::wire::{
     BEACON_INTERVAL_UNIT, Carrier, DecodeError, Message, Packet, Record, RecordIter, Status,
 };
+use crate::work::wire::work_details;
 
 /// Interval between two warnings about packets that are refused for the same reason.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);

@@ -53,6 +53,7 @@ impl Engine {
         let probes = self.most_probes();
         let messages = limits::MESSAGES_WAITING;
         let groups = limits::GROUP_NAMES_BYTES.div_ceil(2); // names of one letter
+        let of_groups = self.groups.sizes();
         let rows = [
             ("members", self.ctx.members.len(), members),
             ("named addresses", self.discovery.named.len(), members),
@@ -75,12 +76,12 @@ impl Engine {
             ("messages", self.unicast.waiting(), messages),
             ("streams of messages", self.unicast.open_streams(), 2 * messages),
             ("senders", self.unicast.senders(), limits::BROADCAST_ORIGINS + members),
-            ("groups", self.groups.len(), groups),
-            ("connections of groups", self.groups.connections(), 3 * groups * members),
-            ("absent members of groups", self.groups.absent(), limits::GROUP_FORMER_MEMBERS),
-            ("requests to groups", self.groups.calls(), limits::GROUP_REQUESTS),
-            ("requests without a reply", self.groups.unanswered(), limits::GROUP_REQUESTS),
-            ("answers kept", self.groups.kept_answers(), limits::GROUP_ANSWERS_KEPT),
+            ("groups", of_groups.groups, groups),
+            ("connections of groups", of_groups.connections, 3 * groups * members),
+            ("absent members of groups", of_groups.absent, limits::GROUP_FORMER_MEMBERS),
+            ("requests to groups", of_groups.requests, limits::GROUP_REQUESTS),
+            ("requests without a reply", of_groups.questions, limits::GROUP_REQUESTS),
+            ("answers kept", of_groups.kept_answers, limits::GROUP_ANSWERS_KEPT),
             ("rows of claims", self.claims.sizes().0, limits::CLAIM_ROWS),
             ("votes on claims", self.claims.sizes().1, limits::CLAIM_ANSWERS),
             ("registers", self.claims.registers(), limits::REGISTER_ROWS),

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use super::Engine;
 use super::merge::UpdateSource;
-use crate::groups::is_opening;
 use crate::hash;
 use crate::limits;
 use crate::members::SELF;
@@ -15,6 +14,7 @@ use crate::output::{StreamFailure, StreamKind, Transmit};
 use crate::secure::Greeting;
 use crate::sorted::SortedMap;
 use crate::time::Time;
+use crate::transport::is_opening;
 use crate::wire::{
     Carrier, DecodeError, FrameReader, FrameStep, FrameWriter, MAX_FRAME_BYTES, Message, Packet,
     Record,

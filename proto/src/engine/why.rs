@@ -114,7 +114,12 @@ impl Engine {
         let mut why = self.nothing_against(node, source, millis(now.since(member.since)));
         why.own_ping_failed = member.suspicion().is_some_and(|held| held.own_failed);
         why.heard_millis = millis(now.since(member.heard));
-        why.stuck_groups = self.groups.stuck_groups(id);
+        why.stuck_groups = self
+            .groups
+            .stuck()
+            .filter(|(member, _)| *member == id)
+            .map(|(_, name)| name.clone())
+            .collect();
         if let Some(report) = member.suspicion_report() {
             why.accuser = Arc::clone(&report.accuser);
             why.suspected_millis = millis(now.since(report.began));

@@ -2,16 +2,22 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::api::error::{Error, ErrorCode};
 use crate::api::event::GroupEvent;
+use crate::api::level::LogLevel;
 use crate::api::node::Node;
 use crate::context::Context;
+use crate::ids::Ticket;
 use crate::members::MemberId;
 use crate::ordered::Ordered;
 use crate::output::Notice;
 use crate::time::Time;
 use crate::timers::Timer;
+
+/// Time after which the log says for whom a request waits.
+const LONG_WAIT: Duration = Duration::from_secs(3);
 
 /// A message, until all receivers have acknowledged it or are gone.
 struct Delivery {
@@ -21,6 +27,13 @@ struct Delivery {
     confirmed: Vec<Arc<Node>>,
     missing: Vec<Arc<Node>>,
     wait: Wait,
+}
+
+impl Delivery {
+    fn count_one(&mut self) {
+        debug_assert!(self.waiting > 0, "each receiver is counted once");
+        self.waiting = self.waiting.saturating_sub(1);
+    }
 }
 
 /// For whom a call waits that sends a message.
@@ -35,18 +48,12 @@ pub(super) enum Wait {
     All,
 }
 
-/// Returns the ticket of a request that the engine itself sends. The program numbers its calls from 0, so
-/// none has the same ticket.
-pub(super) const fn own_ticket(ctx: &mut Context) -> u64 {
-    ctx.next_token() | 1 << 63
-}
-
 #[derive(Default)]
 pub(super) struct Calls {
-    deliveries: Ordered<u64, Delivery>,
+    deliveries: Ordered<Ticket, Delivery>,
     /// The number of deliveries that a timer ends.
     limited: usize,
-    requests: Ordered<u64, Request>,
+    requests: Ordered<Ticket, Request>,
 }
 
 struct Request {
@@ -59,9 +66,10 @@ impl Calls {
     pub(super) fn begin_delivery(
         &mut self,
         ctx: &mut Context,
-        ticket: u64,
+        ticket: Ticket,
         number: u32,
-        (receivers, wait): (usize, Wait),
+        receivers: usize,
+        wait: Wait,
     ) {
         let (confirmed, missing) = (Vec::with_capacity(receivers), Vec::new());
         let delivery = Delivery { number, waiting: receivers, confirmed, missing, wait };
@@ -73,22 +81,28 @@ impl Calls {
     pub(super) fn begin_request(
         &mut self,
         ctx: &mut Context,
-        ticket: u64,
+        ticket: Ticket,
         from: &[MemberId],
+        now: Time,
         until: Time,
     ) {
         if !from.is_empty() {
             let waiting = from.iter().copied().collect();
             self.requests.insert(ticket, Request { waiting, until });
+            ctx.timers.arm(until.min(now + LONG_WAIT), Timer::GroupRequest(ticket));
         } else {
-            ctx.notices.push_back(Notice::GroupAnswer { ticket, event: None, is_last: true });
+            ctx.notices.push_back(Notice::GroupAnswer {
+                ticket: ticket.0,
+                event: None,
+                is_last: true,
+            });
         }
     }
 
     /// A member has acknowledged a message.
-    pub(super) fn confirm(&mut self, ctx: &mut Context, ticket: u64, node: &Arc<Node>) {
+    pub(super) fn confirm(&mut self, ctx: &mut Context, ticket: Ticket, node: &Arc<Node>) {
         if let Some(delivery) = self.deliveries.get_mut(ticket) {
-            delivery.waiting = delivery.waiting.saturating_sub(1);
+            delivery.count_one();
             delivery.confirmed.push(Arc::clone(node));
             self.finish_delivery(ctx, ticket);
         }
@@ -100,14 +114,14 @@ impl Calls {
     }
 
     /// Returns for whom a call waits.
-    pub(super) fn wait(&self, ticket: u64) -> Option<Wait> {
+    pub(super) fn wait(&self, ticket: Ticket) -> Option<Wait> {
         self.deliveries.get(ticket).map(|delivery| delivery.wait)
     }
 
     /// Ends the wait for a member that has not taken a message. It can still get the message.
-    pub(super) fn give_up(&mut self, ctx: &mut Context, ticket: u64, node: &Arc<Node>) {
+    pub(super) fn give_up(&mut self, ctx: &mut Context, ticket: Ticket, node: &Arc<Node>) {
         let Some(delivery) = self.deliveries.get_mut(ticket) else { return };
-        delivery.waiting = delivery.waiting.saturating_sub(1);
+        delivery.count_one();
         let is_enough = delivery.wait == Wait::Reader;
         let nodes = if is_enough { &mut delivery.confirmed } else { &mut delivery.missing };
         nodes.push(Arc::clone(node));
@@ -115,10 +129,16 @@ impl Calls {
     }
 
     /// A member is gone that a call waits for.
-    pub(super) fn fail(&mut self, ctx: &mut Context, ticket: u64, id: MemberId, node: &Arc<Node>) {
+    pub(super) fn fail(
+        &mut self,
+        ctx: &mut Context,
+        ticket: Ticket,
+        id: MemberId,
+        node: &Arc<Node>,
+    ) {
         if let Some(delivery) = self.deliveries.get_mut(ticket) {
             ctx.stats.messages_failed += 1;
-            delivery.waiting = delivery.waiting.saturating_sub(1);
+            delivery.count_one();
             delivery.missing.push(Arc::clone(node));
             self.finish_delivery(ctx, ticket);
         } else {
@@ -132,7 +152,7 @@ impl Calls {
     pub(super) fn answer(
         &mut self,
         ctx: &mut Context,
-        ticket: u64,
+        ticket: Ticket,
         id: MemberId,
         node: &Arc<Node>,
         answer: Result<Arc<[u8]>, String>,
@@ -144,27 +164,35 @@ impl Calls {
         self.end_answer(ctx, ticket, id, node, answer);
     }
 
-    /// The time of a request is up, and this member has not answered.
-    pub(super) fn time_out(
+    /// Ends a request whose time is up, and returns the members that have not answered. Before that, writes
+    /// to the log for whom it has waited long.
+    pub(super) fn request_timer(
         &mut self,
         ctx: &mut Context,
-        ticket: u64,
-        id: MemberId,
-        node: &Arc<Node>,
-    ) {
-        let text = format!("{} did not answer in time", node.name);
-        self.end_answer(ctx, ticket, id, node, Err(Error::new(ErrorCode::Timeout, text)));
-    }
-
-    /// Returns the members that have not answered a request.
-    pub(super) fn remaining(&self, ticket: u64) -> Vec<MemberId> {
-        let waiting = self.requests.get(ticket).map(|request| &request.waiting);
-        waiting.into_iter().flatten().copied().collect()
-    }
-
-    /// Returns when a request ends.
-    pub(super) fn request_end(&self, ticket: u64) -> Option<Time> {
-        self.requests.get(ticket).map(|request| request.until)
+        now: Time,
+        ticket: Ticket,
+    ) -> Vec<MemberId> {
+        let Some(Request { waiting, until }) = self.requests.get(ticket) else { return Vec::new() };
+        let remaining: Vec<_> = waiting.iter().copied().collect();
+        if *until > now {
+            ctx.timers.arm(*until, Timer::GroupRequest(ticket));
+            let names = remaining.iter().filter_map(|id| ctx.members.get(*id));
+            let names: Vec<_> = names.map(|member| &*member.identity.name).take(5).collect();
+            let (names, others) = (names.join(", "), remaining.len().saturating_sub(5));
+            let others = if others > 0 { format!(" and {others} others") } else { String::new() };
+            let seconds = LONG_WAIT.as_secs();
+            let text = format!("a request has waited for {seconds} s for {names}{others}");
+            ctx.log(LogLevel::Warn, text);
+            return Vec::new();
+        }
+        for id in &remaining {
+            if let Some(node) = ctx.node(*id) {
+                let text = format!("{} did not answer in time", node.name);
+                self.end_answer(ctx, ticket, *id, &node, Err(Error::new(ErrorCode::Timeout, text)));
+            }
+        }
+        self.requests.remove(ticket);
+        remaining
     }
 
     /// The number of requests without all answers.
@@ -172,14 +200,10 @@ impl Calls {
         self.requests.len()
     }
 
-    pub(super) fn forget(&mut self, ticket: u64) {
-        self.requests.remove(ticket);
-    }
-
     fn end_answer(
         &mut self,
         ctx: &mut Context,
-        ticket: u64,
+        ticket: Ticket,
         id: MemberId,
         node: &Arc<Node>,
         answer: Result<Arc<[u8]>, Error>,
@@ -198,10 +222,10 @@ impl Calls {
             Err(error) => (Arc::default(), Some(Arc::new(error))),
         };
         let event = Some(GroupEvent::Answer { node: Arc::clone(node), bytes, error });
-        ctx.notices.push_back(Notice::GroupAnswer { ticket, event, is_last });
+        ctx.notices.push_back(Notice::GroupAnswer { ticket: ticket.0, event, is_last });
     }
 
-    fn finish_delivery(&mut self, ctx: &mut Context, ticket: u64) {
+    fn finish_delivery(&mut self, ctx: &mut Context, ticket: Ticket) {
         let is_done = |delivery: &Delivery| delivery.waiting == 0;
         if !self.deliveries.get(ticket).is_some_and(is_done) {
             return;
@@ -215,6 +239,6 @@ impl Calls {
         for nodes in [&mut confirmed, &mut missing] {
             nodes.sort_by(|one, other| one.name.cmp(&other.name));
         }
-        ctx.notices.push_back(Notice::GroupSent { ticket, number, confirmed, missing });
+        ctx.notices.push_back(Notice::GroupSent { ticket: ticket.0, number, confirmed, missing });
     }
 }

@@ -7,17 +7,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::event::GroupEvent;
-use crate::context::Context;
-use crate::groups::Groups;
-use crate::groups::calls::own_ticket;
-use crate::groups::entry::SharedState;
-use crate::groups::frame::GroupFrameKind;
-use crate::groups::messages::Purpose;
+use crate::groups::group::{Group, Io};
 use crate::groups::peer::Peer;
+use crate::groups::questions::Purpose;
+use crate::ids::Ticket;
 use crate::members::{MemberId, SELF};
-use crate::output::Notice;
+use crate::roles::SharedState;
 use crate::time::Time;
+use crate::transport::GroupFrameKind;
 
 /// Time after which another member gets the state too, if the last one has not merged it.
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -40,73 +37,64 @@ struct Heir {
 
 impl Heir {
     fn has_received(&self, peer: &Peer) -> bool {
-        peer.sending.epoch == self.frame.0 && peer.sending.acknowledged >= self.frame.1
+        let (epoch, acknowledged) = peer.channel.sending.progress();
+        epoch == self.frame.0 && acknowledged >= self.frame.1
     }
 
     fn has_merged(&self, peer: &Peer) -> bool {
-        self.has_received(peer) && peer.sending.unanswered().all(|number| number != self.frame.1)
+        self.has_received(peer)
+            && peer.channel.sending.unanswered().all(|number| number != self.frame.1)
     }
 }
 
-impl Groups {
-    /// Asks the program for its state, if a member that shares state stays in the group.
-    pub(super) fn ask_last_state(&mut self, ctx: &mut Context, now: Time, group_id: u64) {
-        let Some(group) = self.joined.get(&group_id) else { return };
-        let shares_state = group.exchange.published() != SharedState::None;
-        if shares_state && group.peers.values().any(|peer| peer.entry.shares_state()) {
-            let id = self.asked.add(ctx, now, (group_id, SELF), Purpose::LastState);
-            let event = GroupEvent::State { node: None, id, wanted: true, bytes: Arc::default() };
-            ctx.notices.push_back(Notice::Group { group: group_id, event });
+impl Group {
+    /// Asks the application for its state, if a member that shares state stays in the group.
+    pub(super) fn ask_last_state(&self, io: &mut Io<'_>) {
+        let shares_state = self.exchange.published() != SharedState::None;
+        if shares_state && self.peers.values().any(|peer| peer.role.shares_state()) {
+            self.exchange.ask_for_state(io, SELF, Purpose::LastState);
         }
     }
 
-    /// Takes the program's answer, and sends it to the first member.
-    pub(super) fn on_last_state(
-        &mut self,
-        ctx: &mut Context,
-        now: Time,
-        group_id: u64,
-        state: Arc<[u8]>,
-    ) {
-        let leaving = self.joined.get_mut(&group_id).and_then(|group| group.leaving.as_mut());
-        if let Some(leaving) = leaving {
+    /// Takes the application's reply, and sends it to the first member.
+    pub(super) fn on_last_state(&mut self, io: &mut Io<'_>, state: Arc<[u8]>) {
+        debug_assert!(self.leaving.is_some(), "only a node that leaves asks for the last state");
+        if let Some(leaving) = &mut self.leaving {
             leaving.last_state = Some(LastState { state, heirs: Vec::new() });
-            self.pass_on_last_state(ctx, now, group_id);
+            self.pass_on_last_state(io);
         }
     }
 
     /// Sends the state to another member if that is due. Returns whether it can still become due.
-    pub(super) fn pass_on_last_state(&mut self, ctx: &mut Context, now: Time, id: u64) -> bool {
-        let Some(group) = self.joined.get_mut(&id) else { return false };
-        let Some(leaving) = &mut group.leaving else { return false };
+    pub(super) fn pass_on_last_state(&mut self, io: &mut Io<'_>) -> bool {
+        let (now, peers) = (io.now, &mut self.peers);
+        let Some(leaving) = &mut self.leaving else { return false };
         let Some(mut last) = leaving.last_state.take() else { return false };
         let staying = last.heirs.iter().filter_map(|heir| {
-            Some((heir, group.peers.get(&heir.member).filter(|peer| peer.left.is_none())?))
+            Some((heir, peers.get(&heir.member).filter(|peer| peer.left.is_none())?))
         });
         let received = staying.clone().filter(|(heir, peer)| heir.has_received(peer)).count();
         if received >= MAX_HEIRS || staying.clone().any(|(heir, peer)| heir.has_merged(peer)) {
             return false;
         }
         let is_due = staying.clone().all(|(heir, _)| now >= heir.sent + PATIENCE);
-        let candidates = group.peers.iter().filter(|(id, peer)| {
+        let candidates = peers.iter().filter(|(id, peer)| {
             let is_new = last.heirs.iter().all(|heir| heir.member != **id);
-            is_new && peer.entry.shares_state() && leaving.waits_for(peer, now)
+            is_new && peer.role.shares_state() && leaving.waits_for(peer, now)
         });
         // In a rolling update, the youngest process stays longest.
-        let started = |id| ctx.members.get(id).map(|member| member.identity.generation);
-        let next = candidates.max_by_key(|(id, peer)| (!peer.sending.has_queued(), started(**id)));
+        let started = |id| io.ctx.members.get(id).map(|member| member.identity.generation);
+        let next =
+            candidates.max_by_key(|(id, peer)| (!peer.channel.sending.has_queued(), started(**id)));
         let next = next.map(|(id, _)| *id);
-        if let Some(member) = next.filter(|_| is_due) {
-            let (kind, ticket) = (GroupFrameKind::State, own_ticket(ctx));
-            let payloads = std::slice::from_ref(&last.state);
-            self.queue(ctx, now, (id, &[member]), (kind, payloads), Some(ticket));
-            let sending = self.peer(id, member).map(|peer| &peer.sending);
-            let frame = sending.and_then(|it| Some((it.epoch, it.unanswered().last()?)));
+        if let Some(peer) = next.filter(|_| is_due).and_then(|id| peers.get_mut(&id)) {
+            let ticket = Ticket::of_engine(io.ctx);
+            peer.request(io, GroupFrameKind::State, &last.state, ticket);
+            let (member, sending) = (peer.id(), &peer.channel.sending);
+            let frame = sending.unanswered().last().map(|number| (sending.progress().0, number));
             last.heirs.extend(frame.map(|frame| Heir { member, frame, sent: now }));
         }
-        if let Some(leaving) = self.joined.get_mut(&id).and_then(|group| group.leaving.as_mut()) {
-            leaving.last_state = Some(last);
-        }
+        leaving.last_state = Some(last);
         next.is_some()
     }
 }

@@ -8,13 +8,12 @@
 use std::time::Duration;
 
 use crate::api::event::GroupEvent;
-use crate::context::Context;
-use crate::groups::Groups;
+use crate::groups::group::{Group, Io};
 use crate::groups::last_state::LastState;
-use crate::groups::messages::{Asked, Purpose};
 use crate::groups::peer::Peer;
+use crate::groups::questions::{Purpose, Question};
+use crate::invariant::Invariant;
 use crate::limits;
-use crate::output::Notice;
 use crate::time::Time;
 
 /// Time without messages and requests after which no more are expected: the others know that this node
@@ -44,19 +43,14 @@ pub(super) struct Leaving {
 }
 
 impl Leaving {
-    /// Returns whether the application has read anything since it began to leave.
-    pub(super) const fn has_read(&self, reads: u64) -> bool {
-        reads != self.first_reads
-    }
-
     /// Returns whether the node waits until a member has what is queued for it.
     pub(super) fn waits_for(&self, peer: &Peer, now: Time) -> bool {
-        let is_patient = peer.has_newer_frames || now < self.since + OLDER_PATIENCE;
+        let is_patient = peer.channel.has_newer_frames || now < self.since + OLDER_PATIENCE;
         is_patient && peer.left.is_none() && !peer.is_stuck(now)
     }
 
     /// Returns whether the node waits for the program's reply to a question.
-    fn awaits(&self, asked: &Asked, now: Time) -> bool {
+    fn awaits(&self, asked: &Question, now: Time) -> bool {
         match asked.purpose {
             Purpose::Answer(_) => now < asked.since + ANSWER_PATIENCE,
             // The program first handles all earlier events.
@@ -66,105 +60,84 @@ impl Leaving {
     }
 }
 
-impl Groups {
-    /// Begins to leave a group. The caller publishes the new list of names.
-    pub(crate) fn begin_leaving(&mut self, now: Time, id: u64) {
-        let Some(group) = self.joined.get_mut(&id) else { return };
-        let (since, last_arrival, progress) = (now, now, (now, group.reads));
-        let (is_closed, first_reads, is_read, last_state) = (false, group.reads, false, None);
+impl Group {
+    /// Ends the application's work in the group, and begins to leave it. The caller publishes the new roles.
+    pub(crate) fn begin_leaving(&mut self, io: &mut Io<'_>) {
+        io.work.group_mut(self.id).into_iter().for_each(|work| work.stop(io.ctx, io.now));
+        let (since, last_arrival, first_reads) = (io.now, io.now, self.inbox.reads);
+        let (progress, is_closed, is_read, last_state) = ((since, first_reads), false, false, None);
         let leaving =
             Leaving { since, last_arrival, is_closed, progress, first_reads, is_read, last_state };
-        group.leaving.get_or_insert(leaving);
+        self.leaving.get_or_insert(leaving);
     }
 
-    /// The groups that this node is leaving.
-    pub(crate) fn leaving(&self) -> Vec<u64> {
-        let leaving = self.joined.iter().filter(|(_, group)| group.leaving.is_some());
-        leaving.map(|(id, _)| *id).collect()
+    /// The application has read its last event.
+    pub(crate) fn read_to_end(&mut self, _: &mut Io<'_>) {
+        self.leaving.iter_mut().for_each(|leaving| leaving.is_read = true);
     }
 
-    /// The groups that this node has joined and is not leaving.
-    pub(crate) fn staying(&self) -> Vec<u64> {
-        let staying = self.joined.iter().filter(|(_, group)| group.leaving.is_none());
-        staying.map(|(id, _)| *id).collect()
+    /// Stops waiting for the application's work, because nothing reads the events. `has_stopped` does not
+    /// count if the application has read since the leave: it has then seen the removal of its keys without
+    /// confirming it.
+    pub(crate) fn end_work_wait(&mut self, io: &mut Io<'_>, has_stopped: bool) {
+        let has_read = self.leaving.as_ref().is_some_and(|it| it.first_reads != self.inbox.reads);
+        io.work.group_mut(self.id).into_iter().for_each(|it| it.end_wait(has_stopped && !has_read));
     }
 
-    /// Whether the program has the last event of a group that it leaves.
-    pub(super) fn is_closed(&self, id: u64) -> bool {
-        let leaving = self.joined.get(&id).and_then(|group| group.leaving.as_ref());
-        leaving.is_some_and(|leaving| leaving.is_closed)
-    }
-
-    /// The requests of members of a group that the program has not answered.
-    pub(crate) fn unanswered_of(&self, group: u64) -> Vec<u64> {
-        self.asked.0.keys_of(|asked| asked.group == group)
-    }
-
-    /// The program has read its last event.
-    pub(crate) fn read_to_end(&mut self, id: u64) {
-        let leaving = self.joined.get_mut(&id).and_then(|group| group.leaving.as_mut());
-        if let Some(leaving) = leaving {
-            leaving.is_read = true;
+    /// Ends the wait for the work of an application that has never read an event.
+    pub(crate) fn skip_missing_reader(&mut self, io: &mut Io<'_>) {
+        if self.inbox.reads == 0 {
+            self.end_work_wait(io, true);
         }
     }
 
-    /// Continues to leave a group. Returns whether nothing is left to do in it. If the program leaves the
-    /// whole cluster, `is_urgent` says so: then the node waits for a program that does not read only
+    /// Continues to leave. Returns whether nothing is left to do in the group. If the application leaves the
+    /// whole cluster, `is_urgent` says so: then the node waits for an application that does not read only
     /// while it has exclusive keys.
-    pub(crate) fn continue_leaving(
-        &mut self,
-        ctx: &mut Context,
-        now: Time,
-        (id, is_urgent): (u64, bool),
-    ) -> bool {
-        let awaited = self.poll_members(ctx, now, id);
-        let Some(group) = self.joined.get_mut(&id) else { return true };
-        if let Some(work) = &mut group.exclusive {
-            work.check_stop_deadline(ctx, now, &group.name);
-        }
-        let has_reader = group.reads > 0;
-        let expects_nothing = group.peers.is_empty() || group.only_sends;
-        let Some(leaving) = &mut group.leaving else { return false };
-        if leaving.progress.1 != group.reads {
-            leaving.progress = (now, group.reads);
+    pub(crate) fn continue_leaving(&mut self, io: &mut Io<'_>, is_urgent: bool) -> bool {
+        let (now, reads, awaited) = (io.now, self.inbox.reads, self.poll_members(io));
+        io.work.group_mut(self.id).into_iter().for_each(|it| it.check_stop_deadline(io.ctx, now));
+        let expects_nothing = self.peers.is_empty() || self.only_sends;
+        let Some(leaving) = self.leaving.as_mut().invariant("the group is being left") else {
+            return false;
+        };
+        if leaving.progress.1 != reads {
+            leaving.progress = (now, reads);
         }
         let is_over = now >= leaving.since + limits::GROUP_LEAVE;
         let is_quiet = expects_nothing || now >= leaving.last_arrival + QUIET && !awaited.messages;
-        let closes = !leaving.is_closed && (is_quiet || is_over);
-        if closes {
-            leaving.is_closed = true;
-            leaving.progress.0 = now;
-        }
-        let reads = has_reader && now < leaving.progress.0 + READ_PATIENCE;
-        let Leaving { is_closed, is_read, .. } = *leaving;
-        if closes {
-            if !is_over && !is_read {
-                self.ask_last_state(ctx, now, id);
+        if !leaving.is_closed {
+            if !is_quiet && !is_over {
+                return false;
             }
-            let event = GroupEvent::Closed { error: None };
-            ctx.notices.push_back(Notice::Group { group: id, event });
+            (leaving.is_closed, leaving.progress.0) = (true, now);
+            if !is_over && !leaving.is_read {
+                self.ask_last_state(io);
+            }
+            self.emit(io.ctx, GroupEvent::Closed { error: None });
         }
-        if !is_closed {
-            return false;
-        }
-        self.skip_missing_reader(id);
-        if is_over {
-            return !self.is_working(id);
-        }
-        let is_passing_on = self.pass_on_last_state(ctx, now, id);
-        let Some(group) = self.joined.get(&id) else { return true };
-        let Some(leaving) = &group.leaving else { return false };
-        let awaits_reply = |asked: &Asked| asked.group == id && leaving.awaits(asked, now);
-        let is_sending = |peer: &Peer| peer.sending.has_queued() && leaving.waits_for(peer, now);
-        let is_handling = reads && !is_read;
-        let can_answer = is_read || is_handling || !is_urgent;
-        let is_busy = is_urgent && is_handling
-            || can_answer && self.asked.0.values().any(awaits_reply)
-            || awaited.confirmations
-            || is_passing_on
-            || self.is_working(id)
-            || group.peers.values().any(is_sending)
-            || self.is_answering(ctx, Some(id));
-        !is_busy
+        self.skip_missing_reader(io);
+        let is_busy = !is_over
+            && (self.pass_on_last_state(io)
+                || awaited.confirmations
+                || self.is_busy(io, is_urgent));
+        !is_busy && !io.work.is_stopping(self.id)
+    }
+
+    /// Returns whether the application is still handling events, or members lack its messages or responses.
+    fn is_busy(&self, io: &Io<'_>, is_urgent: bool) -> bool {
+        let Some(leaving) = &self.leaving else { return true };
+        let reads = self.inbox.reads > 0 && io.now < leaving.progress.0 + READ_PATIENCE;
+        let is_handling = reads && !leaving.is_read;
+        let can_answer = leaving.is_read || is_handling || !is_urgent;
+        let awaits_reply = |it: &Question| it.peer.group == self.id && leaving.awaits(it, io.now);
+        let is_sending = |peer: &Peer| {
+            peer.channel.sending.has_queued() && leaving.waits_for(peer, io.now)
+                || peer.channel.has_waiting_responses(io.ctx)
+        };
+        is_urgent && is_handling
+            || can_answer && io.questions.any(awaits_reply)
+            || self.peers.values().any(is_sending)
+            || io.transport.connections.is_writing_response(self.id)
     }
 }

@@ -1,17 +1,20 @@
-//! What one group exchanges with one of its other members: messages to it, in order and until it
-//! has acknowledged them, and the numbers of those that came from it.
+//! Another member of a group, and how long it can still be heard after it has left.
 
-use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::api::event::GroupEvent;
 use crate::api::node::Node;
-use crate::groups::entry::Entry;
-use crate::groups::farewell::{Farewell, Unconfirmed};
-use crate::groups::frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
+use crate::context::Context;
+use crate::groups::group::Io;
+use crate::ids::Ticket;
+use crate::invariant::Invariant;
 use crate::limits;
-use crate::sorted::SortedMap;
+use crate::members::MemberId;
+use crate::output::Notice;
+use crate::roles::Role;
 use crate::time::Time;
+use crate::transport::{Channel, GroupFrameKind};
 
 /// Time for which a member that has left the cluster can still answer: its answers may arrive after
 /// the news that it has left.
@@ -25,41 +28,29 @@ const LAST_LONG_ANSWER_TIME: Duration = Duration::from_secs(1);
 /// Maximum time for which a datagram makes its sender a member of the group, although its record says
 /// otherwise.
 const RECORD_PATIENCE: Duration = Duration::from_secs(2);
-/// Time for which a call waits for a member whose program has no room for messages. With the time on the
-/// network, a call is a tenth of a second late at most.
-pub(super) const FULL_PATIENCE: Duration = Duration::from_millis(80);
 /// Time after which calls no longer wait at all for a member whose program has no room for messages,
 /// or that is suspected.
 pub(super) const STUCK_AFTER: Duration = Duration::from_secs(1);
-/// Maximum interval between two datagrams with the same frame.
-const MAX_INTERVAL: Duration = Duration::from_secs(5);
-
-/// Number of waiting calls up to which a program counts as one that waits for each call. Its messages are
-/// accepted beyond [`limits::GROUP_QUEUE_BYTES`].
-const FEW_CALLS: usize = 16;
 
 /// Another member of a group.
 pub(super) struct Peer {
-    /// Instance id of the member. A restarted process is another peer.
-    pub(super) instance: u64,
-    pub(super) entry: Entry,
+    pub(super) channel: Channel,
+    pub(super) role: Role,
     /// Snapshot of the member for events. It is taken again after the member has changed.
     pub(super) node: Option<Arc<Node>>,
-    pub(super) sending: Sending,
-    pub(super) receiving: Receiving,
     pub(super) left: Option<Left>,
     /// Set if only its messages have shown that the member belongs to the group: when the first one
     /// came, and the member's incarnation in the table then.
     pub(super) admitted: Option<(Time, u32)>,
-    /// Whether the member understands the frames from [`GroupFrameKind::Full`] on.
-    pub(super) has_newer_frames: bool,
     /// Since when the member has been suspected.
     pub(super) suspected_since: Option<Time>,
     /// Whether the log says that the member's program does not read.
     pub(super) is_reported: bool,
     /// Time of the last warning that `publish` did not wait for the member.
     pub(super) warned_at: Option<Time>,
-    pub(super) farewell: Farewell,
+    /// While this node leaves: whether the member has nothing more to send, and when to ask it next.
+    pub(super) is_drained: bool,
+    pub(super) next_poll: Time,
 }
 
 /// When a member has left the group, or the cluster after that. It finishes what it has begun.
@@ -73,29 +64,91 @@ pub(super) struct Left {
 }
 
 impl Peer {
+    pub(super) const fn new(channel: Channel, role: Role, node: Arc<Node>) -> Self {
+        Self {
+            channel,
+            role,
+            node: Some(node),
+            left: None,
+            admitted: None,
+            suspected_since: None,
+            is_reported: false,
+            warned_at: None,
+            is_drained: false,
+            next_poll: Time::ZERO,
+        }
+    }
+
+    pub(super) const fn id(&self) -> MemberId {
+        self.channel.peer().member
+    }
+
+    /// Returns a snapshot of the member, which is made again only after a change.
+    pub(super) fn snapshot(&mut self, ctx: &Context) -> Option<Arc<Node>> {
+        if self.node.is_none() {
+            self.node = self.current_node(ctx);
+        }
+        self.node.clone()
+    }
+
+    pub(super) fn current_node(&self, ctx: &Context) -> Option<Arc<Node>> {
+        ctx.node(self.id()).invariant("a member leaves its groups before the table")
+    }
+
+    /// Sends a request of the engine or the application.
+    pub(super) fn request(
+        &mut self,
+        io: &mut Io<'_>,
+        kind: GroupFrameKind,
+        payload: &Arc<[u8]>,
+        ticket: Ticket,
+    ) {
+        debug_assert!(kind.is_request());
+        let payloads = std::slice::from_ref(payload);
+        self.channel.send(io.transport, io.ctx, io.now, kind, payloads, Some(ticket));
+    }
+
+    /// Reports that the member is gone, once.
+    pub(super) fn report_left(&mut self, ctx: &mut Context) {
+        let is_reported =
+            self.left.as_mut().is_some_and(|it| std::mem::replace(&mut it.is_reported, true));
+        if let Some(node) = self.current_node(ctx).filter(|_| !is_reported) {
+            let event = GroupEvent::Member { node, joined: false };
+            ctx.notices.push_back(Notice::Group { group: self.channel.peer().group.0, event });
+        }
+    }
+
+    /// Closes the channel, and fails the calls that wait for the member. With `may_return`, a member that was
+    /// declared dead gets its messages if it returns soon.
+    pub(super) fn close(self, io: &mut Io<'_>, may_return: bool) {
+        let (id, node) = (self.id(), self.current_node(io.ctx));
+        let tickets = self.channel.close(io.transport, io.ctx, io.now, may_return);
+        if let Some(node) = node {
+            tickets.into_iter().for_each(|ticket| io.calls.fail(io.ctx, ticket, id, &node));
+        }
+    }
+
     /// Whether the member receives new messages.
     pub(super) const fn reads(&self) -> bool {
-        self.left.is_none() && !self.entry.only_sends
+        self.left.is_none() && !self.role.only_sends
     }
 
     /// Whether the table may still have the member's record from before it joined the group. A connection
     /// brings the current one.
     pub(super) fn awaits_record(&self, now: Time, incarnation: u32) -> bool {
         let is_same = |(at, known)| known == incarnation && now < at + RECORD_PATIENCE;
-        self.left.is_none()
-            && self.receiving.connection.is_none()
-            && self.admitted.is_some_and(is_same)
+        self.left.is_none() && !self.channel.is_receiving() && self.admitted.is_some_and(is_same)
     }
 
     /// Whether a member that has left the group can still answer requests or send its last messages.
     pub(super) fn is_needed(&self, now: Time) -> bool {
         let Some(left) = self.left else { return true };
-        if left.is_running && self.has_newer_frames {
+        if left.is_running && self.channel.has_newer_frames {
             return now < left.at + limits::GROUP_LEAVE;
         }
-        let is_open = matches!(self.sending.link, Link::Open(_));
+        let is_open = self.channel.sending.is_connected();
         let patience = if is_open { LAST_LONG_ANSWER_TIME } else { LAST_ANSWER_TIME };
-        !self.sending.asked.is_empty() && now < left.at + patience
+        self.channel.sending.unanswered().next().is_some() && now < left.at + patience
     }
 
     /// Whether the member has left so long before `now` that it may have given up the group.
@@ -105,519 +158,18 @@ impl Peer {
 
     /// Whether a member that has left the group accepts no more messages.
     pub(super) fn refuses(&self, now: Time) -> bool {
-        self.has_left_before(now)
-            && matches!(self.sending.link, Link::Closed(_) | Link::Postponed(_))
+        self.has_left_before(now) && !self.channel.sending.has_connection()
     }
 
     /// Whether a member that has left the group has most likely sent everything.
     pub(super) fn has_finished(&self, now: Time) -> bool {
         let is_over = |left: Left| now >= left.at + LAST_MESSAGE_TIME;
-        self.receiving.connection.is_none() && self.left.is_none_or(is_over)
+        !self.channel.is_receiving() && self.left.is_none_or(is_over)
     }
 
     /// Whether calls do not wait for the member, because it has taken nothing for a second.
     pub(super) fn is_stuck(&self, now: Time) -> bool {
-        let since = self.sending.full_since.into_iter().chain(self.suspected_since).min();
+        let since = self.channel.sending.full_since().into_iter().chain(self.suspected_since).min();
         since.is_some_and(|since| since + STUCK_AFTER <= now)
-    }
-}
-
-/// State of the connection on which this node sends.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Link {
-    /// There is none. It is opened for the next message, but not before this time.
-    Closed(Time),
-    /// There is none yet, because a datagram has room for all messages so far. It is opened at this
-    /// time.
-    Postponed(Time),
-    /// The connection with this token is being opened.
-    Opening(u64),
-    /// The connection with this token is open.
-    Open(u64),
-}
-
-/// A message or request that the member has not acknowledged.
-struct Item {
-    kind: GroupFrameKind,
-    payload: Arc<[u8]>,
-    /// The call that waits for the acknowledgement. Of several messages that were sent at once, only
-    /// the last one has it: an acknowledgement covers all earlier messages.
-    ticket: Option<u64>,
-}
-
-impl Item {
-    /// Returns the number of messages that the member misses if it does not get this item.
-    fn messages(&self) -> u64 {
-        if self.kind == GroupFrameKind::Missed {
-            return read_missed(&self.payload).unwrap_or(0);
-        }
-        u64::from(self.kind == GroupFrameKind::Message)
-    }
-}
-
-/// Decodes the payload of a frame [`GroupFrameKind::Missed`].
-pub(super) fn read_missed(payload: &[u8]) -> Option<u64> {
-    Some(u64::from_le_bytes(payload.try_into().ok()?))
-}
-
-/// When something is sent again as a datagram. The interval doubles each time.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Repeat {
-    pub(super) at: Time,
-    pub(super) interval: Duration,
-}
-
-impl Repeat {
-    /// Returns whether it is time, and then sets the next time.
-    fn is_due(&mut self, now: Time) -> bool {
-        let is_due = self.at <= now;
-        if is_due {
-            self.at = now + self.interval;
-            self.interval = (self.interval * 2).min(MAX_INTERVAL);
-        }
-        is_due
-    }
-}
-
-/// A request without an answer.
-struct Question {
-    /// The call that waits for the answer.
-    ticket: u64,
-    repeat: Repeat,
-}
-
-/// Messages to a member.
-pub(super) struct Sending {
-    /// Identifies the numbering. The receiver counts anew if it changes.
-    pub(super) epoch: u64,
-    pub(super) link: Link,
-    /// Number of the last acknowledged message.
-    pub(super) acknowledged: u64,
-    queue: VecDeque<Item>,
-    /// Number of messages at the front of the queue that were written to the current connection.
-    written: usize,
-    /// Sum of [`cost`] of all queued messages.
-    cost: usize,
-    /// Requests without an answer, by their numbers.
-    asked: SortedMap<u64, Question>,
-    /// When the first queued messages are sent again as a datagram. `None` after an acknowledgement.
-    repeat: Option<Repeat>,
-    /// Deadline of the timer for datagrams.
-    pub(super) copies_at: Option<Time>,
-    /// Since when the member's program has had no room for messages.
-    pub(super) full_since: Option<Time>,
-    /// Number of connections that have stalled since the last new acknowledgement.
-    pub(super) stalls: u8,
-    /// Number of calls that wait for an acknowledgement.
-    calls: usize,
-    /// Sum of [`cost`] of the messages at the front of the queue whose calls have returned early.
-    released: usize,
-}
-
-impl Sending {
-    pub(super) const fn new(epoch: u64) -> Self {
-        Self {
-            epoch,
-            link: Link::Closed(Time::ZERO),
-            acknowledged: 0,
-            queue: VecDeque::new(),
-            written: 0,
-            cost: 0,
-            asked: SortedMap::new(),
-            repeat: None,
-            copies_at: None,
-            full_since: None,
-            stalls: 0,
-            calls: 0,
-            released: 0,
-        }
-    }
-
-    /// Whether a call may add messages of this total [`cost`] to a full queue, and wait.
-    ///
-    /// Calls return early while the member is slow, so the queue fills even if the application bounds
-    /// the bytes of its pending calls. Only those count against the limit, which at most doubles the queue.
-    pub(super) fn admits_call(&self, cost: usize) -> bool {
-        let pending = self.cost - self.released.min(limits::GROUP_QUEUE_BYTES);
-        self.calls < FEW_CALLS || pending + cost <= limits::GROUP_QUEUE_BYTES
-    }
-
-    /// Whether there is room for messages of this total [`cost`]. An empty queue has room for any.
-    pub(super) fn has_room(&self, cost: usize) -> bool {
-        self.queue.is_empty() || self.cost + cost <= limits::GROUP_QUEUE_BYTES
-    }
-
-    /// Queues a message. `repeat` says when it is sent as a datagram if nothing is queued before it.
-    pub(super) fn push(
-        &mut self,
-        (kind, payload): (GroupFrameKind, Arc<[u8]>),
-        ticket: Option<u64>,
-        repeat: Repeat,
-    ) {
-        if self.queue.is_empty() {
-            self.repeat = Some(repeat);
-        }
-        self.cost += cost(payload.len());
-        self.calls += usize::from(ticket.is_some());
-        self.queue.push_back(Item { kind, payload, ticket });
-        if let Some(ticket) = ticket
-            && matches!(
-                kind,
-                GroupFrameKind::Request | GroupFrameKind::State | GroupFrameKind::Keys
-            )
-        {
-            let number = self.acknowledged + self.queue.len() as u64;
-            self.asked.insert(number, Question { ticket, repeat });
-        }
-    }
-
-    /// Returns the messages for a member that is gone for now, as they are sent when it returns.
-    pub(super) fn paused(mut self) -> Self {
-        (self.link, self.written) = (Link::Closed(Time::ZERO), 0);
-        (self.repeat, self.copies_at, self.full_since) = (None, None, None);
-        self.asked.clear();
-        self.queue.iter_mut().for_each(|item| item.ticket = None);
-        self.calls = 0;
-        self
-    }
-
-    /// Tells the member, before the next message, that it has missed `count` messages.
-    pub(super) fn push_missed(&mut self, count: u64, repeat: Repeat) {
-        let written = self.written;
-        let place = self.queue.len().checked_sub(1).filter(|place| *place >= written);
-        let last = place.and_then(|place| self.queue.get_mut(place));
-        if let Some(last) = last.filter(|last| last.kind == GroupFrameKind::Missed) {
-            let sum = last.messages().saturating_add(count);
-            last.payload = sum.to_le_bytes()[..].into();
-        } else if count > 0 {
-            let payload = count.to_le_bytes()[..].into();
-            self.push((GroupFrameKind::Missed, payload), None, repeat);
-        }
-    }
-
-    /// Returns the number of messages that the member misses if it gets nothing of what is queued.
-    pub(super) fn queued_messages(&self) -> u64 {
-        self.queue.iter().map(Item::messages).sum()
-    }
-
-    /// Sum of [`cost`] of all queued messages.
-    pub(super) const fn queued_cost(&self) -> usize {
-        self.cost
-    }
-
-    /// Whether messages wait for an acknowledgement.
-    pub(super) fn has_queued(&self) -> bool {
-        !self.queue.is_empty()
-    }
-
-    /// Length of the first message that waits for an acknowledgement, or 0.
-    pub(super) fn first_length(&self) -> usize {
-        self.queue.front().map_or(0, |item| item.payload.len())
-    }
-
-    /// Sets when the first queued messages are sent as a datagram.
-    pub(super) fn copy_at(&mut self, at: Time) {
-        if let Some(repeat) = &mut self.repeat {
-            repeat.at = at;
-        }
-    }
-
-    /// Postpones the first connection while `is_small` says that a datagram has room for the messages.
-    pub(super) fn postpone_connection(&mut self, now: Time, delay: Duration, is_small: bool) {
-        self.link = match self.link {
-            Link::Closed(at) if is_small && at <= now => Link::Postponed(now + delay),
-            Link::Postponed(_) if !is_small => Link::Closed(now),
-            Link::Closed(_) | Link::Postponed(_) | Link::Opening(_) | Link::Open(_) => self.link,
-        };
-    }
-
-    /// Whether a connection must be opened, now or later.
-    pub(super) fn needs_connection(&self) -> bool {
-        self.is_busy() || matches!(self.link, Link::Postponed(_))
-    }
-
-    /// Whether messages wait for an acknowledgement or an answer.
-    pub(super) fn is_busy(&self) -> bool {
-        !self.queue.is_empty() || !self.asked.is_empty()
-    }
-
-    /// Returns the numbers of the requests without an answer.
-    pub(super) fn unanswered(&self) -> impl Iterator<Item = u64> {
-        self.asked.keys().copied()
-    }
-
-    pub(super) fn has_unwritten(&self) -> bool {
-        self.written < self.queue.len()
-    }
-
-    /// Returns the next frame for the connection.
-    pub(super) fn next_frame(&mut self) -> Option<GroupFrame> {
-        let (GroupFrameHead { kind, number, .. }, payload) = self.next_parts()?;
-        Some(GroupFrame { kind, number, payload: Arc::clone(payload) })
-    }
-
-    /// Does the same as [`next_frame`](Self::next_frame), and lends the payload.
-    pub(super) fn next_parts(&mut self) -> Option<(GroupFrameHead, &Arc<[u8]>)> {
-        let Item { kind, payload, .. } = self.queue.get(self.written)?;
-        self.written += 1;
-        let number = self.acknowledged + self.written as u64;
-        Some((GroupFrameHead { kind: *kind, number, length: payload.len() }, payload))
-    }
-
-    /// Returns the frames that are to be sent as a datagram with this `room` now: the first messages
-    /// if no acknowledgement comes, and the numbers of delivered requests without an answer.
-    ///
-    /// `delayed` is when a message is repeated that becomes the first one now.
-    pub(super) fn due_copies(
-        &mut self,
-        now: Time,
-        delayed: Repeat,
-        mut room: usize,
-    ) -> Vec<GroupFrame> {
-        let mut frames = Vec::new();
-        let mut fits = |frame: &GroupFrame| {
-            let rest = room.checked_sub(frame.length());
-            room = rest.unwrap_or(room);
-            rest.is_some()
-        };
-        if !self.queue.is_empty() && self.repeat.get_or_insert(delayed).is_due(now) {
-            let numbered = self.queue.iter().zip(self.acknowledged + 1..);
-            let copies = numbered.map(|(item, number)| {
-                let payload = Arc::clone(&item.payload);
-                GroupFrame { kind: item.kind, number, payload }
-            });
-            frames.extend(copies.take_while(&mut fits));
-        }
-        let acknowledged = self.acknowledged;
-        let asked = self.asked.iter_mut().take_while(|(number, _)| **number <= acknowledged);
-        for (number, question) in asked {
-            let (kind, payload) = (GroupFrameKind::Want, Arc::default());
-            let frame = GroupFrame { kind, number: *number, payload };
-            if question.repeat.at <= now && fits(&frame) {
-                question.repeat.is_due(now);
-                frames.push(frame);
-            }
-        }
-        frames
-    }
-
-    /// Returns when [`due_copies`](Self::due_copies) has something again, or `None` if nothing waits.
-    pub(super) fn next_copy(&self) -> Option<Time> {
-        let questions = self.asked.iter().take_while(|(number, _)| **number <= self.acknowledged);
-        let questions = questions.map(|(_, question)| question.repeat.at);
-        let first = self.repeat.filter(|_| !self.queue.is_empty()).map(|repeat| repeat.at);
-        questions.chain(first).min()
-    }
-
-    /// Writes all unacknowledged messages again, to a new connection.
-    pub(super) const fn rewind(&mut self) {
-        self.written = 0;
-    }
-
-    /// Removes the messages up to `number`, and returns the calls that waited for them. Returns
-    /// `None` if the peer acknowledges what was not sent.
-    pub(super) fn acknowledge(&mut self, number: u64) -> Option<Vec<u64>> {
-        let count = usize::try_from(number.saturating_sub(self.acknowledged)).ok()?;
-        if count > self.queue.len() {
-            return None;
-        }
-        if count > 0 {
-            (self.repeat, self.full_since, self.stalls) = (None, None, 0);
-        }
-        self.acknowledged += count as u64;
-        self.written = self.written.saturating_sub(count);
-        let cost_before = self.cost;
-        let done = self.queue.drain(..count);
-        let cost_of_done = &mut self.cost;
-        let tickets = done.filter_map(|item| {
-            *cost_of_done -= cost(item.payload.len());
-            item.ticket
-        });
-        let tickets: Vec<_> = tickets.collect();
-        self.calls -= tickets.len();
-        self.released = self.released.saturating_sub(cost_before - self.cost);
-        Some(tickets)
-    }
-
-    /// Removes a request that was answered, and returns the call that waits for the answer.
-    pub(super) fn answered(&mut self, number: u64) -> Option<u64> {
-        self.asked.remove(&number).map(|question| question.ticket)
-    }
-
-    /// Stops to expect answers for a call that has ended.
-    pub(super) fn forget_request(&mut self, ticket: u64) {
-        self.asked.retain(|_, question| question.ticket != ticket);
-    }
-
-    /// Returns the calls that wait for the delivery of a message and for which `ends` returns true.
-    /// They wait no longer for this member, which still gets the messages.
-    pub(super) fn take_deliveries(&mut self, mut ends: impl FnMut(u64) -> bool) -> Vec<u64> {
-        let (mut ended, mut front) = (Vec::new(), 0);
-        for item in &mut self.queue {
-            front += cost(item.payload.len());
-            if item.kind == GroupFrameKind::Message
-                && let Some(ticket) = item.ticket.take_if(|ticket| ends(*ticket))
-            {
-                ended.push(ticket);
-                self.released = self.released.max(front);
-            }
-        }
-        self.calls -= ended.len();
-        ended
-    }
-
-    /// Gives up the messages and requests that the member has not acknowledged. Returns the calls that
-    /// wait for them.
-    pub(super) fn give_up(&mut self) -> Vec<u64> {
-        let delivered = self.acknowledged;
-        self.asked.retain(|number, _| *number <= delivered);
-        self.acknowledged += self.queue.len() as u64;
-        (self.written, self.cost, self.released, self.calls, self.repeat) = (0, 0, 0, 0, None);
-        self.queue.drain(..).filter_map(|item| item.ticket).collect()
-    }
-
-    /// Returns the calls that wait for an acknowledgement or an answer of this member. They wait no
-    /// longer.
-    pub(super) fn take_tickets(&mut self) -> Vec<u64> {
-        let asked = std::mem::take(&mut self.asked).into_values().map(|question| question.ticket);
-        self.calls = 0;
-        self.queue.iter_mut().filter_map(|item| item.ticket.take()).chain(asked).collect()
-    }
-}
-
-/// Messages from a member, and the answers to its requests.
-#[derive(Default)]
-pub(super) struct Receiving {
-    pub(super) epoch: Option<u64>,
-    /// Number of the last message that was delivered.
-    pub(super) delivered: u64,
-    /// The connection on which the member sends.
-    pub(super) connection: Option<u64>,
-    /// Whether an acknowledgement must be sent.
-    pub(super) owes_ack: bool,
-    /// Whether the sender must learn that the program has no room for its messages.
-    pub(super) owes_full: bool,
-    /// Number of the last request that came as a datagram. Answers up to this one are sent as
-    /// datagrams, too.
-    pub(super) copied: u64,
-    pub(super) unconfirmed: Option<Unconfirmed>,
-    answers: VecDeque<GroupFrame>,
-    /// Sum of [`cost`] of all waiting answers.
-    cost: usize,
-}
-
-impl Receiving {
-    /// Begins a connection, and counts anew if the sender does. Returns the connection that it
-    /// replaces.
-    ///
-    /// `delivered` is the number of the last message that the sender knows to be delivered.
-    pub(super) fn begin(&mut self, numbering: (u64, u64), connection: u64) -> Option<u64> {
-        self.count_from(numbering);
-        self.owes_ack = false; // the answer to the request has the number
-        self.connection.replace(connection)
-    }
-
-    /// Counts anew if the sender does.
-    pub(super) fn count_from(&mut self, (epoch, delivered): (u64, u64)) {
-        if self.epoch != Some(epoch) {
-            let connection = self.connection;
-            *self = Self { epoch: Some(epoch), connection, ..Self::default() };
-        }
-        self.delivered = self.delivered.max(delivered);
-    }
-
-    /// Queues the answer to a request. Returns false if the member reads too slowly.
-    pub(super) fn answer(&mut self, frame: GroupFrame) -> bool {
-        let cost = cost(frame.payload.len());
-        if !self.answers.is_empty() && self.cost + cost > limits::GROUP_QUEUE_BYTES {
-            return false;
-        }
-        self.cost += cost;
-        self.answers.push_back(frame);
-        true
-    }
-
-    /// The payloads of the answers that no connection has carried.
-    pub(super) fn answers(&self) -> impl Iterator<Item = &[u8]> {
-        self.answers.iter().map(|answer| &*answer.payload)
-    }
-
-    /// Returns the next frame for the connection.
-    pub(super) fn next_frame(&mut self) -> Option<GroupFrame> {
-        if std::mem::take(&mut self.owes_ack) {
-            let (kind, number) = (GroupFrameKind::Ack, self.delivered);
-            return Some(GroupFrame { kind, number, payload: Arc::default() });
-        }
-        if std::mem::take(&mut self.owes_full) {
-            let (kind, number) = (GroupFrameKind::Full, self.delivered);
-            return Some(GroupFrame { kind, number, payload: Arc::default() });
-        }
-        let answer = self.answers.pop_front()?;
-        self.cost -= cost(answer.payload.len());
-        Some(answer)
-    }
-}
-
-/// Memory that a payload of this length needs in a queue, approximately.
-pub(super) const fn cost(length: usize) -> usize {
-    length + limits::GROUP_ITEM_BYTES
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn numbers(sending: &mut Sending) -> Vec<u64> {
-        std::iter::from_fn(|| sending.next_frame()).map(|frame| frame.number).collect()
-    }
-
-    fn push(sending: &mut Sending, kind: GroupFrameKind, payload: Arc<[u8]>, ticket: u64) {
-        let repeat = Repeat { at: Time::ZERO, interval: Duration::from_millis(40) };
-        sending.push((kind, payload), Some(ticket), repeat);
-    }
-
-    #[test]
-    fn messages_are_sent_again_until_they_are_acknowledged() {
-        let mut sending = Sending::new(1);
-        for ticket in 11..=13 {
-            push(&mut sending, GroupFrameKind::Message, b"x"[..].into(), ticket);
-        }
-        assert_eq!(numbers(&mut sending), [1, 2, 3]);
-        assert_eq!(sending.acknowledge(2), Some(vec![11, 12]));
-        assert_eq!(sending.acknowledge(2), Some(vec![]), "a repeated acknowledgement");
-        assert_eq!(sending.acknowledge(4), None, "it was never sent");
-        sending.rewind();
-        assert_eq!(numbers(&mut sending), [3]);
-        assert_eq!(sending.acknowledge(3), Some(vec![13]));
-        assert!(!sending.is_busy() && sending.cost == 0);
-    }
-
-    #[test]
-    fn a_request_waits_for_its_answer_after_the_acknowledgement() {
-        let mut sending = Sending::new(1);
-        push(&mut sending, GroupFrameKind::Message, b"x"[..].into(), 1);
-        push(&mut sending, GroupFrameKind::Request, b"y"[..].into(), 2);
-        assert_eq!(sending.acknowledge(2), Some(vec![1, 2]));
-        assert!(sending.is_busy());
-        assert_eq!((sending.answered(1), sending.answered(2)), (None, Some(2)));
-        assert!(!sending.is_busy());
-    }
-
-    #[test]
-    fn one_message_of_any_size_fits_into_an_empty_queue() {
-        let mut sending = Sending::new(1);
-        let large = limits::GROUP_QUEUE_BYTES;
-        assert!(sending.has_room(large));
-        push(&mut sending, GroupFrameKind::Message, vec![0; large].into(), 1);
-        assert!(!sending.has_room(cost(0)));
-    }
-
-    #[test]
-    fn a_new_numbering_starts_again() {
-        let mut receiving = Receiving::default();
-        assert_eq!((receiving.begin((5, 3), 100), receiving.delivered), (None, 3));
-        receiving.delivered = 9;
-        assert_eq!((receiving.begin((5, 8), 101), receiving.delivered), (Some(100), 9));
-        assert_eq!((receiving.begin((6, 0), 102), receiving.delivered), (Some(101), 0));
     }
 }

@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use crate::context::Context;
-use crate::groups::hold_of;
 use crate::time::Time;
 use crate::wire::Status;
+use crate::work::hold_of;
 
 #[derive(Default)]
 pub(super) struct Admission {

@@ -14,10 +14,10 @@ use std::time::Duration;
 
 use crate::api::config::Settings;
 use crate::context::Context;
-use crate::groups::hold_of;
 use crate::limits;
 use crate::sorted::SortedMap;
 use crate::time::Time;
+use crate::work::hold_of;
 
 use super::status::Status;
 

@@ -27,8 +27,8 @@
 use std::time::Duration;
 
 use super::lingering::Wait;
-use crate::groups::Permits;
 use crate::wire::Candidacy;
+use crate::work::Permits;
 
 /// First byte of a status. Later versions append fields and keep it.
 const KIND: u8 = 60;

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::api::work::{Idle, IdleReason, WorkerState};
-use crate::groups::are_too_many_lists;
-use crate::groups::assignment::SLOTS;
 use crate::wire::report::{Assigning, Permit, Share};
+use crate::work::are_too_many_lists;
+use crate::work::assignment::SLOTS;
 
 /// Number of members that a reason names.
 const NAMED_MEMBERS: usize = 3;

@@ -61,7 +61,7 @@ impl Survey {
         for Peer { name, groups } in &peers {
             if leader.as_ref() == Some(name) {
                 waiting.push_front((Arc::clone(name), Arc::default()));
-            } else if leader.is_none() || crate::groups::names(groups).any(is_wanted) {
+            } else if leader.is_none() || crate::roles::names(groups).any(is_wanted) {
                 waiting.push_back((Arc::clone(name), Arc::default()));
             } else {
                 others.insert(Arc::clone(name));

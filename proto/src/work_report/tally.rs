@@ -6,8 +6,9 @@ use std::sync::Arc;
 use super::reasons::{GroupFacts, Leader, Lister, explain_job};
 use super::{Peer, WorkQuery};
 use crate::api::work::{GroupWork, Holder, JobWork, KeyWork, WorkReport, Worker};
-use crate::groups::{key_hash, names, shows_work};
+use crate::roles::names;
 use crate::wire::report::{Assigning, Fact, Held, Question, Share};
+use crate::work::{key_hash, shows_work};
 
 /// Maximum number of digests in a question.
 const MAX_DIGESTS: usize = 64;

@@ -65,7 +65,7 @@ impl Engine {
         let keys = self.has_arbiter().then(|| self.ring().ids());
         let (Some(arbiter), Some(keys)) = (&mut self.arbiter, keys) else { return };
         arbiter.keys = keys.iter().map(|id| id.0).collect();
-        let (term, leader) = (arbiter.check(&mut self.ctx, now, local), &mut self.groups.leader);
+        let (term, leader) = (arbiter.check(&mut self.ctx, now, local), &mut self.work.leader);
         let has_changed = leader.term() != term;
         if has_changed {
             leader.note(now).into_iter().for_each(|note| arbiter.keep_note(note));

@@ -51,7 +51,7 @@ impl Engine {
         if let Some((term, inherited)) = effects.began {
             self.begin_work_tenure(now, term, inherited.note.as_deref(), inherited.longer_permits);
             if self.ctx.has_job_leases {
-                self.groups.leader.rely_on_job_leases(&mut self.ctx, now, inherited.longer_permits);
+                self.work.leader.rely_on_job_leases(&mut self.ctx, now, inherited.longer_permits);
             }
             self.require_will(now);
         }
@@ -91,7 +91,7 @@ impl Engine {
 
     /// Informs the components that the process, the status or the record of a member has changed.
     pub(in crate::engine) fn member_changed(&mut self, now: Time, id: MemberId) {
-        self.groups.update_member(&mut self.ctx, now, id);
+        self.with_groups(now, |groups, env| groups.update_member(env, id));
         if let Some(election) = &mut self.election {
             election.on_member_changed(&mut self.ctx, now, id);
         }

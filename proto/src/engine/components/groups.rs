@@ -10,15 +10,18 @@ use crate::api::node::Node;
 use crate::engine::Engine;
 use crate::engine::merge::UpdateSource;
 use crate::engine::sync::first_message;
-use crate::groups::{
-    Audience, Call, GroupAction, GroupFlow, GroupFrame, GroupRun, Role, is_opening, offers_aes,
-    read_opening,
-};
+use crate::groups::{Audience, Call, Env, Group, Groups, Io, Participation, check_payload, left};
 use crate::hash;
+use crate::ids::{ConnectionId, GroupId, Ticket};
 use crate::members::tags::Tags;
 use crate::members::{MemberId, SELF};
 use crate::output::StreamFailure;
+use crate::roles;
 use crate::time::Time;
+use crate::transport::{
+    Copied, Copies, FrameSink, GroupAction, GroupFlow, GroupFrame, GroupRun, is_opening,
+    offers_aes, read_opening,
+};
 use crate::wire::Message;
 
 /// **Groups**
@@ -31,7 +34,11 @@ impl Engine {
     /// `invalid_config` for a name that is not accepted, `conflict` if this node is in the group,
     /// `busy` if the names of all groups are too long.
     pub fn join_group(&mut self, now: Time, name: &str, shares_state: bool) -> Result<u64> {
-        self.join_group_as(now, name, if shares_state { Role::StateSharer } else { Role::Reader })
+        self.join_group_as(
+            now,
+            name,
+            if shares_state { Participation::StateSharer } else { Participation::Reader },
+        )
     }
 
     /// Joins a group only to send. Other members send nothing to this node, and the engine drops or
@@ -40,24 +47,42 @@ impl Engine {
     /// # Errors
     /// Those of [`join_group`](Self::join_group).
     pub fn join_group_for_sending(&mut self, now: Time, name: &str) -> Result<u64> {
-        self.join_group_as(now, name, Role::Sender)
+        self.join_group_as(now, name, Participation::Sender)
     }
 
-    fn join_group_as(&mut self, now: Time, name: &str, role: Role) -> Result<u64> {
+    fn join_group_as(&mut self, now: Time, name: &str, how: Participation) -> Result<u64> {
         self.finish_leaving(now, name);
-        let id = self.groups.join(&mut self.ctx, name, role)?;
+        let id = self.with_groups(now, |groups, env| groups.join(env, name, how))?;
         self.publish_groups(now);
         let members: Vec<_> = self.ctx.members.healthy_others().map(|(id, _)| id).collect();
         for member in members {
-            self.groups.update_member(&mut self.ctx, now, member);
+            self.with_groups(now, |groups, env| groups.update_member(env, member));
         }
-        self.groups.seek_state(&mut self.ctx, now, id);
-        Ok(id)
+        self.with_groups(now, |groups, env| groups.seek_state(env, id));
+        Ok(id.0)
     }
 
-    pub(in crate::engine) fn group_state_timer(&mut self, now: Time, group: u64) {
+    pub(in crate::engine) fn with_groups<R>(
+        &mut self,
+        now: Time,
+        call: impl FnOnce(&mut Groups, Env<'_>) -> R,
+    ) -> R {
+        call(&mut self.groups, Env { ctx: &mut self.ctx, now, work: &mut self.work })
+    }
+
+    /// Calls a group. Returns `None` if this node has left it.
+    pub(in crate::engine) fn with_group<R>(
+        &mut self,
+        now: Time,
+        id: GroupId,
+        call: impl FnOnce(&mut Group, &mut Io<'_>) -> R,
+    ) -> Option<R> {
+        self.with_groups(now, |groups, env| groups.with(env, id, call))
+    }
+
+    pub(in crate::engine) fn group_state_timer(&mut self, now: Time, id: GroupId) {
         let is_searching = self.awaits_seed();
-        self.groups.state_timer(&mut self.ctx, now, group, is_searching);
+        self.with_group(now, id, |group, io| group.state_timer(io, is_searching));
     }
 
     /// Returns whether a table exchange is in progress with an address that no healthy member uses, such
@@ -67,16 +92,14 @@ impl Engine {
         self.syncs.under_way.values().any(|to| !self.knows_at(*to))
     }
 
-    pub(in crate::engine) fn leave_group_now(&mut self, now: Time, group: u64) {
-        self.groups.end_exclusive_work(&mut self.ctx, now, Some(group));
-        self.groups.repeat_last_answers(&mut self.ctx, now, Some(group));
-        self.groups.leave(&mut self.ctx, group);
+    pub(in crate::engine) fn leave_group_now(&mut self, now: Time, id: GroupId) {
+        self.with_groups(now, |groups, env| groups.leave(env, id));
         self.publish_groups(now);
     }
 
     /// Publishes the entries of this node's groups, if they have changed.
     pub(in crate::engine) fn publish_groups(&mut self, now: Time) {
-        let names = self.groups.names();
+        let names = roles::render(&self.groups.roles(&self.work));
         if self.ctx.members.get(SELF).is_some_and(|me| **me.tags.groups() == *names) {
             return;
         }
@@ -88,7 +111,7 @@ impl Engine {
     /// Returns the members of a group, sorted by name, with this node.
     #[must_use]
     pub fn group_members(&self, group: u64) -> Vec<Arc<Node>> {
-        let ids = std::iter::once(SELF).chain(self.groups.members(group));
+        let ids = std::iter::once(SELF).chain(self.other_members(group));
         let mut members: Vec<_> = ids.filter_map(|id| self.ctx.node(id)).collect();
         members.sort_by(|one, other| one.name.cmp(&other.name));
         members
@@ -97,7 +120,8 @@ impl Engine {
     /// Returns the owner of `key` among the members of a group that read, by rendezvous hashing.
     #[must_use]
     pub fn group_owner(&self, group: u64, key: &[u8]) -> Option<Arc<Node>> {
-        let readers = self.groups.readers(group).filter_map(|id| self.ctx.members.get(id));
+        let readers =
+            self.groups.get(GroupId(group))?.readers().filter_map(|id| self.ctx.members.get(id));
         let name = hash::owner(key, readers.map(|member| &*member.identity.name))?;
         self.ctx.node(self.ctx.members.by_name(name)?)
     }
@@ -105,7 +129,11 @@ impl Engine {
     /// Returns the number of members of a group, without this node.
     #[must_use]
     pub fn group_others(&self, group: u64) -> usize {
-        self.groups.members(group).count()
+        self.other_members(group).count()
+    }
+
+    pub(in crate::engine) fn other_members(&self, group: u64) -> impl Iterator<Item = MemberId> {
+        self.groups.get(GroupId(group)).into_iter().flat_map(Group::members)
     }
 
     /// Returns all groups of the cluster, with the names of their healthy members, both sorted.
@@ -115,7 +143,7 @@ impl Engine {
         let others = self.ctx.members.healthy_others().map(|(id, _)| id);
         for id in std::iter::once(SELF).chain(others) {
             let Some(member) = self.ctx.members.get(id) else { continue };
-            for name in crate::groups::names(member.tags.groups()) {
+            for name in roles::names(member.tags.groups()) {
                 groups.entry(name.to_owned()).or_default().push(Arc::clone(&member.identity.name));
             }
         }
@@ -126,20 +154,19 @@ impl Engine {
     /// Returns the groups from which programs do not read, by the names of the members.
     #[must_use]
     pub fn stuck_groups(&self) -> BTreeMap<Arc<str>, Vec<Arc<str>>> {
-        if self.groups.stuck_members() == 0 {
-            return BTreeMap::new();
+        let mut stuck: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (id, group) in self.groups.stuck() {
+            if let Some(member) = self.ctx.members.get(id) {
+                stuck.entry(Arc::clone(&member.identity.name)).or_default().push(Arc::clone(group));
+            }
         }
-        let stuck = self.ctx.members.iter().filter_map(|(id, member)| {
-            let groups = self.groups.stuck_groups(id);
-            (!groups.is_empty()).then(|| (Arc::clone(&member.identity.name), groups))
-        });
-        stuck.collect()
+        stuck
     }
 
     /// Returns the id of a group that this node has joined.
     #[must_use]
     pub fn joined_group(&self, name: &str) -> Option<u64> {
-        self.groups.find(name)
+        self.groups.find(name).map(|group| group.id().0)
     }
 
     /// Sends messages to all other members of a group, or to the one with this name or address.
@@ -172,9 +199,18 @@ impl Engine {
         (ticket, timeout): (u64, Option<Duration>),
     ) -> Result<()> {
         let to = self.audience(to)?;
-        let call = Some(Call { ticket, timeout });
+        let call = Some(Call { ticket: Ticket(ticket), timeout });
+        self.send_in_group(now, group, |group, io| group.send(io, to, payloads, call))
+    }
+
+    fn send_in_group(
+        &mut self,
+        now: Time,
+        group: u64,
+        send: impl FnOnce(&mut Group, &mut Io<'_>) -> Result<()>,
+    ) -> Result<()> {
         self.discovery.has_sent = true;
-        self.groups.send(&mut self.ctx, now, (group, to), payloads, call)
+        self.with_group(now, GroupId(group), send).unwrap_or_else(|| Err(left()))
     }
 
     /// Sends messages to all other members of a group, without a report of the outcome.
@@ -182,8 +218,7 @@ impl Engine {
     /// # Errors
     /// Those of [`send_to_group`](Self::send_to_group).
     pub fn post_to_group(&mut self, now: Time, group: u64, payloads: &[Arc<[u8]>]) -> Result<()> {
-        self.discovery.has_sent = true;
-        self.groups.send(&mut self.ctx, now, (group, Audience::All), payloads, None)
+        self.send_in_group(now, group, |group, io| group.send(io, Audience::All, payloads, None))
     }
 
     /// Sends messages to those members of a group that have one of these names or addresses. With a
@@ -202,9 +237,10 @@ impl Engine {
         let mut part: Vec<_> =
             names.iter().filter_map(|name| self.ctx.members.find(name)).collect();
         part.sort_unstable();
-        let call = call.map(|(ticket, timeout)| Call { ticket, timeout });
-        self.discovery.has_sent = true;
-        self.groups.send(&mut self.ctx, now, (group, Audience::Part(&part)), payloads, call)
+        let call = call.map(|(ticket, timeout)| Call { ticket: Ticket(ticket), timeout });
+        self.send_in_group(now, group, |group, io| {
+            group.send(io, Audience::Part(&part), payloads, call)
+        })
     }
 
     fn audience(&self, node: Option<&str>) -> Result<Audience<'static>> {
@@ -230,8 +266,9 @@ impl Engine {
         (ticket, timeout): (u64, Duration),
     ) -> Result<()> {
         let to = self.audience(to)?;
-        self.discovery.has_sent = true;
-        self.groups.ask(&mut self.ctx, now, (group, to), payload, (ticket, timeout))
+        self.send_in_group(now, group, |group, io| {
+            group.ask(io, to, payload, Ticket(ticket), timeout)
+        })
     }
 
     /// Replies to the event [`Request`](crate::GroupEvent::Request) or [`State`](crate::GroupEvent::State)
@@ -240,36 +277,23 @@ impl Engine {
     /// # Errors
     /// `payload_too_large`; `busy` if that member reads too slowly.
     pub fn reply(&mut self, now: Time, id: u64, reply: Result<Arc<[u8]>, &str>) -> Result<()> {
-        self.groups.reply(&mut self.ctx, now, id, reply)
-    }
-
-    /// Shares keys with the other members of a group that do so, in proportion to their weights.
-    /// [`GroupEvent::Work`](crate::GroupEvent::Work) reports those of this node. A new list replaces the
-    /// earlier one, and an empty one ends this node's share.
-    ///
-    /// # Errors
-    /// `invalid_config` for a key or a weight that is not accepted, `closed`.
-    pub fn share_work(
-        &mut self,
-        now: Time,
-        group: u64,
-        keys: Vec<Arc<str>>,
-        weight: u8,
-    ) -> Result<()> {
-        self.groups.share(&mut self.ctx, now, group, keys, weight)?;
-        self.publish_groups(now);
+        check_payload(reply.as_ref().map_or_else(|reason| reason.len(), |payload| payload.len()))?;
+        if self.groups.awaits_reply(id) {
+            return self.with_groups(now, |groups, env| groups.reply(env, id, reply));
+        }
+        self.work.on_reply(&mut self.ctx, now, id, reply.err());
         Ok(())
     }
 
     /// Reports that the program has read messages of a group. `cost` is the sum of their lengths,
     /// with [`GROUP_ITEM_BYTES`](crate::limits::GROUP_ITEM_BYTES) for each.
     pub fn group_read(&mut self, group: u64, cost: usize) {
-        self.groups.read(group, cost);
+        self.groups.read(GroupId(group), cost);
     }
 
     /// Reports that the program has read the last event of a group that it leaves.
     pub fn group_read_to_end(&mut self, now: Time, group: u64) {
-        self.groups.read_to_end(group);
+        self.with_group(now, GroupId(group), Group::read_to_end);
         self.continue_leaving(now);
     }
 
@@ -284,15 +308,20 @@ impl Engine {
     ) {
         let Some(id) = sender.filter(|id| self.speaks_at(*id, from)) else { return };
         let me = self.ctx.short_id();
-        if let Message::GroupCopy { to, epoch, acknowledged, .. } = *message {
-            if to == me {
-                self.groups.on_copies(&mut self.ctx, now, id, (epoch, acknowledged), payload);
-            }
+        let handled = if let Message::GroupCopy { to, epoch, acknowledged, .. } = *message
+            && to == me
+        {
+            let copies = Copies::read(epoch, acknowledged, payload);
+            copies.map(|copies| self.with_groups(now, |it, env| it.on_copies(env, id, copies)))
         } else if let Message::GroupCopied { to, epoch, delivered, .. } = *message
             && to == me
         {
-            self.groups.on_copied(&mut self.ctx, now, id, (epoch, delivered), payload);
-        }
+            let copied = Copied::read(epoch, delivered, payload);
+            copied.map(|copied| self.with_groups(now, |it, env| it.on_copied(env, id, copied)))
+        } else {
+            return;
+        };
+        self.ctx.stats.dropped_malformed += u64::from(handled.is_none());
     }
 
     /// Returns the next output for the connections of groups.
@@ -319,7 +348,8 @@ impl Engine {
             let source = UpdateSource { reply_to: None, speaker: opening.from, gossips: true };
             self.apply_update(now, member, source);
         }
-        self.groups.accept(&mut self.ctx, now, &opening)
+        let (id, response) = self.with_groups(now, |groups, env| groups.accept(env, &opening))?;
+        Some((id.0, response))
     }
 
     /// Tells the other end of each later connection that the driver calls
@@ -343,12 +373,12 @@ impl Engine {
         token: u64,
         answer: &Result<Vec<u8>, StreamFailure>,
     ) -> bool {
-        self.groups.connected(&mut self.ctx, now, token, answer)
+        self.with_groups(now, |groups, env| groups.connected(env, ConnectionId(token), answer))
     }
 
     /// Handles the end of an open connection.
     pub fn group_disconnected(&mut self, now: Time, token: u64) {
-        self.groups.closed(&mut self.ctx, now, token);
+        self.with_groups(now, |groups, env| groups.disconnected(env, ConnectionId(token)));
         self.continue_leaving(now);
     }
 
@@ -356,35 +386,35 @@ impl Engine {
     /// [`GROUP_IDLE`](crate::limits::GROUP_IDLE).
     #[must_use]
     pub fn is_group_connection_idle(&self, token: u64) -> bool {
-        self.groups.is_idle(token)
+        self.groups.is_idle(ConnectionId(token))
     }
 
     /// Returns the next frame to write to a connection.
     pub fn next_group_frame(&mut self, token: u64) -> Option<GroupFrame> {
-        self.groups.next_frame(token)
+        self.groups.next_frame(ConnectionId(token))
     }
 
     /// Does the same as repeated calls of [`next_group_frame`](Self::next_group_frame), with less work
     /// for each frame. `take` gets the encoded head and the payload, and returns whether it wants more.
-    pub fn take_group_frames(&mut self, token: u64, take: crate::groups::FrameSink<'_>) {
-        self.groups.take_frames(token, take);
+    pub fn take_group_frames(&mut self, token: u64, take: FrameSink<'_>) {
+        self.groups.take_frames(ConnectionId(token), take);
     }
 
     /// Reports that all frames of a connection are written, and there was no other one.
     pub fn group_frames_written(&mut self, now: Time, token: u64) {
-        self.groups.written(token);
+        self.groups.written(ConnectionId(token));
         self.continue_leaving(now);
     }
 
     /// Reports that a frame is arriving but takes long, so that neither end regards the connection as
     /// dead.
     pub(crate) fn group_frame_arriving(&mut self, token: u64) {
-        self.groups.note_receiving(token);
+        self.groups.note_receiving(ConnectionId(token));
     }
 
     /// Handles a frame that was read from a connection.
     pub fn handle_group_frame(&mut self, now: Time, token: u64, frame: GroupFrame) -> GroupFlow {
-        self.groups.on_frame(&mut self.ctx, now, token, frame)
+        self.with_groups(now, |groups, env| groups.on_frame(env, ConnectionId(token), frame))
     }
 
     /// Handles messages that were read from a connection, all at once, and returns their group and
@@ -396,6 +426,7 @@ impl Engine {
         if !self.ctx.notices.is_empty() {
             return None; // the messages would overtake these
         }
-        self.groups.accept_run(&mut self.ctx, token, run)
+        let (group, sender) = self.groups.on_run(&mut self.ctx, ConnectionId(token), run)?;
+        Some((group.0, sender))
     }
 }

@@ -14,7 +14,7 @@ impl Engine {
     pub(super) fn job_standing(&self, now: Time, name: &str) -> Standing {
         if !self.ctx.has_job_leases {
             Standing::Unleased
-        } else if self.groups.holds_job_lease(now, name) {
+        } else if self.work.jobs.holds_lease(now, name) {
             Standing::Holder
         } else if self.job_lease_requests.reaches_voters(now) {
             Standing::Ready
@@ -28,9 +28,9 @@ impl Engine {
         let Some(election) = self.election.as_ref().filter(|_| self.ctx.has_job_leases) else {
             return;
         };
-        let (leases, releases) = self.groups.job_leases(&mut self.ctx, now);
+        let (leases, releases) = self.work.jobs.leases(&mut self.ctx, now);
         releases.into_iter().for_each(|row| self.job_lease_requests.release(row));
-        let has_jobs = self.groups.has_jobs();
+        let has_jobs = !self.work.jobs.is_empty();
         let round = self.job_lease_requests.next_round(&mut self.ctx, now, has_jobs, &leases);
         let Some(rows) = round else { return };
         let (voters, parts) =
@@ -85,10 +85,10 @@ impl Engine {
         } else if let Some(index) = election.index_of_member(ctx, sender) {
             let voters = election.electorate();
             if self.job_lease_requests.on_response(ctx, now, voters, index) {
-                self.groups.hurry(ctx, now, None);
+                self.work.hurry(ctx, now, None);
             }
             for row in rows {
-                self.groups.on_job_grant(ctx, now, row, |it| it.on_grant(now, voters, index, sent));
+                self.work.jobs.on_grant(ctx, now, row, |it| it.on_grant(now, voters, index, sent));
             }
         }
     }

@@ -9,9 +9,9 @@ use crate::api::error::Result;
 use crate::api::value::LeaderScope;
 use crate::election::not_leader;
 use crate::engine::Engine;
-use crate::groups::note_of;
 use crate::machine::{Input, MachineInput, MachineLock, MachinePlan, Plan, WorkTenure};
 use crate::time::Time;
+use crate::work::note_of;
 
 /// Distinguishes encrypted statuses from other encrypted packets.
 const STATUS_PLACE: &str = "lock";
@@ -157,7 +157,7 @@ impl Engine {
 
     /// Returns the time for which the program may go on with exclusive work if the engine stops now.
     pub fn work_may_last(&mut self, now: Time) -> Duration {
-        self.groups.work_ends().since(now)
+        self.work.work_ends().since(now)
     }
 
     /// Takes part in the leadership of this machine from now on, if the lock decides it.
@@ -192,7 +192,7 @@ impl Engine {
     pub(in crate::engine) fn update_machine(&mut self, now: Time) {
         let is_staying = self.leaving.is_none() && !self.name_taken;
         let Some(machine) = self.machine.as_mut().filter(|it| it.has_slot()) else { return };
-        let effects = machine.update(&mut self.ctx, now, is_staying, self.groups.permit_names());
+        let effects = machine.update(&mut self.ctx, now, is_staying, self.work.permit_names());
         if effects.is_released {
             self.end_work_tenure(now);
         }

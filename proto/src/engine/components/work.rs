@@ -6,15 +6,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::api::error::{Error, ErrorCode, Result};
+use crate::context::Context;
 use crate::engine::Engine;
-use crate::groups::assignment::{Assignment, KeySet, token_of};
-use crate::groups::work_view::LocalWork;
-use crate::groups::work_wire::{WorkRequest, WorkResponse};
-use crate::groups::{Leader, work_wire};
+use crate::groups::left;
+use crate::ids::GroupId;
+use crate::invariant::Invariant;
 use crate::members::{MemberId, SELF};
 use crate::output::WorkNotice;
+use crate::roles::GroupMember;
 use crate::time::Time;
 use crate::wire::Message;
+use crate::work::assignment::{Assignment, KeySet, token_of};
+use crate::work::view::LocalWork;
+use crate::work::wire::{WorkRequest, WorkResponse};
+use crate::work::{KeyListRequest, KeyWork, Leader, Work, wire as work_wire};
 
 /// The time of the question in a message that requests a question instead of answering one.
 const UNASKED: Time = Time::ZERO;
@@ -26,6 +31,53 @@ impl Engine {
     pub fn poll_work_notice(&mut self) -> Option<WorkNotice> {
         self.ctx.reads_work_notices = true;
         self.ctx.work_notices.pop_front()
+    }
+
+    /// Shares keys with the other members of a group that do so, in proportion to their weights.
+    /// [`GroupEvent::Work`](crate::GroupEvent::Work) reports those of this node. A new list replaces the
+    /// earlier one, and an empty one ends this node's share.
+    ///
+    /// # Errors
+    /// `invalid_config` for a key or a weight that is not accepted, `closed`.
+    pub fn share_work(
+        &mut self,
+        now: Time,
+        group: u64,
+        keys: Vec<Arc<str>>,
+        weight: u8,
+    ) -> Result<()> {
+        let id = GroupId(group);
+        self.share_keys(now, id, |work, ctx, members| {
+            work.group_mut(id).ok_or_else(left)?.share(ctx, now, members, keys, weight)
+        })?;
+        self.publish_groups(now);
+        Ok(())
+    }
+
+    /// Passes the members of a group to a call that changes its keys, and sends the requests that it returns.
+    fn share_keys(
+        &mut self,
+        now: Time,
+        id: GroupId,
+        call: impl FnOnce(&mut Work, &mut Context, &[GroupMember]) -> Result<Vec<KeyListRequest>>,
+    ) -> Result<()> {
+        let group = self.groups.get(id).ok_or_else(left)?;
+        group.check_reads()?;
+        let requests = call(&mut self.work, &mut self.ctx, &group.roster())?;
+        self.with_group(now, id, |group, io| group.request_key_lists(io, requests));
+        Ok(())
+    }
+
+    pub(in crate::engine) fn key_work_timer(
+        &mut self,
+        now: Time,
+        id: GroupId,
+        handle: fn(&mut KeyWork, &mut Context, Time, &[GroupMember]),
+    ) {
+        let found = self.groups.get(id).zip(self.work.group_mut(id));
+        if let Some((group, work)) = found.invariant("a group's timers end with it") {
+            handle(work, &mut self.ctx, now, &group.roster());
+        }
     }
 
     /// Shares keys with the other members of a group so that one member at most works on each.
@@ -44,7 +96,10 @@ impl Engine {
         weight: u8,
     ) -> Result<()> {
         self.check_work_leader(ErrorCode::NotAvailable, "exclusive work")?;
-        self.groups.share_exclusively(&mut self.ctx, now, group, (keys, weight))?;
+        let id = GroupId(group);
+        self.share_keys(now, id, |work, ctx, members| {
+            work.share_exclusively(ctx, now, id, members, keys, weight)
+        })?;
         self.join_machine(now);
         self.publish_groups(now);
         Ok(())
@@ -54,7 +109,7 @@ impl Engine {
     /// must not work on it at this moment. Each later worker of the key has a higher number.
     #[must_use]
     pub fn fence(&self, now: Time, group: u64, key: &str) -> Option<u64> {
-        self.groups.fence(now, group, key)
+        self.work.group(GroupId(group))?.fence(now, key)
     }
 
     /// Returns a number like that of [`fence`](Self::fence), but below 2^53.
@@ -66,13 +121,13 @@ impl Engine {
     /// Returns whether this node has a valid permit for the exclusive work of a group.
     #[must_use]
     pub fn has_permit(&self, now: Time, group: u64) -> bool {
-        self.groups.has_permit(now, group)
+        self.work.group(GroupId(group)).is_some_and(|work| work.has_permit(now))
     }
 
     /// Reports that the program of a group runs: it has looked for events after a
     /// [`WorkNotice::GroupProbe`], or has asked for the number of a key.
     pub fn group_alive(&mut self, now: Time, group: u64) {
-        self.groups.on_sign_of_life(now, group);
+        self.work.group_mut(GroupId(group)).into_iter().for_each(|work| work.on_sign_of_life(now));
     }
 
     /// Sets whether this node is a candidate for a job. [`WorkNotice::JobLease`]
@@ -83,11 +138,11 @@ impl Engine {
     /// accepted, `busy` if the node has too many jobs.
     pub fn want_job(&mut self, now: Time, name: &str, wants: bool) -> Result<()> {
         if !wants || self.leaves_cluster_at.is_some() || self.leaving.is_some() {
-            self.groups.drop_jobs(&mut self.ctx, now, Some(name));
+            self.work.drop_jobs(&mut self.ctx, now, Some(name));
             return Ok(());
         }
         self.check_work_leader(ErrorCode::NotValid, "a job")?;
-        self.groups.want_job(&mut self.ctx, now, name)?;
+        self.work.want_job(&mut self.ctx, now, name)?;
         self.join_machine(now);
         Ok(())
     }
@@ -95,32 +150,32 @@ impl Engine {
     /// Gives a job back if this node holds it in this term. The program has stopped. The node remains a
     /// candidate, after all others.
     pub fn resign_job(&mut self, now: Time, name: &str, term: u64) {
-        self.groups.resign_job(&mut self.ctx, now, name, term);
+        self.work.jobs.resign(&mut self.ctx, now, name, term);
     }
 
     /// Returns whether this node asks the leader for exclusive work or for a job.
     #[must_use]
     pub fn is_worker(&self) -> bool {
-        self.groups.is_worker()
+        self.work.is_worker()
     }
 
     /// Returns the exclusive work and the jobs of this node.
     #[must_use]
     pub fn local_work(&self, now: Time) -> Vec<LocalWork> {
-        self.groups.local_work(now)
+        self.work.local_work(now)
     }
 
     /// Returns the note for the next leader in case this process ends, or `None` if this node does not
     /// lead. The note holds until [`handover_revision`](Self::handover_revision) changes.
     #[must_use]
     pub fn handover_note(&self, now: Time) -> Option<Vec<u8>> {
-        self.groups.leader.lasting_note(now, self.ctx.short_id())
+        self.work.leader.lasting_note(now, self.ctx.short_id())
     }
 
     /// Returns a number that changes whenever the [note](Self::handover_note) is out of date.
     #[must_use]
     pub const fn handover_revision(&self) -> u64 {
-        self.groups.leader.revision()
+        self.work.leader.revision()
     }
 
     /// Returns the note of a leader that has given no permit.
@@ -139,33 +194,33 @@ impl Engine {
         unknown: Duration,
     ) {
         let times = self.ctx.permit_times();
-        self.groups.leader.begin(now, (term, times), note, now + times.hold.max(unknown));
+        self.work.leader.begin(now, (term, times), note, now + times.hold.max(unknown));
     }
 
     /// Stops to assign work. Returns the note for the next leader.
     pub(in crate::engine) fn end_work_tenure(&mut self, now: Time) -> Option<Vec<u8>> {
-        let note = self.groups.leader.note(now);
-        self.groups.leader.end();
+        let note = self.work.leader.note(now);
+        self.work.leader.end();
         note
     }
 
     /// Gives the keys and jobs of a process to others, now or when this node leads next. The caller has
     /// proof that the process with this short id has ended.
     pub fn on_process_ended(&mut self, now: Time, short_id: u32) {
-        for name in self.groups.leader.on_ended(&self.ctx, now, short_id) {
+        for name in self.work.leader.on_ended(&self.ctx, now, short_id) {
             self.wake_workers(now, &name);
         }
     }
 
     pub(in crate::engine) fn nominate_for_jobs(&mut self, now: Time) {
-        for name in self.groups.leader.choose_holders(&self.ctx, now) {
+        for name in self.work.leader.choose_holders(&self.ctx, now) {
             self.wake_workers(now, &name);
         }
     }
 
     /// Lets the workers of this node report to a new leader at once.
     pub(in crate::engine) fn leader_changed(&mut self, now: Time) {
-        self.groups.hurry(&mut self.ctx, now, None);
+        self.work.hurry(&mut self.ctx, now, None);
     }
 
     /// Returns the member that assigns work, as far as this node knows, and its term.
@@ -203,7 +258,7 @@ impl Engine {
     pub(in crate::engine) fn group_lease_timer(&mut self, now: Time, id: u64) {
         self.require_will(now);
         let leader = self.work_leader();
-        let question = self.groups.lease_timer(&mut self.ctx, now, id, leader.map(|it| it.1));
+        let question = self.work.permit_timer(&mut self.ctx, now, id, leader.map(|it| it.1));
         let (Some((name, ask)), Some((leader, _))) = (question, leader) else { return };
         let request = WorkRequest { ask, standing: self.job_standing(now, &name) };
         if leader == SELF {
@@ -242,17 +297,17 @@ impl Engine {
 
     fn on_work_answer(&mut self, now: Time, name: &str, answer: &WorkResponse) {
         if answer.assignment.sent == UNASKED {
-            self.groups.hurry(&mut self.ctx, now, Some(name));
+            self.work.hurry(&mut self.ctx, now, Some(name));
         } else {
-            self.groups.on_assignment(&mut self.ctx, now, name, answer);
+            self.work.on_response(&mut self.ctx, now, name, answer);
         }
     }
 
     /// Answers a worker, if this node leads.
     fn answer_worker(&mut self, now: Time, worker: MemberId, name: &str, request: WorkRequest) {
-        let term = self.work_tenure(now).filter(|term| Some(*term) == self.groups.leader.term());
+        let term = self.work_tenure(now).filter(|term| Some(*term) == self.work.leader.term());
         let (Some(_), Some((_, id))) = (term, self.work_receiver(worker)) else { return };
-        let answer = self.groups.leader.assign(&mut self.ctx, now, id, name, request);
+        let answer = self.work.leader.assign(&mut self.ctx, now, id, name, request);
         if let Some(mut answer) = answer {
             if let Some(arbiter) = &self.arbiter {
                 let permit = &mut answer.assignment.permit;
@@ -261,7 +316,7 @@ impl Engine {
             self.tell_worker(now, worker, name, &answer);
         }
         self.wake_workers(now, name);
-        if self.groups.leader.is_running_out(name) {
+        if self.work.leader.is_running_out(name) {
             self.renew_term(now);
         }
     }
@@ -271,7 +326,7 @@ impl Engine {
         let (permit, keys) = (Duration::ZERO, KeySet::default());
         let assignment = Assignment { sent: UNASKED, permit, version: 0, keys };
         let request = WorkResponse { assignment, needs_lease: false };
-        for id in self.groups.leader.wake(now, name) {
+        for id in self.work.leader.wake(now, name) {
             if let Some(worker) = self.ctx.members.by_short_id(id) {
                 self.tell_worker(now, worker, name, &request);
             }

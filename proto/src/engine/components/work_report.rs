@@ -8,10 +8,10 @@ use std::time::Duration;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::work::WorkReport;
 use crate::engine::Engine;
-use crate::groups::is_valid_group_name;
 use crate::limits;
 use crate::members::{Member, SELF};
 use crate::output::{StreamFailure, StreamKind, Transmit, WorkNotice};
+use crate::roles::is_valid_group_name;
 use crate::time::Time;
 use crate::wire::report::{Fact, Question, encode_answer, from_stream, to_stream};
 use crate::wire::voter_change::VoterChange;
@@ -74,8 +74,8 @@ impl Engine {
     /// Returns the numbers about work that this node has without asking others.
     #[must_use]
     pub fn work_gauges(&self, now: Time) -> WorkGauges {
-        let mut gauges = self.groups.own_gauges(now);
-        let outlooks = self.assigns_work(now).then(|| self.groups.outlooks(&self.ctx, now));
+        let mut gauges = self.work.own_gauges(now);
+        let outlooks = self.assigns_work(now).then(|| self.work.outlooks(&self.ctx, now));
         for (subject, outlook) in outlooks.unwrap_or_default() {
             let idle_keys = self.work_reports.watch.idle_count(&subject);
             match subject {
@@ -92,7 +92,7 @@ impl Engine {
     /// Returns the term in which this node holds a job at this moment, or `None` if it does not.
     #[must_use]
     pub fn job_term(&self, now: Time, job: &str) -> Option<u64> {
-        self.groups.job_term(now, job)
+        self.work.job_term(now, job)
     }
 
     fn assigns_work(&self, now: Time) -> bool {
@@ -193,16 +193,16 @@ impl Engine {
             Question::Work { name, after, known } => {
                 let is_wanted =
                     |it: &str| it > &**after && name.as_deref().is_none_or(|name| name == it);
-                let mut facts = self.groups.own_facts(now, &is_wanted, known);
+                let mut facts = self.work.own_facts(now, &is_wanted, known);
                 if self.assigns_work(now) {
-                    facts.extend(self.groups.leader_facts(&self.ctx, now, &is_wanted));
+                    facts.extend(self.work.leader_facts(&self.ctx, now, &is_wanted));
                     facts.extend(after.is_empty().then(|| (Arc::default(), Fact::Leads)));
                 }
                 facts.sort_by(|one, other| one.0.cmp(&other.0));
                 encode_answer(facts)
             }
             Question::Keys { group, hashes } => {
-                let keys = self.groups.keys_with_hashes(now, group, hashes).into_iter();
+                let keys = self.work.keys_with_hashes(now, group, hashes).into_iter();
                 encode_answer(keys.map(|key| (Arc::clone(group), Fact::Key(key))))
             }
         }
@@ -216,7 +216,7 @@ impl Engine {
         if !self.work_reports.watch.is_due(now) {
             return;
         }
-        let subjects = self.groups.outlooks(&self.ctx, now).into_iter().collect();
+        let subjects = self.work.outlooks(&self.ctx, now).into_iter().collect();
         let may_survey = self.work_reports.surveys.iter().all(|(ticket, _)| ticket.is_some());
         if let Some(query) = self.work_reports.watch.look(&mut self.ctx, now, &subjects, may_survey)
         {

@@ -1,0 +1,218 @@
+//! The messages and requests that the application sends.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::groups::calls::Wait;
+use crate::groups::group::{Group, Io};
+use crate::groups::peer::Peer;
+use crate::ids::Ticket;
+use crate::limits;
+use crate::members::MemberId;
+use crate::timers::Timer;
+use crate::transport::{GroupFrameKind, cost};
+use crate::work::KeyListRequest;
+
+/// The members for which the program means a message.
+#[derive(Clone, Copy)]
+pub(crate) enum Audience<'a> {
+    All,
+    /// One member, which must belong to the group.
+    One(MemberId),
+    /// These members, in ascending order, as far as they belong to the group.
+    Part(&'a [MemberId]),
+}
+
+impl Audience<'_> {
+    fn contains(self, id: MemberId) -> bool {
+        match self {
+            Self::All => true,
+            Self::One(one) => one == id,
+            Self::Part(part) => part.binary_search(&id).is_ok(),
+        }
+    }
+
+    const fn one(self) -> Option<MemberId> {
+        match self {
+            Self::One(one) => Some(one),
+            Self::All | Self::Part(_) => None,
+        }
+    }
+}
+
+/// The members to which a message goes.
+struct Receivers {
+    /// Members with room for the message.
+    ready: Vec<MemberId>,
+    /// Members without, whose programs do not read. They miss the message.
+    full: Vec<MemberId>,
+}
+
+/// A call that waits for the outcome of messages.
+#[derive(Clone, Copy)]
+pub(crate) struct Call {
+    pub(crate) ticket: Ticket,
+    /// Time after which the call ends. Until then, it waits also for programs that do not read.
+    pub(crate) timeout: Option<Duration>,
+}
+
+impl Group {
+    /// Sends messages to other members. [`Notice::GroupSent`](crate::Notice::GroupSent) reports the outcome of
+    /// all of them together, if a call waits for it.
+    ///
+    /// # Errors
+    /// `unknown_node`, `payload_too_large`, `busy`.
+    pub(crate) fn send(
+        &mut self,
+        io: &mut Io<'_>,
+        to: Audience<'_>,
+        payloads: &[Arc<[u8]>],
+        call: Option<Call>,
+    ) -> Result<()> {
+        let Receivers { ready, full } = self.receivers(io, to, payloads, call.is_some())?;
+        let has_timeout = call.is_some_and(|call| call.timeout.is_some());
+        if has_timeout && io.calls.limited() >= limits::GROUP_REQUESTS {
+            return Err(too_many("calls with a timeout wait for members"));
+        }
+        self.published = self.published.wrapping_add(payloads.len() as u32);
+        io.ctx.stats.messages_sent += (ready.len() * payloads.len()) as u64;
+        if let Some(Call { ticket, timeout }) = call {
+            let wait = match (timeout, to.one()) {
+                (Some(_), _) => Wait::All,
+                (None, Some(_)) => Wait::Reader,
+                (None, None) => Wait::Readers,
+            };
+            if let Some(timeout) = timeout {
+                io.ctx.timers.arm(io.now + timeout, Timer::GroupDelivery(ticket));
+            }
+            io.calls.begin_delivery(io.ctx, ticket, self.published, ready.len() + full.len(), wait);
+        }
+        let ticket = call.map(|call| call.ticket);
+        self.each_peer(ready, |peer| peer.send_messages(io, payloads, ticket));
+        self.each_peer(full, |peer| peer.skip(io, payloads.len(), ticket));
+        if to.one().is_none() && io.transport.absent() > 0 {
+            let instances = matches!(to, Audience::Part(_)).then(|| {
+                let meant = io.ctx.members.iter().filter(|(id, _)| to.contains(*id));
+                meant.map(|(_, member)| member.identity.instance).collect::<Vec<_>>()
+            });
+            io.transport.keep_for_absent(io.ctx, io.now, self.id, instances.as_deref(), payloads);
+        }
+        Ok(())
+    }
+
+    /// Sends a request to all other members, or to one of them.
+    /// [`Notice::GroupAnswer`](crate::Notice::GroupAnswer) reports each response.
+    ///
+    /// # Errors
+    /// `unknown_node`, `payload_too_large`, `busy`.
+    pub(crate) fn ask(
+        &mut self,
+        io: &mut Io<'_>,
+        to: Audience<'_>,
+        payload: &Arc<[u8]>,
+        ticket: Ticket,
+        timeout: Duration,
+    ) -> Result<()> {
+        let Receivers { ready, full } =
+            self.receivers(io, to, std::slice::from_ref(payload), true)?;
+        if io.calls.requests() >= limits::GROUP_REQUESTS {
+            return Err(too_many("requests wait for answers"));
+        }
+        io.ctx.stats.messages_sent += ready.len() as u64;
+        io.calls.begin_request(
+            io.ctx,
+            ticket,
+            &[&*ready, &*full].concat(),
+            io.now,
+            io.now + timeout,
+        );
+        self.each_peer(ready, |peer| peer.request(io, GroupFrameKind::Request, payload, ticket));
+        self.each_peer(full, |peer| {
+            if let Some(node) = peer.current_node(io.ctx) {
+                let refusal = Err("its program does not read".into());
+                io.calls.answer(io.ctx, ticket, peer.id(), &node, refusal);
+            }
+        });
+        Ok(())
+    }
+
+    /// Asks other workers for their lists of keys.
+    pub(crate) fn request_key_lists(&mut self, io: &mut Io<'_>, requests: Vec<KeyListRequest>) {
+        for KeyListRequest { member, ticket, .. } in requests {
+            self.each_peer([member], |it| {
+                it.request(io, GroupFrameKind::Keys, &Arc::default(), ticket);
+            });
+        }
+    }
+
+    fn each_peer(
+        &mut self,
+        ids: impl IntoIterator<Item = MemberId>,
+        mut call: impl FnMut(&mut Peer),
+    ) {
+        ids.into_iter().for_each(|id| self.known_peer(id).into_iter().for_each(&mut call));
+    }
+
+    /// Returns the receivers of messages, or the reason why they cannot be sent. `is_call` says whether
+    /// the program waits for the outcome.
+    fn receivers(
+        &self,
+        &Io { ref ctx, now, .. }: &Io<'_>,
+        to: Audience<'_>,
+        payloads: &[Arc<[u8]>],
+        is_call: bool,
+    ) -> Result<Receivers> {
+        let lengths = || payloads.iter().map(|payload| payload.len());
+        lengths().try_for_each(check_payload)?;
+        let cost = lengths().map(cost).sum();
+        let name =
+            |id| ctx.members.get(id).map_or_else(Arc::default, |it| it.identity.name.clone());
+        let is_member = |id: &MemberId| self.peers.get(id).is_some_and(|peer| peer.left.is_none());
+        if let Some(to) = to.one().filter(|to| !is_member(to)) {
+            let text = format!("{} is not a member of the group {:?}", name(to), self.name);
+            return Err(Error::new(ErrorCode::UnknownNode, text));
+        }
+        if let Some(to) = to.one().filter(|to| !self.peers.get(to).is_some_and(Peer::reads)) {
+            let text = format!("{} has joined the group {:?} only to send", name(to), self.name);
+            return Err(Error::new(ErrorCode::NotAvailable, text));
+        }
+        let chosen = self.peers.iter().filter(|(id, _)| to.contains(**id));
+        let mut receivers = Receivers { ready: Vec::new(), full: Vec::new() };
+        for (id, peer) in chosen.filter(|(_, peer)| peer.reads()) {
+            let waits = is_call && peer.channel.sending.admits_call(cost) && !peer.is_stuck(now);
+            if peer.channel.sending.has_room(cost) || waits {
+                receivers.ready.push(*id);
+            } else if to.one().is_none() && peer.is_stuck(now) {
+                receivers.full.push(*id);
+            } else {
+                let text = format!(
+                    "{} MiB wait for {}, which is the limit; nothing was sent. Wait for earlier \
+                     messages before you send more",
+                    limits::GROUP_QUEUE_BYTES >> 20,
+                    name(*id),
+                );
+                return Err(Error::new(ErrorCode::Busy, text));
+            }
+        }
+        Ok(receivers)
+    }
+}
+
+fn too_many(what: &str) -> Error {
+    let most = limits::GROUP_REQUESTS;
+    Error::new(ErrorCode::Busy, format!("{most} {what}, which is the limit; nothing was sent"))
+}
+
+/// # Errors
+/// `payload_too_large` if a message or a reply of this length exceeds the limit.
+pub(crate) fn check_payload(length: usize) -> Result<()> {
+    if length <= limits::GROUP_MESSAGE_BYTES {
+        return Ok(());
+    }
+    let text = format!(
+        "the payload has {length} bytes, and the limit is {}; nothing was sent",
+        limits::GROUP_MESSAGE_BYTES
+    );
+    Err(Error::new(ErrorCode::PayloadTooLarge, text))
+}
