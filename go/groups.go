@@ -50,13 +50,12 @@ func OnlySends() GroupOption {
 
 // Group joins a group, whose members exchange ordered messages and requests.
 //
-// The name has 1 to 64 letters, digits and "._:/@-". The names of all groups of a node can take up
-// to 200 bytes together, counting 6 extra bytes for each.
+// The name has 1 to 64 letters, digits and "._:/@-". A node can be in 1024 groups.
 //
 // Note: The options are [SharesState] and [OnlySends]. Both together give ErrInvalidConfig.
 //
 // Errors: ErrInvalidConfig for a name that is not accepted; ErrConflict if this node is already in
-// the group; ErrBusy if the names are too long; ErrClosed.
+// the group; ErrBusy if this node is in too many groups; ErrClosed.
 func (c *Cluster) Group(name string, options ...GroupOption) (*Group, error) {
 	var chosen groupOptions
 	for _, option := range options {

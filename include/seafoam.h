@@ -2242,8 +2242,7 @@ seafoam_code seafoam_cluster_set_log_level(const seafoam_cluster *cluster,
 /**
  * Joins a group, whose members exchange ordered messages and requests.
  *
- * The name has 1 to 64 letters, digits and `._:/@-`. The names of all groups of a node can take up
- * to 200 bytes together, counting 6 extra bytes for each.
+ * The name has 1 to 64 letters, digits and `._:/@-`. A node can be in 1024 groups.
  *
  * With `shares_state`, this application must reply to each `SEAFOAM_EVENT_STATE` event, by which
  * it exchanges its state with other members: when it joins, after a network partition, and once a
@@ -2258,8 +2257,8 @@ seafoam_code seafoam_cluster_set_log_level(const seafoam_cluster *cluster,
  * Threads: any.
  *
  * Errors: `SEAFOAM_INVALID_CONFIG` for a name that is not accepted; `SEAFOAM_CONFLICT` if this
- * node is already in the group; `SEAFOAM_BUSY` if the names are too long; `SEAFOAM_CLOSED`,
- * `SEAFOAM_FORKED`.
+ * node is already in the group; `SEAFOAM_BUSY` if this node is in too many groups;
+ * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_group(const seafoam_cluster *cluster,
                                    const char *name,

@@ -94,12 +94,11 @@ pub struct GroupOptions {
 impl Cluster {
     /// Joins a group, whose members exchange ordered messages and requests.
     ///
-    /// The name has 1 to 64 letters, digits and `._:/@-`. The names of all groups of a node can
-    /// take up to 200 bytes together, counting 6 extra bytes for each.
+    /// The name has 1 to 64 letters, digits and `._:/@-`. A node can be in 1024 groups.
     ///
     /// # Errors
     /// `invalid_config` for a name that is not accepted; `conflict` if this node is already in the
-    /// group; `busy` if the names are too long; `closed`, `forked`.
+    /// group; `busy` if this node is in too many groups; `closed`, `forked`.
     pub fn group(&self, name: &str) -> Result<Group> {
         self.group_with(name, GroupOptions::default())
     }

@@ -655,14 +655,13 @@ public:
 
   /// Joins a group, whose members exchange ordered messages and requests.
   ///
-  /// The name has 1 to 64 letters, digits and `._:/@-`. The names of all groups of a node can take
-  /// up to 200 bytes together, counting 6 extra bytes for each.
+  /// The name has 1 to 64 letters, digits and `._:/@-`. A node can be in 1024 groups.
   ///
   /// With `shares_state`, this application must reply to each `state` event, by which it exchanges
   /// its state with other members: when it joins, after a network partition, and once a minute.
   ///
   /// Throws `invalid_config` for a name that is not accepted; `conflict` if this node is already in
-  /// the group; `busy` if the names are too long.
+  /// the group; `busy` if this node is in too many groups.
   Group group(std::string_view name, bool shares_state = false) const {
     return Group::join(raw(), name, shares_state);
   }

@@ -585,8 +585,7 @@ export declare class Cluster {
   /**
    * Joins a group, whose members exchange ordered messages and requests.
    *
-   * The name has 1 to 64 letters, digits and `._:/@-`. The names of all groups of a node can take
-   * up to 200 bytes together, counting 6 extra bytes for each.
+   * The name has 1 to 64 letters, digits and `._:/@-`. A node can be in 1024 groups.
    *
    * With `sharesState`, this application must reply to each `state` event, by which it exchanges
    * its state with other members: when it joins, after a network partition, and once a minute. If
@@ -594,7 +593,7 @@ export declare class Cluster {
    * and it owns no keys.
    *
    * @throws {SeafoamError} `invalid_config` for a name that is not accepted; `conflict` if this
-   * node is already in the group; `busy` if the names are too long.
+   * node is already in the group; `busy` if this node is in too many groups.
    */
   group(name: string, options?: GroupOptions): Group
 

@@ -19,6 +19,7 @@ use crate::gossip_queue::GossipQueue;
 use crate::hash;
 use crate::members::{Member, MemberId, Members, SELF};
 use crate::output::{Notice, Transmit, WorkNotice};
+use crate::roles::RoleRecords;
 use crate::time::Time;
 use crate::timers::{Timer, Timers};
 use crate::wire::{Carrier, Identity, MemberRecord, Message, Packet, PacketWriter, Record, Status};
@@ -48,6 +49,7 @@ pub(crate) struct Context {
     /// Hash of the cluster's name, part of each packet.
     pub(crate) cluster_tag: u32,
     pub(crate) members: Members,
+    pub(crate) roles: RoleRecords,
     /// Members whose records are still gossiped.
     pub(crate) updates: GossipQueue,
     /// Whether something waits for its first gossip round.
@@ -92,6 +94,7 @@ impl Context {
             cluster_tag: hash::cluster_tag(&settings.cluster_name),
             settings,
             members: Members::new(seed.rotate_left(17)),
+            roles: RoleRecords::default(),
             updates: GossipQueue::default(),
             has_new_updates: false,
             last_gossip: Time::ZERO,

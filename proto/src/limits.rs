@@ -87,8 +87,10 @@ pub const WATCH_KEEPALIVE: Duration = Duration::from_secs(180);
 pub const MESSAGE_TIME: Duration = Duration::from_secs(5);
 /// Maximum length of the name of a group, in bytes.
 pub const GROUP_NAME_BYTES: usize = 64;
-/// Maximum length of the names of all groups of a node, with a space between them, in bytes. They
-/// are sent with the tags, which take up to 820 of 1024 bytes.
+/// Maximum number of groups of a node.
+pub(crate) const GROUPS: usize = 1024;
+/// Room for the groups of a node in its tags, which take up to 820 of 1024 bytes. Members of version
+/// 0.1.0 learn of no further groups.
 pub const GROUP_NAMES_BYTES: usize = 200;
 /// Maximum weight of a member that shares work.
 pub const GROUP_WEIGHT: u8 = 100;

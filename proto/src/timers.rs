@@ -74,6 +74,8 @@ pub(crate) enum Timer {
     PendingLeave,
     /// Publishes what has changed about this node's groups.
     GroupEntries,
+    /// Requests the roles of members whose tags have no room for them.
+    Roles,
     /// Opens lost connections of groups again.
     GroupConnect,
     /// Exchanges the state of a group with one of its members.

@@ -227,6 +227,9 @@ _REWORDED = {
     ),
 }
 
+# No version promises that further groups are refused for ever.
+_MORE_GROUPS = ('refused(&"d".repeat(60)), Err(ErrorCode::Busy)', 'refused(&"d".repeat(60)), Ok(())')
+
 RELEASES = (
     Release(
         "0.1.0",
@@ -340,6 +343,7 @@ RELEASES = (
             **_LEADERLESS,
             # An answer of the admin endpoint can gain fields.
             "core/tests/net_admin.rs": ("NODE_FIELDS, &[])", 'NODE_FIELDS, &["about"])'),
+            "core/tests/net/groups.rs": _MORE_GROUPS,
             # The sentence for people had wrong grammar. It still begins with the status.
             "cli/tests/test_agent.py": ('"b is dead for "', '"b is dead (for "'),
             **_REWORDED,
@@ -437,6 +441,7 @@ RELEASES = (
             "core/tests/net/groups.rs": (
                 "let count = 2 * (limits::GROUP_QUEUE_BYTES",
                 "let count = 4 * (limits::GROUP_QUEUE_BYTES",
+                *_MORE_GROUPS,
             ),
             # By accident, this suite has a seed of another cluster. Claims now wait for such a
             # seed, because the node cannot know who decides.

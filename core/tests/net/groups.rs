@@ -269,8 +269,8 @@ fn an_invalid_group_name_is_refused() {
     }
     let _one = cluster.group("jobs").unwrap();
     assert_eq!(refused("jobs"), Err(ErrorCode::Conflict));
-    let long = ["a", "b"].map(|letter| letter.repeat(60));
-    let _others: Vec<_> = long.iter().map(|name| cluster.group(name).unwrap()).collect();
+    let others = (1..1024).map(|number| cluster.group(&format!("{number:060}")).unwrap());
+    let _others: Vec<_> = others.collect();
     assert_eq!(refused(&"d".repeat(60)), Err(ErrorCode::Busy));
     assert!(cluster.local_node().unwrap().tags.is_empty(), "groups are no tags");
 }

@@ -39,7 +39,7 @@ impl Engine {
             if let Some(meta) = me.tags.map().get(META_TAG) {
                 map.insert(META_TAG.to_owned(), meta.clone());
             }
-            me.tags = Tags::own(me.tags.version(), &map, me.tags.groups());
+            me.tags = Tags::own(me.tags.version(), &map, &me.tags.groups().text);
         });
         self.emit_node(SELF);
     }
@@ -54,7 +54,7 @@ impl Engine {
             return;
         }
         self.update_self(now, |me| {
-            me.tags = Tags::own(me.tags.version(), &map, me.tags.groups());
+            me.tags = Tags::own(me.tags.version(), &map, &me.tags.groups().text);
         });
         self.emit_node(SELF);
     }

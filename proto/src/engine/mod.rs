@@ -310,6 +310,7 @@ impl Engine {
                 }
                 Timer::GroupEntries => self.publish_groups(now),
                 Timer::MissingBroadcasts => self.broadcasts.missing_timer(&mut self.ctx, now),
+                Timer::Roles => self.ctx.request_roles(now),
                 Timer::GroupConnect => self.with_groups(now, Groups::connect_timer),
                 Timer::GroupState(id) => self.group_state_timer(now, id),
                 Timer::GroupWork(id) => self.key_work_timer(now, id, KeyWork::division_timer),

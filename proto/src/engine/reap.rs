@@ -26,6 +26,7 @@ impl Engine {
         self.datacenters.across.end(id);
         self.forget_probes(id);
         self.abouts.remove(id);
+        self.ctx.roles.remove(id);
         self.unicast.fail_messages_to(&mut self.ctx, now, id);
         self.with_groups(now, |groups, env| {
             groups.each(env, |group, io| group.remove_peer(io, id));

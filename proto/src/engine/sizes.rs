@@ -52,7 +52,7 @@ impl Engine {
         let members = self.ctx.settings.max_members as usize;
         let probes = self.most_probes();
         let messages = limits::MESSAGES_WAITING;
-        let groups = limits::GROUP_NAMES_BYTES.div_ceil(2); // names of one letter
+        let groups = limits::GROUPS;
         let of_groups = self.groups.sizes();
         let rows = [
             ("members", self.ctx.members.len(), members),
@@ -76,6 +76,7 @@ impl Engine {
             ("messages", self.unicast.waiting(), messages),
             ("streams of messages", self.unicast.open_streams(), 2 * messages),
             ("senders", self.unicast.senders(), limits::BROADCAST_ORIGINS + members),
+            ("records of roles", self.ctx.roles.len(), members),
             ("groups", of_groups.groups, groups),
             ("connections of groups", of_groups.connections, 3 * groups * members),
             ("absent members of groups", of_groups.absent, limits::GROUP_FORMER_MEMBERS),

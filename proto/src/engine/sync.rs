@@ -213,7 +213,9 @@ impl Engine {
         if self.unicast.on_stream_ended(&mut self.ctx, now, token, &answer) {
             return;
         }
-        if self.on_work_report_stream(now, token, &answer) {
+        if self.on_roles_stream(now, token, &answer)
+            || self.on_work_report_stream(now, token, &answer)
+        {
             return;
         }
         if self.on_claim_stream(now, token, answer.as_deref().ok()) {

@@ -9,7 +9,7 @@ use crate::groups::peer::{LAST_ANSWER_TIME, Left, Peer};
 use crate::groups::questions::Purpose;
 use crate::invariant::Invariant;
 use crate::members::{MemberId, SELF};
-use crate::roles::{self, Role};
+use crate::roles::{MemberRoles, Role};
 use crate::timers::Timer;
 use crate::transport::Channel;
 use crate::wire::Status;
@@ -22,7 +22,7 @@ pub(super) struct MemberNews {
     /// Its incarnation, if it is healthy.
     incarnation: Option<u32>,
     /// The roles that it publishes, if it is healthy.
-    roles: Arc<str>,
+    roles: MemberRoles,
 }
 
 impl MemberNews {
@@ -33,15 +33,15 @@ impl MemberNews {
             id,
             instance: member.map(|member| member.identity.instance),
             incarnation: healthy.map(|member| member.incarnation),
-            roles: healthy.map(|member| Arc::clone(member.tags.groups())).unwrap_or_default(),
+            roles: healthy.map(|_| ctx.roles_of(id)).unwrap_or_default(),
         }
     }
 }
 
 impl Group {
     pub(super) fn update_member(&mut self, io: &mut Io<'_>, news: &MemberNews) {
-        let (id, role) = (news.id, Role::find(&news.roles, &self.name));
-        let has_newer_frames = roles::has_newer_frames(&news.roles);
+        let (id, role) = (news.id, news.roles.get(&self.name));
+        let has_newer_frames = news.roles.has_newer_frames;
         if let Some(peer) = self.peers.get_mut(&id) {
             let is_same = news.instance == Some(peer.channel.instance());
             match role {
@@ -52,6 +52,7 @@ impl Group {
                     self.on_role_changed(io, id, before, role);
                     return self.known_peer(id).into_iter().for_each(|it| it.note_suspicion(io));
                 }
+                None if is_same && news.roles.is_outdated && peer.left.is_none() => return,
                 None if is_same => {
                     if news.incarnation.is_some_and(|known| peer.awaits_record(io.now, known)) {
                         return io.ctx.timers.arm(io.now + LAST_ANSWER_TIME, Timer::GroupLeft(id));

@@ -29,7 +29,7 @@ use crate::ids::{GroupId, PeerRef, Ticket};
 use crate::invariant::Invariant;
 use crate::limits;
 use crate::members::{MemberId, SELF};
-use crate::roles::{self, Role, is_valid_group_name};
+use crate::roles::{Role, is_valid_group_name};
 use crate::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -115,12 +115,12 @@ impl Groups {
         staying.map(|group| (Arc::clone(&group.name), group.own_role(work))).collect()
     }
 
-    /// Adds a group without members and returns its id. The caller publishes the new roles and then passes
-    /// in all members.
+    /// Adds a group without members and returns its id. The caller publishes the new roles and then calls
+    /// [`meet_members`](Self::meet_members).
     ///
     /// # Errors
     /// `invalid_config` for a name that is not accepted, `conflict` if the application is in the group,
-    /// `busy` if the names of all groups are too long.
+    /// `busy` if it is in too many.
     pub(crate) fn join(
         &mut self,
         Env { ctx, work, .. }: Env<'_>,
@@ -138,7 +138,13 @@ impl Groups {
             let text = format!("this cluster has joined the group {name:?} already");
             return Err(Error::new(ErrorCode::Conflict, text));
         }
-        roles::check_room(self.iter().map(|group| &*group.name), name)?;
+        if self.joined.len() >= limits::GROUPS {
+            let most = limits::GROUPS;
+            let text = format!(
+                "this node is in {most} groups, which is the limit, and cannot join {name:?}"
+            );
+            return Err(Error::new(ErrorCode::Busy, text));
+        }
         let group = Group::new(GroupId(ctx.next_token()), name.into(), how);
         let id = group.id;
         work.add_group(id, Arc::clone(&group.name));
@@ -146,9 +152,14 @@ impl Groups {
         Ok(id)
     }
 
-    /// Begins to look for members with the state of a group, after the caller has passed in all members.
-    pub(crate) fn seek_state(&mut self, env: Env<'_>, id: GroupId) {
-        self.with(env, id, |group, io| group.exchange.seek(io));
+    /// Adds the members of a group that this node has just joined, and begins to look for their state.
+    pub(crate) fn meet_members(&mut self, env: Env<'_>, id: GroupId) {
+        let others = env.ctx.members.healthy_others();
+        let news: Vec<_> = others.map(|(member, _)| MemberNews::of(env.ctx, member)).collect();
+        self.with(env, id, |group, io| {
+            news.iter().for_each(|news| group.update_member(io, news));
+            group.exchange.seek(io);
+        });
     }
 
     /// Removes a group. Calls that wait for its members fail.

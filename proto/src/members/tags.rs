@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
 use crate::api::node::{META_TAG, encode_meta};
+use crate::roles::Tag;
 
 /// Pairs, by key.
 pub(crate) type Map = Arc<BTreeMap<String, String>>;
@@ -21,21 +22,21 @@ struct EncodedTags {
     bytes: Arc<[u8]>,
     /// The tags, and the member's metadata, encoded, under the name [`META_TAG`].
     map: Map,
-    /// The names of the member's groups, separated by spaces. They are encoded as the value of an
-    /// empty key, which a program cannot use, so that every version passes them on.
-    groups: Arc<str>,
+    /// The member's groups. They are encoded as the value of an empty key, which an application cannot
+    /// use, so that every version passes them on.
+    groups: Tag,
 }
 
 /// One shared map for all members without tags.
 static NONE: LazyLock<Map> = LazyLock::new(Map::default);
-static NO_GROUPS: LazyLock<Arc<str>> = LazyLock::new(Arc::default);
+static NO_GROUPS: LazyLock<Tag> = LazyLock::new(Tag::default);
 
 impl Tags {
     /// Returns received tags. Invalid ones count as missing, so that they are not gossiped either.
     pub(crate) fn of(bytes: Option<&Arc<[u8]>>) -> Self {
         let decoded = bytes.and_then(|bytes| Some((Arc::clone(bytes), decode(bytes)?)));
         decoded.map_or_else(Self::default, |(bytes, mut map)| {
-            let groups = map.remove("").unwrap_or_default().into();
+            let groups = Tag::parse(&map.remove("").unwrap_or_default());
             Self(Some(Arc::new(EncodedTags { bytes, map: Arc::new(map), groups })))
         })
     }
@@ -59,12 +60,12 @@ impl Tags {
             }
         }
         let (bytes, map) = (bytes.into(), Arc::new(map.clone()));
-        Self(Some(Arc::new(EncodedTags { bytes, map, groups: groups.into() })))
+        Self(Some(Arc::new(EncodedTags { bytes, map, groups: Tag::parse(groups) })))
     }
 
     /// Returns the same tags with another version.
     pub(crate) fn with_version(&self, version: u32) -> Self {
-        Self::own(version, self.map(), self.groups())
+        Self::own(version, self.map(), &self.groups().text)
     }
 
     /// Returns the version, which rises with each change, or 0 without tags.
@@ -81,8 +82,8 @@ impl Tags {
         self.0.as_ref().map_or(&NONE, |tags| &tags.map)
     }
 
-    /// Returns the names of the member's groups, separated by spaces.
-    pub(crate) fn groups(&self) -> &Arc<str> {
+    /// Returns the tag of the member's groups. [`Context::roles_of`](crate::context::Context::roles_of) has all of them.
+    pub(crate) fn groups(&self) -> &Tag {
         self.0.as_ref().map_or(&NO_GROUPS, |tags| &tags.groups)
     }
 }
@@ -130,7 +131,7 @@ mod tests {
                 let tags = Tags::own(7, &own, "chat jobs");
                 let back = Tags::of(tags.bytes());
                 assert_eq!(*back.map(), own);
-                assert_eq!(&**back.groups(), "chat jobs");
+                assert_eq!(&*back.groups().text, "chat jobs");
                 assert_eq!(back.version(), 7);
                 let pairs: usize =
                     pairs.iter().map(|(key, value)| 4 + key.len() + value.len()).sum();

@@ -17,6 +17,7 @@ mod message;
 mod record;
 pub(crate) mod registers;
 pub(crate) mod report;
+pub(crate) mod roles;
 pub(crate) mod tasks;
 pub(crate) mod voter_change;
 

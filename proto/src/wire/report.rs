@@ -9,7 +9,7 @@
 //! A node that makes a report sends REPORT_ASK to members, in two rounds: for their facts, in which
 //! keys are hashes, and then for the keys that the report lists. A member answers only members, and
 //! only if `to` is its own short id. Version 0.1.0 closes the connection. The questions
-//! 2 and 3 change the voter list ([`super::voter_change`]).
+//! 2 and 3 change the voter list ([`super::voter_change`]), and 4 fetches a member's groups ([`super::roles`]).
 //!
 //! Here a *text* or *bitmap* is a varint length and that many bytes, and *hashes* are a varint
 //! count, at most 100,000, and that many u64. The hash of a key is its score with the empty name.

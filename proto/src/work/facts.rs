@@ -7,7 +7,6 @@ use std::time::Duration;
 use crate::api::work::WorkerState;
 use crate::context::Context;
 use crate::hash::score;
-use crate::roles::Role;
 use crate::time::Time;
 use crate::wire::report::{Assigning, Fact, Held, Permit, Share, Statement, digest};
 use crate::work::assignment::{Assigner, KeySet, MAX_EXCEPTIONS, Record, SLOTS, token_of};
@@ -19,11 +18,6 @@ use crate::work_report::{Outlook, Subject, WorkGauges};
 /// Returns the hash under which a report has a key.
 pub(crate) fn key_hash(key: &str) -> u64 {
     score(key.as_bytes(), "")
-}
-
-/// Returns whether a member with these entries publishes that it shares the keys of a group.
-pub(crate) fn shows_work(entries: &str, group: &str) -> bool {
-    Role::find(entries, group).is_some_and(|entry| entry.weight > 0 || entry.is_exclusive)
 }
 
 /// Returns whether there are more different lists of keys than a worker can compare.
@@ -191,7 +185,7 @@ impl KeyWork {
 /// Returns whether the members of a group publish more different lists than a worker can compare.
 fn has_too_many_lists(ctx: &Context, group: &str) -> bool {
     let members = ctx.members.iter().filter(|(_, member)| member.is_healthy());
-    let lists = members.filter_map(|(_, member)| Role::find(member.tags.groups(), group)?.list);
+    let lists = members.filter_map(|(id, _)| ctx.roles_of(id).get(group)?.list);
     are_too_many_lists(lists.collect::<BTreeSet<_>>().len())
 }
 

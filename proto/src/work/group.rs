@@ -38,11 +38,13 @@ impl KeyWork {
     pub(crate) fn role(&self) -> Role {
         let is_idle = |work: &Exclusive| !work.is_ready() || self.failures.is_paused();
         let lists = self.lists().filter(|_| !self.exclusive.as_ref().is_some_and(is_idle));
+        let weight = self.own_weight();
+        let is_exclusive = weight == 0 && self.exclusive.is_some();
         Role {
-            weight: self.own_weight(),
-            has_begun: self.sharing.as_ref().is_some_and(|sharing| sharing.has_begun),
-            is_exclusive: self.exclusive.is_some(),
-            list: lists.map(KeyLists::digest),
+            weight,
+            has_begun: weight > 0 && self.sharing.as_ref().is_some_and(|sharing| sharing.has_begun),
+            is_exclusive,
+            list: lists.filter(|_| weight > 0 || is_exclusive).map(KeyLists::digest),
             ..Role::default()
         }
     }

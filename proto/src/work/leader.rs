@@ -9,7 +9,6 @@ use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::hash::score;
 use crate::job_leases::Standing;
-use crate::roles::Role;
 use crate::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -346,7 +345,7 @@ fn host_of(ctx: &Context, id: u32) -> Option<IpAddr> {
 /// Returns whether a member works on the keys of this group with `share`.
 fn is_shared_otherwise(ctx: &Context, name: &str) -> bool {
     let mut entries = ctx.members.iter().filter(|(_, member)| member.is_healthy());
-    entries.any(|(_, it)| Role::find(it.tags.groups(), name).is_some_and(|it| it.weight > 0))
+    entries.any(|(id, _)| ctx.roles_of(id).get(name).is_some_and(|it| it.weight > 0))
 }
 
 #[cfg(test)]

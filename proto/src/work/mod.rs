@@ -42,7 +42,7 @@ use departures::Departures;
 use permit::Permit;
 use wire::WorkResponse;
 
-pub(crate) use facts::{are_too_many_lists, key_hash, shows_work};
+pub(crate) use facts::{are_too_many_lists, key_hash};
 pub(crate) use group::KeyWork;
 pub(crate) use handover::term_of_note;
 pub(crate) use jobs::Jobs;

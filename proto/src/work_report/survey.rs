@@ -8,6 +8,7 @@ use super::WorkQuery;
 use super::tally::{Selection, Tally};
 use crate::api::work::WorkReport;
 use crate::limits;
+use crate::roles::MemberRoles;
 use crate::sorted::SortedMap;
 use crate::time::Time;
 use crate::wire::DecodeError;
@@ -16,8 +17,7 @@ use crate::wire::report::{Fact, Question, decode_answer};
 /// A healthy member, as the table had it when the survey began.
 pub(crate) struct Peer {
     pub(crate) name: Arc<str>,
-    /// Its published entries of groups.
-    pub(crate) groups: Arc<str>,
+    pub(crate) roles: MemberRoles,
 }
 
 /// A question that is ready to be sent.
@@ -58,10 +58,10 @@ impl Survey {
     ) -> Self {
         let is_wanted = |group: &str| query.name.as_deref().is_none_or(|name| name == group);
         let (mut waiting, mut others) = (VecDeque::new(), BTreeSet::new());
-        for Peer { name, groups } in &peers {
+        for Peer { name, roles } in &peers {
             if leader.as_ref() == Some(name) {
                 waiting.push_front((Arc::clone(name), Arc::default()));
-            } else if leader.is_none() || crate::roles::names(groups).any(is_wanted) {
+            } else if leader.is_none() || roles.names().any(|name| is_wanted(name)) {
                 waiting.push_back((Arc::clone(name), Arc::default()));
             } else {
                 others.insert(Arc::clone(name));

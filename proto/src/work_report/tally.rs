@@ -6,9 +6,9 @@ use std::sync::Arc;
 use super::reasons::{GroupFacts, Leader, Lister, explain_job};
 use super::{Peer, WorkQuery};
 use crate::api::work::{GroupWork, Holder, JobWork, KeyWork, WorkReport, Worker};
-use crate::roles::names;
+use crate::roles::Role;
 use crate::wire::report::{Assigning, Fact, Held, Question, Share};
-use crate::work::{key_hash, shows_work};
+use crate::work::key_hash;
 
 /// Maximum number of digests in a question.
 const MAX_DIGESTS: usize = 64;
@@ -101,8 +101,11 @@ impl Tally {
     /// Returns the silent members that may have work.
     fn unanswered(&self, only: Option<&str>) -> Vec<Arc<str>> {
         let may_work = |peer: &&Peer| {
-            let mut groups = names(&peer.groups).filter(|name| only.is_none_or(|it| it == *name));
-            groups.any(|name| self.groups.contains_key(name) || shows_work(&peer.groups, name))
+            let mut groups = peer.roles.names().filter(|name| only.is_none_or(|it| *it == ***name));
+            groups.any(|name| {
+                self.groups.contains_key(name)
+                    || peer.roles.get(name).is_some_and(Role::shares_keys)
+            })
         };
         let workers = self.silent_peers().filter(may_work).map(|peer| &peer.name);
         let candidates = self.jobs.values().flat_map(|job| &job.assigning.permits);
@@ -170,7 +173,7 @@ impl Tally {
             let holders = &rest[..rest.iter().take_while(|(other, ..)| other == hash).count()];
             parts[part_of(holders.len())].push((*hash, holders));
         }
-        let is_member = |peer: &&Peer| names(&peer.groups).any(|group| group == &**name);
+        let is_member = |peer: &&Peer| peer.roles.get(name).is_some();
         let unanswered = self.silent_peers().filter(is_member).map(|peer| &peer.name).collect();
         let facts = GroupFacts::new(self.leader(&group.assigning), listers, unanswered);
         let key = |(hash, holders): &(u64, &[(u64, &_, Held)])| {

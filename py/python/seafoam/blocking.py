@@ -346,8 +346,7 @@ class Cluster(OwnLogger, LiveSetters):
     def group(self, name: str, shares_state: bool = False, *, reads: bool = True) -> Group:
         """Join a group, whose members exchange ordered messages and requests.
 
-        The name has 1 to 64 letters, digits and `._:/@-`. The names of all groups of a node can
-        take up to 200 bytes together, counting 6 extra bytes for each.
+        The name has 1 to 64 letters, digits and `._:/@-`. A node can be in 1024 groups.
 
         With `shares_state`, this application must reply to each StateEvent, by which it exchanges
         its state with other members: when it joins, after a network partition, and once a minute.
@@ -358,7 +357,7 @@ class Cluster(OwnLogger, LiveSetters):
         `merge`.
 
         Raises `invalid_config` for a name that is not accepted; `conflict` if this node is already
-        in the group; `busy` if the names are too long.
+        in the group; `busy` if this node is in too many groups.
         """
         return Group(name, self._group(name, shares_state, reads), self._work)
 

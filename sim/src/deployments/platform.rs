@@ -81,6 +81,8 @@ pub(super) struct Platform {
     names: usize,
     /// Whether the present deployment gives at least half of the voters an empty disk.
     pub(super) may_stall: bool,
+    /// Whether it makes at least half of them new, with or without a disk.
+    pub(super) outnumbers_voters: bool,
     next_tick: Time,
     pub(super) report: Report,
     leaders: Leaders,
@@ -109,6 +111,7 @@ impl Platform {
             volumes: BTreeMap::new(),
             names: 0,
             may_stall: false,
+            outnumbers_voters: false,
             next_tick: Time::ZERO,
             report: Report::default(),
             leaders: Leaders::default(),
@@ -307,8 +310,11 @@ impl Platform {
     }
 
     /// Informs the checker of claims if a majority of voters without disks is about to be down,
-    /// by their present list or by the next one.
+    /// by their present list or by the next one, or if a mistaken list can decide without the old voters.
     fn note_loss_of_memory(&mut self, node: usize) {
+        if self.outnumbers_voters && self.pods.get(&node).is_some_and(|it| it.role == Role::Voter) {
+            return self.claims.majority_restarts();
+        }
         let Some(pod) = self.pods.get(&node).filter(|_| self.drawn.mode == Mode::Memory) else {
             return;
         };

@@ -120,8 +120,10 @@ impl Platform {
         let (added, removed) = if replaces { (1, 1) } else { (2, 0) };
         let stall = self.random.span(Duration::from_secs(5), Duration::from_secs(15));
         // Voters with new disks need the term from a majority. Without one, the manual asks for a repair.
-        self.may_stall = self.drawn.mode == Mode::Disks && added >= self.list.len() - removed;
+        self.outnumbers_voters = added >= self.list.len() - removed;
+        self.may_stall = self.drawn.mode == Mode::Disks && self.outnumbers_voters;
         self.reconfigure(added, removed, stall);
+        self.outnumbers_voters = false;
     }
 
     /// Changes the configured list, and restarts all processes one at a time, new voters first. The

@@ -27,6 +27,7 @@ mod joining;
 mod leaders;
 mod leaving;
 mod links;
+mod many_groups;
 mod members;
 mod messages;
 mod mixed_settings;

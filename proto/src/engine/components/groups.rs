@@ -16,13 +16,13 @@ use crate::ids::{ConnectionId, GroupId, Ticket};
 use crate::members::tags::Tags;
 use crate::members::{MemberId, SELF};
 use crate::output::StreamFailure;
-use crate::roles;
 use crate::time::Time;
 use crate::transport::{
     Copied, Copies, FrameSink, GroupAction, GroupFlow, GroupFrame, GroupRun, is_opening,
     offers_aes, read_opening,
 };
 use crate::wire::Message;
+use crate::wire::roles::RoleRecord;
 
 /// **Groups**
 impl Engine {
@@ -32,7 +32,7 @@ impl Engine {
     ///
     /// # Errors
     /// `invalid_config` for a name that is not accepted, `conflict` if this node is in the group,
-    /// `busy` if the names of all groups are too long.
+    /// `busy` if it is in 1024 groups.
     pub fn join_group(&mut self, now: Time, name: &str, shares_state: bool) -> Result<u64> {
         self.join_group_as(
             now,
@@ -54,11 +54,7 @@ impl Engine {
         self.finish_leaving(now, name);
         let id = self.with_groups(now, |groups, env| groups.join(env, name, how))?;
         self.publish_groups(now);
-        let members: Vec<_> = self.ctx.members.healthy_others().map(|(id, _)| id).collect();
-        for member in members {
-            self.with_groups(now, |groups, env| groups.update_member(env, member));
-        }
-        self.with_groups(now, |groups, env| groups.seek_state(env, id));
+        self.with_groups(now, |groups, env| groups.meet_members(env, id));
         Ok(id.0)
     }
 
@@ -99,13 +95,26 @@ impl Engine {
 
     /// Publishes the entries of this node's groups, if they have changed.
     pub(in crate::engine) fn publish_groups(&mut self, now: Time) {
-        let names = roles::render(&self.groups.roles(&self.work));
-        if self.ctx.members.get(SELF).is_some_and(|me| **me.tags.groups() == *names) {
-            return;
+        if let Some(tag) = self.ctx.set_own_roles(&self.groups.roles(&self.work)) {
+            self.update_self(now, |me| {
+                me.tags = Tags::own(me.tags.version(), me.tags.map(), &tag.text);
+            });
         }
-        self.update_self(now, |me| {
-            me.tags = Tags::own(me.tags.version(), me.tags.map(), &names);
-        });
+    }
+
+    /// Handles the end of a TCP exchange. Returns false if it was no request for the roles of a member.
+    pub(in crate::engine) fn on_roles_stream(
+        &mut self,
+        now: Time,
+        token: u64,
+        response: &Result<Vec<u8>, StreamFailure>,
+    ) -> bool {
+        let Some(id) = self.ctx.role_source(token) else { return false };
+        let record = self.read_report(response).map(|payload| RoleRecord::decode(&payload));
+        let record = record.and_then(|it| it.map_err(|error| self.count_refused(error)).ok());
+        self.ctx.on_role_record(now, id, record);
+        self.with_groups(now, |groups, env| groups.update_member(env, id));
+        true
     }
 
     /// Returns the members of a group, sorted by name, with this node.
@@ -143,8 +152,8 @@ impl Engine {
         let others = self.ctx.members.healthy_others().map(|(id, _)| id);
         for id in std::iter::once(SELF).chain(others) {
             let Some(member) = self.ctx.members.get(id) else { continue };
-            for name in roles::names(member.tags.groups()) {
-                groups.entry(name.to_owned()).or_default().push(Arc::clone(&member.identity.name));
+            for name in self.ctx.roles_of(id).names() {
+                groups.entry(name.to_string()).or_default().push(Arc::clone(&member.identity.name));
             }
         }
         groups.values_mut().for_each(|members| members.sort());

@@ -9,11 +9,12 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::work::WorkReport;
 use crate::engine::Engine;
 use crate::limits;
-use crate::members::{Member, SELF};
+use crate::members::{MemberId, SELF};
 use crate::output::{StreamFailure, StreamKind, Transmit, WorkNotice};
 use crate::roles::is_valid_group_name;
 use crate::time::Time;
 use crate::wire::report::{Fact, Question, encode_answer, from_stream, to_stream};
+use crate::wire::roles::ROLES_REQUEST;
 use crate::wire::voter_change::VoterChange;
 use crate::wire::{DecodeError, Message};
 use crate::work_report::{Peer, Subject, Survey, WorkGauges, WorkQuery};
@@ -58,7 +59,7 @@ impl Engine {
     /// the time of its own clock. For simulators.
     #[must_use]
     pub fn work_of(engines: &[(&Self, Time)], query: WorkQuery) -> WorkReport {
-        let own = |engine: &Self| engine.ctx.members.get(SELF).map(peer);
+        let own = |engine: &Self| engine.survey_peer(SELF);
         let peers: Vec<_> = engines.iter().filter_map(|(engine, _)| own(engine)).collect();
         let by_name: BTreeMap<_, _> = peers.iter().map(|it| it.name.clone()).zip(engines).collect();
         let mut survey = Survey::new(query, (Time::ZERO, Duration::ZERO), None, peers);
@@ -99,6 +100,11 @@ impl Engine {
         self.work_tenure(now).is_some()
     }
 
+    fn survey_peer(&self, id: MemberId) -> Option<Peer> {
+        let name = Arc::clone(&self.ctx.members.get(id)?.identity.name);
+        Some(Peer { name, roles: self.ctx.roles_of(id) })
+    }
+
     fn begin_work_survey(
         &mut self,
         now: Time,
@@ -107,8 +113,8 @@ impl Engine {
         timeout: Duration,
     ) {
         let members = &self.ctx.members;
-        let others = members.healthy_others().map(|(_, member)| member);
-        let peers: Vec<_> = members.get(SELF).into_iter().chain(others).map(peer).collect();
+        let ids = std::iter::once(SELF).chain(members.healthy_others().map(|(id, _)| id));
+        let peers: Vec<_> = ids.filter_map(|id| self.survey_peer(id)).collect();
         let leader = self.work_leader().and_then(|(id, _)| members.get(id));
         let leader = leader.filter(|member| member.is_healthy());
         let leader = leader.map(|member| Arc::clone(&member.identity.name));
@@ -157,16 +163,24 @@ impl Engine {
             return self.on_voter_change_stream(token, answer);
         };
         let (ticket, mut survey) = surveys.remove(place);
+        let payload = self.read_report(answer);
+        survey.on_answer(token, payload.as_deref()).unwrap_or_else(|it| self.count_refused(it));
+        self.advance_work_survey(now, ticket, survey);
+        true
+    }
+
+    /// Returns the payload of a `REPORT_TELL`.
+    pub(super) fn read_report(
+        &mut self,
+        answer: &Result<Vec<u8>, StreamFailure>,
+    ) -> Option<Vec<u8>> {
         // Earlier versions close the connection without an answer.
         let bytes = answer.as_ref().ok().filter(|bytes| !bytes.is_empty());
         let payload = bytes.map(|bytes| match from_stream(self.ctx.cluster_tag, bytes)? {
             (Message::ReportTell { .. }, payload) => Ok(payload),
             _ => Err(DecodeError::BadField("message kind")),
         });
-        let payload = payload.and_then(|it| it.map_err(|error| self.count_refused(error)).ok());
-        survey.on_answer(token, payload.as_deref()).unwrap_or_else(|it| self.count_refused(it));
-        self.advance_work_survey(now, ticket, survey);
-        true
+        payload?.map_err(|error| self.count_refused(error)).ok()
     }
 
     /// Answers the question of a member. Returns `None` to close the stream without an answer.
@@ -181,6 +195,8 @@ impl Engine {
         self.ctx.members.by_short_id(from).filter(|_| to == self.ctx.short_id())?;
         let answer = if VoterChange::is_one(&payload) {
             self.serve_voter_change(now, &payload)
+        } else if payload == [ROLES_REQUEST] {
+            Ok(self.ctx.own_role_record())
         } else {
             Question::decode(&payload).map(|question| self.work_answer(now, &question))
         };
@@ -223,8 +239,4 @@ impl Engine {
             self.begin_work_survey(now, None, query, WATCH_TIMEOUT);
         }
     }
-}
-
-fn peer(member: &Member) -> Peer {
-    Peer { name: Arc::clone(&member.identity.name), groups: Arc::clone(member.tags.groups()) }
 }

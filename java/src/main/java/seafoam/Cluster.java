@@ -510,11 +510,11 @@ public final class Cluster extends TaskCalls implements Leadership, AutoCloseabl
   /**
    * Joins a group, whose members exchange ordered messages and requests.
    *
-   * <p>The name has 1 to 64 letters, digits and {@code ._:/@-}. The names of all groups of a node
-   * can take up to 200 bytes together, counting 6 extra bytes for each.
+   * <p>The name has 1 to 64 letters, digits and {@code ._:/@-}. A node can be in 1024 groups.
    *
    * @throws SeafoamException {@code INVALID_CONFIG} for a name that is not accepted; {@code
-   *     CONFLICT} if this node is already in the group; {@code BUSY} if the names are too long.
+   *     CONFLICT} if this node is already in the group; {@code BUSY} if this node is in too many
+   *     groups.
    */
   public Group group(String name) {
     return joinGroup(name, false);

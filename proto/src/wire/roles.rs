@@ -1,0 +1,103 @@
+//! The record of a member's groups, which it sends if they do not fit into its tag.
+//!
+//! The request is a REPORT_ASK whose payload is the byte 4. The payload of the REPORT_TELL has the version
+//! u32 of the sender's tags, and then these fields for each group, in the order of the names:
+//!
+//! | field | type | meaning |
+//! | --- | --- | --- |
+//! | name | varint length, text | |
+//! | flags | u8 | bit 0: shares state; 1: still lacks it; 2: has begun to work; 3: works exclusively; 4: only sends; 5: has a list |
+//! | weight | u8 | 0 to 100 |
+//! | list | u32 | the digest of its keys, or 0 |
+
+use std::sync::Arc;
+
+use crate::limits;
+use crate::roles::{Role, Roles, SharedState, is_valid_group_name};
+use crate::wire::DecodeError;
+use crate::wire::fields::{Reader, Sink};
+
+pub(crate) const ROLES_REQUEST: u8 = 4;
+
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct RoleRecord {
+    /// The version of the tags with which the member has published these roles.
+    pub(crate) version: u32,
+    pub(crate) roles: Arc<Roles>,
+}
+
+impl RoleRecord {
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let mut out = self.version.to_le_bytes().to_vec();
+        for (name, role) in self.roles.iter() {
+            let &Role { state, weight, has_begun, is_exclusive, list, only_sends } = role;
+            let lacks_state = state == SharedState::Missing;
+            let flags = [
+                role.shares_state(),
+                lacks_state,
+                has_begun,
+                is_exclusive,
+                only_sends,
+                list.is_some(),
+            ];
+            out.put_prefixed(name.as_bytes());
+            out.put(&[flags.iter().rfold(0, |bits, flag| bits << 1 | u8::from(*flag)), weight]);
+            out.put(&list.unwrap_or(0).to_le_bytes());
+        }
+        out
+    }
+
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
+        let (mut reader, mut roles) = (Reader::new(bytes), Roles::new());
+        let version = reader.u32()?;
+        while !reader.rest().is_empty() {
+            let name = str::from_utf8(reader.prefixed()?).ok().filter(|it| is_valid_group_name(it));
+            let is_next = |name: &&str| roles.keys().next_back().is_none_or(|last| **last < **name);
+            let name = name.filter(is_next).ok_or(DecodeError::BadField("group"))?;
+            let (flags, weight, list) = (reader.u8()?, reader.u8()?, reader.u32()?);
+            if weight > limits::GROUP_WEIGHT || roles.len() >= limits::GROUPS {
+                return Err(DecodeError::BadField("roles"));
+            }
+            let flag = |bit: u8| flags >> bit & 1 != 0;
+            let state = match (flag(0), flag(1)) {
+                (false, _) => SharedState::None,
+                (true, true) => SharedState::Missing,
+                (true, false) => SharedState::Present,
+            };
+            let (has_begun, is_exclusive, only_sends) = (flag(2), flag(3), flag(4));
+            let list = flag(5).then_some(list);
+            roles.insert(
+                name.into(),
+                Role { state, weight, has_begun, is_exclusive, list, only_sends },
+            );
+        }
+        Ok(Self { version, roles: Arc::new(roles) })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn record(count: usize) -> RoleRecord {
+        let role = |number: usize| Role {
+            state: [SharedState::None, SharedState::Missing, SharedState::Present][number % 3],
+            weight: (number % 101) as u8,
+            has_begun: number & 1 != 0,
+            is_exclusive: number & 2 != 0,
+            only_sends: number & 4 != 0,
+            list: (number & 8 != 0).then_some(number as u32 - number as u32 % 16),
+        };
+        let roles = (0..count).map(|number| (format!("group-{number}").into(), role(number)));
+        RoleRecord { version: 7, roles: Arc::new(roles.collect()) }
+    }
+
+    #[test]
+    fn a_record_is_read_as_it_was_written_up_to_the_limit() {
+        let bytes = record(limits::GROUPS).encode();
+        assert_eq!(RoleRecord::decode(&bytes), Ok(record(limits::GROUPS)));
+        assert_eq!(RoleRecord::decode(&bytes[..bytes.len() - 1]), Err(DecodeError::Truncated));
+        assert!(RoleRecord::decode(&record(limits::GROUPS + 1).encode()).is_err());
+        assert_eq!(record(1).encode(), b"\x07\0\0\0\x07group-0\0\0\0\0\0\0");
+    }
+}
