@@ -1,9 +1,13 @@
 //! The lasting TCP connections of groups: frames arrive in order, and late if segments are lost.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 use std::time::Duration;
 
-use seafoam_proto::{GroupAction, GroupFlow, GroupFrame, StreamFailure, Time};
+use seafoam_proto::{
+    GroupAction, GroupFlow, GroupFrame, GroupFrameHead, GroupFrameKind, GroupRun, Notice,
+    StreamFailure, Time,
+};
 
 use crate::host::Arrival;
 use crate::world::World;
@@ -12,6 +16,10 @@ use crate::world::World;
 const REPEAT: Duration = Duration::from_secs(1);
 /// Delay by retransmissions from which a connection counts as stalled.
 const STALL: Duration = Duration::from_secs(1);
+
+/// Limits of the payloads in a run and of their number. They bound the copying, as the runtime's buffer does.
+const RUN_BYTES: usize = 16 << 10;
+const RUN_FRAMES: usize = 16;
 
 /// The two ends of a connection: the node that has opened it, and the other one.
 const CLIENT: usize = 0;
@@ -24,7 +32,8 @@ pub(crate) enum AtEnd {
     Request(Vec<u8>),
     /// The answer to the request.
     Answer(Result<Vec<u8>, StreamFailure>),
-    Frame(GroupFrame),
+    /// Frames that one read returns.
+    Frames(Vec<GroupFrame>),
     /// The other end has closed the connection, or its process has ended.
     Closed,
     /// It is time to try again to send.
@@ -144,13 +153,31 @@ impl World {
         self.post(at, node, Arrival::Connection { number, end, what });
     }
 
+    /// Returns whether frames take the paths for batches. The runtime uses both.
+    const fn batches_frames(&self) -> bool {
+        self.seed % 2 == 1
+    }
+
     /// Sends all frames that an end has, in their order.
     fn flush(&mut self, node: usize, token: u64) {
         let Some(&(number, end)) = self.connections.numbers.get(&(node, token)) else { return };
-        while let Some(frame) = self.engine_mut(node).and_then(|it| it.next_group_frame(token)) {
-            if let Some(end) = self.connections.end((number, end)) {
-                end.unsent.push_back(frame);
+        let (is_batched, mut frames) = (self.batches_frames(), Vec::new());
+        match self.engine_mut(node) {
+            Some(engine) if is_batched => {
+                engine.take_group_frames(token, &mut |head, payload| {
+                    let head = GroupFrameHead::decode(head).ok().flatten().into_iter();
+                    frames.extend(head.map(|it| GroupFrame {
+                        payload: Arc::clone(payload),
+                        ..it.with_payload(&[])
+                    }));
+                    true
+                });
             }
+            Some(engine) => frames.extend(std::iter::from_fn(|| engine.next_group_frame(token))),
+            None => {}
+        }
+        if let Some(end) = self.connections.end((number, end)) {
+            end.unsent.extend(frames);
         }
         self.transport(number, end);
         let Some(now) = self.hosts.get(node).map(|host| host.clock.at(self.now)) else { return };
@@ -165,6 +192,7 @@ impl World {
         let [from, to] = [end, other].map(|end| ends.get(end).map_or(0, |end| end.node));
         let run = ends.get(other).map_or(0, |end| end.run);
         let lives = self.hosts.get(to).is_some_and(|it| it.runs == run && it.engine.is_some());
+        let mut reads: Vec<(Time, Vec<GroupFrame>)> = Vec::new();
         while let Some(frame) =
             self.connections.end((number, end)).and_then(|it| it.unsent.pop_front())
         {
@@ -174,19 +202,25 @@ impl World {
                     end.unsent.push_front(frame);
                 }
                 self.arrive_at(self.now + REPEAT, (from, number, end), AtEnd::Repeat);
-                return;
+                break;
             };
             if !lives {
                 // The kernel there resets the connection.
                 self.arrive_at(self.now + delay * 2, (from, number, end), AtEnd::Closed);
-                return;
+                break;
             }
             self.stream_bytes += length as u64;
             let at = self.now + delay;
             let Some(receiver) = self.connections.end((number, other)) else { return };
             receiver.last = receiver.last.max(at);
             let at = receiver.last;
-            self.arrive_at(at, (to, number, other), AtEnd::Frame(frame));
+            match reads.last_mut().filter(|(last, _)| *last == at && self.batches_frames()) {
+                Some((_, frames)) => frames.push(frame),
+                None => reads.push((at, vec![frame])),
+            }
+        }
+        for (at, frames) in reads {
+            self.arrive_at(at, (to, number, other), AtEnd::Frames(frames));
         }
     }
 
@@ -234,11 +268,12 @@ impl World {
                 }
             }
             // The engine has closed this end, so the kernel resets the connection.
-            AtEnd::Frame(_) if own.token.is_none() => self.tell_end(number, 1 - end),
+            AtEnd::Frames(_) if own.token.is_none() => self.tell_end(number, 1 - end),
             AtEnd::Repeat if own.token.is_none() => self.tell_end(number, 1 - end),
-            AtEnd::Frame(frame) => {
-                own.held.push_back(frame);
-                if own.held.len() == 1 {
+            AtEnd::Frames(frames) => {
+                let is_reading = own.held.is_empty();
+                own.held.extend(frames);
+                if is_reading {
                     self.read_on(node, number, end);
                 }
             }
@@ -257,6 +292,9 @@ impl World {
     fn read_on(&mut self, node: usize, number: u64, end: usize) {
         let Some(now) = self.hosts.get(node).map(|host| host.clock.at(self.now)) else { return };
         loop {
+            if self.batches_frames() {
+                self.read_run(node, number, end);
+            }
             let own = self.connections.end((number, end));
             let Some((token, frame)) = own.and_then(|it| Some((it.token?, it.held.pop_front()?)))
             else {
@@ -274,6 +312,24 @@ impl World {
                 Some(GroupFlow::Close) | None => return self.close_connection(number, None),
             }
         }
+    }
+
+    /// Passes the messages at the front of the received frames to the engine as a run, if it accepts them.
+    fn read_run(&mut self, node: usize, number: u64, end: usize) -> Option<()> {
+        let own = self.connections.end((number, end))?;
+        let is_short_message =
+            |it: &&GroupFrame| it.kind == GroupFrameKind::Message && it.payload.len() <= RUN_BYTES;
+        let mut bytes = Vec::new();
+        for frame in own.held.iter().take_while(is_short_message).take(RUN_FRAMES) {
+            bytes.extend_from_slice(&frame.head());
+            bytes.extend_from_slice(&frame.payload);
+        }
+        let (run, host) = (GroupRun::find(&bytes)?, self.hosts.get_mut(node)?);
+        let (group, sender) = host.engine.as_mut()?.handle_group_run(own.token?, run)?;
+        let events = run.events(sender, bytes);
+        own.held.drain(..events.len());
+        host.run_events.extend(events.map(|event| Notice::Group { group, event }));
+        Some(())
     }
 
     /// Closes one end of a connection, whose engine knows it. The other end first gets what was sent.

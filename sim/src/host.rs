@@ -8,7 +8,7 @@ use seafoam_proto::claims::ClaimWrite;
 use seafoam_proto::election::{ListFile, StoredTerm, TermFile};
 use seafoam_proto::unstable::{RegisterRow, StoreRequest, StoreResponse};
 use seafoam_proto::{Engine, StreamFailure, TcpProbeResult, Time, Transmit};
-use seafoam_proto::{Node, NodeStatus};
+use seafoam_proto::{Node, NodeStatus, Notice};
 
 use crate::claims::ClaimFile;
 use crate::connections::AtEnd;
@@ -166,6 +166,8 @@ impl Default for Disk {
 #[derive(Default)]
 pub(crate) struct Host {
     pub(crate) engine: Option<Engine>,
+    /// The events of runs of messages. They come before the engine's next notices.
+    pub(crate) run_events: VecDeque<Notice>,
     pub(crate) view: BTreeMap<Arc<str>, Node>,
     /// Status of each member by number. Large worlds use it instead of `view`.
     pub(crate) slim: Option<Vec<Option<NodeStatus>>>,

@@ -341,7 +341,9 @@ impl World {
         let mut told = self.take_changes(node);
         self.take_work_notices(node, &mut read);
         let Some(host) = self.hosts.get_mut(node) else { return };
-        while let Some(notice) = host.engine.as_mut().and_then(|engine| engine.poll_notice()) {
+        while let Some(notice) =
+            host.run_events.pop_front().or_else(|| host.engine.as_mut()?.poll_notice())
+        {
             self.trace.notice(&notice);
             if self.happened.is_some() {
                 told.push(Happening::Told(notice.clone()));

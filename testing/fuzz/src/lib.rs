@@ -12,6 +12,7 @@
 // Each check handles only the kinds of output that it knows.
 #![allow(clippy::wildcard_enum_match_arm)]
 
+mod groups;
 mod packets;
 mod script;
 mod source;
@@ -23,6 +24,7 @@ mod world;
 
 pub mod mutate;
 
+pub use groups::{Reached, groups, play_groups};
 pub use script::engine;
 pub use tags::tags;
 pub use wire::{datagram, stream};
@@ -31,8 +33,13 @@ pub use wire::{datagram, stream};
 pub type Target = fn(&[u8]);
 
 /// All targets with the names of their corpora.
-pub const TARGETS: &[(&str, Target)] =
-    &[("datagram", datagram), ("stream", stream), ("tags", tags), ("engine", engine)];
+pub const TARGETS: &[(&str, Target)] = &[
+    ("datagram", datagram),
+    ("stream", stream),
+    ("tags", tags),
+    ("engine", engine),
+    ("groups", groups),
+];
 
 /// Name of the cluster in all targets.
 const CLUSTER: &str = "seafoam";

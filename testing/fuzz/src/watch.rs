@@ -202,7 +202,10 @@ impl Watch {
             }
             Notice::Group {
                 event:
-                    GroupEvent::Message { .. } | GroupEvent::Request { .. } | GroupEvent::State { .. },
+                    GroupEvent::Message { .. }
+                    | GroupEvent::Request { .. }
+                    | GroupEvent::Lagged { .. }
+                    | GroupEvent::State { node: Some(_), wanted: true, .. },
                 ..
             } => self.messages += 1,
             Notice::Event(Event::Conflict { node, .. }) => assert_eq!(&*node.name, ME),

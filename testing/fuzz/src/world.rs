@@ -6,11 +6,12 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use seafoam_proto::election::{ListFile, StoredTerm, TermFile};
+use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::wire::{Carrier, Message, Packet};
+use seafoam_proto::{AllSettings, Config, GroupAction, GroupRun, Node};
 use seafoam_proto::{
     Change, Engine, LocalNode, Notice, StreamFailure, TcpProbeResult, Time, Transmit,
 };
-use seafoam_proto::{Config, Node, Settings};
 
 use crate::packets::{self, ME, Overheard, SPEAKERS};
 use crate::tag;
@@ -26,8 +27,8 @@ pub fn own_address() -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], 1000))
 }
 
-fn resolved(config: &Config) -> Settings {
-    match config.resolve() {
+fn resolved(config: &Config) -> AllSettings {
+    match config.resolve_all() {
         Ok(settings) => settings,
         Err(error) => panic!("{error}"),
     }
@@ -52,6 +53,9 @@ pub struct World {
     pub pings: VecDeque<Ping>,
     pub streams: Vec<u64>,
     pub tcp_probes: Vec<u64>,
+    /// The connections of groups, including those that have ended.
+    pub connections: Vec<u64>,
+    tickets: u64,
     /// Terms that the engine wants to store on disk.
     pub writes: Vec<TermFile>,
     /// Lists of lighthouses that the engine wants to store on disk.
@@ -77,6 +81,7 @@ impl World {
             seed: 7,
         };
         let mut engine = Engine::new(Time::ZERO, 5_000_000, &settings, me);
+        engine.apply_later_settings(&settings);
         if settings.state_dir.is_some() {
             engine.restore_list(true, None);
             engine.restore_terms(Time::ZERO, StoredTerm::Missing);
@@ -92,6 +97,8 @@ impl World {
             pings: VecDeque::new(),
             streams: Vec::new(),
             tcp_probes: Vec::new(),
+            connections: Vec::new(),
+            tickets: 0,
             writes: Vec::new(),
             lists: Vec::new(),
             numbers: VecDeque::new(),
@@ -182,9 +189,31 @@ impl World {
 
     /// Calls a method of the engine. The result is part of the hash.
     pub fn command<T: std::fmt::Debug>(&mut self, call: impl FnOnce(&mut Engine, Time) -> T) {
+        self.call(call);
+    }
+
+    /// Does the same as [`command`](Self::command), and returns the result.
+    pub fn call<T: std::fmt::Debug>(&mut self, call: impl FnOnce(&mut Engine, Time) -> T) -> T {
         let outcome = call(&mut self.engine, self.now);
         format!("{outcome:?}").hash(&mut self.trace);
         self.settle(&Input::command());
+        outcome
+    }
+
+    /// Returns a ticket that no earlier call has, as the runtime does.
+    pub const fn next_ticket(&mut self) -> u64 {
+        self.tickets += 1;
+        self.tickets
+    }
+
+    /// Passes in a run of messages, and checks its events. Returns whether the engine has accepted it.
+    pub fn run(&mut self, token: u64, run: GroupRun, frames: Vec<u8>) -> bool {
+        let Some((group, sender)) = self.engine.handle_group_run(token, run) else { return false };
+        let notices = run.events(sender, frames).map(|event| Notice::Group { group, event });
+        let outputs = Outputs { notices: notices.collect(), ..Outputs::default() };
+        self.watch.look(&Input::command(), &outputs, &self.engine);
+        self.settle(&Input::command());
+        true
     }
 
     /// Removes a node. It can then rejoin as a new one.
@@ -263,6 +292,9 @@ impl World {
         let mut outputs = Outputs::default();
         while let Some(action) = self.engine.poll_group_action() {
             format!("{action:?}").hash(&mut self.trace);
+            if let GroupAction::Connect { token, .. } = action {
+                self.connections.push(token);
+            }
         }
         while let Some(transmit) = self.engine.poll_transmit() {
             self.take(&transmit);

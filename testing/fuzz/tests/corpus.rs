@@ -81,3 +81,17 @@ fn tags() {
 fn stories() {
     target("engine", 3_000);
 }
+
+#[test]
+fn groups() {
+    target("groups", 500);
+}
+
+#[test]
+fn the_corpus_of_groups_reaches_connections_and_runs() {
+    let reached: Vec<_> =
+        corpus("groups").iter().map(|(_, bytes)| seafoam_fuzz::play_groups(bytes)).collect();
+    assert!(reached.iter().any(|it| it.frames > 0), "{reached:?}");
+    assert!(reached.iter().any(|it| it.runs > 0), "{reached:?}");
+    assert!(reached.iter().any(|it| it.written > 0), "{reached:?}");
+}

@@ -1,0 +1,4 @@
+//! The target `groups` under libFuzzer; `make fuzz` builds and runs it.
+#![no_main]
+
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| seafoam_fuzz::groups(bytes));
