@@ -10,7 +10,6 @@
 
 #![forbid(unsafe_code)]
 
-mod abouts;
 mod announcements;
 pub mod api;
 mod arbiter;
@@ -18,6 +17,7 @@ mod broadcast;
 mod buffer_pool;
 pub mod claims;
 mod context;
+mod descriptions;
 pub mod election;
 pub mod engine;
 mod gossip_queue;

@@ -18,7 +18,7 @@ pub(crate) enum Local {
     Frame(Vec<u8>),
     /// The witness reads the end of the connection.
     End,
-    /// The testator notices that the witness has closed the connection.
+    /// The owner of a will notices that the witness has closed the connection.
     Closed,
 }
 
@@ -83,9 +83,9 @@ impl World {
     }
 
     fn close_at_witness(&mut self, number: u64) {
-        let is_testator = |host: &crate::host::Host| host.local.witness.unzip().0 == Some(number);
-        if let Some(testator) = self.hosts.iter().position(is_testator) {
-            self.post_local(testator, number, Local::Closed);
+        let is_owner = |host: &crate::host::Host| host.local.witness.unzip().0 == Some(number);
+        if let Some(owner) = self.hosts.iter().position(is_owner) {
+            self.post_local(owner, number, Local::Closed);
         }
     }
 

@@ -31,7 +31,7 @@ enum Opinion {
 
 /// What happened, and how long the cluster took to notice. All times are in milliseconds.
 #[derive(Clone, Debug, Serialize)]
-pub struct Deed {
+pub struct Incident {
     pub at: u64,
     #[serde(flatten)]
     pub what: What,
@@ -64,7 +64,7 @@ pub struct Game {
     pub cluster: Cluster,
     pub setup: Setup,
     /// What happened so far, oldest first.
-    pub deeds: Vec<Deed>,
+    pub deeds: Vec<Incident>,
     /// Actions that still have to be repeated, with their times.
     script: VecDeque<(u64, Action)>,
     paused: BTreeSet<usize>,
@@ -255,7 +255,13 @@ impl Game {
         if self.deeds.len() >= MOST_DEEDS {
             self.deeds.remove(0);
         }
-        self.deeds.push(Deed { at: self.now(), what, suspected: None, dead: None, known: None });
+        self.deeds.push(Incident {
+            at: self.now(),
+            what,
+            suspected: None,
+            dead: None,
+            known: None,
+        });
     }
 
     /// Forgets what a process knew that has ended.
@@ -288,8 +294,8 @@ impl Game {
         if let Some(place) = place {
             *place = opinion;
         }
-        let passed = |deed: &Deed| self.now().saturating_sub(deed.at);
-        let victim = |deed: &Deed| {
+        let passed = |deed: &Incident| self.now().saturating_sub(deed.at);
+        let victim = |deed: &Incident| {
             matches!(&deed.what,
             What::Action(Action::Kill { node: name } | Action::Pause { node: name } | Action::Unplug { node: name })
             if **name == *node.name)
@@ -429,7 +435,7 @@ pub struct Picture {
     leader: Option<usize>,
     is_replay: bool,
     /// Newest first.
-    deeds: Vec<Deed>,
+    deeds: Vec<Incident>,
     packets: Vec<(u64, usize, usize)>,
     setup: Setup,
 }
@@ -506,7 +512,7 @@ mod tests {
         let leader = game.cluster.leader().expect("a leader").to_owned();
         game.act(&kill(&leader)).expect("it runs");
         run(&mut game, 8000);
-        let killed = |deed: &&Deed| matches!(deed.what, What::Action(Action::Kill { .. }));
+        let killed = |deed: &&Incident| matches!(deed.what, What::Action(Action::Kill { .. }));
         let deed = game.deeds.iter().find(killed).expect("it is told");
         let times = [deed.suspected, deed.dead, deed.known].map(|time| time.expect("a time"));
         assert!(times.is_sorted() && times[0] > 0 && times[2] < 3000, "{times:?}");

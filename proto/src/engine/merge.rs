@@ -151,7 +151,7 @@ impl Engine {
         self.broadcasts.on_new_member(&self.ctx, member.short_id);
         let id = self.ctx.members.insert(member);
         self.forgotten.remove(&record.identity.name);
-        self.abouts.on_new_member(&mut self.ctx, now);
+        self.descriptions.on_new_member(&mut self.ctx, now);
         self.settle_named(id);
         self.probe_soon(id);
         self.probe_shared_address(now, record.address);
@@ -234,7 +234,7 @@ impl Engine {
         let before =
             self.ctx.members.get(id).map_or(NodeStatus::Dead, |old| public_status(old.status));
         self.ctx.members.update(id, |member| *member = fresh);
-        self.abouts.on_new_member(&mut self.ctx, now);
+        self.descriptions.on_new_member(&mut self.ctx, now);
         self.member_changed(now, id);
         self.repeat_pings(now, id);
         self.probe_shared_address(now, record.address);

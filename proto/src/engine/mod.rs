@@ -46,7 +46,6 @@ use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::abouts::Abouts;
 use crate::api::config::Settings;
 use crate::api::node::with_meta;
 use crate::api::stats::Stats;
@@ -54,6 +53,7 @@ use crate::arbiter::Arbiter;
 use crate::broadcast::Broadcasts;
 use crate::claims::Claims;
 use crate::context::Context;
+use crate::descriptions::Descriptions;
 use crate::election::Election;
 use crate::groups::Groups;
 use crate::hash;
@@ -129,7 +129,7 @@ pub struct Engine {
     syncs: Syncs,
     discovery: Discovery,
     forgotten: Forgotten,
-    abouts: Abouts,
+    descriptions: Descriptions,
     full_table: FullTable,
     reconnection: Reconnection,
     datacenters: Datacenters,
@@ -217,7 +217,7 @@ impl Engine {
             syncs: Syncs::new(now),
             discovery: Discovery::new(now),
             forgotten: Forgotten::default(),
-            abouts: Abouts::default(),
+            descriptions: Descriptions::default(),
             full_table: FullTable::default(),
             reconnection: Reconnection::default(),
             datacenters: Datacenters::default(),
@@ -327,7 +327,7 @@ impl Engine {
                     self.with_groups(now, |groups, env| groups.delivery_timer(env, ticket));
                 }
                 Timer::GroupSlow(at) => self.with_groups(now, |it, env| it.slow_timer(env, at)),
-                Timer::About => self.abouts.round(&mut self.ctx, now),
+                Timer::About => self.descriptions.round(&mut self.ctx, now),
                 Timer::Announce => self.announce(now),
                 Timer::Answer(to) => self.answer_announcement(now, to),
                 Timer::Election => self.election_tick(now),

@@ -25,7 +25,7 @@ impl Engine {
         self.ctx.updates.end(id);
         self.datacenters.across.end(id);
         self.forget_probes(id);
-        self.abouts.remove(id);
+        self.descriptions.remove(id);
         self.ctx.roles.remove(id);
         self.unicast.fail_messages_to(&mut self.ctx, now, id);
         self.with_groups(now, |groups, env| {

@@ -250,7 +250,7 @@ impl Engine {
                 self.broadcasts.on_tally(&mut self.ctx, now, (speaker, from), tally);
             }
             if let Some(bytes) = about {
-                self.abouts.on_record(&mut self.ctx, (id, from), bytes);
+                self.descriptions.on_record(&mut self.ctx, (id, from), bytes);
             }
         }
         payload

@@ -59,7 +59,7 @@ impl Engine {
             ("named addresses", self.discovery.named.len(), members),
             ("tombstones", self.ctx.members.tombstones(), limits::TOMBSTONES),
             ("forgotten members", self.forgotten.len(), limits::TOMBSTONES),
-            ("descriptions", self.abouts.len(), members),
+            ("descriptions", self.descriptions.len(), members),
             ("addresses asked", self.discovery.asked.len(), ASKED),
             ("updates", self.ctx.updates.len(), members),
             ("members to gossip to", self.gossip.order.len(), members),

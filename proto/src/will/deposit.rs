@@ -14,14 +14,14 @@ pub struct Will {
     pub note: Vec<u8>,
 }
 
-/// A message of a testator to its witness.
+/// A message of a node to the witness of its will.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum WillFrame {
     /// Replaces the will.
     Will(Will),
-    /// Removes the note from the will, because the testator could not write a newer one.
+    /// Removes the note from the will, because its owner could not write a newer one.
     DropNote,
-    /// Withdraws the will. The testator may live on after it has closed the connection.
+    /// Withdraws the will. Its owner may live on after it has closed the connection.
     Revoke,
 }
 
@@ -40,7 +40,7 @@ impl Deposit {
     }
 
     /// Returns the will. Execute it only after all frames of the connection were applied and the
-    /// testator has ended.
+    /// owner has ended.
     #[must_use]
     pub const fn will(&self) -> Option<&Will> {
         self.0.as_ref()

@@ -48,8 +48,8 @@ impl Executions {
             execution.pause = (execution.pause * 2).min(LONGEST_PAUSE);
             for id in receivers.iter().filter(|id| **id != SELF) {
                 let Some(member) = ctx.members.get(*id) else { continue };
-                let is_testator = member.short_id == execution.will.short_id;
-                if !is_testator && !execution.acknowledged.contains(&member.short_id) {
+                let is_owner = member.short_id == execution.will.short_id;
+                if !is_owner && !execution.acknowledged.contains(&member.short_id) {
                     let (to, bytes) = (member.address(), execution.will.packet(ctx));
                     ctx.transmits.push_back(Transmit::Datagram { to, bytes });
                 }

@@ -1,13 +1,13 @@
 //! Last wills: a member on the same host reports the end of a leader's or worker's process, so that
 //! the cluster need not wait for its lease or its permits.
 //!
-//! The node that gives a will is the *testator*. It keeps a local connection to one other member,
+//! The node that gives a will keeps a local connection to one other member,
 //! its *witness*, and writes the will to it. The kernel closes the connection when the process ends,
 //! and the witness then *executes* the will: it sends it to the voters and the leader.
 //!
 //! 1. Each node that takes part in an election listens on an abstract Unix socket, which members in
 //!    its network namespace can reach.
-//! 2. A testator tries up to 32 members outside its process: first those with its IP address, and
+//! 2. A node tries up to 32 members outside its process: first those with its IP address, and
 //!    the oldest of them. It chooses again if the witness closes the connection or is not ALIVE. A
 //!    witness keeps up to 32 wills.
 //! 3. The will names the instance, not a ballot, so it covers all renewals and no later process. A
@@ -27,18 +27,18 @@
 mod deposit;
 mod execution;
 mod frame;
-mod testator;
+mod own;
 
 pub use deposit::{Deposit, Will, WillFrame};
 pub(crate) use execution::Executions;
 pub(crate) use frame::Place;
 pub use frame::{DROP_NOTE, FRAME_BYTES, REVOKE};
-pub(crate) use testator::Testator;
-pub use testator::WillAction;
+pub(crate) use own::OwnWill;
+pub use own::WillAction;
 
 /// The state of a node whose driver has local sockets for wills.
 pub(crate) struct Wills {
     pub(crate) place: Place,
-    pub(crate) testator: Testator,
+    pub(crate) own: OwnWill,
     pub(crate) executions: Executions,
 }

@@ -13,7 +13,7 @@ use crate::work::assignment::{Assigner, KeySet, MAX_EXCEPTIONS, Record, SLOTS, t
 use crate::work::jobs::{Job, job_of};
 use crate::work::key_lists::MAX_LISTS;
 use crate::work::{KeyWork, Work};
-use crate::work_report::{Outlook, Subject, WorkGauges};
+use crate::work_report::{Coverage, Subject, WorkGauges};
 
 /// Returns the hash under which a report has a key.
 pub(crate) fn key_hash(key: &str) -> u64 {
@@ -113,16 +113,16 @@ impl Work {
     }
 
     /// Returns what the leader's table shows of each group and job that has workers.
-    pub(crate) fn outlooks(&self, ctx: &Context, now: Time) -> Vec<(Subject, Outlook)> {
-        let outlooks = self.leader.assigners().filter_map(|(name, assigner)| {
+    pub(crate) fn coverages(&self, ctx: &Context, now: Time) -> Vec<(Subject, Coverage)> {
+        let coverages = self.leader.assigners().filter_map(|(name, assigner)| {
             let records = assigner.workers().map(|(_, it)| it).filter(|it| now < it.until);
             let heard =
                 records.clone().filter(|record| silence(ctx, now, assigner, record).is_none());
             if let Some(job) = job_of(name) {
                 heard.clone().find(|record| record.offer.weight > 0)?;
                 let is_idle = heard.clone().all(|record| record.told.1.is_empty());
-                let outlook = Outlook { idle_slots: is_idle.into(), may_be_idle: is_idle };
-                return Some((Subject::Job(job.into()), outlook));
+                let coverage = Coverage { idle_slots: is_idle.into(), may_be_idle: is_idle };
+                return Some((Subject::Job(job.into()), coverage));
             }
             records.clone().next()?;
             let worked = |record: &Record| record.told.1.without(&record.offer.declined);
@@ -135,11 +135,11 @@ impl Work {
             let may_be_idle = !idle.is_empty()
                 || records.clone().any(hides_keys)
                 || has_too_many_lists(ctx, name);
-            let outlook =
-                Outlook { idle_slots: idle.rounded_up().slot_count().into(), may_be_idle };
-            Some((Subject::Group(Arc::clone(name)), outlook))
+            let coverage =
+                Coverage { idle_slots: idle.rounded_up().slot_count().into(), may_be_idle };
+            Some((Subject::Group(Arc::clone(name)), coverage))
         });
-        outlooks.collect()
+        coverages.collect()
     }
 }
 

@@ -13,7 +13,7 @@ mod watch;
 use std::sync::Arc;
 
 pub(crate) use survey::{Peer, Survey};
-pub(crate) use watch::{Outlook, Subject, Watch};
+pub(crate) use watch::{Coverage, Subject, Watch};
 
 /// Selects what a [`WorkReport`](crate::WorkReport) contains.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -33,7 +33,7 @@ pub(crate) enum Subject {
 
 /// What the leader's table shows of one subject.
 #[derive(Clone, Copy)]
-pub(crate) struct Outlook {
+pub(crate) struct Coverage {
     /// Number of hash slots with keys that no worker has. A job has one slot.
     pub(crate) idle_slots: u64,
     /// Whether only a survey can show that all of its work has a worker.
@@ -41,7 +41,7 @@ pub(crate) struct Outlook {
 }
 
 #[derive(Default)]
-struct Spell {
+struct IdlePeriod {
     /// Since when work has been idle, or `None` if it no longer is.
     since: Option<Time>,
     /// Earliest time of the next survey.
@@ -57,7 +57,7 @@ struct Spell {
 #[derive(Default)]
 pub(crate) struct Watch {
     next_look: Time,
-    spells: BTreeMap<Subject, Spell>,
+    idle_periods: BTreeMap<Subject, IdlePeriod>,
 }
 
 impl Watch {
@@ -68,7 +68,7 @@ impl Watch {
 
     /// Forgets everything, because this node does not lead.
     pub(crate) fn stop(&mut self) {
-        self.spells.clear();
+        self.idle_periods.clear();
     }
 
     /// Takes note of which subjects have idle work. Returns the query of a survey to begin, whose
@@ -77,29 +77,29 @@ impl Watch {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        subjects: &BTreeMap<Subject, Outlook>,
+        subjects: &BTreeMap<Subject, Coverage>,
         may_survey: bool,
     ) -> Option<WorkQuery> {
         self.next_look = now + LOOK_INTERVAL;
-        for (subject, _) in subjects.iter().filter(|(_, outlook)| outlook.may_be_idle) {
-            self.spells.entry(subject.clone()).or_default().since.get_or_insert(now);
+        for (subject, _) in subjects.iter().filter(|(_, coverage)| coverage.may_be_idle) {
+            self.idle_periods.entry(subject.clone()).or_default().since.get_or_insert(now);
         }
-        for (subject, spell) in &mut self.spells {
-            let is_idle = subjects.get(subject).map(|outlook| outlook.may_be_idle);
+        for (subject, period) in &mut self.idle_periods {
+            let is_idle = subjects.get(subject).map(|coverage| coverage.may_be_idle);
             if is_idle != Some(true) {
-                spell.since = None;
-                if std::mem::take(&mut spell.idle_count) > 0 {
+                period.since = None;
+                if std::mem::take(&mut period.idle_count) > 0 {
                     ctx.log(LogLevel::Info, recovery(subject, is_idle.is_some()));
                 }
             }
         }
-        self.spells.retain(|_, spell| spell.since.is_some() || now < spell.next_survey);
+        self.idle_periods.retain(|_, period| period.since.is_some() || now < period.next_survey);
         let patience = MIN_PATIENCE.max(ctx.settings.leader_lease() * 10 / 3);
         let mut names = Vec::new();
-        for (Subject::Group(name) | Subject::Job(name), spell) in &mut self.spells {
-            let is_long = spell.since.is_some_and(|since| now >= since + patience);
-            if may_survey && is_long && now >= spell.next_survey {
-                (spell.is_surveyed, spell.next_survey) = (true, now + WARNING_INTERVAL);
+        for (Subject::Group(name) | Subject::Job(name), period) in &mut self.idle_periods {
+            let is_long = period.since.is_some_and(|since| now >= since + patience);
+            if may_survey && is_long && now >= period.next_survey {
+                (period.is_surveyed, period.next_survey) = (true, now + WARNING_INTERVAL);
                 names.push(Arc::clone(name));
             }
         }
@@ -109,13 +109,13 @@ impl Watch {
 
     /// Logs the idle work that a survey has confirmed.
     pub(crate) fn on_report(&mut self, ctx: &mut Context, now: Time, report: &WorkReport) {
-        for (subject, spell) in &mut self.spells {
-            let is_surveyed = std::mem::take(&mut spell.is_surveyed);
-            let Some(since) = spell.since.filter(|_| is_surveyed) else { continue };
+        for (subject, period) in &mut self.idle_periods {
+            let is_surveyed = std::mem::take(&mut period.is_surveyed);
+            let Some(since) = period.since.filter(|_| is_surveyed) else { continue };
             if let Some((count, text)) = warning(subject, now.since(since).as_secs(), report) {
-                (spell.idle_count, spell.next_survey) = (count, now + WARNING_INTERVAL);
+                (period.idle_count, period.next_survey) = (count, now + WARNING_INTERVAL);
                 ctx.log(LogLevel::Warn, text);
-            } else if std::mem::take(&mut spell.idle_count) > 0 {
+            } else if std::mem::take(&mut period.idle_count) > 0 {
                 ctx.log(LogLevel::Info, recovery(subject, true));
             }
         }
@@ -123,7 +123,7 @@ impl Watch {
 
     /// Returns the number of keys without a worker that the last warning had, if it still applies.
     pub(crate) fn idle_count(&self, subject: &Subject) -> u64 {
-        self.spells.get(subject).map_or(0, |spell| spell.idle_count)
+        self.idle_periods.get(subject).map_or(0, |period| period.idle_count)
     }
 }
 

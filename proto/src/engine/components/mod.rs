@@ -1,11 +1,11 @@
 //! The connection between the engine and its components: the public calls that it passes on, and the
 //! effects that it applies. The rules are in the components themselves.
 
-mod abouts;
 mod arbiter;
 mod broadcasts;
 mod claims;
 mod decider;
+mod descriptions;
 mod election;
 pub(super) mod encryption;
 mod groups;

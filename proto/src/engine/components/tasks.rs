@@ -80,7 +80,7 @@ impl Engine {
 
     /// Takes the run that a call offers. Returns `None` if it offers none at this instant.
     pub(crate) fn start_run(&mut self, now: Time, id: RunId) -> Option<Grant> {
-        let host = self.abouts.get(&self.ctx, SELF).map(|about| Arc::from(about.host));
+        let host = self.descriptions.get(&self.ctx, SELF).map(|about| Arc::from(about.host));
         self.with_tasks(now, |tasks, node| tasks.start(node, id, host.unwrap_or_default()))
     }
 

@@ -7,7 +7,7 @@ use crate::election::own_owner;
 use crate::engine::Engine;
 use crate::members::MemberId;
 use crate::time::Time;
-use crate::will::{Executions, Place, Testator, Will, WillAction, WillFrame, Wills};
+use crate::will::{Executions, OwnWill, Place, Will, WillAction, WillFrame, Wills};
 use crate::wire::Message;
 
 /// Number of leases for which a witness sends a will. All permits have expired by then.
@@ -26,8 +26,8 @@ impl Engine {
         }
         let place = Place(place.to_owned());
         let name = place.socket_of(&self.ctx, self.ctx.me().identity.instance);
-        let (testator, executions) = (Testator::default(), Executions::default());
-        self.wills = Some(Box::new(Wills { place, testator, executions }));
+        let (own, executions) = (OwnWill::default(), Executions::default());
+        self.wills = Some(Box::new(Wills { place, own, executions }));
         Some(name)
     }
 
@@ -37,19 +37,19 @@ impl Engine {
     /// a permit must be in the will before it leaves the process.
     pub fn poll_will(&mut self, now: Time) -> Option<WillAction> {
         let revision = self.handover_revision();
-        let testator = &mut self.wills.as_mut()?.testator;
-        if let Some(action) = testator.poll_action() {
+        let own = &mut self.wills.as_mut()?.own;
+        if let Some(action) = own.poll_action() {
             return Some(action);
         }
-        let witness = testator.update(revision)?;
+        let witness = own.update(revision)?;
         let note = self.handover_note(now).unwrap_or_default();
         let will = Will { owner: own_owner(&self.ctx), short_id: self.ctx.short_id(), note };
-        let Wills { place, testator, .. } = self.wills.as_deref_mut()?;
+        let Wills { place, own, .. } = self.wills.as_deref_mut()?;
         match place.write(&self.ctx, self.channel.as_deref_mut(), &will, witness) {
             Some(frame) => Some(WillAction::Write(frame)),
             None => {
-                testator.revoke();
-                testator.poll_action()
+                own.revoke();
+                own.poll_action()
             }
         }
     }
@@ -58,14 +58,14 @@ impl Engine {
     /// connection, or `None`.
     pub fn handle_witness(&mut self, index: Option<usize>) {
         if let Some(wills) = &mut self.wills {
-            wills.testator.on_connected(&mut self.ctx, index);
+            wills.own.on_connected(&mut self.ctx, index);
         }
     }
 
     /// Reports that the witness has closed the connection.
     pub fn handle_witness_closed(&mut self, now: Time) {
         if let Some(wills) = &mut self.wills {
-            wills.testator.on_closed(&mut self.ctx, now);
+            wills.own.on_closed(&mut self.ctx, now);
         }
     }
 
@@ -93,18 +93,18 @@ impl Engine {
     /// Makes sure that this node has a will, because it leads or asks for work.
     pub(in crate::engine) fn require_will(&mut self, now: Time) {
         if let Some(wills) = &mut self.wills {
-            wills.testator.require(&mut self.ctx, now);
+            wills.own.require(&mut self.ctx, now);
         }
     }
 
     /// Returns whether a witness keeps the will of this node.
     pub(in crate::engine) fn has_witness(&self) -> bool {
-        self.wills.as_ref().is_some_and(|wills| wills.testator.has_witness())
+        self.wills.as_ref().is_some_and(|wills| wills.own.has_witness())
     }
 
     pub(in crate::engine) fn will_timer(&mut self, now: Time) {
-        if let Some(Wills { place, testator, .. }) = self.wills.as_deref_mut() {
-            testator.on_timer(&mut self.ctx, now, place);
+        if let Some(Wills { place, own, .. }) = self.wills.as_deref_mut() {
+            own.on_timer(&mut self.ctx, now, place);
         }
     }
 

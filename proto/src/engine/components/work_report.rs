@@ -76,13 +76,13 @@ impl Engine {
     #[must_use]
     pub fn work_gauges(&self, now: Time) -> WorkGauges {
         let mut gauges = self.work.own_gauges(now);
-        let outlooks = self.assigns_work(now).then(|| self.work.outlooks(&self.ctx, now));
-        for (subject, outlook) in outlooks.unwrap_or_default() {
+        let coverages = self.assigns_work(now).then(|| self.work.coverages(&self.ctx, now));
+        for (subject, coverage) in coverages.unwrap_or_default() {
             let idle_keys = self.work_reports.watch.idle_count(&subject);
             match subject {
-                Subject::Job(name) => gauges.jobs_idle.push((name, outlook.idle_slots)),
+                Subject::Job(name) => gauges.jobs_idle.push((name, coverage.idle_slots)),
                 Subject::Group(name) => {
-                    gauges.slots_idle.push((Arc::clone(&name), outlook.idle_slots));
+                    gauges.slots_idle.push((Arc::clone(&name), coverage.idle_slots));
                     gauges.keys_idle.push((name, idle_keys));
                 }
             }
@@ -232,7 +232,7 @@ impl Engine {
         if !self.work_reports.watch.is_due(now) {
             return;
         }
-        let subjects = self.work.outlooks(&self.ctx, now).into_iter().collect();
+        let subjects = self.work.coverages(&self.ctx, now).into_iter().collect();
         let may_survey = self.work_reports.surveys.iter().all(|(ticket, _)| ticket.is_some());
         if let Some(query) = self.work_reports.watch.look(&mut self.ctx, now, &subjects, may_survey)
         {

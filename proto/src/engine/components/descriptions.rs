@@ -13,12 +13,12 @@ use crate::timers::Timer;
 impl Engine {
     /// Sets the description that this node sends to members that ask for it.
     pub fn set_about(&mut self, about: &About) {
-        self.abouts.set_own(about);
+        self.descriptions.set_own(about);
     }
 
     /// Asks the healthy members whose description is missing, and from now on each new member.
     pub fn collect_abouts(&mut self, now: Time) {
-        self.abouts.collect(&mut self.ctx, now);
+        self.descriptions.collect(&mut self.ctx, now);
     }
 
     /// Returns whether requests for descriptions are still to be sent or answered.
@@ -35,7 +35,7 @@ impl Engine {
         if self.discovery.named.contains_key(node) {
             return Ok(None);
         }
-        Ok(self.abouts.get(&self.ctx, self.find(node)?))
+        Ok(self.descriptions.get(&self.ctx, self.find(node)?))
     }
 
     /// Returns all descriptions that this node has, by the name of the member.
@@ -44,7 +44,7 @@ impl Engine {
         let members = self.ctx.members.iter();
         members
             .filter_map(|(id, it)| {
-                Some((Arc::clone(&it.identity.name), self.abouts.get(&self.ctx, id)?))
+                Some((Arc::clone(&it.identity.name), self.descriptions.get(&self.ctx, id)?))
             })
             .collect()
     }

@@ -50,7 +50,7 @@ enum Link {
 
 /// The state of this node's own will.
 #[derive(Default)]
-pub(crate) struct Testator {
+pub(crate) struct OwnWill {
     link: Link,
     actions: VecDeque<WillAction>,
     /// The digest of the member table at the last search.
@@ -60,7 +60,7 @@ pub(crate) struct Testator {
     retry_at: Time,
 }
 
-impl Testator {
+impl OwnWill {
     /// Starts to look for a witness. From then on, this node keeps a will until it closes.
     pub(crate) fn require(&mut self, ctx: &mut Context, now: Time) {
         if matches!(self.link, Link::Unneeded) {

@@ -36,7 +36,7 @@ enum State {
 
 /// The description of this node, and those of members that it has asked.
 #[derive(Default)]
-pub(crate) struct Abouts {
+pub(crate) struct Descriptions {
     /// `None` in simulators.
     own: Option<Arc<[u8]>>,
     /// The short id and the state of members. It has at most one entry for each.
@@ -45,7 +45,7 @@ pub(crate) struct Abouts {
     is_wanted: bool,
 }
 
-impl Abouts {
+impl Descriptions {
     pub(crate) fn set_own(&mut self, own: &About) {
         self.own = Some(about::encode(own).into());
     }
