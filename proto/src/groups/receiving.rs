@@ -126,21 +126,22 @@ impl Group {
             let refusal = Err("it has joined the group only to send");
             return id.map_or(Some(()), |id| self.reply(io, id, refusal).ok());
         }
+        let missed = if kind == GroupFrameKind::Missed { Some(read_missed(&bytes)?) } else { None };
         let sender = self.count_unread(io.ctx, member, 1, cost(bytes.len()))?;
         if let Some(leaving) = &mut self.leaving {
             leaving.last_arrival = io.now;
         }
-        let event = match id {
-            Some(id) if kind == GroupFrameKind::State => {
+        let event = match (id, missed) {
+            (Some(id), _) if kind == GroupFrameKind::State => {
                 self.exchange.note_offer(id, state);
                 GroupEvent::State { node: Some(sender), id, wanted: true, bytes }
             }
-            Some(id) => GroupEvent::Request { sender, id, bytes },
-            None if kind == GroupFrameKind::Missed => {
+            (Some(id), _) => GroupEvent::Request { sender, id, bytes },
+            (None, Some(missed)) => {
                 self.exchange.catch_up(io, member, self.peers.len());
-                GroupEvent::Lagged { missed: read_missed(&bytes)? }
+                GroupEvent::Lagged { missed }
             }
-            None => GroupEvent::Message { sender, bytes },
+            (None, None) => GroupEvent::Message { sender, bytes },
         };
         self.emit(io.ctx, event);
         Some(())
