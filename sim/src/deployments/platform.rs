@@ -301,8 +301,11 @@ impl Platform {
         self.note(format_args!("node {node} exits"));
         self.note_loss_of_memory(node);
         self.claims.exited(node);
-        if self.world.engine(node).is_some_and(|it| it.all_stats().arbiter_failing > 0) {
-            self.claims.exited_without_store(node);
+        let lacks_store =
+            self.world.engine(node).is_some_and(|it| it.all_stats().arbiter_failing > 0);
+        let has_old_list = self.pods.get(&node).is_some_and(|pod| pod.list != self.list);
+        if lacks_store || has_old_list && !self.drawn.changes_by_call {
+            self.claims.exited_unheard(node);
         }
         self.work.exited(node);
         self.schedule.exited(node);

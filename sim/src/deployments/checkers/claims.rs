@@ -77,8 +77,9 @@ impl Claims {
         self.calls.retain(|_, call| call.node != node);
     }
 
-    /// Records that a process exits while it cannot withdraw its failed calls from the arbiter.
-    pub(crate) fn exited_without_store(&mut self, node: usize) {
+    /// Records that a process exits while it cannot withdraw its failed calls: the arbiter fails, or the
+    /// voters have another list.
+    pub(crate) fn exited_unheard(&mut self, node: usize) {
         for name in self.names.values_mut().filter(|name| name.failed_at.contains(&node)) {
             name.is_abandoned = true;
         }
