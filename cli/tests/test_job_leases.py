@@ -11,6 +11,9 @@ import pytest
 from machine import voters
 from program import until
 
+# A voter does not vote for one lease after its start or a pause.
+SILENCE = 4
+
 
 def test_a_job_continues_without_the_leader_and_moves_when_its_holder_is_killed(
     tmp_path: Path,
@@ -22,7 +25,7 @@ def test_a_job_continues_without_the_leader_and_moves_when_its_holder_is_killed(
         assert made.latest().process == leading
         start("c", "lead", "--job=mailer")
         made.program("lead", "--job=mailer")
-        until("c can vote", lambda: time.time_ns() > first.begin + 4 * 10**9)
+        time.sleep(SILENCE)
 
         killed = made.kill(leading)
         until("work after a lease", lambda: made.latest("mailer").end > killed + 4 * 10**9)
@@ -44,6 +47,5 @@ def test_a_job_leaves_a_paused_holder(tmp_path: Path) -> None:
             os.kill(held.process, signal.SIGSTOP)
             made.latest("mailer", after=held)
             os.kill(held.process, signal.SIGCONT)
-            resumed = time.time_ns()
-            until("it can vote again", lambda at=resumed: time.time_ns() > at + 4 * 10**9)
+            time.sleep(SILENCE)
         assert made.overlaps() == []

@@ -228,7 +228,10 @@ _REWORDED = {
 }
 
 # No version promises that further groups are refused for ever.
-_MORE_GROUPS = ('refused(&"d".repeat(60)), Err(ErrorCode::Busy)', 'refused(&"d".repeat(60)), Ok(())')
+_MORE_GROUPS = (
+    'refused(&"d".repeat(60)), Err(ErrorCode::Busy)',
+    'refused(&"d".repeat(60)), Ok(())',
+)
 
 RELEASES = (
     Release(
@@ -343,7 +346,6 @@ RELEASES = (
             **_LEADERLESS,
             # An answer of the admin endpoint can gain fields.
             "core/tests/net_admin.rs": ("NODE_FIELDS, &[])", 'NODE_FIELDS, &["about"])'),
-            "core/tests/net/groups.rs": _MORE_GROUPS,
             # The sentence for people had wrong grammar. It still begins with the status.
             "cli/tests/test_agent.py": ('"b is dead for "', '"b is dead (for "'),
             **_REWORDED,
@@ -372,8 +374,11 @@ RELEASES = (
                 "EPOCH + 1, &[message(1), message(2)]",
                 "EPOCH - 1, &[message(1), message(2)]",
             ),
-            # A program that has begun to leave can send its last messages.
-            "core/tests/net/groups.rs": ('assert_eq!(members[1].1.publish(b"x")', "// "),
+            "core/tests/net/groups.rs": (
+                *_MORE_GROUPS,
+                # A program that has begun to leave can send its last messages.
+                *('assert_eq!(members[1].1.publish(b"x")', "// "),
+            ),
             "proto/tests/engine/wire_support/json.rs": (
                 *_with_last_arm("    }\n}\n\nfn elect("),
                 *_with_last_arm("    }\n}\n\nfn witnesses("),

@@ -2,8 +2,8 @@
 """Checks the layers of groups in the engine: their order, their call cycles and their largest type.
 
 Imports do not show a cycle between files that add methods to one type, so this check follows calls.
-A call on `self` goes to that method of the same type. Any other call goes to the method of its name,
-if only one file of the crate defines it.
+A call on `self` goes to that method of the same type. Any other call goes to the method of
+its name, if only one file of the crate defines it.
 """
 
 from __future__ import annotations
