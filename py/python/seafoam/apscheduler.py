@@ -198,6 +198,9 @@ class ThreadPoolExecutor(_Claiming, pool.ThreadPoolExecutor):  # type: ignore[mi
         super().__init__(max_workers, pool_kwargs)
 
     def _do_submit_job(self, job: Job, run_times: list[datetime]) -> None:
+        if not run_times:  # there is nothing to decide
+            super()._do_submit_job(job, run_times)
+            return
         running = self._pool.submit(self._run, job, run_times, self._prepare(job, run_times))
         running.add_done_callback(partial(self._report, job.id))
 
