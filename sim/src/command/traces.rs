@@ -37,7 +37,7 @@ const SCENARIOS: &[Scenario] = &[
 /// Runs deployments, of which some have an arbiter and some `job_leases`.
 fn deploy(seed: u64) -> u64 {
     let mut options = deployments::Options::default();
-    (options.has_arbiter, options.has_job_leases) = (seed % 5 == 0, seed % 5 == 1);
+    (options.has_arbiter, options.has_job_leases) = (seed.is_multiple_of(5), seed % 5 == 1);
     deployments::run(seed, &options).trace
 }
 
