@@ -117,7 +117,8 @@ fn an_address_refers_to_the_member_that_uses_it_now() {
     };
     for own in ["a", "b", "c"] {
         let before = run(own);
-        ready(&[&first, &before], 2);
+        // The predecessor can still count as healthy, so `ready` does not show that.
+        eventually("it is known", || first.node(own).unwrap().is_some());
         crash(before);
     }
     let last = run("b2");
