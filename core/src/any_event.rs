@@ -8,6 +8,7 @@ use crate::api::event::{Event, EventKinds, GroupEvent};
 use crate::api::field::FlatEvent;
 use crate::batch::Flat;
 use crate::events::{Events, Wake};
+use crate::pending::Pending;
 
 /// An event of a cluster or of a group.
 #[derive(Clone, PartialEq, Debug)]
@@ -104,6 +105,12 @@ impl AnyEvents {
     /// Sets a function that is called each time the queue becomes non-empty.
     pub fn set_wake(&self, wake: Option<Wake>) {
         of_either!(self, events => events.set_wake(wake));
+    }
+
+    /// Completes when a read is due: events wait, they have ended, or the engine checks whether the
+    /// application still reads.
+    pub fn readable(&self) -> Pending<()> {
+        of_either!(self, events => events.readable())
     }
 
     /// Adds kinds to the subscription. A group always has all of its kinds.

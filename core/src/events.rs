@@ -3,15 +3,16 @@
 use std::fmt;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
 use crate::api::error::Result;
 use crate::api::event::{Event, EventKinds};
 use crate::hub::{Hub, is_recyclable};
 use crate::limits;
+use crate::pending::{Pending, Promise, pending};
 use crate::queue::{EventType, Inner, Queue};
-use crate::sync::MutexGuard;
+use crate::sync::{Mutex, MutexGuard};
 
 /// Function that is called when an event arrives in an empty subscription. It runs on the engine's
 /// thread, so it must only set a flag, write to an eventfd or wake an event loop.
@@ -263,17 +264,29 @@ impl<E: EventType> Events<E> {
             self.queue.after_read(inner);
             return Poll::Ready(Some(event));
         }
-        inner.woken = false;
-        if !inner.wakers.iter().any(|waker| waker.will_wake(context.waker())) {
-            // Tasks that were cancelled leave their wakers here. A task that still waits registers again.
-            if inner.wakers.len() >= limits::SUBSCRIPTIONS {
-                let oldest = inner.wakers.remove(0);
-                crate::hook::call_hook(|| oldest.wake());
-            }
-            inner.wakers.push(context.waker().clone());
-        }
+        inner.wake_at_next(context.waker());
         self.queue.after_read(inner);
         Poll::Pending
+    }
+
+    /// Completes when a read is due, without reading.
+    pub(crate) fn readable(&self) -> Pending<()> {
+        let (promise, pending) = pending();
+        let waker = Waker::from(Arc::new(Readable(Mutex::new(Some(promise)))));
+        let inner = self.queue.home.is_here().then(|| self.queue.inner.lock());
+        match inner.filter(|inner| inner.is_empty() && !inner.ended && !inner.is_probed) {
+            Some(mut inner) => inner.wake_at_next(&waker),
+            None => waker.wake(),
+        }
+        pending
+    }
+}
+
+struct Readable(Mutex<Option<Promise<()>>>);
+
+impl std::task::Wake for Readable {
+    fn wake(self: Arc<Self>) {
+        self.0.lock().take().into_iter().for_each(|promise| promise.deliver(Ok(())));
     }
 }
 

@@ -1,7 +1,7 @@
 //! [`Group`]: members that exchange ordered messages, requests and answers.
 
 use std::fmt;
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use crate::any_event::AnyEvents;
@@ -13,8 +13,10 @@ use crate::cluster::Cluster;
 use crate::events::Events;
 use crate::handle::Handle;
 use crate::limits;
-use crate::pending::Pending;
+use crate::pending::{Pending, Promise};
 use crate::queue::Queue;
+use crate::serve::Serving;
+use crate::shared::Shared;
 use crate::shared::calls::{Call, Reply};
 use crate::shared::waiters::Wanted;
 use seafoam_proto::unstable::EngineExt;
@@ -25,7 +27,8 @@ use seafoam_proto::unstable::EngineExt;
 /// have any size up to 64 MiB. Each member receives those of a sender in the order in which they
 /// were sent, and none twice.
 ///
-/// Read [`events`](Self::events) for what arrives: [`GroupEvent::Message`], [`GroupEvent::Request`],
+/// Call [`serve`](Self::serve) with handlers, or read [`events`](Self::events) for what arrives:
+/// [`GroupEvent::Message`], [`GroupEvent::Request`],
 /// [`GroupEvent::State`], [`GroupEvent::Work`], and [`GroupEvent::Member`] for each member that joins or
 /// leaves, those that are in the group already first. A program that does not read for too long misses
 /// messages, and gets [`GroupEvent::Lagged`] with their number.
@@ -76,10 +79,11 @@ use seafoam_proto::unstable::EngineExt;
 /// # }
 /// ```
 pub struct Group {
-    shared: Arc<Handle>,
-    id: u64,
+    pub(crate) shared: Arc<Handle>,
+    pub(crate) id: u64,
     name: Arc<str>,
-    events: Arc<Events<GroupEvent>>,
+    pub(crate) events: Arc<Events<GroupEvent>>,
+    pub(crate) serving: OnceLock<Arc<Serving>>,
 }
 
 /// Options of a [`Group`].
@@ -138,7 +142,13 @@ impl Cluster {
             Ok((id, queue))
         })?;
         let events = Arc::new(Events { queue, hub: Arc::clone(&shared.hub) });
-        Ok(Group { shared: Arc::clone(shared), id, name: name.into(), events })
+        Ok(Group {
+            shared: Arc::clone(shared),
+            id,
+            name: name.into(),
+            events,
+            serving: OnceLock::new(),
+        })
     }
 }
 
@@ -321,8 +331,29 @@ impl Group {
     /// `timeout` if the member has died, has left or did not respond in time; `not_available` if
     /// its application rejected the request; those of [`send`](Self::send).
     pub fn request(&self, node: &str, bytes: &[u8], timeout: Duration) -> Pending<Arc<[u8]>> {
+        self.request_as(Call::Request, node, bytes, timeout)
+    }
+
+    /// Sends a request as [`request`](Self::request) does, and returns the whole event of the response.
+    #[doc(hidden)]
+    pub fn request_event(
+        &self,
+        node: &str,
+        bytes: &[u8],
+        timeout: Duration,
+    ) -> Pending<GroupEvent> {
+        self.request_as(Call::RequestEvent, node, bytes, timeout)
+    }
+
+    fn request_as<T>(
+        &self,
+        kind: fn(Promise<T>) -> Call,
+        node: &str,
+        bytes: &[u8],
+        timeout: Duration,
+    ) -> Pending<T> {
         let (to, bytes) = ((self.id, Some(node)), bytes.into());
-        self.shared.call(Call::Request, |engine, now, ticket| {
+        self.shared.call(kind, |engine, now, ticket| {
             engine.ask_group(now, to, &bytes, (ticket, timeout.min(limits::WAIT)))
         })
     }
@@ -509,6 +540,7 @@ impl Group {
 impl Drop for Group {
     fn drop(&mut self) {
         if self.shared.check_home().is_ok() {
+            self.dispatcher().abandon();
             self.shared.leaving.remove_group(self.id);
             let _ = self.shared.with_engine(|engine, now| {
                 engine.abandon_group(now, self.id);
@@ -562,7 +594,15 @@ fn queue_of(id: u64, shared: Weak<Handle>) -> Queue<GroupEvent> {
     let on_read = move |cost, is_end| {
         let Some(shared) = shared.upgrade() else { return };
         shared.leaving.note_reader(id);
-        shared.feed(|engine, now| {
+        shared.note_read(id, cost, is_end);
+    };
+    Queue::lossless(Some(Box::new(on_read)))
+}
+
+impl Shared {
+    /// Reports that the application has looked for events of a group, and has freed this much memory.
+    pub(crate) fn note_read(&self, id: u64, cost: usize, is_end: bool) {
+        self.feed(|engine, now| {
             engine.group_alive(now, id);
             if cost > 0 || is_end {
                 engine.group_read(id, cost);
@@ -571,6 +611,5 @@ fn queue_of(id: u64, shared: Weak<Handle>) -> Queue<GroupEvent> {
                 engine.group_read_to_end(now, id);
             }
         });
-    };
-    Queue::lossless(Some(Box::new(on_read)))
+    }
 }

@@ -1,8 +1,11 @@
 //! The part of a [`Cluster`](crate::Cluster) that its clones share.
 
+use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+
+use zeroize::Zeroizing;
 
 use crate::leadership::LeadershipCallbacks;
 use crate::pending::{Pending, pending};
@@ -13,11 +16,16 @@ use crate::shared::Shared;
 pub(crate) struct Handle {
     shared: Arc<Shared>,
     pub(crate) leadership_callbacks: Arc<LeadershipCallbacks>,
+    /// Empty unless this is the cluster that a process shares.
+    pub(crate) first_values: Values,
 }
 
+/// The value of each configuration key.
+pub(crate) type Values = BTreeMap<&'static str, Zeroizing<Vec<u8>>>;
+
 impl Handle {
-    pub(crate) fn new(shared: Arc<Shared>) -> Self {
-        Self { shared, leadership_callbacks: Arc::default() }
+    pub(crate) fn new(shared: Arc<Shared>, first_values: Values) -> Self {
+        Self { shared, leadership_callbacks: Arc::default(), first_values }
     }
 
     pub(crate) fn close(&self) -> Pending<()> {

@@ -133,11 +133,15 @@ mod pending;
 #[cfg(feature = "runtime")]
 mod prepared;
 #[cfg(feature = "runtime")]
+mod process_cluster;
+#[cfg(feature = "runtime")]
 mod queue;
 #[cfg(feature = "runtime")]
 mod runs;
 #[cfg(feature = "runtime")]
 mod runtime;
+#[cfg(feature = "runtime")]
+mod serve;
 #[cfg(feature = "runtime")]
 mod shared;
 #[cfg(feature = "runtime")]
@@ -226,8 +230,12 @@ pub use pending::{Pending, WakeOnce};
 #[cfg(feature = "runtime")]
 pub use prepared::Prepared;
 #[cfg(feature = "runtime")]
+pub use process_cluster::shared;
+#[cfg(feature = "runtime")]
 #[doc(hidden)]
 pub use queue::EventType;
+#[cfg(feature = "runtime")]
+pub use serve::{HandlerResult, Handlers};
 /// For the bindings of other languages.
 #[cfg(feature = "runtime")]
 #[doc(hidden)]

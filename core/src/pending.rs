@@ -12,7 +12,7 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::fork::Home;
 use crate::hook::call_hook;
 use crate::limits;
-use crate::sync::{Condvar, Mutex};
+use crate::sync::{Condvar, Mutex, MutexGuard};
 use crate::thread_mark::ThreadMark;
 
 /// Function that is called once when a result arrives. It runs on the engine's thread, so it must
@@ -228,7 +228,8 @@ impl<T> Drop for Promise<T> {
 
 impl<T> Pending<T> {
     /// Creates a result that has already arrived.
-    pub(crate) fn ready(result: Result<T>) -> Self {
+    #[doc(hidden)]
+    pub fn ready(result: Result<T>) -> Self {
         let (promise, pending) = pending();
         promise.deliver(result);
         pending
@@ -267,6 +268,24 @@ impl<T> Pending<T> {
         if let Err(forked) = self.shared.home.check() {
             return Some(Err(forked));
         }
+        self.await_delivery(timeout).take()
+    }
+
+    /// Returns whether the result has arrived, after waiting for it. It is not taken, so dropping this value
+    /// still gives a tenure back.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn arrives_within(&self, timeout: Duration) -> bool {
+        if !self.shared.home.is_here() {
+            true
+        } else if timeout.is_zero() {
+            self.shared.state.lock().delivered
+        } else {
+            self.await_delivery(timeout).delivered
+        }
+    }
+
+    fn await_delivery(&self, timeout: Duration) -> MutexGuard<'_, State<T>> {
         let mut deadline = None;
         let mut state = self.shared.state.lock();
         while !state.delivered {
@@ -285,7 +304,7 @@ impl<T> Pending<T> {
             check();
             state = self.shared.state.lock();
         }
-        state.take()
+        state
     }
 
     /// Returns the result if it has arrived. It can be taken only once.

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use crate::api::config::{AllSettings, Config};
+use crate::api::config::{ALL_CONFIG_KEYS, AllSettings, Config};
 use crate::api::error::Result;
 use crate::arbiter::{self, Store};
 use crate::callbacks::Callbacks;
 use crate::cluster::Cluster;
 use crate::fork::Home;
-use crate::handle::Handle;
+use crate::handle::{Handle, Values};
 use crate::log::ClusterLog;
 use crate::pending::{Pending, pending};
 use crate::runtime::{Launch, Origins, StandIns, look_for_predecessor, prepare_settings};
@@ -75,8 +75,10 @@ pub(crate) fn start(
     let (promise, pending) = pending();
     let engine_thread = thread.handle().clone();
     let stand_ins = StandIns::of(config, &settings);
+    let keys = ALL_CONFIG_KEYS.iter().filter(|_| config.is_for_workers());
+    let values = keys.filter_map(|key| Some((key.name, config.value(key.name).ok()?))).collect();
     engine_thread.spawn(log.mark_task(async move {
-        let started = bring_up(settings, origins, store, thread, attempt).await;
+        let started = bring_up(settings, values, origins, store, thread, attempt).await;
         if let (Ok(cluster), Some(stand_ins)) = (&started, stand_ins) {
             stand_ins.watch(&cluster.shared, start_stand_in);
         }
@@ -93,6 +95,7 @@ fn start_stand_in(config: &Config) -> impl Future<Output = Result<(Arc<Shared>, 
 /// Binds the sockets and starts all tasks of a cluster. If this fails, nothing is left running.
 async fn bring_up(
     settings: AllSettings,
+    values: Values,
     origins: Origins,
     store: Option<Arc<dyn Store>>,
     thread: EngineThread,
@@ -107,7 +110,7 @@ async fn bring_up(
     let running = launch.run(tasks, outlets.clone(), about::of_this_process)?;
     let shared = Arc::clone(&running.shared);
     look_for_predecessor(&shared); // no task has run yet, because all share this thread
-    let handle = Arc::new(Handle::new(Arc::clone(&shared)));
+    let handle = Arc::new(Handle::new(Arc::clone(&shared), values));
     let leadership_callbacks = Arc::clone(&handle.leadership_callbacks);
     let started = endpoint.map(|endpoint| endpoint.start(Arc::downgrade(&handle))).transpose();
     let (endpoint, outcome) = match started {

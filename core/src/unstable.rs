@@ -1,3 +1,4 @@
-//! Internals that the command `seafoam` needs. **Any release can change or remove them.**
+//! Internals that the command `seafoam` and the bindings need. **Any release can change or remove them.**
 
 pub use crate::admin::key_access::{KeySource, Realm};
+pub use crate::serve::{Concurrency, Dispatcher, Handled, serve_on_threads};

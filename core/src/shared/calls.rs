@@ -33,6 +33,7 @@ pub(crate) enum Call {
     Receipts(Vec<Promise<Receipt>>),
     /// A request to one member of a group.
     Request(Promise<Arc<[u8]>>),
+    RequestEvent(Promise<GroupEvent>),
     /// A request whose answers arrive as events.
     Ask(Arc<Queue<GroupEvent>>),
     Claim(Promise<bool>),
@@ -94,6 +95,12 @@ impl Call {
             ) => {
                 promise.deliver(error.map_or(Ok(bytes), |error| Err(Error::clone(&error))));
             }
+            (Self::RequestEvent(promise), Reply::Answer { event: Some(event), .. }) => {
+                if let GroupEvent::Answer { error: Some(error), .. } = &event {
+                    return promise.deliver(Err(Error::clone(error)));
+                }
+                promise.deliver(Ok(event));
+            }
             (Self::Ask(queue), Reply::Answer { event, .. }) => {
                 let end = GroupEvent::Closed { error: None };
                 queue.push(event.into_iter().chain([end]).map(Arc::new));
@@ -128,6 +135,7 @@ impl Call {
                 promises.into_iter().for_each(|it| it.deliver(Err(error())));
             }
             Self::Request(promise) => promise.deliver(Err(error())),
+            Self::RequestEvent(promise) => promise.deliver(Err(error())),
             Self::Claim(promise) => promise.deliver(Err(error())),
             Self::Lookup(promise) => promise.deliver(Err(error())),
             Self::Tasks(promise) => promise.deliver(Err(error())),

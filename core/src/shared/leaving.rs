@@ -35,13 +35,21 @@ pub(crate) struct Leaving {
     pub(crate) is_exiting: AtomicBool,
     /// The timeout for the engine's leave, until that has begun.
     timeout: Mutex<Option<Duration>>,
-    /// The thread that has last read events of each group.
-    readers: Mutex<SortedMap<u64, Option<ThreadMark>>>,
+    /// The reader of each group.
+    readers: Mutex<SortedMap<u64, Reader>>,
+}
+
+#[derive(Default)]
+struct Reader {
+    /// The thread that has last read events.
+    thread: Option<ThreadMark>,
+    /// Whether it runs `serve`, whose handlers can have started work on other threads.
+    serves: bool,
 }
 
 impl Leaving {
     pub(crate) fn add_group(&self, group: u64) {
-        self.readers.lock().insert(group, None);
+        self.readers.lock().insert(group, Reader::default());
     }
 
     pub(crate) fn remove_group(&self, group: u64) {
@@ -50,23 +58,28 @@ impl Leaving {
 
     pub(crate) fn note_reader(&self, group: u64) {
         if let Some(reader) = self.readers.lock().get_mut(&group) {
-            *reader = Some(ThreadMark::current());
+            reader.thread = Some(ThreadMark::current());
         }
+    }
+
+    pub(crate) fn note_served(&self, group: u64) {
+        self.readers.lock().get_mut(&group).into_iter().for_each(|reader| reader.serves = true);
     }
 
     /// Returns whether the last reader of a group is another thread than this one, and still runs.
     pub(crate) fn is_read_elsewhere(&self, group: u64) -> bool {
         let readers = self.readers.lock();
-        let reader = readers.get(&group).and_then(Option::as_ref);
+        let reader = readers.get(&group).and_then(|reader| reader.thread.as_ref());
         reader.is_some_and(|reader| reader.can_work(&[ThreadMark::current()]))
     }
 
-    /// Returns the groups whose readers cannot confirm anything while the `callers` block.
-    fn unread_groups(&self, callers: &[ThreadMark]) -> Vec<u64> {
+    /// Returns the groups whose readers cannot confirm anything while the `callers` block, and whether
+    /// their work has stopped.
+    fn unread_groups(&self, callers: &[ThreadMark]) -> Vec<(u64, bool)> {
         let readers = self.readers.lock();
         let is_unread = |reader: &ThreadMark| !reader.can_work(callers);
-        let unread = readers.iter().filter(|(_, it)| it.as_ref().is_some_and(is_unread));
-        unread.map(|(id, _)| *id).collect()
+        let unread = readers.iter().filter(|(_, it)| it.thread.as_ref().is_some_and(is_unread));
+        unread.map(|(id, reader)| (*id, !reader.serves)).collect()
     }
 }
 
@@ -108,8 +121,8 @@ impl Shared {
         }
         self.feed(|engine, now| {
             let callers = self.waiters.leave_callers();
-            for group in self.leaving.unread_groups(&callers) {
-                engine.end_work_wait(now, group, true);
+            for (group, has_stopped) in self.leaving.unread_groups(&callers) {
+                engine.end_work_wait(now, group, has_stopped);
             }
             let leads = self.leases.is_stopping(now, &callers);
             let has_runs = self.run_calls.is_working(now, &callers);

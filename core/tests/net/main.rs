@@ -40,6 +40,7 @@ mod messages;
 mod multicast;
 mod sealed;
 mod seeds;
+mod serve;
 mod starting;
 mod state;
 mod tasks;

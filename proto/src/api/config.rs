@@ -424,6 +424,30 @@ impl Config {
         self.is_for_workers
     }
 
+    /// Returns the canonical form of a key's value from code, the environment or the default. Secrets are
+    /// not hidden.
+    ///
+    /// # Errors
+    /// `invalid_config` if the key is unknown or the value is not accepted.
+    #[doc(hidden)]
+    pub fn value(&self, name: &str) -> Result<Zeroizing<Vec<u8>>> {
+        if let (META, Some(bytes)) = (name, &self.binary_meta) {
+            return Ok(bytes.clone().into());
+        }
+        let key = find(name)?;
+        let text = Zeroizing::new(self.given_text(key)?.unwrap_or_else(|| key.default.to_owned()));
+        check(key, &text)?;
+        Ok((key.canonical)(&text, &key.accepts).unwrap_or_default().into_bytes().into())
+    }
+
+    fn given_text(&self, key: &ConfigKey) -> Result<Option<String>> {
+        match self.values.get(key.name) {
+            Some(text) => Ok(Some(text.clone())),
+            None if self.ignores_environment => Ok(None),
+            None => read_environment(key),
+        }
+    }
+
     /// Returns whether environment variables are read at start.
     #[doc(hidden)]
     pub const fn reads_environment(&self) -> bool {
@@ -473,16 +497,11 @@ impl Config {
     /// `invalid_config` if a value is not accepted, `key_required` if the listen address requires a
     /// key.
     pub fn resolve_all(&self) -> Result<AllSettings> {
-        let given = |key: &ConfigKey| match self.values.get(key.name) {
-            Some(text) => Ok(Some(text.clone())),
-            None if self.ignores_environment => Ok(None),
-            None => read_environment(key),
-        };
-        let arbiter = given(find(ARBITER)?)?.map(Zeroizing::new);
+        let arbiter = self.given_text(find(ARBITER)?)?.map(Zeroizing::new);
         let arbiter = arbiter.and_then(|text| ArbiterKind::of(&text));
         let mut settings = AllSettings::of(|key| {
             let default = arbiter.and_then(|it| it.default_of(key.name)).unwrap_or(key.default);
-            let text = given(key)?.unwrap_or_else(|| default.to_owned());
+            let text = self.given_text(key)?.unwrap_or_else(|| default.to_owned());
             check(key, &text)?;
             Ok(text)
         })?;

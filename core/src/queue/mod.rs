@@ -1,5 +1,7 @@
 //! The queue of one subscription: a bounded ring of payloads, and the latest value of each state.
 
+mod requests;
+
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -14,6 +16,7 @@ use crate::hook::call_hook;
 use crate::limits;
 use crate::runs::{Run, Runs};
 use crate::sync::{Condvar, Mutex, MutexGuard};
+pub(crate) use requests::Scheduler;
 
 /// A type of events that a queue can hold.
 pub trait EventType: Sized + Send + Sync + 'static {
@@ -40,6 +43,10 @@ pub trait EventType: Sized + Send + Sync + 'static {
     /// Returns the same change of status, but from another status.
     fn with_previous(&self, _previous: NodeStatus) -> Option<Self> {
         None
+    }
+    /// Returns whether a member waits for a response to this event.
+    fn is_request(&self) -> bool {
+        false
     }
     /// Returns the event if the engine can reuse its memory.
     fn reusable(_this: Arc<Self>) -> Option<Arc<Event>> {
@@ -99,6 +106,10 @@ impl EventType for GroupEvent {
         matches!(self, Self::Closed { .. })
     }
 
+    fn is_request(&self) -> bool {
+        matches!(self, Self::Request { .. })
+    }
+
     fn state_key(&self) -> Option<StateKey> {
         self.state_key()
     }
@@ -141,6 +152,10 @@ pub(crate) struct Inner<E = Event> {
     /// Events that are not states, such as broadcasts. Their numbers order them among the states.
     ring: VecDeque<Queued<E>>,
     ring_bytes: usize,
+    /// The number of the last request that was added to `ring`, unless it was taken out of order.
+    last_request: Option<u64>,
+    /// Set if the application serves the group.
+    pub(crate) scheduler: Option<Arc<dyn Scheduler<E>>>,
     /// Messages of a group that are still encoded. They are newer than `ring` and `states`.
     runs: Runs<E>,
     /// Cost of the events that were added to `ring` or `runs` and not yet reported to `on_read` as read.
@@ -159,7 +174,7 @@ pub(crate) struct Inner<E = Event> {
     /// Whether the next read must call `on_read`, even if it finds no event.
     pub(crate) is_probed: bool,
     /// The tasks that wait for an event.
-    pub(crate) wakers: Vec<Waker>,
+    wakers: Vec<Waker>,
     pub(crate) wake: Option<Wake>,
     /// Whether readers were woken and have not emptied the queue since. They are woken once each
     /// time it becomes non-empty.
@@ -174,6 +189,8 @@ impl<E> Inner<E> {
             returned: VecDeque::new(),
             ring: VecDeque::new(),
             ring_bytes: 0,
+            last_request: None,
+            scheduler: None,
             runs: Runs::new(),
             unreported: 0,
             states: VecDeque::new(),
@@ -199,8 +216,21 @@ impl<E> Inner<E> {
         self.len() == 0 && self.missed == 0 && self.closed.is_none()
     }
 
+    /// Wakes a task when the next event arrives. The queue must be empty.
+    pub(crate) fn wake_at_next(&mut self, task: &Waker) {
+        self.woken = false;
+        if !self.wakers.iter().any(|waker| waker.will_wake(task)) {
+            // Tasks that were cancelled leave their wakers here. A task that still waits registers again.
+            if self.wakers.len() >= limits::SUBSCRIPTIONS {
+                let oldest = self.wakers.remove(0);
+                call_hook(|| oldest.wake());
+            }
+            self.wakers.push(task.clone());
+        }
+    }
+
     /// Returns the cost of the events in `ring` and `runs`, as the engine counts it.
-    fn cost(&self) -> usize {
+    pub(crate) fn cost(&self) -> usize {
         let count = self.ring.len() + self.runs.len();
         self.ring_bytes + self.runs.payload_bytes() + count * limits::GROUP_ITEM_BYTES
     }
@@ -276,6 +306,8 @@ impl<E: EventType> Inner<E> {
         if self.ended {
             return Err(Error::closed());
         }
+        let scheduler = self.scheduler.clone().filter(|_| most > 0);
+        let most = scheduler.map_or(most, |scheduler| scheduler.next_batch(self, most));
         let before = into.len();
         if self.states.is_empty() && self.missed == 0 && self.returned.is_empty() {
             // Fast path for a flood of payloads, which need not be merged with states.
@@ -388,6 +420,7 @@ impl<E: EventType> Queue<E> {
     pub(crate) fn probe(&self) {
         let mut inner = self.inner.lock();
         inner.is_probed = true;
+        inner.scheduler.iter().for_each(|scheduler| scheduler.on_probe(&inner));
         self.wake(&mut inner);
         inner.woken = !inner.is_empty(); // the next event needs a wake of its own
     }
@@ -443,6 +476,7 @@ impl<E: EventType> Queue<E> {
         }
         let number = inner.next;
         inner.next += 1;
+        inner.note_arrival(&event, number);
         match event.state_key() {
             Some(key) => {
                 inner.states.push_back((number, key, event));

@@ -1,0 +1,101 @@
+//! The two loops of `serve` on threads, for Rust, C and C++.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::thread::Builder;
+
+use super::Concurrency;
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::event::GroupEvent;
+use crate::group::Group;
+use crate::limits;
+use crate::log::logged;
+
+const BATCH: usize = 512;
+
+/// The response to an event, `None` if it has no handler, or the reason why its handler has failed.
+pub type Handled = Result<Option<Vec<u8>>, String>;
+
+type Ordered<'a> = &'a mut dyn FnMut(&Arc<GroupEvent>) -> Handled;
+
+/// Calls `ordered` on this thread, and `overdue` on other threads for the requests that it would delay.
+///
+/// # Errors
+/// Those of [`Group::serve`].
+pub fn serve_on_threads(
+    group: &Group,
+    stop_on_error: bool,
+    ordered: Ordered<'_>,
+    overdue: &(dyn Fn(&Arc<GroupEvent>) -> Handled + Sync),
+) -> Result<()> {
+    let requests = group.dispatcher().begin(Concurrency::THREADS)?;
+    let no_thread = |error| Error::new(ErrorCode::Busy, format!("no thread for serve: {error}"));
+    std::thread::scope(|scope| {
+        let start_overdue = move || {
+            while let Ok(Some(event)) = requests.next_timeout(limits::WAIT)
+                && let GroupEvent::Request { id, .. } = *event
+            {
+                let respond = move || drop(handle(group, &event, &mut |it| overdue(it)));
+                let thread = Builder::new().name("seafoam-answer".to_owned());
+                if let Err(error) = thread.spawn_scoped(scope, respond) {
+                    group.dispatcher().reject(id, Some(no_thread(error).message()));
+                }
+            }
+        };
+        let thread = Builder::new().name("seafoam-serve".to_owned());
+        let started = thread.spawn_scoped(scope, start_overdue).map_err(no_thread);
+        let result = started.and_then(|_| handle_all(group, stop_on_error, ordered));
+        group.dispatcher().end(result.is_err());
+        result
+    })
+}
+
+fn handle_all(group: &Group, stop_on_error: bool, handler: Ordered<'_>) -> Result<()> {
+    let (events, mut batch) = (group.events(), Vec::new());
+    // Only a read that does not block tells the dispatcher that the handlers are idle.
+    while let Ok(count) = events.drain(&mut batch, BATCH) {
+        if count == 0 {
+            let _ended = events.drain_timeout(&mut batch, 0, limits::WAIT);
+        }
+        for event in batch.drain(..) {
+            if let GroupEvent::Closed { error } = &*event {
+                return error.as_deref().cloned().map_or(Ok(()), Err);
+            }
+            let result = handle(group, &event, handler);
+            if stop_on_error && !matches!(*event, GroupEvent::Request { .. }) {
+                result?;
+            }
+        }
+    }
+    Ok(())
+}
+
+fn handle(group: &Group, event: &Arc<GroupEvent>, handler: Ordered<'_>) -> Result<()> {
+    use GroupEvent::{Answer, Closed, Lagged, Member, Message, Request, State, Work};
+    let (origin, id) = match &**event {
+        Message { sender: node, .. } | Member { node, .. } => (Some(node), 0),
+        Request { sender, id, .. } => (Some(sender), *id),
+        State { node, id, .. } => (node.as_ref(), *id),
+        Work { id, .. } => (None, *id),
+        Lagged { .. } | Answer { .. } | Closed { .. } | _ => (None, 0),
+    };
+    let dispatcher = group.dispatcher();
+    let complete = |response: Option<Vec<u8>>| {
+        match (&**event, response) {
+            (Request { .. }, None) => dispatcher.reject(id, None),
+            (Lagged { missed }, None) => dispatcher.warn_of_lag(*missed),
+            (_, response) if id != 0 => dispatcher.respond(id, &response.unwrap_or_default())?,
+            _ => {}
+        }
+        Ok(())
+    };
+    catch_unwind(AssertUnwindSafe(|| handler(event)))
+        .unwrap_or_else(|_| Err("the handler has panicked".to_owned()))
+        .and_then(|response| complete(response).map_err(|error: Error| error.to_string()))
+        .map_err(|reason| {
+            let origin = origin.map_or("", |node| &node.name);
+            let line = dispatcher.fail(event.kind().word(), origin, id, &reason);
+            group.shared.log.mark(|| logged!(Error, "{line}: {reason}"));
+            Error::new(ErrorCode::NotAvailable, format!("{line}: {reason}"))
+        })
+}
