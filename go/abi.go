@@ -83,6 +83,11 @@ func terminated(name, text string) (*byte, error) {
 	return &append([]byte(text), 0)[0], nil
 }
 
+// printable is terminated for a message, in which it replaces what C does not accept.
+func printable(text string) *byte {
+	return &append([]byte(strings.ToValidUTF8(strings.ReplaceAll(text, "\x00", "?"), "?")), 0)[0]
+}
+
 // pinTexts copies texts to memory that C can use until unpin is called.
 func pinTexts(name string, texts []string) (pinned []*byte, unpin func(), err error) {
 	var pinner runtime.Pinner

@@ -4,8 +4,9 @@ import (
 	"context"
 	"errors"
 	"math"
-	"sync/atomic"
+	"runtime"
 	"time"
+	"unsafe"
 )
 
 const (
@@ -14,8 +15,6 @@ const (
 	// grace is how long await waits for the engine's own error after a deadline, because its message
 	// contains more details.
 	grace = 250 * time.Millisecond
-	// slice is how long an abandoned wait without a deadline can continue.
-	slice = time.Second
 )
 
 // millis converts a timeout to milliseconds for the C functions, rounded up. A negative timeout
@@ -36,72 +35,87 @@ func remaining(ctx context.Context, fallback time.Duration) time.Duration {
 	return max(0, time.Until(deadline))
 }
 
-type outcome[T any] struct {
-	value T
-	err   error
+// timeoutOf returns the same time as an argument of a C function.
+func timeoutOf(ctx context.Context, fallback time.Duration) uintptr {
+	return uintptr(millis(remaining(ctx, fallback)))
 }
 
-// await runs a call that waits in the engine, and returns as soon as the context is done. The call
-// then continues in the background, and abandon receives the value if it succeeds.
-func await[T any](ctx context.Context, name string, call func() (T, error), abandon func(T)) (T, error) {
-	var none T
+// starter calls a C function with the suffix _async, and passes it the place for the handle of the call.
+type starter func(call uintptr) error
+
+//go:uintptrescapes
+func (start starter) at(place uintptr) error { return start(place) }
+
+// await starts a call, and parks the goroutine until finish can take its result. If the context is done before
+// that, the call is cancelled.
+func await[T any](ctx context.Context, name string, start starter, finish func(call uintptr) (T, error)) (T, error) {
+	return awaitWithGrace(ctx, name, grace, start, finish)
+}
+
+// wait is await for a call without a result.
+func wait(ctx context.Context, name string, start starter) error {
+	_, err := await(ctx, name, start, finishNothing)
+	return err
+}
+
+func awaitWithGrace[T any](
+	ctx context.Context, name string, grace time.Duration, start starter, finish func(call uintptr) (T, error),
+) (none T, err error) {
 	if ctx.Err() != nil {
 		return none, contextError(ctx, name)
 	}
-	if ctx.Done() == nil {
-		return call()
+	var call uintptr
+	if err := start.at(uintptr(unsafe.Pointer(&call))); err != nil {
+		return none, err
 	}
-	results := make(chan outcome[T], 1)
-	var taken atomic.Bool
-	go func() {
-		value, err := call()
-		if taken.CompareAndSwap(false, true) {
-			results <- outcome[T]{value, err}
-		} else if err == nil {
-			abandon(value)
-		}
-	}()
+	defer seafoamCallFree.call(call)
+	defer runtime.KeepAlive(start) // a group that is collected leaves
+	woken, stop, err := completions.watch(call)
+	defer stop()
+	if err != nil {
+		return none, err
+	}
 	var late <-chan time.Time
-	done := ctx.Done()
-	for {
+	for done := ctx.Done(); !isTrue(seafoamCallPoll.call(call, 0)); {
 		select {
-		case result := <-results:
-			return result.value, withCause(ctx, result.err)
-		case <-done:
-			done = nil
-			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				timer := time.NewTimer(grace)
-				defer timer.Stop()
-				late = timer.C
-				continue
-			}
+		case <-woken:
 		case <-late:
-		}
-		if taken.CompareAndSwap(false, true) {
 			return none, contextError(ctx, name)
-		}
-		result := <-results
-		return result.value, result.err
-	}
-}
-
-// awaitCondition is await for a call that waits for a condition, with a timeout in milliseconds. With a
-// deadline it makes one call, so that the engine's error names the whole time. Without one, it waits
-// in slices, so that an abandoned wait ends.
-func awaitCondition(ctx context.Context, name string, call func(timeout uintptr) error) error {
-	_, hasDeadline := ctx.Deadline()
-	_, err := await(ctx, name, func() (none struct{}, err error) {
-		for {
-			err = call(uintptr(millis(remaining(ctx, slice))))
-			if hasDeadline || !errors.Is(err, ErrTimeout) {
-				return none, err
-			}
-			if ctx.Err() != nil {
+		case <-done:
+			if !errors.Is(ctx.Err(), context.DeadlineExceeded) {
 				return none, contextError(ctx, name)
 			}
+			done, late = nil, time.After(grace)
 		}
-	}, func(struct{}) {})
-	return err
+	}
+	value, err := finish(call)
+	return value, withCause(ctx, err)
+}
+
+func finishNothing(call uintptr) (struct{}, error) { return struct{}{}, seafoamCallFinish.try(call) }
+
+func finishBool(call uintptr) (value bool, err error) {
+	err = seafoamCallFinishBool.try(call, uintptr(unsafe.Pointer(&value)))
+	return value, err
+}
+
+func finishDuration(call uintptr) (time.Duration, error) {
+	var millis float64
+	if err := seafoamCallFinishDouble.try(call, uintptr(unsafe.Pointer(&millis))); err != nil {
+		return 0, err
+	}
+	return time.Duration(millis * float64(time.Millisecond)), nil
+}
+
+// finishHandle returns a function that gets a C object, and converts it with take.
+func finishHandle[T any](finish *function, take func(raw uintptr) T) func(call uintptr) (T, error) {
+	return func(call uintptr) (none T, err error) {
+		var raw uintptr
+		if err := finish.try(call, uintptr(unsafe.Pointer(&raw))); err != nil {
+			return none, err
+		}
+		return take(raw), nil
+	}
 }
 
 // withCause adds the context's error to a timeout that the context's deadline has caused.

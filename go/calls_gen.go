@@ -2,7 +2,11 @@
 
 package seafoam
 
-import "unsafe"
+import (
+	"context"
+	"time"
+	"unsafe"
+)
 
 // AllNodes returns every node in the member table, sorted by name.
 //
@@ -81,6 +85,25 @@ func (c *Cluster) Forget(node string) (*Node, error) {
 	return takeNode(result), failure
 }
 
+// PingNode pings a node and returns the round-trip time.
+//
+// The node can be a member, or the address of a node that is not a member.
+//
+// The argument node is a name or an address.
+//
+// Errors: ErrTimeout after 2 s without a response; ErrUnknownNode if node is neither a member nor
+// an address; ErrResolveFailed, ErrBusy, ErrClosed, the context's error.
+func (c *Cluster) PingNode(ctx context.Context, node string) (time.Duration, error) {
+	start := func(call uintptr) error {
+		nodeText, err := terminated("node", node)
+		if err != nil {
+			return err
+		}
+		return c.call(seafoamClusterPingNodeAsync, uintptr(unsafe.Pointer(nodeText)), call)
+	}
+	return await(ctx, "ping_node", start, finishDuration)
+}
+
 // TouchNode sets the local timestamp of a node to the current time.
 //
 // The argument node is a name or an address.
@@ -92,6 +115,38 @@ func (c *Cluster) TouchNode(node string) error {
 		return err
 	}
 	return c.call(seafoamClusterTouchNode, uintptr(unsafe.Pointer(nodeText)))
+}
+
+// Resign gives up the lead.
+//
+// This node does not lead from the moment of the call. The call completes when the arbiter or a
+// majority of the voters has confirmed the resignation, so that another node can be elected
+// immediately.
+//
+// Errors: ErrNotLeader, ErrClosed, the context's error.
+func (c *Cluster) Resign(ctx context.Context) error {
+	start := func(call uintptr) error {
+		return c.call(seafoamClusterResignAsync, call)
+	}
+	return wait(ctx, "resign", start)
+}
+
+// TransferLeadership hands the lead over to another node, and waits until that node leads.
+//
+// The argument node is a name or an address.
+//
+// Errors: ErrNotLeader, ErrUnknownNode; ErrInvalidConfig if the node is not alive or not eligible;
+// ErrTimeout if the node did not become the leader within 3 s; ErrClosed, the context's error.
+// After a timeout, this node no longer leads either, and a new election follows.
+func (c *Cluster) TransferLeadership(ctx context.Context, node string) error {
+	start := func(call uintptr) error {
+		nodeText, err := terminated("node", node)
+		if err != nil {
+			return err
+		}
+		return c.call(seafoamClusterTransferLeadershipAsync, uintptr(unsafe.Pointer(nodeText)), call)
+	}
+	return wait(ctx, "transfer_leadership", start)
 }
 
 // SetTag sets one tag of this node and leaves the others as they are.
@@ -136,4 +191,29 @@ func (c *Cluster) RemoveTag(name string) error {
 // Errors: ErrPayloadTooLarge, ErrClosed. The metadata is unchanged.
 func (c *Cluster) SetMeta(payload []byte) error {
 	return c.call(seafoamClusterSetMeta, uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)))
+}
+
+// Send sends up to 64 KiB to one node, and waits for its acknowledgement.
+//
+// The node can be a member, or the address of a node that is not a member yet. It receives the
+// payload at most once, as a MessageEvent.
+//
+// The message is retransmitted for 5 s, or until the node is dead or has left. Messages can arrive
+// out of order. If the receiving application reads too slowly, its queue can still drop the message
+// and report a LaggedEvent.
+//
+// The argument node is a name or an address.
+//
+// Errors: ErrPayloadTooLarge, ErrUnknownNode, ErrResolveFailed; ErrBusy if too many messages are
+// waiting; ErrTimeout if the message was not acknowledged, although the node may have received it;
+// ErrClosed, the context's error.
+func (c *Cluster) Send(ctx context.Context, node string, payload []byte) error {
+	start := func(call uintptr) error {
+		nodeText, err := terminated("node", node)
+		if err != nil {
+			return err
+		}
+		return c.call(seafoamClusterSendAsync, uintptr(unsafe.Pointer(nodeText)), uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)), call)
+	}
+	return wait(ctx, "send", start)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"time"
-	"unsafe"
 )
 
 // claimTimeout is how long Claim waits for a decision if the context has no deadline.
@@ -48,12 +47,7 @@ func (c *Cluster) Claim(ctx context.Context, name string, options ...ClaimOption
 			return false, badArgument("RememberFor", fmt.Sprintf("= %v is refused: it takes 1 s to 3650 days", *span))
 		}
 	}
-	timeout := millis(remaining(ctx, claimTimeout))
-	claim := func() (bool, error) {
-		var won bool
-		err := c.callWithText(seafoamClusterClaim, "name", name, uintptr(remember), uintptr(timeout),
-			uintptr(unsafe.Pointer(&won)))
-		return won, err
-	}
-	return await(ctx, "claim", claim, func(bool) {})
+	return await(ctx, "claim", func(call uintptr) error {
+		return c.callWithText(seafoamClusterClaimAsync, "name", name, uintptr(remember), timeoutOf(ctx, claimTimeout), call)
+	}, finishBool)
 }

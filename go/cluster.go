@@ -67,32 +67,55 @@ type Cluster struct {
 // Errors: ErrInvalidConfig, ErrKeyRequired, ErrAddressInUse, ErrInvalidAddress; ErrResolveFailed if
 // advertise_address cannot be resolved; the context's error. Nothing is left running.
 func Start(ctx context.Context, options ...Option) (*Cluster, error) {
+	return start(ctx, options, false)
+}
+
+func start(ctx context.Context, options []Option, isShared bool) (*Cluster, error) {
+	if ctx.Err() != nil {
+		return nil, contextError(ctx, "start")
+	}
+	cluster, result := &Cluster{}, make(chan error)
 	var started []func()
-	start := func() (*Cluster, error) {
-		if err := load(); err != nil {
+	go func() { // the start blocks while names are resolved
+		err := withConfig(options, func(config uintptr) (err error) {
+			if isShared {
+				_ = seafoamFlatSharedConfig.try(config) // fails only for NULL
+			}
+			started, err = cluster.start(config, options)
+			return err
+		})
+		select {
+		case result <- err:
+		case <-ctx.Done():
+			_ = cluster.Close()
+		}
+	}()
+	select {
+	case <-ctx.Done():
+		return nil, contextError(ctx, "start")
+	case err := <-result:
+		if err != nil {
 			return nil, err
 		}
-		config := seafoamConfigNew.call()
-		defer seafoamConfigFree.call(config)
-		if err := configure(config, options); err != nil {
-			return nil, err
-		}
-		cluster := &Cluster{}
-		var err error
-		if started, err = cluster.start(config, options); err != nil {
-			return nil, err
-		}
-		_, _ = cluster.LocalNode() // sets lastLocal, in case the cluster closes itself
-		return cluster, nil
 	}
-	cluster, err := await(ctx, "start", start, func(cluster *Cluster) { _ = cluster.Close() })
-	if err != nil {
-		return nil, err
-	}
+	_, _ = cluster.LocalNode() // sets lastLocal, in case the cluster closes itself
 	for _, each := range started {
 		each()
 	}
 	return cluster, nil
+}
+
+// withConfig calls a function with the C configuration of some options.
+func withConfig(options []Option, use func(config uintptr) error) error {
+	if err := load(); err != nil {
+		return err
+	}
+	config := seafoamConfigNew.call()
+	defer seafoamConfigFree.call(config)
+	if err := configure(config, options); err != nil {
+		return err
+	}
+	return use(config)
 }
 
 // call calls a C function that can fail. It adds the first argument, the handle, which cannot be freed
@@ -122,6 +145,7 @@ func (c *Cluster) is(f *function, closed bool) bool {
 func (c *Cluster) release() {
 	if c.uses.release() {
 		seafoamClusterFree.call(c.raw)
+		completions.release()
 	}
 }
 
@@ -156,15 +180,17 @@ func (c *Cluster) ReadyValid(ctx context.Context, minMembers int) error {
 //
 // Errors: ErrTimeout if the search is not complete in time; ErrClosed, the context's error.
 func (c *Cluster) Settled(ctx context.Context) error {
-	return awaitCondition(ctx, "settled", func(timeout uintptr) error { return c.call(seafoamClusterSettled, timeout) })
+	return wait(ctx, "settled", func(call uintptr) error {
+		return c.call(seafoamClusterSettledAsync, timeoutOf(ctx, forever), call)
+	})
 }
 
 func (c *Cluster) ready(ctx context.Context, minMembers int, valid bool) error {
 	if minMembers < 0 {
 		return badArgument("minMembers", fmt.Sprintf("= %d is negative", minMembers))
 	}
-	return awaitCondition(ctx, "ready", func(timeout uintptr) error {
-		return c.call(seafoamClusterReady, uintptr(minMembers), truth(valid), timeout)
+	return wait(ctx, "ready", func(call uintptr) error {
+		return c.call(seafoamClusterReadyAsync, uintptr(minMembers), truth(valid), timeoutOf(ctx, forever), call)
 	})
 }
 
@@ -190,11 +216,11 @@ func (c *Cluster) ready(ctx context.Context, minMembers int, valid bool) error {
 // ErrClosed, the context's error.
 func (c *Cluster) Leave(ctx context.Context) error {
 	// The timeout of the first call decides how long the groups can finish.
-	timeout := millis(remaining(ctx, leaveTimeout))
+	timeout := timeoutOf(ctx, leaveTimeout)
 	watching, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go skipExited(watching, c.work.skipOwn())
-	err := c.wait(ctx, "leave", func() error { return c.call(seafoamFlatLeave, uintptr(timeout)) })
+	err := wait(ctx, "leave", func(call uintptr) error { return c.call(seafoamFlatLeaveAsync, timeout, call) })
 	if err == nil || ctx.Err() == nil {
 		return err
 	}
@@ -202,12 +228,6 @@ func (c *Cluster) Leave(ctx context.Context) error {
 	if last := c.call(seafoamFlatLeave, 0); !errors.Is(last, ErrTimeout) {
 		return last
 	}
-	return err
-}
-
-// wait is await for a call without a result.
-func (c *Cluster) wait(ctx context.Context, name string, call func() error) error {
-	_, err := await(ctx, name, func() (struct{}, error) { return struct{}{}, call() }, func(struct{}) {})
 	return err
 }
 

@@ -1,7 +1,6 @@
 package seafoam_test
 
 import (
-	"context"
 	"errors"
 	"os"
 	"runtime"
@@ -63,25 +62,5 @@ func TestGroupsFreeTheirDescriptorsAndKeepTheirEvents(t *testing.T) {
 		if len(lines) < 3 || lines[1] != "message a "+payloadOf([]byte("unread")) || lines[len(lines)-1] != "closed" {
 			t.Errorf("%s: the events are %q", name, lines)
 		}
-	}
-}
-
-// The engine's error names the timeout that it got, so it must get the whole time.
-func TestAWaitWithADeadlineIsOneCall(t *testing.T) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
-	defer cancel()
-	var timeouts []uintptr
-	call := func(timeout uintptr) error {
-		if timeouts = append(timeouts, timeout); len(timeouts) == 3 {
-			return nil
-		}
-		return &seafoam.Error{Code: seafoam.ErrTimeout, Message: "any words"}
-	}
-	err := seafoam.AwaitCondition(ctx, "ready", call)
-	if len(timeouts) != 1 || timeouts[0] < 3_500_000 || !errors.Is(err, context.DeadlineExceeded) || !contains(err.Error(), "any words") {
-		t.Errorf("the engine got the timeouts %v: %v", timeouts, err)
-	}
-	if err := seafoam.AwaitCondition(context.Background(), "ready", call); err != nil || timeouts[2] != 1000 {
-		t.Errorf("without a deadline, the engine got the timeouts %v: %v", timeouts[1:], err)
 	}
 }

@@ -44,9 +44,9 @@ func FlatStructs() map[string]reflect.Type {
 // WaitOnThreads makes new subscriptions wait as they do on systems where Go's poller cannot watch the
 // descriptors of the library, until restore is called.
 func WaitOnThreads() (restore func()) {
-	before := newWaiter
-	newWaiter = newSleeper
-	return func() { newWaiter = before }
+	before := newPoller
+	newPoller = func(*function, uintptr) (waiter, error) { return nil, nil }
+	return func() { newPoller = before }
 }
 
 // LoadEmbedded loads a library as if the program contained it, from memory where that is possible or
@@ -71,6 +71,3 @@ func LibraryName() string { return libraryName }
 
 // Setting is what an option sets.
 func (o Option) Setting() (key, value string, problem error) { return o.key, o.value, o.problem }
-
-// AwaitCondition is how Ready and Settled wait.
-var AwaitCondition = awaitCondition

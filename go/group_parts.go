@@ -2,8 +2,6 @@ package seafoam
 
 import (
 	"context"
-	"runtime"
-	"slices"
 	"unsafe"
 )
 
@@ -26,21 +24,12 @@ func (g *Group) Owner(key string) (*Node, error) {
 //
 // Errors: the same as [Group.Publish].
 func (g *Group) PublishTo(ctx context.Context, members []string, payload []byte) (*Receipt, error) {
-	members, payload = slices.Clone(members), slices.Clone(payload) // the call can continue after ctx is done
-	limit := millis(remaining(ctx, forever))
-	return await(ctx, "publish", func() (*Receipt, error) {
-		var receipt uintptr
-		var err error
-		if limit < 0 {
-			err = g.callTo(seafoamGroupPublishTo, members, payload, uintptr(unsafe.Pointer(&receipt)))
-		} else {
-			err = g.callTo(seafoamGroupPublishToWithin, members, payload, uintptr(limit), uintptr(unsafe.Pointer(&receipt)))
+	return await(ctx, "publish", func(call uintptr) error {
+		if _, ok := ctx.Deadline(); ok {
+			return g.callTo(seafoamGroupPublishToWithinAsync, members, payload, timeoutOf(ctx, forever), call)
 		}
-		if err != nil {
-			return nil, err
-		}
-		return takeReceipt(receipt), nil
-	}, func(*Receipt) {})
+		return g.callTo(seafoamGroupPublishToAsync, members, payload, call)
+	}, finishReceipt)
 }
 
 // PostTo sends a message as [Group.PublishTo] does, without waiting.
@@ -51,19 +40,12 @@ func (g *Group) PostTo(members []string, payload []byte) error {
 }
 
 // callTo calls a C function whose arguments after the handle are a list of names and a payload.
-//
-//go:uintptrescapes
 func (g *Group) callTo(f *function, members []string, payload []byte, more ...uintptr) error {
 	names, unpin, err := pinTexts("members", members)
 	if err != nil {
 		return err
 	}
 	defer unpin()
-	var pinner runtime.Pinner // keeps both in their place while only their addresses are used
-	defer pinner.Unpin()
-	list, bytes := unsafe.SliceData(names), unsafe.SliceData(payload)
-	pinner.Pin(list)
-	pinner.Pin(bytes)
-	first := []uintptr{uintptr(unsafe.Pointer(list)), uintptr(len(names)), uintptr(unsafe.Pointer(bytes)), uintptr(len(payload))}
-	return g.call(f, append(first, more...)...)
+	return g.callBefore(more, f, uintptr(unsafe.Pointer(unsafe.SliceData(names))), uintptr(len(names)),
+		uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)))
 }

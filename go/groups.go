@@ -139,8 +139,8 @@ func (g *Group) Ready(ctx context.Context, minMembers int) error {
 	if minMembers < 0 {
 		return badArgument("minMembers", fmt.Sprintf("= %d is negative", minMembers))
 	}
-	return awaitCondition(ctx, "ready", func(timeout uintptr) error {
-		return g.call(seafoamGroupReady, uintptr(minMembers), timeout)
+	return wait(ctx, "ready", func(call uintptr) error {
+		return g.call(seafoamGroupReadyAsync, uintptr(minMembers), timeoutOf(ctx, forever), call)
 	})
 }
 
@@ -153,12 +153,9 @@ func (g *Group) Ready(ctx context.Context, minMembers int) error {
 //
 // Errors: ErrTimeout, ErrClosed, the context's error.
 func (g *Group) Settled(ctx context.Context) error {
-	return awaitCondition(ctx, "settled", func(timeout uintptr) error { return g.call(seafoamGroupSettled, timeout) })
-}
-
-func (g *Group) wait(ctx context.Context, name string, call func() error) error {
-	_, err := await(ctx, name, func() (struct{}, error) { return struct{}{}, call() }, func(struct{}) {})
-	return err
+	return wait(ctx, "settled", func(call uintptr) error {
+		return g.call(seafoamGroupSettledAsync, timeoutOf(ctx, forever), call)
+	})
 }
 
 // Publish sends up to 64 MiB to all other members, in order, and returns a receipt.
@@ -173,22 +170,13 @@ func (g *Group) wait(ctx context.Context, name string, call func() error) error 
 // Errors: ErrPayloadTooLarge; ErrBusy if the send queue for a member is full (64 MiB); ErrClosed,
 // the context's error. Nothing was sent in these cases.
 func (g *Group) Publish(ctx context.Context, payload []byte) (*Receipt, error) {
-	copied, limit := append([]byte(nil), payload...), millis(remaining(ctx, forever))
-	return await(ctx, "publish", func() (*Receipt, error) {
-		var receipt uintptr
-		var err error
-		if limit < 0 {
-			err = g.call(seafoamGroupPublish, uintptr(unsafe.Pointer(unsafe.SliceData(copied))), uintptr(len(copied)),
-				uintptr(unsafe.Pointer(&receipt)))
-		} else {
-			err = g.call(seafoamGroupPublishWithin, uintptr(unsafe.Pointer(unsafe.SliceData(copied))), uintptr(len(copied)),
-				uintptr(limit), uintptr(unsafe.Pointer(&receipt)))
+	return await(ctx, "publish", func(call uintptr) error {
+		if _, ok := ctx.Deadline(); ok {
+			return g.call(seafoamGroupPublishWithinAsync, uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)),
+				timeoutOf(ctx, forever), call)
 		}
-		if err != nil {
-			return nil, err
-		}
-		return takeReceipt(receipt), nil
-	}, func(*Receipt) {})
+		return g.call(seafoamGroupPublishAsync, uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)), call)
+	}, finishReceipt)
 }
 
 // Post sends a message as [Group.Publish] does, without waiting.
@@ -213,28 +201,28 @@ func (g *Group) Post(payload []byte) error {
 // died or left; ErrNotAvailable if the member only sends; ErrPayloadTooLarge; ErrBusy if the send
 // queue for the member is full (64 MiB); ErrClosed, the context's error.
 func (g *Group) Send(ctx context.Context, node string, payload []byte) error {
-	copied, name, err := g.message(node, payload)
-	if err != nil {
-		return err
-	}
-	limit := millis(remaining(ctx, forever))
-	return g.wait(ctx, "send", func() error {
-		if limit < 0 {
-			return g.call(seafoamGroupSend, uintptr(unsafe.Pointer(unsafe.SliceData(name))),
-				uintptr(unsafe.Pointer(unsafe.SliceData(copied))), uintptr(len(copied)))
+	return wait(ctx, "send", func(call uintptr) error {
+		if _, ok := ctx.Deadline(); ok {
+			return g.callMember(seafoamGroupSendWithinAsync, node, payload, timeoutOf(ctx, forever), call)
 		}
-		return g.call(seafoamGroupSendWithin, uintptr(unsafe.Pointer(unsafe.SliceData(name))),
-			uintptr(unsafe.Pointer(unsafe.SliceData(copied))), uintptr(len(copied)), uintptr(limit))
+		return g.callMember(seafoamGroupSendAsync, node, payload, call)
 	})
 }
 
-// message copies a payload, because a call can continue after its context is done, and the name of
-// its receiver as a C string.
-func (g *Group) message(node string, payload []byte) (copied, name []byte, err error) {
-	if err := checkText("node", node); err != nil {
-		return nil, nil, err
+// callMember calls a C function whose arguments after the handle are the name of a member and a payload.
+func (g *Group) callMember(f *function, node string, payload []byte, more ...uintptr) error {
+	name, err := terminated("node", node)
+	if err != nil {
+		return err
 	}
-	return append([]byte(nil), payload...), append([]byte(node), 0), nil
+	return g.callBefore(more, f, uintptr(unsafe.Pointer(name)), uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)))
+}
+
+// callBefore is call with further arguments, which follow those that point to Go's memory.
+//
+//go:uintptrescapes
+func (g *Group) callBefore(last []uintptr, f *function, first ...uintptr) error {
+	return g.call(f, append(first, last...)...)
 }
 
 // Request sends a request to one member and returns its response.
@@ -246,24 +234,17 @@ func (g *Group) message(node string, payload []byte) (copied, name []byte, err e
 // Errors: ErrTimeout if the member has died, has left or did not respond in time; ErrNotAvailable
 // if its application rejected the request; those of [Group.Send].
 func (g *Group) Request(ctx context.Context, node string, payload []byte) ([]byte, error) {
-	copied, name, err := g.message(node, payload)
-	if err != nil {
-		return nil, err
-	}
-	limit := millis(remaining(ctx, forever))
-	return await(ctx, "request", func() ([]byte, error) {
-		var answer uintptr
-		err := g.call(seafoamGroupRequest, uintptr(unsafe.Pointer(unsafe.SliceData(name))),
-			uintptr(unsafe.Pointer(unsafe.SliceData(copied))), uintptr(len(copied)), uintptr(limit),
-			uintptr(unsafe.Pointer(&answer)))
-		if err != nil {
-			return nil, err
-		}
-		defer seafoamEventFree.call(answer)
-		var length uintptr
-		bytes := seafoamEventBytes.callWithMemory(answer, uintptr(unsafe.Pointer(&length)))
-		return append([]byte{}, unsafe.Slice((*byte)(pointer(bytes)), int(length))...), nil
-	}, func([]byte) {})
+	return await(ctx, "request", func(call uintptr) error {
+		return g.callMember(seafoamGroupRequestAsync, node, payload, timeoutOf(ctx, forever), call)
+	}, finishHandle(seafoamCallFinishEvent, takePayload))
+}
+
+// takePayload copies the payload of a C event, and frees the event.
+func takePayload(event uintptr) []byte {
+	defer seafoamEventFree.call(event)
+	var length uintptr
+	bytes := seafoamEventBytes.callWithMemory(event, uintptr(unsafe.Pointer(&length)))
+	return append([]byte{}, unsafe.Slice((*byte)(pointer(bytes)), int(length))...)
 }
 
 // Ask sends a request to all other members, and yields their responses.

@@ -4,12 +4,8 @@ import (
 	"context"
 	"errors"
 	"iter"
-	"time"
 	"unsafe"
 )
-
-// jobSlice is how long a wait for a job continues after its context was cancelled.
-const jobSlice = 100 * time.Millisecond
 
 // Job is a named leadership. At most one node leads each job, independently of other jobs and of the
 // lead of the cluster. The terms of a job are below 2^53, and are not comparable with those of other
@@ -37,7 +33,7 @@ func (j *Job) Name() string { return j.name }
 // soon as the tenure ends, so the work must have stopped by then. The terms of different jobs are
 // not comparable. Otherwise the call works like [Cluster.Leadership].
 //
-// Note: If ctx is cancelled, the wait ends within 100 ms.
+// Example:
 //
 //	for tenure, err := range cluster.Job("mailer").Leadership(ctx) {
 //		if err != nil {
@@ -82,27 +78,15 @@ func (j *Job) Lease() (*Lease, error) {
 	return &lease, nil
 }
 
-// elected waits on the caller's goroutine. A wait that continued in the background could get the job
-// after the loop has ended, and could not give it back without ending the tenure of a later loop.
 func (j *Job) elected(ctx context.Context, after uint64) (*Tenure, error) {
-	for ctx.Err() == nil {
-		var term uint64
-		var quality int32
-		timeout := millis(min(jobSlice, remaining(ctx, jobSlice)))
-		err := j.cluster.callWithText(seafoamClusterJobLeadership, "job", j.name, uintptr(after), uintptr(timeout),
-			uintptr(unsafe.Pointer(&term)), 0, uintptr(unsafe.Pointer(&quality)))
-		if err == nil {
-			return &Tenure{Term: term, TermQuality: TermQuality(quality), role: j, cluster: j.cluster, job: j.name}, nil
-		}
-		if !errors.Is(err, ErrTimeout) {
-			return nil, err
-		}
-	}
-	return nil, contextError(ctx, "leadership")
+	tenure := &Tenure{role: j, cluster: j.cluster, job: j.name}
+	return awaitWithGrace(ctx, "leadership", 0, func(call uintptr) error {
+		return j.cluster.callWithText(seafoamClusterJobLeadershipAsync, "job", j.name, uintptr(after), call)
+	}, tenure.finish)
 }
 
-func (j *Job) deposed(term uint64) error {
-	return j.cluster.callWithText(seafoamClusterJobLeadershipLost, "job", j.name, uintptr(term), uintptr(millis(slice)))
+func (j *Job) deposed(term uint64, call uintptr) error {
+	return j.cluster.callWithText(seafoamClusterJobLeadershipLostAsync, "job", j.name, uintptr(term), call)
 }
 
 // stepDown does not wait, so it needs no context.

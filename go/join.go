@@ -46,22 +46,15 @@ type JoinFailure struct {
 // addresses; ErrBusy if other calls are contacting too many addresses; ErrClosed, the context's
 // error. No address was contacted in these cases.
 func (c *Cluster) Join(ctx context.Context, addresses ...string) (*Joined, error) {
-	timeout := millis(remaining(ctx, joinTimeout))
-	join := func() (*Joined, error) {
+	joined, err := await(ctx, "join", func(call uintptr) error {
 		texts, unpin, err := pinTexts("addresses", addresses)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		defer unpin()
-		var joined uintptr
-		err = c.call(seafoamClusterJoin, uintptr(unsafe.Pointer(unsafe.SliceData(texts))), uintptr(len(texts)),
-			uintptr(timeout), uintptr(unsafe.Pointer(&joined)))
-		if err != nil {
-			return nil, err
-		}
-		return takeJoined(joined), nil
-	}
-	joined, err := await(ctx, "join", join, func(*Joined) {})
+		return c.call(seafoamClusterJoinAsync, uintptr(unsafe.Pointer(unsafe.SliceData(texts))), uintptr(len(texts)),
+			timeoutOf(ctx, joinTimeout), call)
+	}, finishHandle(seafoamCallFinishJoined, takeJoined))
 	if err != nil {
 		return nil, err
 	}

@@ -113,10 +113,9 @@ const (
 //
 // Errors: ErrBusy if too many such calls are waiting; ErrClosed, the context's error.
 func (k Keyring) Report(ctx context.Context) ([]MemberKeys, error) {
-	timeout := uintptr(millis(remaining(ctx, reportTimeout)))
-	return k.members(ctx, "keyring report", func(report *uintptr) error {
-		return k.cluster.call(seafoamClusterKeyringReport, timeout, uintptr(unsafe.Pointer(report)))
-	})
+	return await(ctx, "keyring report", func(call uintptr) error {
+		return k.cluster.call(seafoamClusterKeyringReportAsync, timeoutOf(ctx, reportTimeout), call)
+	}, finishHandle(seafoamCallFinishKeyReport, takeKeyReport))
 }
 
 // Rotate makes the whole cluster encrypt with an installed key.
@@ -131,10 +130,9 @@ func (k Keyring) Report(ctx context.Context) ([]MemberKeys, error) {
 // message; ErrBadKey if the key is not installed on this node; ErrBusy if too many such calls are
 // waiting; ErrClosed, the context's error.
 func (k Keyring) Rotate(ctx context.Context, keyID string) ([]MemberKeys, error) {
-	timeout := uintptr(millis(remaining(ctx, rotateTimeout)))
-	return k.members(ctx, "keyring rotate", func(report *uintptr) error {
-		return k.cluster.callWithText(seafoamClusterKeyringRotate, "key_id", keyID, timeout, uintptr(unsafe.Pointer(report)))
-	})
+	return await(ctx, "keyring rotate", func(call uintptr) error {
+		return k.cluster.callWithText(seafoamClusterKeyringRotateAsync, "key_id", keyID, timeoutOf(ctx, rotateTimeout), call)
+	}, finishHandle(seafoamCallFinishKeyReport, takeKeyReport))
 }
 
 func (k Keyring) keys(list *function) ([]KeyInfo, error) {
@@ -151,25 +149,16 @@ func (k Keyring) keys(list *function) ([]KeyInfo, error) {
 	return all, nil
 }
 
-func (k Keyring) members(
-	ctx context.Context, name string, ask func(*uintptr) error,
-) ([]MemberKeys, error) {
-	call := func() ([]MemberKeys, error) {
-		var report uintptr
-		if err := ask(&report); err != nil {
-			return nil, err
+func takeKeyReport(report uintptr) []MemberKeys {
+	defer seafoamKeyReportFree.call(report)
+	all := make([]MemberKeys, seafoamKeyReportLength.call(report))
+	for index := range all {
+		at := uintptr(index)
+		all[index] = MemberKeys{
+			Name:     readText(seafoamKeyReportName.call(report, at)),
+			Answered: isTrue(seafoamKeyReportAnswered.call(report, at)),
+			Keys:     readTexts(seafoamKeyReportKeys.call(report, at), seafoamKeysLength, seafoamKeysID),
 		}
-		defer seafoamKeyReportFree.call(report)
-		all := make([]MemberKeys, seafoamKeyReportLength.call(report))
-		for index := range all {
-			at := uintptr(index)
-			all[index] = MemberKeys{
-				Name:     readText(seafoamKeyReportName.call(report, at)),
-				Answered: isTrue(seafoamKeyReportAnswered.call(report, at)),
-				Keys:     readTexts(seafoamKeyReportKeys.call(report, at), seafoamKeysLength, seafoamKeysID),
-			}
-		}
-		return all, nil
 	}
-	return await(ctx, name, call, func([]MemberKeys) {})
+	return all
 }

@@ -1,9 +1,6 @@
 package seafoam
 
-import (
-	"context"
-	"unsafe"
-)
+import "unsafe"
 
 // Lease is the lease of the leader. A node may act as the leader until its lease expires.
 type Lease struct {
@@ -65,30 +62,6 @@ func (c *Cluster) Lease() (*Lease, error) {
 		return orNotFound[Lease](nil, err, "this node does not lead")
 	}
 	return &Lease{lease.term, lease.remaining, TermQuality(lease.quality)}, nil
-}
-
-// Resign gives up the lead.
-//
-// This node does not lead from the moment of the call. The call completes when the arbiter or a
-// majority of the voters has confirmed the resignation, so that another node can be elected
-// immediately.
-//
-// Errors: ErrNotLeader, ErrClosed, the context's error.
-func (c *Cluster) Resign(ctx context.Context) error {
-	return c.wait(ctx, "resign", func() error { return c.call(seafoamClusterResign) })
-}
-
-// TransferLeadership hands the lead over to another node, and waits until that node leads.
-//
-// The argument node is a name or an address.
-//
-// Errors: ErrNotLeader, ErrUnknownNode; ErrInvalidConfig if the node is not alive or not eligible;
-// ErrTimeout if the node did not become the leader within 3 s; ErrClosed, the context's error.
-// After a timeout, this node no longer leads either, and a new election follows.
-func (c *Cluster) TransferLeadership(ctx context.Context, node string) error {
-	return c.wait(ctx, "transfer_leadership", func() error {
-		return c.callWithText(seafoamClusterTransferLeadership, "node", node)
-	})
 }
 
 // Validity returns the state of the quorum: which voters are present, missing and needed.

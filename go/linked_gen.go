@@ -10,11 +10,23 @@ package seafoam
 #include <stdlib.h>
 #include <string.h>
 
+void seafoam_call_finish(void);
+void seafoam_call_finish_bool(void);
+void seafoam_call_finish_double(void);
+void seafoam_call_finish_event(void);
+void seafoam_call_finish_joined(void);
+void seafoam_call_finish_key_report(void);
+void seafoam_call_finish_lease(void);
+void seafoam_call_finish_receipt(void);
+void seafoam_call_finish_run(void);
+void seafoam_call_free(void);
+void seafoam_call_notify(void);
+void seafoam_call_poll(void);
 void seafoam_cluster_add_node(void);
 void seafoam_cluster_all_nodes(void);
 void seafoam_cluster_broadcast(void);
-void seafoam_cluster_broadcast_with_receipt(void);
-void seafoam_cluster_claim(void);
+void seafoam_cluster_broadcast_with_receipt_async(void);
+void seafoam_cluster_claim_async(void);
 void seafoam_cluster_close(void);
 void seafoam_cluster_events(void);
 void seafoam_cluster_forget(void);
@@ -27,50 +39,55 @@ void seafoam_cluster_is_closed(void);
 void seafoam_cluster_is_leader(void);
 void seafoam_cluster_is_valid(void);
 void seafoam_cluster_job_is_leader(void);
-void seafoam_cluster_job_leadership(void);
-void seafoam_cluster_job_leadership_lost(void);
+void seafoam_cluster_job_leadership_async(void);
+void seafoam_cluster_job_leadership_lost_async(void);
 void seafoam_cluster_job_leadership_resign(void);
 void seafoam_cluster_job_lease(void);
-void seafoam_cluster_join(void);
+void seafoam_cluster_join_async(void);
 void seafoam_cluster_keyring_install(void);
 void seafoam_cluster_keyring_list(void);
 void seafoam_cluster_keyring_reload(void);
-void seafoam_cluster_keyring_report(void);
+void seafoam_cluster_keyring_report_async(void);
 void seafoam_cluster_keyring_retire(void);
-void seafoam_cluster_keyring_rotate(void);
+void seafoam_cluster_keyring_rotate_async(void);
 void seafoam_cluster_keyring_use(void);
 void seafoam_cluster_leader(void);
-void seafoam_cluster_leadership(void);
-void seafoam_cluster_leadership_lost(void);
-void seafoam_cluster_leadership_resign(void);
+void seafoam_cluster_leadership_async(void);
+void seafoam_cluster_leadership_lost_async(void);
+void seafoam_cluster_leadership_resign_async(void);
 void seafoam_cluster_lease(void);
 void seafoam_cluster_local_node(void);
 void seafoam_cluster_node(void);
 void seafoam_cluster_owner(void);
 void seafoam_cluster_owners(void);
-void seafoam_cluster_ping_node(void);
+void seafoam_cluster_ping_node_async(void);
 void seafoam_cluster_prepare(void);
-void seafoam_cluster_ready(void);
+void seafoam_cluster_ready_async(void);
 void seafoam_cluster_remove_node(void);
 void seafoam_cluster_remove_tag(void);
-void seafoam_cluster_resign(void);
+void seafoam_cluster_resign_async(void);
 void seafoam_cluster_run_as_leader(void);
 void seafoam_cluster_run_task(void);
-void seafoam_cluster_send(void);
+void seafoam_cluster_send_async(void);
 void seafoam_cluster_set(void);
 void seafoam_cluster_set_logger(void);
 void seafoam_cluster_set_meta(void);
 void seafoam_cluster_set_tag(void);
 void seafoam_cluster_set_tags(void);
-void seafoam_cluster_settled(void);
+void seafoam_cluster_settled_async(void);
 void seafoam_cluster_start_prepared(void);
 void seafoam_cluster_stats(void);
 void seafoam_cluster_touch_node(void);
-void seafoam_cluster_transfer_leadership(void);
-void seafoam_cluster_try_lock(void);
+void seafoam_cluster_transfer_leadership_async(void);
+void seafoam_cluster_try_lock_async(void);
 void seafoam_cluster_update_node_status(void);
 void seafoam_cluster_validity(void);
 void seafoam_cluster_why(void);
+void seafoam_completions_close(void);
+void seafoam_completions_fd(void);
+void seafoam_completions_free(void);
+void seafoam_completions_new(void);
+void seafoam_completions_next(void);
 void seafoam_config_free(void);
 void seafoam_config_ignore_environment(void);
 void seafoam_config_new(void);
@@ -85,6 +102,7 @@ void seafoam_events_fd(void);
 void seafoam_events_free(void);
 void seafoam_events_next_flat(void);
 void seafoam_flat_leave(void);
+void seafoam_flat_leave_async(void);
 void seafoam_flat_leave_unconfirmed(void);
 void seafoam_flat_log_free(void);
 void seafoam_flat_log_next_of_cluster(void);
@@ -92,7 +110,16 @@ void seafoam_flat_log_of_cluster(void);
 void seafoam_flat_log_open(void);
 void seafoam_flat_read_node(void);
 void seafoam_flat_read_nodes(void);
-void seafoam_flat_wait(void);
+void seafoam_flat_readable_async(void);
+void seafoam_flat_serve_begin(void);
+void seafoam_flat_serve_cancel(void);
+void seafoam_flat_serve_end(void);
+void seafoam_flat_serve_fail(void);
+void seafoam_flat_serve_lagged(void);
+void seafoam_flat_serve_reject(void);
+void seafoam_flat_serve_respond(void);
+void seafoam_flat_shared_check(void);
+void seafoam_flat_shared_config(void);
 void seafoam_flat_work_returned(void);
 void seafoam_flush_log(void);
 void seafoam_generate_key(void);
@@ -105,17 +132,17 @@ void seafoam_group_members(void);
 void seafoam_group_owner(void);
 void seafoam_group_post(void);
 void seafoam_group_post_to(void);
-void seafoam_group_publish(void);
-void seafoam_group_publish_to(void);
-void seafoam_group_publish_to_within(void);
-void seafoam_group_publish_within(void);
-void seafoam_group_ready(void);
+void seafoam_group_publish_async(void);
+void seafoam_group_publish_to_async(void);
+void seafoam_group_publish_to_within_async(void);
+void seafoam_group_publish_within_async(void);
+void seafoam_group_ready_async(void);
 void seafoam_group_refuse(void);
 void seafoam_group_reply(void);
-void seafoam_group_request(void);
-void seafoam_group_send(void);
-void seafoam_group_send_within(void);
-void seafoam_group_settled(void);
+void seafoam_group_request_async(void);
+void seafoam_group_send_async(void);
+void seafoam_group_send_within_async(void);
+void seafoam_group_settled_async(void);
 void seafoam_group_share(void);
 void seafoam_group_share_exclusively(void);
 void seafoam_group_token(void);
@@ -149,12 +176,12 @@ void seafoam_receipt_missing(void);
 void seafoam_receipt_missing_length(void);
 void seafoam_run_attempt(void);
 void seafoam_run_cancel(void);
-void seafoam_run_end(void);
+void seafoam_run_end_async(void);
 void seafoam_run_free(void);
 void seafoam_run_holder(void);
 void seafoam_run_is_held(void);
-void seafoam_run_lost(void);
-void seafoam_run_next(void);
+void seafoam_run_lost_async(void);
+void seafoam_run_next_async(void);
 void seafoam_run_progress(void);
 void seafoam_run_token(void);
 void seafoam_set_language(void);
@@ -199,11 +226,23 @@ static const struct {
   const char *name;
   void (*function)(void);
 } functions[] = {
+  {"seafoam_call_finish", seafoam_call_finish},
+  {"seafoam_call_finish_bool", seafoam_call_finish_bool},
+  {"seafoam_call_finish_double", seafoam_call_finish_double},
+  {"seafoam_call_finish_event", seafoam_call_finish_event},
+  {"seafoam_call_finish_joined", seafoam_call_finish_joined},
+  {"seafoam_call_finish_key_report", seafoam_call_finish_key_report},
+  {"seafoam_call_finish_lease", seafoam_call_finish_lease},
+  {"seafoam_call_finish_receipt", seafoam_call_finish_receipt},
+  {"seafoam_call_finish_run", seafoam_call_finish_run},
+  {"seafoam_call_free", seafoam_call_free},
+  {"seafoam_call_notify", seafoam_call_notify},
+  {"seafoam_call_poll", seafoam_call_poll},
   {"seafoam_cluster_add_node", seafoam_cluster_add_node},
   {"seafoam_cluster_all_nodes", seafoam_cluster_all_nodes},
   {"seafoam_cluster_broadcast", seafoam_cluster_broadcast},
-  {"seafoam_cluster_broadcast_with_receipt", seafoam_cluster_broadcast_with_receipt},
-  {"seafoam_cluster_claim", seafoam_cluster_claim},
+  {"seafoam_cluster_broadcast_with_receipt_async", seafoam_cluster_broadcast_with_receipt_async},
+  {"seafoam_cluster_claim_async", seafoam_cluster_claim_async},
   {"seafoam_cluster_close", seafoam_cluster_close},
   {"seafoam_cluster_events", seafoam_cluster_events},
   {"seafoam_cluster_forget", seafoam_cluster_forget},
@@ -216,50 +255,55 @@ static const struct {
   {"seafoam_cluster_is_leader", seafoam_cluster_is_leader},
   {"seafoam_cluster_is_valid", seafoam_cluster_is_valid},
   {"seafoam_cluster_job_is_leader", seafoam_cluster_job_is_leader},
-  {"seafoam_cluster_job_leadership", seafoam_cluster_job_leadership},
-  {"seafoam_cluster_job_leadership_lost", seafoam_cluster_job_leadership_lost},
+  {"seafoam_cluster_job_leadership_async", seafoam_cluster_job_leadership_async},
+  {"seafoam_cluster_job_leadership_lost_async", seafoam_cluster_job_leadership_lost_async},
   {"seafoam_cluster_job_leadership_resign", seafoam_cluster_job_leadership_resign},
   {"seafoam_cluster_job_lease", seafoam_cluster_job_lease},
-  {"seafoam_cluster_join", seafoam_cluster_join},
+  {"seafoam_cluster_join_async", seafoam_cluster_join_async},
   {"seafoam_cluster_keyring_install", seafoam_cluster_keyring_install},
   {"seafoam_cluster_keyring_list", seafoam_cluster_keyring_list},
   {"seafoam_cluster_keyring_reload", seafoam_cluster_keyring_reload},
-  {"seafoam_cluster_keyring_report", seafoam_cluster_keyring_report},
+  {"seafoam_cluster_keyring_report_async", seafoam_cluster_keyring_report_async},
   {"seafoam_cluster_keyring_retire", seafoam_cluster_keyring_retire},
-  {"seafoam_cluster_keyring_rotate", seafoam_cluster_keyring_rotate},
+  {"seafoam_cluster_keyring_rotate_async", seafoam_cluster_keyring_rotate_async},
   {"seafoam_cluster_keyring_use", seafoam_cluster_keyring_use},
   {"seafoam_cluster_leader", seafoam_cluster_leader},
-  {"seafoam_cluster_leadership", seafoam_cluster_leadership},
-  {"seafoam_cluster_leadership_lost", seafoam_cluster_leadership_lost},
-  {"seafoam_cluster_leadership_resign", seafoam_cluster_leadership_resign},
+  {"seafoam_cluster_leadership_async", seafoam_cluster_leadership_async},
+  {"seafoam_cluster_leadership_lost_async", seafoam_cluster_leadership_lost_async},
+  {"seafoam_cluster_leadership_resign_async", seafoam_cluster_leadership_resign_async},
   {"seafoam_cluster_lease", seafoam_cluster_lease},
   {"seafoam_cluster_local_node", seafoam_cluster_local_node},
   {"seafoam_cluster_node", seafoam_cluster_node},
   {"seafoam_cluster_owner", seafoam_cluster_owner},
   {"seafoam_cluster_owners", seafoam_cluster_owners},
-  {"seafoam_cluster_ping_node", seafoam_cluster_ping_node},
+  {"seafoam_cluster_ping_node_async", seafoam_cluster_ping_node_async},
   {"seafoam_cluster_prepare", seafoam_cluster_prepare},
-  {"seafoam_cluster_ready", seafoam_cluster_ready},
+  {"seafoam_cluster_ready_async", seafoam_cluster_ready_async},
   {"seafoam_cluster_remove_node", seafoam_cluster_remove_node},
   {"seafoam_cluster_remove_tag", seafoam_cluster_remove_tag},
-  {"seafoam_cluster_resign", seafoam_cluster_resign},
+  {"seafoam_cluster_resign_async", seafoam_cluster_resign_async},
   {"seafoam_cluster_run_as_leader", seafoam_cluster_run_as_leader},
   {"seafoam_cluster_run_task", seafoam_cluster_run_task},
-  {"seafoam_cluster_send", seafoam_cluster_send},
+  {"seafoam_cluster_send_async", seafoam_cluster_send_async},
   {"seafoam_cluster_set", seafoam_cluster_set},
   {"seafoam_cluster_set_logger", seafoam_cluster_set_logger},
   {"seafoam_cluster_set_meta", seafoam_cluster_set_meta},
   {"seafoam_cluster_set_tag", seafoam_cluster_set_tag},
   {"seafoam_cluster_set_tags", seafoam_cluster_set_tags},
-  {"seafoam_cluster_settled", seafoam_cluster_settled},
+  {"seafoam_cluster_settled_async", seafoam_cluster_settled_async},
   {"seafoam_cluster_start_prepared", seafoam_cluster_start_prepared},
   {"seafoam_cluster_stats", seafoam_cluster_stats},
   {"seafoam_cluster_touch_node", seafoam_cluster_touch_node},
-  {"seafoam_cluster_transfer_leadership", seafoam_cluster_transfer_leadership},
-  {"seafoam_cluster_try_lock", seafoam_cluster_try_lock},
+  {"seafoam_cluster_transfer_leadership_async", seafoam_cluster_transfer_leadership_async},
+  {"seafoam_cluster_try_lock_async", seafoam_cluster_try_lock_async},
   {"seafoam_cluster_update_node_status", seafoam_cluster_update_node_status},
   {"seafoam_cluster_validity", seafoam_cluster_validity},
   {"seafoam_cluster_why", seafoam_cluster_why},
+  {"seafoam_completions_close", seafoam_completions_close},
+  {"seafoam_completions_fd", seafoam_completions_fd},
+  {"seafoam_completions_free", seafoam_completions_free},
+  {"seafoam_completions_new", seafoam_completions_new},
+  {"seafoam_completions_next", seafoam_completions_next},
   {"seafoam_config_free", seafoam_config_free},
   {"seafoam_config_ignore_environment", seafoam_config_ignore_environment},
   {"seafoam_config_new", seafoam_config_new},
@@ -274,6 +318,7 @@ static const struct {
   {"seafoam_events_free", seafoam_events_free},
   {"seafoam_events_next_flat", seafoam_events_next_flat},
   {"seafoam_flat_leave", seafoam_flat_leave},
+  {"seafoam_flat_leave_async", seafoam_flat_leave_async},
   {"seafoam_flat_leave_unconfirmed", seafoam_flat_leave_unconfirmed},
   {"seafoam_flat_log_free", seafoam_flat_log_free},
   {"seafoam_flat_log_next_of_cluster", seafoam_flat_log_next_of_cluster},
@@ -281,7 +326,16 @@ static const struct {
   {"seafoam_flat_log_open", seafoam_flat_log_open},
   {"seafoam_flat_read_node", seafoam_flat_read_node},
   {"seafoam_flat_read_nodes", seafoam_flat_read_nodes},
-  {"seafoam_flat_wait", seafoam_flat_wait},
+  {"seafoam_flat_readable_async", seafoam_flat_readable_async},
+  {"seafoam_flat_serve_begin", seafoam_flat_serve_begin},
+  {"seafoam_flat_serve_cancel", seafoam_flat_serve_cancel},
+  {"seafoam_flat_serve_end", seafoam_flat_serve_end},
+  {"seafoam_flat_serve_fail", seafoam_flat_serve_fail},
+  {"seafoam_flat_serve_lagged", seafoam_flat_serve_lagged},
+  {"seafoam_flat_serve_reject", seafoam_flat_serve_reject},
+  {"seafoam_flat_serve_respond", seafoam_flat_serve_respond},
+  {"seafoam_flat_shared_check", seafoam_flat_shared_check},
+  {"seafoam_flat_shared_config", seafoam_flat_shared_config},
   {"seafoam_flat_work_returned", seafoam_flat_work_returned},
   {"seafoam_flush_log", seafoam_flush_log},
   {"seafoam_generate_key", seafoam_generate_key},
@@ -294,17 +348,17 @@ static const struct {
   {"seafoam_group_owner", seafoam_group_owner},
   {"seafoam_group_post", seafoam_group_post},
   {"seafoam_group_post_to", seafoam_group_post_to},
-  {"seafoam_group_publish", seafoam_group_publish},
-  {"seafoam_group_publish_to", seafoam_group_publish_to},
-  {"seafoam_group_publish_to_within", seafoam_group_publish_to_within},
-  {"seafoam_group_publish_within", seafoam_group_publish_within},
-  {"seafoam_group_ready", seafoam_group_ready},
+  {"seafoam_group_publish_async", seafoam_group_publish_async},
+  {"seafoam_group_publish_to_async", seafoam_group_publish_to_async},
+  {"seafoam_group_publish_to_within_async", seafoam_group_publish_to_within_async},
+  {"seafoam_group_publish_within_async", seafoam_group_publish_within_async},
+  {"seafoam_group_ready_async", seafoam_group_ready_async},
   {"seafoam_group_refuse", seafoam_group_refuse},
   {"seafoam_group_reply", seafoam_group_reply},
-  {"seafoam_group_request", seafoam_group_request},
-  {"seafoam_group_send", seafoam_group_send},
-  {"seafoam_group_send_within", seafoam_group_send_within},
-  {"seafoam_group_settled", seafoam_group_settled},
+  {"seafoam_group_request_async", seafoam_group_request_async},
+  {"seafoam_group_send_async", seafoam_group_send_async},
+  {"seafoam_group_send_within_async", seafoam_group_send_within_async},
+  {"seafoam_group_settled_async", seafoam_group_settled_async},
   {"seafoam_group_share", seafoam_group_share},
   {"seafoam_group_share_exclusively", seafoam_group_share_exclusively},
   {"seafoam_group_token", seafoam_group_token},
@@ -338,12 +392,12 @@ static const struct {
   {"seafoam_receipt_missing_length", seafoam_receipt_missing_length},
   {"seafoam_run_attempt", seafoam_run_attempt},
   {"seafoam_run_cancel", seafoam_run_cancel},
-  {"seafoam_run_end", seafoam_run_end},
+  {"seafoam_run_end_async", seafoam_run_end_async},
   {"seafoam_run_free", seafoam_run_free},
   {"seafoam_run_holder", seafoam_run_holder},
   {"seafoam_run_is_held", seafoam_run_is_held},
-  {"seafoam_run_lost", seafoam_run_lost},
-  {"seafoam_run_next", seafoam_run_next},
+  {"seafoam_run_lost_async", seafoam_run_lost_async},
+  {"seafoam_run_next_async", seafoam_run_next_async},
   {"seafoam_run_progress", seafoam_run_progress},
   {"seafoam_run_token", seafoam_run_token},
   {"seafoam_set_language", seafoam_set_language},

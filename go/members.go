@@ -1,9 +1,7 @@
 package seafoam
 
 import (
-	"context"
 	"runtime"
-	"time"
 	"unsafe"
 )
 
@@ -43,26 +41,6 @@ func (c *Cluster) callWithText(f *function, name, text string, arguments ...uint
 	}
 	defer runtime.KeepAlive(copied)
 	return c.call(f, append([]uintptr{uintptr(unsafe.Pointer(copied))}, arguments...)...)
-}
-
-// PingNode pings a node and returns the round-trip time.
-//
-// The node can be a member, or the address of a node that is not a member.
-//
-// The argument node is a name or an address.
-//
-// Errors: ErrTimeout after 2 s without a response; ErrUnknownNode if node is neither a member nor
-// an address; ErrResolveFailed, ErrBusy, ErrClosed, the context's error.
-func (c *Cluster) PingNode(ctx context.Context, node string) (time.Duration, error) {
-	ping := func() (time.Duration, error) {
-		var millis float64
-		err := c.callWithText(seafoamClusterPingNode, "node", node, uintptr(unsafe.Pointer(&millis)))
-		if err != nil {
-			return 0, err
-		}
-		return time.Duration(millis * float64(time.Millisecond)), nil
-	}
-	return await(ctx, "ping_node", ping, func(time.Duration) {})
 }
 
 // Claim is a property that only the node itself can report. See UpdateNodeStatus.

@@ -66,19 +66,13 @@ func (c *Cluster) BroadcastWithReceipt(ctx context.Context, payload []byte, time
 		return nil, badArgument("timeout", fmt.Sprintf("= %v is negative", timeout))
 	}
 	limit := millis(min(timeout, remaining(ctx, timeout)))
-	// The call can continue after this function has returned, when the caller may change its bytes.
-	copied := append([]byte(nil), payload...)
-	send := func() (*Receipt, error) {
-		var receipt uintptr
-		err := c.call(seafoamClusterBroadcastWithReceipt, uintptr(unsafe.Pointer(unsafe.SliceData(copied))),
-			uintptr(len(copied)), uintptr(limit), uintptr(unsafe.Pointer(&receipt)))
-		if err != nil {
-			return nil, err
-		}
-		return takeReceipt(receipt), nil
-	}
-	return await(ctx, "broadcast_with_receipt", send, func(*Receipt) {})
+	return await(ctx, "broadcast_with_receipt", func(call uintptr) error {
+		return c.call(seafoamClusterBroadcastWithReceiptAsync, uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)),
+			uintptr(limit), call)
+	}, finishReceipt)
 }
+
+var finishReceipt = finishHandle(seafoamCallFinishReceipt, takeReceipt)
 
 // takeReceipt copies a C receipt that the caller owns, and frees the original.
 func takeReceipt(raw uintptr) *Receipt {
@@ -91,31 +85,6 @@ func takeReceipt(raw uintptr) *Receipt {
 		receipt.Missing = append(receipt.Missing, readNode(seafoamReceiptMissing.call(raw, index)))
 	}
 	return receipt
-}
-
-// Send sends up to 64 KiB to one node, and waits for its acknowledgement.
-//
-// The node can be a member, or the address of a node that is not a member yet. It receives the
-// payload at most once, as a MessageEvent.
-//
-// The message is retransmitted for 5 s, or until the node is dead or has left. Messages can arrive
-// out of order. If the receiving application reads too slowly, its queue can still drop the message
-// and report a LaggedEvent.
-//
-// The argument node is a name or an address.
-//
-// Note: Send copies the payload.
-//
-// Errors: ErrPayloadTooLarge, ErrUnknownNode, ErrResolveFailed; ErrBusy if too many messages are
-// waiting; ErrTimeout if the message was not acknowledged, although the node may have received it;
-// ErrClosed, the context's error.
-func (c *Cluster) Send(ctx context.Context, node string, payload []byte) error {
-	// The call can continue after this function has returned, when the caller may change its bytes.
-	copied := append([]byte(nil), payload...)
-	return c.wait(ctx, "send", func() error {
-		return c.callWithText(seafoamClusterSend, "node", node, uintptr(unsafe.Pointer(unsafe.SliceData(copied))),
-			uintptr(len(copied)))
-	})
 }
 
 // pairs contains tags as two arrays of C strings.

@@ -51,6 +51,7 @@ func (c *Cluster) start(config uintptr, options []Option) (started []func(), err
 		return nil, err
 	}
 	c.uses.count.Store(1)
+	completions.acquire()
 	for _, option := range options {
 		if option.onPanic != nil {
 			c.callbacks.onPanic = option.onPanic

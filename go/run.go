@@ -3,8 +3,6 @@ package seafoam
 import (
 	"context"
 	"fmt"
-	"runtime"
-	"strings"
 	"sync"
 	"unsafe"
 )
@@ -34,10 +32,12 @@ func (r *runner) free() {
 }
 
 func (r *runner) end(failure string) {
-	text := append([]byte(strings.ToValidUTF8(strings.ReplaceAll(failure, "\x00", " "), "?")), 0)
-	// It fails only after a fork.
-	r.with(func(raw uintptr) { _ = seafoamRunEnd.try(raw, uintptr(unsafe.Pointer(&text[0]))) })
-	runtime.KeepAlive(text)
+	r.with(func(raw uintptr) {
+		// It fails only after a fork.
+		_ = wait(context.Background(), "end", func(call uintptr) error {
+			return seafoamRunEndAsync.try(raw, uintptr(unsafe.Pointer(printable(failure))), call)
+		})
+	})
 }
 
 // Run is one call of the function of a task or a leader.
@@ -82,7 +82,9 @@ func (r *Run) watch(ctx context.Context) (context.Context, <-chan struct{}) {
 	go func() {
 		defer close(over)
 		// Every result means that the run cannot be relied on.
-		r.with(func(raw uintptr) { _ = seafoamRunLost.try(raw, uintptr(millis(forever))) })
+		r.with(func(raw uintptr) {
+			_ = wait(context.Background(), "run", func(call uintptr) error { return seafoamRunLostAsync.try(raw, call) })
+		})
 		message := fmt.Sprintf("the run with the token %d has ended", r.Token)
 		cancel(&Error{Code: ErrNotLeader, Message: message, cause: ErrLeadershipLost})
 	}()
@@ -94,9 +96,10 @@ func (r *Run) watch(ctx context.Context) (context.Context, <-chan struct{}) {
 func (r *runner) drive(ctx context.Context, function func(context.Context, *Run) error) (ran bool, last, err error) {
 	defer r.free()
 	defer context.AfterFunc(ctx, func() { r.with(func(raw uintptr) { seafoamRunCancel.call(raw) }) })()
+	next := func(call uintptr) error { return seafoamRunNextAsync.try(r.raw, call) }
 	for ctx.Err() == nil {
 		var started bool
-		if err = seafoamRunNext.try(r.raw, uintptr(unsafe.Pointer(&started))); err != nil || !started {
+		if started, err = await(context.Background(), "run", next, finishBool); err != nil || !started {
 			break
 		}
 		run := r.last()

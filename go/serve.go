@@ -1,27 +1,12 @@
 package seafoam
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"runtime/debug"
-	"sync"
-	"sync/atomic"
-	"time"
-)
-
-const (
-	// endWait is how long Serve takes at most to end after its context is done.
-	endWait = 10 * time.Second
-	// lateTick is how often Serve checks whether a function delays requests. A request is answered after
-	// twice this time at most, even if an earlier function still runs.
-	lateTick = 10 * time.Millisecond
-	// few is how many functions begin in one tick if they are slow enough to delay requests.
-	few = 4
-	// keptEvents and keptBytes limit the events that wait while a function runs.
-	keptEvents = 4096
-	keptBytes  = 4 << 20
+	"unsafe"
 )
 
 // Handlers are the functions that Serve calls. All of them are optional.
@@ -56,358 +41,130 @@ type Handlers struct {
 // returns the error of ctx, after 10 s at most. Serve always leaves the group before it returns. If the
 // cluster closes itself, for example because its name is taken, Serve returns the reason.
 func (g *Group) Serve(ctx context.Context, handlers Handlers) error {
-	if !g.events.uses.acquire() {
-		return errClosed()
+	var raw uintptr
+	if err := g.call(seafoamFlatServeBegin, 0, 0, uintptr(unsafe.Pointer(&raw))); err != nil {
+		return err
 	}
-	inner, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	defer cancel()
-	s := &server{group: g, handlers: &handlers, ctx: inner}
-	stop := context.AfterFunc(ctx, func() {
-		g.Leave()
-		time.AfterFunc(endWait, cancel)
-	})
-	defer stop()
 	defer g.Leave()
-	s.changed.L = &s.lock
-	result := make(chan error, 1)
-	go func() { // so that Serve can return although a function hangs
-		defer g.events.release()
-		err := errors.New("a function has ended its goroutine")
-		defer func() { result <- err }()
-		g.reader.Store(&reader{goroutine: goroutine(), serves: true})
-		defer g.leaveUnconfirmed(false) // nothing confirms later events
-		err = s.run()
-	}()
-	select {
-	case err := <-result:
-		if err != nil {
-			return err
-		}
-	case <-inner.Done():
-	}
-	return ctx.Err()
-}
-
-// server calls the functions of Serve. While a slow one runs, another goroutine reads on: it starts the
-// answers to requests, and keeps the other events. When the first goroutine has caught up, it reads the
-// events itself again.
-type server struct {
-	group    *Group
-	handlers *Handlers
-	// ctx ends the server at once.
-	ctx     context.Context
-	answers sync.WaitGroup
-	closed  error
-
-	// reading is held by the goroutine that reads events, and free while the first one is busy.
-	reading sync.Mutex
-	// begun and ended count the events that the first goroutine has begun to handle, and has handled.
-	begun, ended atomic.Uint64
-	// watched is true while the timer runs, which calls look.
-	watched atomic.Bool
-	timer   *time.Timer
-	looked  uint64
-
-	// behind is true while events can be kept. The fields after it are guarded by lock.
-	behind  atomic.Bool
-	lock    sync.Mutex
-	changed sync.Cond
-	kept    []Event
-	bytes   int
-	idle    bool
-	over    bool
-}
-
-func (s *server) run() error {
-	s.timer = time.AfterFunc(time.Hour, s.look)
-	defer s.finish()
-	s.reading.Lock()
-	reads := true
-	for {
-		event := s.next(&reads)
-		if event == nil {
-			break
-		}
-		if !s.watched.Load() {
-			s.watched.Store(true)
-			s.timer.Reset(lateTick)
-		}
-		if reads {
-			s.reading.Unlock()
-		}
-		err := s.handle(event)
-		s.ended.Add(1)
-		reads = s.reading.TryLock()
-		if err != nil {
-			s.report(event, err)
-			if s.handlers.StopOnError {
-				return err
-			}
-		}
-	}
-	if s.closed == nil {
-		s.awaitAnswers()
-	}
-	return s.closed
-}
-
-// finish ends the other goroutine.
-func (s *server) finish() {
-	s.timer.Stop()
-	s.lock.Lock()
-	s.over = true
-	s.lock.Unlock()
-	s.changed.Broadcast()
-}
-
-func (s *server) awaitAnswers() {
-	done := make(chan struct{})
-	go func() {
-		s.answers.Wait()
-		close(done)
-	}()
-	select {
-	case <-done:
-	case <-s.ctx.Done():
-	case <-time.After(endWait):
-	}
-}
-
-// read waits for an event of the group. It returns nil after the last one.
-func (s *server) read() Event {
-	events := s.group.events
-	if event := events.batch.Load().take(); event != nil {
-		return event
-	}
-	event, err := events.refill(s.ctx)
+	// Like the other calls of the dispatcher, these fail only after a fork.
+	end := func(err error) { _ = g.call(seafoamFlatServeEnd, truth(err != nil)) }
+	defer context.AfterFunc(ctx, func() { _ = g.call(seafoamFlatServeCancel) })()
+	overdue, err := newSubscription(raw)
 	if err != nil {
-		return nil
+		end(err)
+		return err
 	}
-	return event
+	defer overdue.Close()
+	serving, stop := context.WithCancel(context.Background())
+	defer stop()
+	s, result := &server{g, handlers}, make(chan error, 1)
+	go func() { // so that Serve can return although a handler hangs
+		err := errGoexit
+		defer func() {
+			result <- err
+			end(err)
+		}()
+		g.reader.Store(&reader{goroutine: goroutine(), serves: true})
+		err = s.handleAll(serving)
+	}()
+	for event := range overdue.All(context.Background()) {
+		if event.Kind() == KindRequest {
+			go s.handle(event)
+		}
+	}
+	select {
+	case err = <-result:
+	default:
+	}
+	return cmp.Or(err, ctx.Err())
 }
 
-// next returns the next event to handle. If reads is true, the caller holds reading.
-func (s *server) next(reads *bool) Event {
-	if *reads && !s.behind.Load() {
-		s.begun.Add(1)
-		return s.read()
-	}
-	s.lock.Lock()
-	for len(s.kept) == 0 {
-		if *reads || s.reading.TryLock() {
-			*reads = true
-			s.behind.Store(false)
-			s.lock.Unlock()
-			s.begun.Add(1)
-			return s.read()
-		}
-		s.idle = true
-		s.changed.Wait()
-		s.idle = false
-	}
-	defer s.lock.Unlock()
-	event := s.kept[0]
-	s.kept[0] = nil
-	s.kept = s.kept[1:]
-	s.bytes -= size(event)
-	s.begun.Add(1)
-	s.changed.Broadcast()
-	return event
+var errGoexit = errors.New("a function has ended its goroutine")
+
+// server calls the handlers for the events that the core's dispatcher hands out.
+type server struct {
+	group *Group
+	Handlers
 }
 
-// look lets another goroutine read on if a function takes long.
-func (s *server) look() {
-	begun := s.begun.Load()
-	count := begun - s.looked
-	s.looked = begun
-	if count <= few && s.reading.TryLock() {
-		s.readOn()
-	} else if count == 0 { // the first goroutine waits for events
-		s.watched.Store(false)
-		if s.begun.Load() == begun || !s.watched.CompareAndSwap(false, true) {
-			return
-		}
-	}
-	s.timer.Reset(lateTick)
-}
-
-// readOn keeps events until the first goroutine has caught up. The caller must hold reading.
-func (s *server) readOn() {
-	s.behind.Store(true)
-	for isBehind := true; isBehind; {
-		event := s.read()
-		s.lock.Lock()
-		isBehind = event != nil && !s.idle && !s.over
-		if request, ok := event.(*RequestEvent); ok && isBehind {
-			s.answers.Add(1)
-			go s.answerLate(request, s.begun.Load()+uint64(len(s.kept)))
-		} else if event != nil {
-			s.kept = append(s.kept, event)
-			s.bytes += size(event)
-		}
-		for isBehind && !s.over && (len(s.kept) >= keptEvents || s.bytes >= keptBytes) {
-			s.changed.Wait()
-		}
-		if !isBehind {
-			s.reading.Unlock()
-		}
-		s.changed.Broadcast()
-		s.lock.Unlock()
-	}
-}
-
-func size(event Event) int {
-	switch event := event.(type) {
-	case *MessageEvent:
-		return len(event.Bytes)
-	case *RequestEvent:
-		return len(event.Bytes)
-	case *StateEvent:
-		return len(event.Bytes)
-	}
-	return 0
-}
-
-// handle calls the function for an event, and replies if the event needs it.
-func (s *server) handle(event Event) (err error) {
-	defer recoverTo(&err)
-	handlers := s.handlers
-	switch event := event.(type) {
-	case *MessageEvent:
-		if handlers.Message != nil {
-			return handlers.Message(event.Sender, event.Bytes)
-		}
-	case *RequestEvent:
-		s.answers.Add(1)
-		go s.answer(event)
-	case *StateEvent:
-		return s.exchange(event)
-	case *WorkEvent:
-		if handlers.Work != nil {
-			if err := handlers.Work(event.Added, event.Removed); err != nil {
+func (s *server) handleAll(serving context.Context) error {
+	for event := range s.group.events.All(serving) {
+		switch event := event.(type) {
+		case *ClosedEvent:
+			return event.Error
+		case *RequestEvent:
+			go s.handle(event)
+		default:
+			if err := s.handle(event); err != nil && s.StopOnError {
 				return err
 			}
 		}
-		return s.reply(event.ID, nil) // others can work on the removed keys
-	case *MemberEvent:
-		if handlers.Member != nil {
-			return handlers.Member(event.Node, event.Joined)
-		}
-	case *LaggedEvent:
-		if handlers.Lagged != nil {
-			return handlers.Lagged(event.Missed)
-		}
-		_ = Log(LevelWarn, fmt.Sprintf("group %s: this program missed %s messages", s.group.name, number(event.Missed)))
-	case *ClosedEvent:
-		s.closed = event.Error
 	}
 	return nil
 }
 
-func number(missed uint64) string {
-	if missed == 0 {
-		return "an unknown number of"
-	}
-	return fmt.Sprint(missed)
-}
-
-func (s *server) exchange(event *StateEvent) error {
-	if event.Node != nil && s.handlers.Merge != nil {
-		if err := s.handlers.Merge(event.Node, event.Bytes); err != nil {
-			return err
-		}
-	}
-	var state []byte
-	if event.Wanted && s.handlers.State != nil {
-		state = s.handlers.State()
-	}
-	return s.reply(event.ID, state)
-}
-
-// answerLate answers a request when the earlier events were handled, or after a tick.
-func (s *server) answerLate(event *RequestEvent, earlier uint64) {
-	for begun := time.Now(); s.ended.Load() < earlier && time.Since(begun) < lateTick; {
-		time.Sleep(lateTick / 10)
-	}
-	s.answer(event)
-}
-
-func (s *server) answer(event *RequestEvent) {
-	defer s.answers.Done()
-	if s.handlers.Request == nil {
-		_ = s.group.Refuse(event.ID, "this program answers no requests") // fails only if the group has ended
-		return
-	}
-	err := func() (err error) {
-		defer recoverTo(&err)
-		answer, err := s.handlers.Request(event.Sender, event.Bytes)
-		if err != nil {
-			return err
-		}
-		return s.reply(event.ID, answer)
-	}()
-	if err != nil {
-		s.report(event, err)
-	}
-}
-
-// reply replies, unless the group or the cluster has ended meanwhile.
-func (s *server) reply(id uint64, payload []byte) error {
-	err := s.group.Reply(id, payload)
-	if errors.Is(err, ErrClosed) {
-		return nil
-	}
-	return err
-}
-
-// panicError is the error of a function that panicked.
-type panicError struct {
-	problem any
-	stack   []byte
-}
-
-// Error returns what the function panicked with.
-func (e *panicError) Error() string { return fmt.Sprintf("panic: %v", e.problem) }
-
-func recoverTo(err *error) {
-	if problem := recover(); problem != nil {
-		*err = &panicError{problem, debug.Stack()}
-	}
-}
-
-// report logs and counts a function that failed, and refuses the event, so that no member waits.
-func (s *server) report(event Event, err error) {
-	var node *Node
+// handle calls the handler of an event, and passes its result or its failure to the dispatcher.
+func (s *server) handle(event Event) (err error) {
+	var origin *Node
 	var id uint64
+	var response []byte
+	hasReturned := false
+	defer func() {
+		var stack string
+		if problem := recover(); problem != nil {
+			err, stack = fmt.Errorf("panic: %v", problem), "\n"+string(debug.Stack())
+		} else if !hasReturned {
+			err = errGoexit
+		}
+		if err != nil {
+			s.report(event.Kind(), cmp.Or(origin, &noNode).Name, id, err.Error(), stack)
+		}
+	}()
 	switch event := event.(type) {
 	case *MessageEvent:
-		node = event.Sender
+		if origin = event.Sender; s.Message != nil {
+			err = s.Message(origin, event.Bytes)
+		}
 	case *RequestEvent:
-		node, id = event.Sender, event.ID
+		if s.Request == nil {
+			err = s.group.call(seafoamFlatServeReject, uintptr(event.ID))
+		} else {
+			origin, id = event.Sender, event.ID
+			response, err = s.Request(origin, event.Bytes)
+		}
 	case *StateEvent:
-		node, id = event.Node, event.ID
+		if origin, id = event.Node, event.ID; origin != nil && s.Merge != nil {
+			err = s.Merge(origin, event.Bytes)
+		}
+		if err == nil && event.Wanted && s.State != nil {
+			response = s.State()
+		}
 	case *WorkEvent:
-		id = event.ID
+		if id = event.ID; s.Work != nil {
+			err = s.Work(event.Added, event.Removed)
+		}
 	case *MemberEvent:
-		node = event.Node
+		if origin = event.Node; s.Member != nil {
+			err = s.Member(origin, event.Joined)
+		}
+	case *LaggedEvent:
+		if s.Lagged == nil {
+			err = s.group.call(seafoamFlatServeLagged, uintptr(event.Missed))
+		} else {
+			err = s.Lagged(event.Missed)
+		}
 	}
-	origin := ""
-	if node != nil {
-		origin = " of " + node.Name
+	if hasReturned = true; err != nil || id == 0 {
+		return err
 	}
-	text := fmt.Sprintf("group %s: this program failed to handle a %s event%s: %v", s.group.name, event.Kind(), origin, err)
-	var panicked *panicError
-	if errors.As(err, &panicked) {
-		text += "\n" + string(panicked.stack)
-	}
-	_ = Log(LevelError, printable(text))
-	s.group.CountFailure()
-	if id != 0 {
-		_ = s.group.Refuse(id, printable(err.Error())) // fails only if the group has ended
-	}
+	return s.group.call(seafoamFlatServeRespond, uintptr(id), uintptr(unsafe.Pointer(unsafe.SliceData(response))),
+		uintptr(len(response)))
 }
 
-// printable replaces NUL bytes, which end a text in C.
-func printable(text string) string {
-	return string(bytes.ReplaceAll([]byte(text), []byte{0}, []byte("?")))
+func (s *server) report(kind EventKind, origin string, id uint64, reason, stack string) {
+	var line uintptr
+	_ = s.group.call(seafoamFlatServeFail, uintptr(unsafe.Pointer(printable(kind.String()))),
+		uintptr(unsafe.Pointer(printable(origin))), uintptr(id), uintptr(unsafe.Pointer(printable(reason))),
+		uintptr(unsafe.Pointer(&line)))
+	_ = seafoamLog.try(uintptr(LevelError), uintptr(unsafe.Pointer(printable(takeText(line)+": "+reason+stack))))
 }

@@ -3,7 +3,6 @@ package seafoam
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 )
 
@@ -11,12 +10,16 @@ import (
 var common = struct {
 	turn    chan struct{}
 	cluster *Cluster
-	// The values that the cluster was started with, by key.
-	values map[string]string
+	// The options of the last start that set configuration keys.
+	settings []Option
 }{turn: make(chan struct{}, 1)}
 
 // Shared returns the one cluster that all packages of a process share. The first call starts it with
 // its options, as Start does, and so does the first call after it was closed or has failed to start.
+// If that call has no settings, the earlier ones apply again, except after LeaveShared.
+//
+// listen_port is 9999-10030 by default, or any free port if these are in use, except with voters or a port
+// in advertise_address.
 //
 // Later calls need no options. They can repeat values, but not change them. WithSubscription,
 // WithEventHandler and WithLogger take effect at each call.
@@ -40,47 +43,22 @@ func Shared(ctx context.Context, options ...Option) (*Cluster, error) {
 	if common.cluster != nil {
 		_ = common.cluster.Close() // frees a cluster that has closed itself
 	}
-	var err error
-	common.cluster, err = Start(ctx, options...)
-	common.values = valuesOf(options)
-	return common.cluster, err
-}
-
-// valuesOf returns the last value of each key.
-func valuesOf(options []Option) map[string]string {
-	values := map[string]string{}
-	for _, option := range options {
-		if option.key != "" {
-			values[option.key] = option.value
-		}
+	settings := slices.DeleteFunc(slices.Clone(options), func(it Option) bool { return it.key == "" && !it.bare })
+	if len(settings) == 0 {
+		settings, options = common.settings, slices.Concat(common.settings, options)
 	}
-	return values
+	var err error
+	if common.cluster, err = start(ctx, options, true); err == nil {
+		common.settings = settings
+	}
+	return common.cluster, err
 }
 
 // applyToShared checks the options of a later call, and opens their subscriptions.
 func applyToShared(options []Option) error {
-	for _, option := range options {
-		if option.problem != nil {
-			return option.problem
-		}
-	}
-	for key, value := range valuesOf(options) {
-		if first, ok := common.values[key]; ok && first == value {
-			continue
-		}
-		running, err := common.cluster.Get(key)
-		if err != nil {
-			return err
-		}
-		if running == value {
-			continue
-		}
-		difference := fmt.Sprintf("%s = %q, not %q", key, running, value)
-		if slices.ContainsFunc(configKeys, func(each ConfigKey) bool { return each.Name == key && each.Secret }) {
-			difference = "other " + key
-		}
-		return &Error{Code: ErrInvalidConfig, Message: "the shared cluster of this process already runs with " +
-			difference + ". Give all options to the first call of Shared, or set them as SEAFOAM_ variables"}
+	check := func(config uintptr) error { return common.cluster.call(seafoamFlatSharedCheck, config) }
+	if err := withConfig(options, check); err != nil {
+		return err
 	}
 	for _, option := range options {
 		if option.subscribe != nil {
@@ -102,7 +80,7 @@ func applyToShared(options []Option) error {
 func LeaveShared(ctx context.Context) error {
 	common.turn <- struct{}{}
 	cluster := common.cluster
-	common.cluster, common.values = nil, nil
+	common.cluster, common.settings = nil, nil
 	<-common.turn // callbacks can call Shared while Close waits for them
 	if cluster == nil {
 		return nil

@@ -3,6 +3,7 @@ package seafoam_test
 import (
 	"context"
 	"errors"
+	"net"
 	"testing"
 
 	"seafoam.internal/seafoam"
@@ -48,7 +49,20 @@ func TestAllCallersShareOneCluster(t *testing.T) {
 	awaitStatus(t, events, "shared", seafoam.StatusLeft)
 	second := must1(seafoam.Shared(ctx, quiet(t.Name())...))(t)
 	must(t, second.Close())
-	if third := must1(seafoam.Shared(ctx, quiet(t.Name())...))(t); !first.IsClosed() || third == second || third.IsClosed() {
+	if third := must1(seafoam.Shared(ctx))(t); !first.IsClosed() || third == second || third.IsClosed() {
 		t.Error("a closed cluster was not replaced")
+	}
+	must1(seafoam.Shared(ctx, quiet(t.Name())...))(t) // it has the earlier settings
+}
+
+func TestTheSharedClusterTakesAnotherPortBeyondLoopback(t *testing.T) {
+	t.Cleanup(func() { must(t, seafoam.LeaveShared(context.Background())) })
+	if holder, err := net.ListenPacket("udp", "127.0.0.1:9999"); err == nil { // otherwise another process has it
+		defer holder.Close()
+	}
+	cluster := must1(seafoam.Shared(soon(t), seafoam.WithClusterName("go-shared-port"), seafoam.WithListenIP("0.0.0.0"),
+		seafoam.WithAdvertiseAddress("127.0.0.1"), seafoam.WithInsecure(true), seafoam.WithMulticastEnabled(false)))(t)
+	if port := local(t, cluster).Port; port == 9999 {
+		t.Errorf("port %d", port)
 	}
 }

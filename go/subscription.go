@@ -51,7 +51,7 @@ func Initial() EventOption {
 
 // Subscription is an independent, bounded queue of the events that follow its opening. Several
 // goroutines can read it: each event goes to one of them. A waiting reader blocks neither a thread
-// nor an additional goroutine, except on Windows.
+// nor an additional goroutine.
 //
 // If a reader is too slow, the subscription drops the oldest broadcasts and messages, and a
 // LaggedEvent reports their number. The reader can miss intermediate changes of a node's status,
@@ -123,9 +123,12 @@ func newSubscription(raw uintptr) (*Subscription, error) {
 	s := &Subscription{stream: &stream{raw: raw}, turn: make(chan struct{}, 1), last: &noNode}
 	s.uses.count.Store(1)
 	var err error
-	if s.waiter, err = newWaiter(s.stream); err != nil {
+	if s.waiter, err = newPoller(seafoamEventsFd, raw); err != nil {
 		seafoamEventsFree.call(s.raw)
 		return nil, err
+	}
+	if s.waiter == nil {
+		s.waiter = queued{raw}
 	}
 	runtime.SetFinalizer(s, (*Subscription).Close)
 	return s, nil

@@ -148,22 +148,21 @@ func (c *Cluster) TryLock(ctx context.Context, name string, options LockOptions)
 	if err := errors.Join(notNegative("AtLeast", options.AtLeast), notNegative("AtMost", options.AtMost)); err != nil {
 		return nil, err
 	}
-	timeout := millis(remaining(ctx, lockTimeout))
-	acquire := func() (*Lock, error) {
-		runs := &runner{}
-		if err := c.callWithText(seafoamClusterTryLock, "name", name, uintptr(millis(options.AtLeast)),
-			uintptr(millis(options.AtMost)), uintptr(timeout), uintptr(unsafe.Pointer(&runs.raw))); err != nil {
-			return nil, err
-		}
-		if run := runs.last(); run.Token != 0 {
-			return &Lock{Acquired: true, Token: run.Token, run: run}, nil
-		}
-		defer runs.free()
-		var holder uintptr
-		err := seafoamRunHolder.try(runs.raw, uintptr(unsafe.Pointer(&holder)))
-		return &Lock{Holder: takeText(holder)}, err
+	return await(ctx, "try_lock", func(call uintptr) error {
+		return c.callWithText(seafoamClusterTryLockAsync, "name", name, uintptr(millis(options.AtLeast)),
+			uintptr(millis(options.AtMost)), timeoutOf(ctx, lockTimeout), call)
+	}, finishHandle(seafoamCallFinishRun, takeLock))
+}
+
+func takeLock(raw uintptr) *Lock {
+	runs := &runner{raw: raw}
+	if run := runs.last(); run.Token != 0 {
+		return &Lock{Acquired: true, Token: run.Token, run: run}
 	}
-	return await(ctx, "try_lock", acquire, (*Lock).Release)
+	defer runs.free()
+	var holder uintptr
+	_ = seafoamRunHolder.try(raw, uintptr(unsafe.Pointer(&holder))) // fails only for NULL
+	return &Lock{Holder: takeText(holder)}
 }
 
 // RunAsLeader runs a function whenever this node leads the cluster or a job.

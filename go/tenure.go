@@ -17,8 +17,8 @@ type role interface {
 	Lease() (*Lease, error)
 	// elected waits for a tenure with a term higher than after.
 	elected(ctx context.Context, after uint64) (*Tenure, error)
-	// deposed waits for the end of a tenure, and fails with ErrTimeout after one slice.
-	deposed(term uint64) error
+	// deposed starts the call that waits for the end of a tenure.
+	deposed(term uint64, call uintptr) error
 	stepDown(ctx context.Context, term uint64) error
 }
 
@@ -130,45 +130,39 @@ func (t *Tenure) hold(ctx context.Context, yield func(*Tenure, error) bool) bool
 	return yield(t, nil)
 }
 
-// watch cancels the context when the tenure ends. It waits in short steps, so that it returns soon
-// after the loop body.
+// watch cancels the context when the tenure ends or cannot be watched, unless the context is done before.
 func (t *Tenure) watch(ctx context.Context, cancel context.CancelCauseFunc) {
-	for ctx.Err() == nil {
-		err := t.role.deposed(t.Term)
-		if !errors.Is(err, ErrTimeout) {
-			message := fmt.Sprintf("the lead of term %d was lost", t.Term)
-			cancel(&Error{Code: ErrNotLeader, Message: message, cause: ErrLeadershipLost})
-			return
-		}
-	}
+	_ = wait(ctx, "leadership", func(call uintptr) error { return t.role.deposed(t.Term, call) })
+	message := fmt.Sprintf("the lead of term %d was lost", t.Term)
+	cancel(&Error{Code: ErrNotLeader, Message: message, cause: ErrLeadershipLost})
 }
 
-// elected waits for the next tenure in short steps, so that an abandoned wait ends soon.
+// finish takes the lease that a call has waited for.
+func (t *Tenure) finish(call uintptr) (*Tenure, error) {
+	var quality int32
+	if err := seafoamCallFinishLease.try(call, uintptr(unsafe.Pointer(&t.Term)), 0, uintptr(unsafe.Pointer(&quality))); err != nil {
+		return nil, err
+	}
+	t.TermQuality = TermQuality(quality)
+	return t, nil
+}
+
 func (c *Cluster) elected(ctx context.Context, after uint64) (*Tenure, error) {
-	wait := func() (*Tenure, error) {
-		for {
-			var term uint64
-			var quality int32
-			err := c.call(seafoamClusterLeadership, uintptr(after), uintptr(millis(slice)),
-				uintptr(unsafe.Pointer(&term)), 0, uintptr(unsafe.Pointer(&quality)))
-			if err == nil {
-				return &Tenure{Term: term, TermQuality: TermQuality(quality), role: c, cluster: c}, nil
-			}
-			if !errors.Is(err, ErrTimeout) || ctx.Err() != nil {
-				return nil, err
-			}
-		}
-	}
-	return await(ctx, "leadership", wait, c.work.end)
+	tenure := &Tenure{role: c, cluster: c}
+	return awaitWithGrace(ctx, "leadership", 0, func(call uintptr) error {
+		return c.call(seafoamClusterLeadershipAsync, uintptr(after), call)
+	}, tenure.finish)
 }
 
-func (c *Cluster) deposed(term uint64) error {
-	return c.call(seafoamClusterLeadershipLost, uintptr(term), uintptr(millis(slice)))
+func (c *Cluster) deposed(term uint64, call uintptr) error {
+	return c.call(seafoamClusterLeadershipLostAsync, uintptr(term), call)
 }
 
 func (c *Cluster) stepDown(ctx context.Context, term uint64) error {
 	if c.IsClosed() {
 		return nil
 	}
-	return c.wait(ctx, "resign", func() error { return c.call(seafoamClusterLeadershipResign, uintptr(term)) })
+	return wait(ctx, "resign", func(call uintptr) error {
+		return c.call(seafoamClusterLeadershipResignAsync, uintptr(term), call)
+	})
 }

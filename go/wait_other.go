@@ -2,4 +2,5 @@
 
 package seafoam
 
-var newWaiter = newSleeper
+// newPoller returns no poller on this system.
+var newPoller = func(*function, uintptr) (waiter, error) { return nil, nil }

@@ -28,7 +28,7 @@ func TestWaitingOnAThread(t *testing.T) {
 		t.Errorf("a cancelled wait returned %v", err)
 	}
 
-	go next(soon(t)) // takes over the thread
+	go next(soon(t))
 	must(t, cluster.SetTags(map[string]string{"role": "worker"}))
 	must(t, receive(t, ended, "an event"))
 
@@ -43,8 +43,7 @@ func TestWaitingOnAThread(t *testing.T) {
 	}
 }
 
-// A thread that waits for the next reader does not keep a subscription that the program has dropped.
-func TestTheCollectorEndsAWaitOnAThread(t *testing.T) {
+func TestACancelledWaitLeavesNoGoroutine(t *testing.T) {
 	t.Cleanup(seafoam.WaitOnThreads())
 	cluster := start(t)
 	goroutines := runtime.NumGoroutine()

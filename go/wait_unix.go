@@ -11,8 +11,8 @@ import (
 	"unsafe"
 )
 
-// newWaiter is a variable for the tests of sleeper.
-var newWaiter = newPoller
+// newPoller is a variable for the tests of other systems' way to wait.
+var newPoller = pollerOf
 
 // poller waits for events with the poller of the Go runtime, which watches a duplicate of the stream's
 // file descriptor.
@@ -21,9 +21,10 @@ type poller struct {
 	conn syscall.RawConn
 }
 
-func newPoller(s *stream) (waiter, error) {
+// pollerOf watches the descriptor that a C function returns for a handle.
+func pollerOf(descriptor *function, raw uintptr) (waiter, error) {
 	var original int32
-	if err := seafoamEventsFd.try(s.raw, uintptr(unsafe.Pointer(&original))); err != nil {
+	if err := descriptor.try(raw, uintptr(unsafe.Pointer(&original))); err != nil {
 		return nil, err
 	}
 	syscall.ForkLock.RLock() // so that no child process inherits the duplicate

@@ -36,6 +36,9 @@
  * internal defect, a function returns `SEAFOAM_INTERNAL`. Callbacks must return normally: an
  * exception or longjmp must not leave them.
  *
+ * Waiting: a function that waits for other members blocks its thread. Its form with the suffix
+ * `_async` returns a `seafoam_call` instead, for event loops and for cancellation.
+ *
  * Fork: in a forked child process, every function returns `SEAFOAM_FORKED` for the handles of the
  * parent. Start a new cluster there.
  */
@@ -710,6 +713,15 @@ enum {
 #define SEAFOAM_FLAT_NO_NODE 4294967295
 
 /**
+ * A call in progress, which a function with the suffix `_async` has started. It needs no thread.
+ *
+ * Wait for it with `seafoam_call_poll` or `seafoam_call_notify`, take its result with the function
+ * `seafoam_call_finish...` that its documentation names, and free it. It stays valid after its
+ * cluster or group was freed.
+ */
+typedef struct seafoam_call seafoam_call;
+
+/**
  * An installed callback, or an installed pair of leadership callbacks.
  */
 typedef struct seafoam_callback seafoam_callback;
@@ -719,6 +731,12 @@ typedef struct seafoam_callback seafoam_callback;
  * can be called from any thread and from callbacks.
  */
 typedef struct seafoam_cluster seafoam_cluster;
+
+/**
+ * A queue of the tags of calls that have completed (see `seafoam_call_notify`). It can serve
+ * several clusters, and has at most one entry for each call that was not freed.
+ */
+typedef struct seafoam_completions seafoam_completions;
 
 /**
  * Configuration for starting clusters. One configuration can start any number of clusters and can
@@ -782,6 +800,11 @@ typedef struct seafoam_node seafoam_node;
  * A list of nodes. It never changes and can be read from any thread.
  */
 typedef struct seafoam_nodes seafoam_nodes;
+
+/**
+ * The result of one call of a `seafoam_handler`.
+ */
+typedef struct seafoam_outcome seafoam_outcome;
 
 /**
  * Receipt of a broadcast: which members confirmed it in time, of those that were healthy when it
@@ -853,6 +876,13 @@ typedef void (*seafoam_elected_function)(void *user_data,
  * Called when the tenure with this term has ended.
  */
 typedef void (*seafoam_lost_function)(void *user_data, uint64_t term);
+
+/**
+ * Called for each event of a group. `event` and `outcome` are valid during the call.
+ */
+typedef void (*seafoam_handler)(void *user_data,
+                                const seafoam_event *event,
+                                seafoam_outcome *outcome);
 
 /**
  * Function that receives log lines. It is called on a thread of the library, with one line at a
@@ -4035,6 +4065,49 @@ seafoam_code seafoam_run_holder(const seafoam_run *run, char **holder, seafoam_e
 void seafoam_run_free(seafoam_run *run);
 
 /**
+ * Calls `handler` for the events of a group, on this thread, until the group or the cluster ends.
+ * Nothing else must read the group's events meanwhile.
+ *
+ * Events are handled in order. A request waits at most 20 ms for a slow handler, and then gets one
+ * of up to 64 other threads, so the handling of requests must be thread-safe.
+ *
+ * Call `seafoam_outcome_respond` for a request, and for a state event that wants the state. When
+ * the handler returns, the library sends that response, or confirms a work event. Without a
+ * response, it rejects a request and logs a lagged event.
+ *
+ * To end the call, use `seafoam_group_leave` on any thread. It then handles what still arrives, and
+ * returns when all handlers have.
+ *
+ * Threads: any.
+ * Errors: `SEAFOAM_NOT_AVAILABLE` if `stop_on_error` is set and the handler has failed for an event
+ * other than a request; the reason if the cluster closes itself; `SEAFOAM_BUSY` if the system
+ * provides no thread; `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_group_serve(const seafoam_group *group,
+                                 seafoam_handler handler,
+                                 void *user_data,
+                                 bool stop_on_error,
+                                 seafoam_error **error);
+
+/**
+ * Sets the response to the event, which can be empty. A response that cannot be sent counts as a
+ * failure of the handler. Does nothing if `outcome` is NULL.
+ *
+ * Ownership: the bytes are copied.
+ * Threads: any, until the handler returns.
+ */
+void seafoam_outcome_respond(seafoam_outcome *outcome, const void *bytes, size_t length);
+
+/**
+ * Reports that the handler has failed. The library logs and counts that, and rejects the event as
+ * `seafoam_group_refuse` does. Does nothing if `outcome` is NULL.
+ *
+ * Ownership: the string is copied. It can be NULL.
+ * Threads: any, until the handler returns.
+ */
+void seafoam_outcome_fail(seafoam_outcome *outcome, const char *reason);
+
+/**
  * Waits until this node leads in a term higher than `after_term`, and gets its lease, as
  * `seafoam_cluster_lease` does.
  *
@@ -4114,6 +4187,607 @@ seafoam_code seafoam_cluster_on_leadership(const seafoam_cluster *cluster,
                                            seafoam_drop drop,
                                            seafoam_callback **callback,
                                            seafoam_error **error);
+
+/**
+ * Returns whether a call has completed, so that `seafoam_call_finish` does not block. With a
+ * `timeout_millis` of 0 it does not wait, with a negative value it waits without limit. The result
+ * is true for NULL.
+ *
+ * Threads: one at a time for each call.
+ */
+bool seafoam_call_poll(const seafoam_call *call, int64_t timeout_millis);
+
+/**
+ * Puts `tag` into a completion queue when a call completes, or immediately if it has. This
+ * replaces an earlier queue and tag.
+ *
+ * After taking the tag, call `seafoam_call_poll`. It can return false for a lock or a run that has
+ * expired meanwhile, and the tag then arrives again. No tag arrives after the call was finished
+ * or freed.
+ *
+ * Threads: one at a time for each call.
+ * Errors: `SEAFOAM_INVALID_CONFIG` if the call is finished, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_call_notify(const seafoam_call *call,
+                                 const seafoam_completions *completions,
+                                 uint64_t tag,
+                                 seafoam_error **error);
+
+/**
+ * Waits for a call that has no result but its error. The handle must still be freed.
+ *
+ * Threads: one at a time for each call.
+ * Errors: those of the blocking form of the call; `SEAFOAM_INVALID_CONFIG` if the call is finished
+ * already, or has another type of result.
+ */
+seafoam_code seafoam_call_finish(const seafoam_call *call, seafoam_error **error);
+
+/**
+ * Waits for a call, as `seafoam_call_finish` does, and gets its truth value.
+ *
+ * Threads: one at a time for each call.
+ * Errors: those of `seafoam_call_finish`.
+ */
+seafoam_code seafoam_call_finish_bool(const seafoam_call *call, bool *value, seafoam_error **error);
+
+/**
+ * Waits for a call, as `seafoam_call_finish` does, and gets its number.
+ *
+ * Threads: one at a time for each call.
+ * Errors: those of `seafoam_call_finish`.
+ */
+seafoam_code seafoam_call_finish_double(const seafoam_call *call,
+                                        double *value,
+                                        seafoam_error **error);
+
+/**
+ * Waits for a call, as `seafoam_call_finish` does, and gets its receipt.
+ *
+ * Ownership: free `*receipt` with `seafoam_receipt_free`.
+ * Threads: one at a time for each call.
+ * Errors: those of `seafoam_call_finish`.
+ */
+seafoam_code seafoam_call_finish_receipt(const seafoam_call *call,
+                                         seafoam_receipt **receipt,
+                                         seafoam_error **error);
+
+/**
+ * Waits for a call, as `seafoam_call_finish` does, and gets the response to its request.
+ *
+ * Ownership: free `*event` with `seafoam_event_free`.
+ * Threads: one at a time for each call.
+ * Errors: those of `seafoam_call_finish`.
+ */
+seafoam_code seafoam_call_finish_event(const seafoam_call *call,
+                                       seafoam_event **event,
+                                       seafoam_error **error);
+
+/**
+ * Waits for a call, as `seafoam_call_finish` does, and gets the result of its join.
+ *
+ * Ownership: free `*joined` with `seafoam_joined_free`.
+ * Threads: one at a time for each call.
+ * Errors: those of `seafoam_call_finish`.
+ */
+seafoam_code seafoam_call_finish_joined(const seafoam_call *call,
+                                        seafoam_joined **joined,
+                                        seafoam_error **error);
+
+/**
+ * Waits for a call, as `seafoam_call_finish` does, and gets the keys of all members.
+ *
+ * Ownership: free `*report` with `seafoam_key_report_free`.
+ * Threads: one at a time for each call.
+ * Errors: those of `seafoam_call_finish`.
+ */
+seafoam_code seafoam_call_finish_key_report(const seafoam_call *call,
+                                            seafoam_key_report **report,
+                                            seafoam_error **error);
+
+/**
+ * Waits for a call, as `seafoam_call_finish` does, and gets its lock.
+ *
+ * Ownership: free `*run` with `seafoam_run_free`.
+ * Threads: one at a time for each call.
+ * Errors: those of `seafoam_call_finish`.
+ */
+seafoam_code seafoam_call_finish_run(const seafoam_call *call,
+                                     seafoam_run **run,
+                                     seafoam_error **error);
+
+/**
+ * Waits for a call, as `seafoam_call_finish` does, and gets the lease of its tenure.
+ *
+ * Ownership: `remaining_millis` and `quality` can be NULL.
+ * Threads: one at a time for each call.
+ * Errors: those of `seafoam_call_finish`.
+ */
+seafoam_code seafoam_call_finish_lease(const seafoam_call *call,
+                                       uint64_t *term,
+                                       uint64_t *remaining_millis,
+                                       seafoam_quality *quality,
+                                       seafoam_error **error);
+
+/**
+ * Frees a call, and cancels it unless it is finished. Does nothing for NULL.
+ *
+ * A cancelled call gives back a job or a lock that it has won. What it has sent is still delivered,
+ * and a claim can still win.
+ *
+ * Threads: any, but not while another function uses this call.
+ */
+void seafoam_call_free(seafoam_call *call);
+
+/**
+ * Creates a completion queue.
+ *
+ * Ownership: free the result with `seafoam_completions_free`.
+ * Threads: any.
+ */
+seafoam_completions *seafoam_completions_new(void);
+
+/**
+ * Waits for the tag of the next call that has completed. With a `timeout_millis` of 0 it does not
+ * wait, with a negative value it waits without limit.
+ *
+ * If none arrives in time, the function returns `SEAFOAM_TIMEOUT`, and `*error` is NULL.
+ *
+ * Threads: any. Each tag goes to one of them.
+ * Errors: `SEAFOAM_CLOSED` if the queue is closed and empty, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_completions_next(const seafoam_completions *completions,
+                                      int64_t timeout_millis,
+                                      uint64_t *tag,
+                                      seafoam_error **error);
+
+/**
+ * Gets a file descriptor that is readable while the queue has tags, and after it was closed.
+ * Otherwise like `seafoam_events_fd`.
+ *
+ * Ownership: the descriptor belongs to the queue. Do not read, write or close it.
+ * Threads: any.
+ * Errors: `SEAFOAM_INTERNAL` if the process has no free file descriptor, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_completions_fd(const seafoam_completions *completions,
+                                    int *fd,
+                                    seafoam_error **error);
+
+/**
+ * Ends all waits in `seafoam_completions_next`, and later ones. The calls continue. Does nothing
+ * for NULL.
+ *
+ * Threads: any.
+ */
+void seafoam_completions_close(const seafoam_completions *completions);
+
+/**
+ * Frees a queue and closes its descriptor. Its calls stay valid. Does nothing for NULL.
+ *
+ * Threads: any, but not while another function uses this handle.
+ */
+void seafoam_completions_free(seafoam_completions *completions);
+
+/**
+ * Starts `seafoam_cluster_claim`, whose result `seafoam_call_finish_bool` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_claim_async(const seafoam_cluster *cluster,
+                                         const char *name,
+                                         uint64_t remember_millis,
+                                         int64_t timeout_millis,
+                                         seafoam_call **call,
+                                         seafoam_error **error);
+
+/**
+ * Starts `seafoam_cluster_ready`, whose result `seafoam_call_finish` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_ready_async(const seafoam_cluster *cluster,
+                                         size_t min_members,
+                                         bool valid,
+                                         int64_t timeout_millis,
+                                         seafoam_call **call,
+                                         seafoam_error **error);
+
+/**
+ * Starts `seafoam_cluster_settled`, whose result `seafoam_call_finish` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_settled_async(const seafoam_cluster *cluster,
+                                           int64_t timeout_millis,
+                                           seafoam_call **call,
+                                           seafoam_error **error);
+
+/**
+ * Starts `seafoam_cluster_leave`, whose result `seafoam_call_finish` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_leave_async(const seafoam_cluster *cluster,
+                                         int64_t timeout_millis,
+                                         seafoam_call **call,
+                                         seafoam_error **error);
+
+/**
+ * Starts `seafoam_cluster_close`, whose result `seafoam_call_finish` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_close_async(const seafoam_cluster *cluster,
+                                         seafoam_call **call,
+                                         seafoam_error **error);
+
+/**
+ * Starts `seafoam_group_ready`, whose result `seafoam_call_finish` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_group_ready_async(const seafoam_group *group,
+                                       size_t min_members,
+                                       int64_t timeout_millis,
+                                       seafoam_call **call,
+                                       seafoam_error **error);
+
+/**
+ * Starts `seafoam_group_settled`, whose result `seafoam_call_finish` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_group_settled_async(const seafoam_group *group,
+                                         int64_t timeout_millis,
+                                         seafoam_call **call,
+                                         seafoam_error **error);
+
+/**
+ * Starts `seafoam_group_publish`, whose result `seafoam_call_finish_receipt` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_group_publish_async(const seafoam_group *group,
+                                         const void *bytes,
+                                         size_t length,
+                                         seafoam_call **call,
+                                         seafoam_error **error);
+
+/**
+ * Starts `seafoam_group_publish_within`, whose result `seafoam_call_finish_receipt` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_group_publish_within_async(const seafoam_group *group,
+                                                const void *bytes,
+                                                size_t length,
+                                                int64_t timeout_millis,
+                                                seafoam_call **call,
+                                                seafoam_error **error);
+
+/**
+ * Starts `seafoam_group_publish_to`, whose result `seafoam_call_finish_receipt` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_group_publish_to_async(const seafoam_group *group,
+                                            const char *const *members,
+                                            size_t count,
+                                            const void *bytes,
+                                            size_t length,
+                                            seafoam_call **call,
+                                            seafoam_error **error);
+
+/**
+ * Starts `seafoam_group_publish_to_within`, whose result `seafoam_call_finish_receipt` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_group_publish_to_within_async(const seafoam_group *group,
+                                                   const char *const *members,
+                                                   size_t count,
+                                                   const void *bytes,
+                                                   size_t length,
+                                                   int64_t timeout_millis,
+                                                   seafoam_call **call,
+                                                   seafoam_error **error);
+
+/**
+ * Starts `seafoam_group_send`, whose result `seafoam_call_finish` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_group_send_async(const seafoam_group *group,
+                                      const char *node,
+                                      const void *bytes,
+                                      size_t length,
+                                      seafoam_call **call,
+                                      seafoam_error **error);
+
+/**
+ * Starts `seafoam_group_send_within`, whose result `seafoam_call_finish` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_group_send_within_async(const seafoam_group *group,
+                                             const char *node,
+                                             const void *bytes,
+                                             size_t length,
+                                             int64_t timeout_millis,
+                                             seafoam_call **call,
+                                             seafoam_error **error);
+
+/**
+ * Starts `seafoam_group_request`, whose result `seafoam_call_finish_event` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_group_request_async(const seafoam_group *group,
+                                         const char *node,
+                                         const void *bytes,
+                                         size_t length,
+                                         int64_t timeout_millis,
+                                         seafoam_call **call,
+                                         seafoam_error **error);
+
+/**
+ * Starts `seafoam_cluster_job_leadership`, whose result `seafoam_call_finish_lease` gets. It has
+ * no timeout: free the call to end the wait.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_job_leadership_async(const seafoam_cluster *cluster,
+                                                  const char *job,
+                                                  uint64_t after_term,
+                                                  seafoam_call **call,
+                                                  seafoam_error **error);
+
+/**
+ * Starts `seafoam_cluster_job_leadership_lost`, whose result `seafoam_call_finish` gets. It has no
+ * timeout: free the call to end the wait.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_job_leadership_lost_async(const seafoam_cluster *cluster,
+                                                       const char *job,
+                                                       uint64_t term,
+                                                       seafoam_call **call,
+                                                       seafoam_error **error);
+
+/**
+ * Starts `seafoam_cluster_join`, whose result `seafoam_call_finish_joined` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_join_async(const seafoam_cluster *cluster,
+                                        const char *const *addresses,
+                                        size_t count,
+                                        int64_t timeout_millis,
+                                        seafoam_call **call,
+                                        seafoam_error **error);
+
+/**
+ * Starts `seafoam_cluster_keyring_report`, whose result `seafoam_call_finish_key_report` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_keyring_report_async(const seafoam_cluster *cluster,
+                                                  int64_t timeout_millis,
+                                                  seafoam_call **call,
+                                                  seafoam_error **error);
+
+/**
+ * Starts `seafoam_cluster_keyring_rotate`, whose result `seafoam_call_finish_key_report` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_keyring_rotate_async(const seafoam_cluster *cluster,
+                                                  const char *key_id,
+                                                  int64_t timeout_millis,
+                                                  seafoam_call **call,
+                                                  seafoam_error **error);
+
+/**
+ * Starts `seafoam_cluster_resign`, whose result `seafoam_call_finish` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_resign_async(const seafoam_cluster *cluster,
+                                          seafoam_call **call,
+                                          seafoam_error **error);
+
+/**
+ * Starts `seafoam_cluster_transfer_leadership`, whose result `seafoam_call_finish` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_transfer_leadership_async(const seafoam_cluster *cluster,
+                                                       const char *node,
+                                                       seafoam_call **call,
+                                                       seafoam_error **error);
+
+/**
+ * Starts `seafoam_cluster_ping_node`, whose result `seafoam_call_finish_double` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_ping_node_async(const seafoam_cluster *cluster,
+                                             const char *node,
+                                             seafoam_call **call,
+                                             seafoam_error **error);
+
+/**
+ * Starts `seafoam_cluster_send`, whose result `seafoam_call_finish` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_send_async(const seafoam_cluster *cluster,
+                                        const char *node,
+                                        const void *bytes,
+                                        size_t length,
+                                        seafoam_call **call,
+                                        seafoam_error **error);
+
+/**
+ * Starts `seafoam_cluster_broadcast_with_receipt`, whose result `seafoam_call_finish_receipt`
+ * gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_broadcast_with_receipt_async(const seafoam_cluster *cluster,
+                                                          const void *bytes,
+                                                          size_t length,
+                                                          int64_t timeout_millis,
+                                                          seafoam_call **call,
+                                                          seafoam_error **error);
+
+/**
+ * Starts `seafoam_cluster_try_lock`, whose result `seafoam_call_finish_run` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_try_lock_async(const seafoam_cluster *cluster,
+                                            const char *name,
+                                            uint64_t at_least_millis,
+                                            uint64_t at_most_millis,
+                                            int64_t timeout_millis,
+                                            seafoam_call **call,
+                                            seafoam_error **error);
+
+/**
+ * Starts `seafoam_run_next`, whose result `seafoam_call_finish_bool` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_run_next_async(const seafoam_run *run,
+                                    seafoam_call **call,
+                                    seafoam_error **error);
+
+/**
+ * Starts `seafoam_run_end`, whose result `seafoam_call_finish` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_run_end_async(const seafoam_run *run,
+                                   const char *failure,
+                                   seafoam_call **call,
+                                   seafoam_error **error);
+
+/**
+ * Starts `seafoam_run_lost`, whose result `seafoam_call_finish` gets. It has no timeout: free the
+ * call to end the wait.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_run_lost_async(const seafoam_run *run,
+                                    seafoam_call **call,
+                                    seafoam_error **error);
+
+/**
+ * Starts `seafoam_run_extend`, whose result `seafoam_call_finish_bool` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_run_extend_async(const seafoam_run *run,
+                                      uint64_t at_least_millis,
+                                      uint64_t at_most_millis,
+                                      seafoam_call **call,
+                                      seafoam_error **error);
+
+/**
+ * Starts `seafoam_cluster_leadership`, whose result `seafoam_call_finish_lease` gets. It has no
+ * timeout: free the call to end the wait.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_leadership_async(const seafoam_cluster *cluster,
+                                              uint64_t after_term,
+                                              seafoam_call **call,
+                                              seafoam_error **error);
+
+/**
+ * Starts `seafoam_cluster_leadership_lost`, whose result `seafoam_call_finish` gets. It has no
+ * timeout: free the call to end the wait.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_leadership_lost_async(const seafoam_cluster *cluster,
+                                                   uint64_t term,
+                                                   seafoam_call **call,
+                                                   seafoam_error **error);
+
+/**
+ * Starts `seafoam_cluster_leadership_resign`, whose result `seafoam_call_finish` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_cluster_leadership_resign_async(const seafoam_cluster *cluster,
+                                                     uint64_t term,
+                                                     seafoam_call **call,
+                                                     seafoam_error **error);
 
 /**
  * Gets the counters and gauges of this node.

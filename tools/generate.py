@@ -13,7 +13,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parent))
 
-from codegen import calls, cpp, documentation, go, java, python, reference, wrappers
+from codegen import asynchronous, calls, cpp, documentation, go, java, python, reference, wrappers
 from codegen.tree import HEADER, MANIFEST, SourceError, Sources
 
 TREE = Path(__file__).resolve().parents[1]
@@ -25,6 +25,7 @@ def generate(sources: Sources, *, only_rust: bool = False) -> list[str]:
     calls.write_rust(sources, table)
     documentation.write(sources, table, documentation.RUST)
     documentation.write(sources, table, documentation.C)
+    asynchronous.write(sources)
     if only_rust:
         return []
     stale = [] if calls.is_in_manifest(sources, table) else [MANIFEST]

@@ -1,6 +1,6 @@
 # make run        builds and runs three_nodes
 # make valgrind   the same under memcheck: any error or leak fails
-# make loops      builds and runs the examples of event loops: epoll, and libuv where it is installed
+# make loops      builds and runs the examples of event loops: poll, epoll, and libuv where it is installed
 # make all        builds three_nodes, hello and share_work into target/examples-c
 # LIBRARY_DIR=folder takes a library that was built elsewhere, PROFILE=debug the debug build.
 
@@ -26,8 +26,8 @@ all: $(OUT)/three_nodes $(OUT)/hello $(OUT)/share_work
 run: $(OUT)/three_nodes
 	@$(OUT)/three_nodes
 
-loops: $(OUT)/epoll $(if $(UV),$(OUT)/libuv)
-	@for loop in $^; do $$loop | tail -n 1 | grep -qx 'other is left' || { echo "0 passed, 1 failed"; exit 1; }; done
+loops: $(OUT)/async $(OUT)/epoll $(if $(UV),$(OUT)/libuv)
+	@for loop in $^; do $$loop | tail -n 1 | grep -qxE 'other is left|ping 3 took .* ms' || { echo "0 passed, 1 failed"; exit 1; }; done
 	@$(if $(UV),,echo "SKIP: libuv is not installed")
 	@echo "$(words $^) passed, 0 failed$(if $(UV),,$(comma) 1 skipped)"
 

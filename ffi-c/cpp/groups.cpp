@@ -1,4 +1,5 @@
 // Groups: messages of any size, requests with answers, shared state and shared work.
+#include <future>
 #include <thread>
 
 #include "nodes.hpp"
@@ -78,7 +79,45 @@ static void share_passes_its_weight() {
   THROWS(invalid_config, "weight 101", group.share({"feed"}, 101));
 }
 
+static void serve_calls_each_handler_and_survives_exceptions() {
+  Pair pair("group-serve");
+  const Group a = pair.a.group("chat", true), b = pair.b.group("chat", true);
+  std::string seen, merged, members, keys;
+  std::promise<void> has_key;
+  seafoam::Handlers of_a, of_b;
+  of_a.state = [] { return "state"; };
+  of_b.merge = [&](const auto&, auto state) { merged = state; };
+  of_b.member = [&](const auto& node, bool joined) { members += joined ? node.name() : ""; };
+  of_b.message = [&](const auto&, auto bytes) { seen += bytes.at(0); };
+  of_b.request = [](const auto& sender, auto bytes) {
+    return bytes.empty() ? throw std::runtime_error("empty") : std::string(sender.name());
+  };
+  of_b.work = [&](const auto& added, const auto& removed) {
+    keys += added.empty() ? "-" + removed.at(0) : "+" + added.at(0);
+    if (keys == "+k") {
+      has_key.set_value();
+    }
+  };
+  std::thread first([&] { a.serve(of_a); }), second([&] { b.serve(of_b); });
+  b.share({"k"});
+  a.ready(2, check::deadline);
+  b.ready(2, check::deadline);
+  for (const char* text : {"1", "", "2"}) {
+    a.post(text);
+  }
+  CHECK(a.request("b", "who", check::deadline) == "a");
+  THROWS(not_available, "empty", a.request("b", "", check::deadline));
+  CHECK(has_key.get_future().wait_for(check::deadline) == std::future_status::ready);
+  b.leave();
+  second.join();
+  a.leave();
+  first.join();
+  CHECK(seen == "12" && merged == "state" && members == "a" && keys == "+k-k");
+  CHECK(pair.b.stats().get("group_failures") == 2);
+}
+
 int main() {
+  RUN(serve_calls_each_handler_and_survives_exceptions);
   RUN(members_exchange_messages_and_requests);
   RUN(a_sender_reaches_the_named_members);
   RUN(share_passes_its_weight);

@@ -89,7 +89,7 @@ CLUSTER_EXTRA = {
     "on_leadership",
     "raw",
 }
-GROUP_EXTRA = {"join", "join_for_sending", "publish_to", "post_to", "events", "raw"}
+GROUP_EXTRA = {"serve", "join", "join_for_sending", "publish_to", "post_to", "events", "raw"}
 JOB_EXTRA = {"on_leadership"}
 PROCESS_EXTRA = {"version_number", "flush_log"}
 NODE_EXTRA = {"is_healthy", "raw"}

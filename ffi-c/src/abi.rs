@@ -68,6 +68,13 @@ macro_rules! text {
     };
 }
 
+/// Returns a string that can be NULL or empty, or `None` in these cases.
+macro_rules! maybe_text {
+    ($pointer:ident) => {
+        if $pointer.is_null() { None } else { Some(text!($pointer)).filter(|it| !it.is_empty()) }
+    };
+}
+
 /// Returns the bytes behind a pointer and a length. NULL is only accepted with length 0.
 macro_rules! bytes {
     ($pointer:ident, $length:ident) => {
@@ -109,7 +116,8 @@ macro_rules! maybe_out {
 }
 
 pub(crate) use {
-    bytes, fallible, handle, maybe_handle, maybe_out, out, pairs, plain, take, text, texts,
+    bytes, fallible, handle, maybe_handle, maybe_out, maybe_text, out, pairs, plain, take, text,
+    texts,
 };
 
 /// A type that a function can return. `FAILED` is the result after a panic.
@@ -405,6 +413,11 @@ pub(crate) fn timeout(millis: i64) -> Duration {
     u64::try_from(millis).map_or(limits::WAIT, Duration::from_millis)
 }
 
+/// Converts a time in milliseconds for which 0 selects the default.
+pub(crate) fn unless_zero(millis: u64) -> Option<Duration> {
+    (millis != 0).then(|| Duration::from_millis(millis))
+}
+
 /// Returns the value with this number. C passes enumerations as integers, so any number can arrive.
 pub(crate) fn value_of<T: Copy>(
     name: &str,
@@ -452,3 +465,9 @@ impl Drop for UserData {
         }
     }
 }
+
+/// User data that several functions or threads share.
+pub(crate) struct SharedData(pub(crate) UserData);
+
+// SAFETY: only the pointer is read, and the header states on which threads the functions run.
+unsafe impl Sync for SharedData {}

@@ -1,9 +1,8 @@
 //! Claims: of all calls with the same name, at most one wins.
 
 use std::ffi::c_char;
-use std::time::Duration;
 
-use crate::abi::{fallible, handle, out, text, timeout};
+use crate::abi::{fallible, handle, out, text, timeout, unless_zero};
 use crate::cluster::seafoam_cluster;
 use crate::error::{seafoam_code, seafoam_error};
 
@@ -40,8 +39,9 @@ pub unsafe extern "C" fn seafoam_cluster_claim(
     fallible!(error, {
         let won = out!(won);
         let cluster = handle!(cluster).running()?;
-        let remember = (remember_millis != 0).then(|| Duration::from_millis(remember_millis));
-        won.put(cluster.claim_with(text!(name), remember, Some(timeout(timeout_millis))).wait()?);
+        let remember = unless_zero(remember_millis);
+        let call = cluster.claim_with(text!(name), remember, Some(timeout(timeout_millis)));
+        won.put(call.wait()?);
         Ok(())
     })
 }

@@ -169,7 +169,8 @@ pub unsafe extern "C" fn seafoam_cluster_ready(
 ) -> seafoam_code {
     fallible!(error, {
         let cluster = handle!(cluster).running()?;
-        cluster.ready(min_members, valid, timeout(timeout_millis)).wait()
+        let call = cluster.ready(min_members, valid, timeout(timeout_millis));
+        call.wait()
     })
 }
 
@@ -192,7 +193,10 @@ pub unsafe extern "C" fn seafoam_cluster_settled(
     timeout_millis: i64,
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
-    fallible!(error, { handle!(cluster).running()?.settled(timeout(timeout_millis)).wait() })
+    fallible!(error, {
+        let call = handle!(cluster).running()?.settled(timeout(timeout_millis));
+        call.wait()
+    })
 }
 
 /// Announces that this node leaves, so that members do not report it as dead.
@@ -219,7 +223,8 @@ pub unsafe extern "C" fn seafoam_cluster_leave(
 ) -> seafoam_code {
     fallible!(error, {
         let cluster = handle!(cluster).running()?;
-        cluster.leave(timeout(timeout_millis)).wait()
+        let call = cluster.leave(timeout(timeout_millis));
+        call.wait()
     })
 }
 
@@ -245,7 +250,10 @@ pub unsafe extern "C" fn seafoam_cluster_close(
     cluster: *const seafoam_cluster,
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
-    fallible!(error, { handle!(cluster).running()?.close().wait() })
+    fallible!(error, {
+        let call = handle!(cluster).running()?.close();
+        call.wait()
+    })
 }
 
 /// Returns whether the cluster is closed, by the application or by itself.

@@ -12,7 +12,7 @@ use crate::error::{seafoam_code, seafoam_error};
 /// Configuration for starting clusters. One configuration can start any number of clusters and can
 /// be used from any thread.
 pub struct seafoam_config {
-    config: Mutex<Config>,
+    pub(crate) config: Mutex<Config>,
 }
 
 impl seafoam_config {

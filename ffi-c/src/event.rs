@@ -52,6 +52,10 @@ impl seafoam_event {
         Self { views: OnceLock::new(), event: Held::Shared(event) }
     }
 
+    pub(crate) fn owned(event: GroupEvent) -> Self {
+        Self::shared(Arc::new(event).into())
+    }
+
     /// # Safety
     /// The handle must be dropped before the event.
     pub(crate) unsafe fn lent(event: &Event) -> Self {

@@ -1,9 +1,11 @@
-//! Waiting for events on a thread, for the Go package on systems where the poller of the Go runtime
-//! cannot watch a descriptor of another library. Not in the header and not part of the ABI.
+//! Waiting for events without a file descriptor, for Java, and for Go where its poller cannot watch a descriptor
+//! of another library. Not in the header and not part of the ABI.
 
 use std::sync::mpsc::sync_channel;
 
-use crate::abi::{maybe_handle, plain, timeout};
+use crate::abi::{fallible, handle, maybe_handle, out, plain, timeout};
+use crate::call::seafoam_call;
+use crate::error::{seafoam_code, seafoam_error};
 use crate::events::seafoam_events;
 
 /// Waits until events are waiting in a subscription, without reading them, or for `timeout_millis`
@@ -25,4 +27,19 @@ pub unsafe extern "C" fn seafoam_flat_wait(events: *const seafoam_events, timeou
             handle.events.set_wake(None);
         }
     });
+}
+
+/// Starts a call that completes when a subscription should be read.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_readable_async(
+    events: *const seafoam_events,
+    call: *mut *mut seafoam_call,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        out!(call).give(seafoam_call::new(handle!(events).events.readable()));
+        Ok(())
+    })
 }

@@ -18,7 +18,8 @@ pub unsafe extern "C" fn seafoam_flat_leave(
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
     fallible!(error, {
-        handle!(cluster).running()?.leave_from_task(timeout(timeout_millis)).wait()
+        let call = handle!(cluster).running()?.leave_from_task(timeout(timeout_millis));
+        call.wait()
     })
 }
 

@@ -2,7 +2,7 @@
 
 use std::ffi::{c_char, c_void};
 
-use seafoam_core::{Group, GroupEvent, GroupOptions, Pending, Receipt, Result, limits};
+use seafoam_core::{Group, GroupOptions, Pending, Receipt, Result, limits};
 
 use crate::abi::{
     Out, bytes, fallible, handle, maybe_handle, maybe_out, out, plain, take, text, texts, timeout,
@@ -15,7 +15,7 @@ use crate::node::{seafoam_node, seafoam_nodes};
 use crate::receipt::seafoam_receipt;
 
 /// Maximum number of recipients of one call: the size of the largest cluster.
-const MOST_NAMES: usize = 16_384;
+pub(crate) const MOST_NAMES: usize = 16_384;
 
 /// This program's membership in a group, such as the processes that run the same service.
 ///
@@ -140,7 +140,10 @@ pub unsafe extern "C" fn seafoam_group_ready(
     timeout_millis: i64,
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
-    fallible!(error, { handle!(group).group.ready(min_members, timeout(timeout_millis)).wait() })
+    fallible!(error, {
+        let call = handle!(group).group.ready(min_members, timeout(timeout_millis));
+        call.wait()
+    })
 }
 
 /// Waits until the other members are found, or it is clear that there are none.
@@ -161,7 +164,10 @@ pub unsafe extern "C" fn seafoam_group_settled(
     timeout_millis: i64,
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
-    fallible!(error, { handle!(group).group.settled(timeout(timeout_millis)).wait() })
+    fallible!(error, {
+        let call = handle!(group).group.settled(timeout(timeout_millis));
+        call.wait()
+    })
 }
 
 /// Gets the member that owns a key, among those of the group that read.
@@ -213,7 +219,8 @@ pub unsafe extern "C" fn seafoam_group_publish(
 ) -> seafoam_code {
     fallible!(error, {
         let out = maybe_out!(receipt);
-        give_receipt(out, handle!(group).group.publish(bytes!(bytes, length)))
+        let call = handle!(group).group.publish(bytes!(bytes, length));
+        give_receipt(out, call)
     })
 }
 
@@ -236,7 +243,8 @@ pub unsafe extern "C" fn seafoam_group_publish_within(
     fallible!(error, {
         let out = maybe_out!(receipt);
         let (group, payload) = (&handle!(group).group, bytes!(bytes, length));
-        give_receipt(out, group.publish_within(payload, timeout(timeout_millis)))
+        let call = group.publish_within(payload, timeout(timeout_millis));
+        give_receipt(out, call)
     })
 }
 
@@ -281,7 +289,8 @@ pub unsafe extern "C" fn seafoam_group_publish_to(
     fallible!(error, {
         let out = maybe_out!(receipt);
         let (group, members) = (&handle!(group).group, texts!(members, count, MOST_NAMES));
-        give_receipt(out, group.publish_to(&members, bytes!(bytes, length), None))
+        let call = group.publish_to(&members, bytes!(bytes, length), None);
+        give_receipt(out, call)
     })
 }
 
@@ -306,7 +315,8 @@ pub unsafe extern "C" fn seafoam_group_publish_to_within(
         let out = maybe_out!(receipt);
         let (group, members) = (&handle!(group).group, texts!(members, count, MOST_NAMES));
         let timeout = Some(timeout(timeout_millis));
-        give_receipt(out, group.publish_to(&members, bytes!(bytes, length), timeout))
+        let call = group.publish_to(&members, bytes!(bytes, length), timeout);
+        give_receipt(out, call)
     })
 }
 
@@ -354,7 +364,10 @@ pub unsafe extern "C" fn seafoam_group_send(
     length: usize,
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
-    fallible!(error, { handle!(group).group.send(text!(node), bytes!(bytes, length)).wait() })
+    fallible!(error, {
+        let call = handle!(group).group.send(text!(node), bytes!(bytes, length));
+        call.wait()
+    })
 }
 
 /// Sends a message as `seafoam_group_send` does, but waits up to `timeout_millis` for the member's
@@ -375,7 +388,8 @@ pub unsafe extern "C" fn seafoam_group_send_within(
 ) -> seafoam_code {
     fallible!(error, {
         let (group, payload) = (&handle!(group).group, bytes!(bytes, length));
-        group.send_within(text!(node), payload, timeout(timeout_millis)).wait()
+        let call = group.send_within(text!(node), payload, timeout(timeout_millis));
+        call.wait()
     })
 }
 
@@ -403,19 +417,9 @@ pub unsafe extern "C" fn seafoam_group_request(
     fallible!(error, {
         let out: Out<*mut seafoam_event> = out!(answer);
         let (group, payload) = (&handle!(group).group, bytes!(bytes, length));
-        let answers = group.ask_some(Some(text!(node)), payload, timeout(timeout_millis))?;
-        while let Some(event) = answers.next_timeout(limits::WAIT)? {
-            if let GroupEvent::Answer { error: Some(error), .. }
-            | GroupEvent::Closed { error: Some(error) } = &*event
-            {
-                return Err((**error).clone());
-            }
-            if matches!(*event, GroupEvent::Answer { .. }) {
-                out.give(seafoam_event::shared(event.into()));
-                return Ok(());
-            }
-        }
-        Err(seafoam_core::Error::closed())
+        let call = group.request_event(text!(node), payload, timeout(timeout_millis));
+        out.give(seafoam_event::owned(call.wait()?));
+        Ok(())
     })
 }
 

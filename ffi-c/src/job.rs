@@ -2,7 +2,7 @@
 
 use std::ffi::{c_char, c_void};
 
-use seafoam_core::{Cluster, ErrorCode, Job, Result};
+use seafoam_core::{Cluster, ErrorCode, Job, Pending, Result};
 
 use crate::abi::{UserData, fallible, handle, maybe_out, out, plain, seafoam_drop, text, timeout};
 use crate::callback::{Installed, installed, seafoam_callback};
@@ -40,8 +40,9 @@ pub unsafe extern "C" fn seafoam_cluster_job_leadership(
         let (remaining, quality) = (maybe_out!(remaining_millis), maybe_out!(quality));
         let term = out!(term);
         let job = handle!(cluster).running()?.job(text!(job))?;
+        let call = job.elected(after_term);
         let what = format!("this node does not lead the job {:?} yet", job.name());
-        let lease = wait(&job.elected(after_term), timeout(timeout_millis), &what)?;
+        let lease = wait(&call, timeout(timeout_millis), &what)?;
         term.put(lease.term);
         remaining.inspect(|out| out.put(lease.remaining_millis));
         quality.inspect(|out| out.put(lease.term_quality.number().into()));
@@ -65,11 +66,9 @@ pub unsafe extern "C" fn seafoam_cluster_job_leadership_lost(
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
     fallible!(error, {
-        let Some(job) = unless_closed(handle!(cluster).running()?, text!(job))? else {
-            return Ok(());
-        };
-        let what = format!("this node still leads the job {:?}", job.name());
-        wait(&job.deposed(term), timeout(timeout_millis), &what)
+        let call = job_deposed(handle!(cluster).running()?, text!(job), term)?;
+        let what = format!("this node still leads the job {:?}", text!(job));
+        wait(&call, timeout(timeout_millis), &what)
     })
 }
 
@@ -177,6 +176,11 @@ pub unsafe extern "C" fn seafoam_cluster_job_lease(
         quality.inspect(|out| out.put(lease.term_quality.number().into()));
         Ok(())
     })
+}
+
+pub(crate) fn job_deposed(cluster: &Cluster, name: &str, term: u64) -> Result<Pending<()>> {
+    Ok(unless_closed(cluster, name)?
+        .map_or_else(|| Pending::ready(Ok(())), |job| job.deposed(term)))
 }
 
 /// Returns the job, or `None` if the cluster is closed, which has ended all tenures.

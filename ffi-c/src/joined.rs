@@ -35,7 +35,7 @@ impl From<JoinFailure> for Failure {
 }
 
 impl seafoam_joined {
-    fn new(joined: Joined) -> Self {
+    pub(crate) fn new(joined: Joined) -> Self {
         Self {
             members: joined.members.into_iter().map(seafoam_node::new).collect(),
             failures: joined.failures.into_iter().map(Failure::from).collect(),
@@ -75,8 +75,8 @@ pub unsafe extern "C" fn seafoam_cluster_join(
         let out: Out<*mut seafoam_joined> = out!(joined);
         let cluster = handle!(cluster).running()?;
         let addresses = texts!(addresses, count, limits::INITIAL_HOSTS);
-        let joined = cluster.join(&addresses, timeout(timeout_millis)).wait()?;
-        out.give(seafoam_joined::new(joined));
+        let call = cluster.join(&addresses, timeout(timeout_millis));
+        out.give(seafoam_joined::new(call.wait()?));
         Ok(())
     })
 }

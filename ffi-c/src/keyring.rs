@@ -35,7 +35,7 @@ pub struct seafoam_key_report {
 }
 
 impl seafoam_key_report {
-    fn new(members: &[MemberKeys]) -> Self {
+    pub(crate) fn new(members: &[MemberKeys]) -> Self {
         let member = |member: &MemberKeys| {
             (c_string(&member.name), member.answered, seafoam_keys::of_member(&member.keys))
         };
@@ -204,8 +204,8 @@ pub unsafe extern "C" fn seafoam_cluster_keyring_report(
     fallible!(error, {
         let report: Out<*mut seafoam_key_report> = out!(report);
         let cluster = handle!(cluster).running()?;
-        let found = cluster.keyring().report(timeout(timeout_millis)).wait()?;
-        report.give(seafoam_key_report::new(&found));
+        let call = cluster.keyring().report(timeout(timeout_millis));
+        report.give(seafoam_key_report::new(&call.wait()?));
         Ok(())
     })
 }
@@ -236,8 +236,8 @@ pub unsafe extern "C" fn seafoam_cluster_keyring_rotate(
     fallible!(error, {
         let report: Option<Out<*mut seafoam_key_report>> = maybe_out!(report);
         let cluster = handle!(cluster).running()?;
-        let rotation = cluster.keyring().rotate(text!(key_id), timeout(timeout_millis));
-        let found = rotation.wait()?;
+        let call = cluster.keyring().rotate(text!(key_id), timeout(timeout_millis));
+        let found = call.wait()?;
         if let Some(out) = report {
             out.give(seafoam_key_report::new(&found));
         }

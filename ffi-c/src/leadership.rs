@@ -121,7 +121,10 @@ pub unsafe extern "C" fn seafoam_cluster_resign(
     cluster: *const seafoam_cluster,
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
-    fallible!(error, { handle!(cluster).running()?.resign().wait() })
+    fallible!(error, {
+        let call = handle!(cluster).running()?.resign();
+        call.wait()
+    })
 }
 
 /// Hands the lead over to another node, and waits until that node leads.
@@ -142,7 +145,8 @@ pub unsafe extern "C" fn seafoam_cluster_transfer_leadership(
 ) -> seafoam_code {
     fallible!(error, {
         let cluster = handle!(cluster).running()?;
-        cluster.transfer_leadership(text!(node)).wait()
+        let call = cluster.transfer_leadership(text!(node));
+        call.wait()
     })
 }
 

@@ -39,6 +39,8 @@ mod events;
 mod flat;
 mod flat_log;
 mod flat_nodes;
+mod flat_serve;
+mod flat_shared;
 mod flat_wait;
 mod flat_work;
 
@@ -46,7 +48,14 @@ mod callback;
 mod claim;
 mod job;
 mod run;
+mod serve;
 mod tenure;
+
+mod call;
+mod completions;
+
+#[rustfmt::skip]
+mod async_calls;
 
 mod stats;
 

@@ -212,7 +212,8 @@ pub unsafe extern "C" fn seafoam_cluster_ping_node(
     fallible!(error, {
         let millis = maybe_out!(millis);
         let cluster = handle!(cluster).running()?;
-        let measured = cluster.ping_node(text!(node)).wait()?;
+        let call = cluster.ping_node(text!(node));
+        let measured = call.wait()?;
         if let Some(out) = millis {
             out.put(measured);
         }

@@ -97,7 +97,8 @@ pub unsafe extern "C" fn seafoam_cluster_send(
 ) -> seafoam_code {
     fallible!(error, {
         let cluster = handle!(cluster).running()?;
-        cluster.send(text!(node), bytes!(bytes, length)).wait()
+        let call = cluster.send(text!(node), bytes!(bytes, length));
+        call.wait()
     })
 }
 

@@ -58,8 +58,8 @@ pub unsafe extern "C" fn seafoam_cluster_broadcast_with_receipt(
         let out: Out<*mut seafoam_receipt> = out!(receipt);
         let cluster = handle!(cluster).running()?;
         let payload = bytes!(bytes, length);
-        let receipt = cluster.broadcast_with_receipt(payload, timeout(timeout_millis)).wait()?;
-        out.give(seafoam_receipt::new(receipt));
+        let call = cluster.broadcast_with_receipt(payload, timeout(timeout_millis));
+        out.give(seafoam_receipt::new(call.wait()?));
         Ok(())
     })
 }

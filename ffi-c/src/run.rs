@@ -1,14 +1,19 @@
 //! Scheduled tasks, locks, and work that runs while this node leads.
 
+use std::any::Any;
 use std::ffi::c_char;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use seafoam_core::{LockOptions, Overlap, Result, Run, Runner, TaskOptions};
+use seafoam_core::{
+    Cluster, LockOptions, Overlap, Pending, Result, Run, Runner, TaskOptions, WakeOnce,
+};
 
 use crate::abi::{
-    bad_argument, fallible, handle, lock, maybe_handle, out, plain, take, text, timeout,
+    bad_argument, fallible, handle, lock, maybe_handle, maybe_text, out, plain, take, text,
+    timeout, unless_zero,
 };
+use crate::call::{Operation, Progress, WithoutValue, seafoam_call};
 use crate::cluster::seafoam_cluster;
 use crate::error::{seafoam_code, seafoam_error};
 use crate::tenure::wait;
@@ -16,25 +21,34 @@ use crate::tenure::wait;
 /// The runs that this process gets of a task or as a leader, or a lock. Keeps the cluster open.
 ///
 /// Call `seafoam_run_next` until it starts no run, and after each run `seafoam_run_end`.
+#[derive(Clone)]
 pub struct seafoam_run {
-    runner: Runner,
+    pub(crate) runner: Runner,
     /// The last run that has started.
-    run: Mutex<Option<Run>>,
+    run: Arc<Mutex<Option<Run>>>,
 }
 
 impl seafoam_run {
-    const fn new(runner: Runner) -> Self {
-        Self { runner, run: Mutex::new(None) }
+    fn new(runner: Runner) -> Self {
+        Self { runner, run: Arc::default() }
     }
 
-    fn next(&self) -> Result<bool> {
-        while self.runner.ready().wait()? {
-            if let Some(run) = self.runner.start()? {
-                *lock(&self.run) = Some(run);
-                return Ok(true);
-            }
-        }
-        Ok(false)
+    pub(crate) fn next(&self) -> Next<bool> {
+        Next::new(self.clone(), |has_started| has_started)
+    }
+
+    pub(crate) fn try_lock(
+        cluster: &Cluster,
+        name: &str,
+        options: LockOptions,
+    ) -> Result<Next<Locked>> {
+        let run = Self::new(cluster.lock_runner(name, options)?);
+        let locked = Locked { run: run.clone(), is_kept: false };
+        Ok(Next::new(run, move |_| locked))
+    }
+
+    pub(crate) fn lost(&self) -> Pending<bool> {
+        self.last().map_or_else(|| Pending::ready(Ok(true)), |run| run.lost())
     }
 
     fn last(&self) -> Option<Run> {
@@ -42,15 +56,69 @@ impl seafoam_run {
     }
 }
 
-/// Returns a string that can be NULL or empty, or `None` in these cases.
-macro_rules! maybe_text {
-    ($pointer:ident) => {
-        if $pointer.is_null() { None } else { Some(text!($pointer)).filter(|it| !it.is_empty()) }
-    };
+/// The result of an attempt to lock, which is released unless the application takes it.
+pub(crate) struct Locked {
+    run: seafoam_run,
+    is_kept: bool,
 }
 
-fn unless_zero(millis: u64) -> Option<Duration> {
-    (millis != 0).then(|| Duration::from_millis(millis))
+impl Locked {
+    pub(crate) fn keep(mut self) -> seafoam_run {
+        self.is_kept = true;
+        self.run.clone()
+    }
+}
+
+impl Drop for Locked {
+    fn drop(&mut self) {
+        if !self.is_kept {
+            self.run.runner.close();
+        }
+    }
+}
+
+/// Waits until a run starts, or none follows. It starts on the thread that polls.
+pub(crate) struct Next<T> {
+    run: seafoam_run,
+    offer: Pending<bool>,
+    conclude: Option<Box<dyn FnOnce(bool) -> T + Send>>,
+    result: Option<Pending<T>>,
+}
+
+impl<T> Next<T> {
+    fn new(run: seafoam_run, conclude: impl FnOnce(bool) -> T + Send + 'static) -> Self {
+        Self { offer: run.runner.ready(), run, conclude: Some(Box::new(conclude)), result: None }
+    }
+}
+
+impl<T: Send + 'static> Operation for Next<T> {
+    fn poll(&mut self, timeout: Duration) -> Progress {
+        if !self.offer.arrives_within(timeout) {
+            return Progress::Waiting;
+        }
+        let has_started = match self.offer.try_take().filter(|_| self.result.is_none()) {
+            None => return Progress::Done,
+            Some(Ok(true)) => {
+                let Some(started) = self.run.runner.start().transpose() else {
+                    self.offer = self.run.runner.ready();
+                    return Progress::Restarted;
+                };
+                started.map(|run| *lock(&self.run.run) = Some(run)).map(|()| true)
+            }
+            Some(other) => other,
+        };
+        self.result =
+            self.conclude.take().map(|conclude| Pending::ready(has_started.map(conclude)));
+        Progress::Done
+    }
+
+    fn set_wake(&self, wake: WakeOnce) {
+        self.offer.set_wake(wake);
+    }
+
+    fn result(&self) -> &dyn Any {
+        self.result.as_ref().map_or(&(), |result| result)
+    }
 }
 
 /// Runs one occurrence of a scheduled task in one process of the cluster.
@@ -142,9 +210,8 @@ pub unsafe extern "C" fn seafoam_cluster_try_lock(
         let mut options = LockOptions::default().timeout(timeout(timeout_millis));
         (options.at_least, options.at_most) =
             (Duration::from_millis(at_least_millis), unless_zero(at_most_millis));
-        let lock = seafoam_run::new(handle!(cluster).running()?.lock_runner(text!(name), options)?);
-        lock.next()?;
-        out.give(lock);
+        let call = seafoam_run::try_lock(handle!(cluster).running()?, text!(name), options)?;
+        out.give(seafoam_call::new(call).finish::<Locked>()?.keep());
         Ok(())
     })
 }
@@ -198,7 +265,8 @@ pub unsafe extern "C" fn seafoam_run_next(
 ) -> seafoam_code {
     fallible!(error, {
         let started = out!(started);
-        started.put(handle!(run).next()?);
+        let call = handle!(run).next();
+        started.put(seafoam_call::new(call).finish()?);
         Ok(())
     })
 }
@@ -215,7 +283,10 @@ pub unsafe extern "C" fn seafoam_run_end(
     failure: *const c_char,
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
-    fallible!(error, { handle!(run).runner.end(maybe_text!(failure)).wait().map(drop) })
+    fallible!(error, {
+        let call = WithoutValue::new(handle!(run).runner.end(maybe_text!(failure)));
+        seafoam_call::new(call).finish::<()>()
+    })
 }
 
 /// Makes `seafoam_run_next` start no further run. A run in progress continues.
@@ -262,8 +333,8 @@ pub unsafe extern "C" fn seafoam_run_lost(
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
     fallible!(error, {
-        let Some(run) = handle!(run).last() else { return Ok(()) };
-        wait(&run.lost(), timeout(timeout_millis), "the run is still held").map(drop)
+        let call = WithoutValue::new(handle!(run).lost());
+        wait(call.inner(), timeout(timeout_millis), "the run is still held").map(drop)
     })
 }
 
@@ -286,7 +357,8 @@ pub unsafe extern "C" fn seafoam_run_extend(
     fallible!(error, {
         let is_held = out!(is_held);
         let [at_least, at_most] = [at_least_millis, at_most_millis].map(Duration::from_millis);
-        is_held.put(handle!(run).runner.extend(at_least, at_most).wait()?);
+        let call = handle!(run).runner.extend(at_least, at_most);
+        is_held.put(call.wait()?);
         Ok(())
     })
 }

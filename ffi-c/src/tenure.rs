@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use seafoam_core::{Error, ErrorCode, Lease, Pending, Result};
 
-use crate::abi::{UserData, fallible, handle, maybe_out, out, seafoam_drop, timeout};
+use crate::abi::{SharedData, UserData, fallible, handle, maybe_out, out, seafoam_drop, timeout};
 use crate::callback::{Installed, installed, no_function, seafoam_callback};
 use crate::cluster::seafoam_cluster;
 use crate::error::{seafoam_code, seafoam_error};
@@ -56,8 +56,8 @@ pub unsafe extern "C" fn seafoam_cluster_leadership(
     fallible!(error, {
         let (remaining, quality) = (maybe_out!(remaining_millis), maybe_out!(quality));
         let term = out!(term);
-        let pending = handle!(cluster).running()?.elected(after_term);
-        let lease = wait(&pending, timeout(timeout_millis), "this node does not lead yet")?;
+        let call = handle!(cluster).running()?.elected(after_term);
+        let lease = wait(&call, timeout(timeout_millis), "this node does not lead yet")?;
         term.put(lease.term);
         remaining.inspect(|out| out.put(lease.remaining_millis));
         quality.inspect(|out| out.put(lease.term_quality.number().into()));
@@ -83,8 +83,8 @@ pub unsafe extern "C" fn seafoam_cluster_leadership_lost(
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
     fallible!(error, {
-        let pending = handle!(cluster).running()?.deposed(term);
-        wait(&pending, timeout(timeout_millis), "this node still leads")
+        let call = handle!(cluster).running()?.deposed(term);
+        wait(&call, timeout(timeout_millis), "this node still leads")
     })
 }
 
@@ -101,7 +101,10 @@ pub unsafe extern "C" fn seafoam_cluster_leadership_resign(
     term: u64,
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
-    fallible!(error, { handle!(cluster).running()?.step_down(term).wait() })
+    fallible!(error, {
+        let call = handle!(cluster).running()?.step_down(term);
+        call.wait()
+    })
 }
 
 /// Calls `elected` when this node becomes the leader, or at once if it already is, and `lost` with
@@ -157,12 +160,6 @@ pub(crate) fn callbacks(
     let lost = move |term: u64| unsafe { lost(lost_data.0.pointer(), term) };
     Ok((elected, lost))
 }
-
-/// User data that two functions share.
-struct SharedData(UserData);
-
-// SAFETY: both functions are called from one thread, one call at a time.
-unsafe impl Sync for SharedData {}
 
 pub(crate) fn wait<T>(pending: &Pending<T>, timeout: Duration, what: &str) -> Result<T> {
     pending.wait_for(timeout).unwrap_or_else(|| {

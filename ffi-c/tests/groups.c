@@ -221,7 +221,54 @@ static void wrong_input_is_refused(void) {
   seafoam_cluster_free(cluster);
 }
 
+/* Echoes one byte, fails for more, and has no response to an empty request. */
+static void echo(void* messages, const seafoam_event* event, seafoam_outcome* outcome) {
+  size_t length = 0;
+  const uint8_t* bytes = seafoam_event_bytes(event, &length);
+  if (seafoam_event_kind(event) == SEAFOAM_EVENT_MESSAGE) {
+    ++*(int*)messages;
+  }
+  if (length == 1) {
+    seafoam_outcome_respond(outcome, bytes, length);
+  } else if (length > 1) {
+    seafoam_outcome_fail(outcome, "too long \xff");
+  }
+}
+
+static void serve_sends_the_outcome_of_its_handler(void) {
+  struct pair pair = start_pair("group-serve");
+  struct member a = join(pair.a, "chat", false), b = join(pair.b, "chat", false);
+  seafoam_error* error = NULL;
+  CHECK(worked(seafoam_group_ready(a.group, 2, DEADLINE, &error), &error));
+  seafoam_call* calls[3];
+  for (size_t i = 0; i < 3; i++) {
+    CHECK(worked(seafoam_group_request_async(a.group, "b", "xy", i, DEADLINE, &calls[i], &error),
+                 &error));
+    CHECK(worked(seafoam_group_post(a.group, "xy", i, &error), &error));
+  }
+  int messages = 0;
+  CHECK(failed_with(seafoam_group_serve(b.group, NULL, NULL, true, &error), SEAFOAM_INVALID_CONFIG,
+                    &error, "NULL"));
+  CHECK(failed_with(seafoam_group_serve(b.group, echo, &messages, true, &error),
+                    SEAFOAM_NOT_AVAILABLE, &error, "message event of a: too long"));
+  CHECK(messages == 3);
+  const char* const reasons[] = {"no requests", NULL, "too long"};
+  for (size_t i = 0; i < 3; i++) {
+    seafoam_event* response = NULL;
+    seafoam_code code = seafoam_call_finish_event(calls[i], &response, &error);
+    CHECK(reasons[i] ? failed_with(code, SEAFOAM_NOT_AVAILABLE, &error, reasons[i])
+                     : worked(code, &error) && seafoam_event_bytes(response, NULL)[0] == 'x');
+    seafoam_event_free(response);
+    seafoam_call_free(calls[i]);
+  }
+  end(&a);
+  end(&b);
+  seafoam_cluster_free(pair.a);
+  seafoam_cluster_free(pair.b);
+}
+
 int main(void) {
+  RUN(serve_sends_the_outcome_of_its_handler);
   RUN(calls_take_a_timeout_or_do_not_wait);
   RUN(messages_go_to_the_named_members);
   RUN(a_member_that_only_sends_owns_no_key);

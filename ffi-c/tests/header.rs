@@ -129,6 +129,9 @@ const INTRODUCTION: &str = "\
  * internal defect, a function returns `SEAFOAM_INTERNAL`. Callbacks must return normally: an
  * exception or longjmp must not leave them.
  *
+ * Waiting: a function that waits for other members blocks its thread. Its form with the suffix
+ * `_async` returns a `seafoam_call` instead, for event loops and for cancellation.
+ *
  * Fork: in a forked child process, every function returns `SEAFOAM_FORKED` for the handles of the
  * parent. Start a new cluster there.
  */

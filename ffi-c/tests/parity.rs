@@ -187,10 +187,28 @@ fn functions_equal_the_tables() {
         }
     }
     expected.extend(WORDS.iter().map(|word| word.namer.to_owned()));
-    let found: BTreeSet<String> = header.functions.into_keys().collect();
+    let blocking = |name: String| name.trim_end_matches("_async").to_owned();
+    let found: BTreeSet<String> = header.functions.into_keys().map(blocking).collect();
     let missing: Vec<_> = expected.difference(&found).collect();
     let extra: Vec<_> = found.difference(&expected).collect();
     assert!(missing.is_empty() && extra.is_empty(), "missing {missing:?}, extra {extra:?}");
+}
+
+#[test]
+fn calls_that_wait_for_members_have_an_asynchronous_form() {
+    let (header, manifest) = (header(), manifest());
+    let mut without = Vec::new();
+    for (table, owner) in
+        [("cluster", "cluster"), ("group", "group"), ("keyring", "cluster_keyring")]
+    {
+        let waiting =
+            rows(&manifest, &format!("{table}_calls")).iter().filter(|row| row["waits"] == true);
+        let has_none =
+            |call: &&str| !header.functions.contains_key(&format!("seafoam_{owner}_{call}_async"));
+        without.extend(waiting.map(name).filter(has_none));
+    }
+    // In C, `run_task` returns immediately, and `seafoam_run_next` waits.
+    assert_eq!(without, ["start", "run_task"]);
 }
 
 #[test]

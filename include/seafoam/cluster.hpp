@@ -207,6 +207,20 @@ public:
         seafoam_cluster_forget, raw(), node.c_str()));
   }
 
+  /// Pings a node and returns the round-trip time.
+  ///
+  /// The node can be a member, or the address of a node that is not a member.
+  ///
+  /// The argument `node` is a name, an address or a `Node`. The result is in milliseconds.
+  ///
+  /// Throws `timeout` after 2 s without a response; `unknown_node` if `node` is neither a member
+  /// nor an address; `resolve_failed`, `busy`.
+  double ping_node(const NodeArgument& node) const {
+    double result = 0;
+    detail::must(seafoam_cluster_ping_node, raw(), node.c_str(), &result);
+    return result;
+  }
+
   /// Sets the local timestamp of a node to the current time.
   ///
   /// The argument `node` is a name, an address or a `Node`.
@@ -214,6 +228,28 @@ public:
   /// Throws `unknown_node`.
   void touch_node(const NodeArgument& node) const {
     detail::must(seafoam_cluster_touch_node, raw(), node.c_str());
+  }
+
+  /// Gives up the lead.
+  ///
+  /// This node does not lead from the moment of the call. The call completes when the arbiter or a
+  /// majority of the voters has confirmed the resignation, so that another node can be elected
+  /// immediately.
+  ///
+  /// Throws `not_leader`.
+  void resign() const {
+    detail::must(seafoam_cluster_resign, raw());
+  }
+
+  /// Hands the lead over to another node, and waits until that node leads.
+  ///
+  /// The argument `node` is a name, an address or a `Node`.
+  ///
+  /// Throws `not_leader`, `unknown_node`; `invalid_config` if the node is not alive or not
+  /// eligible; `timeout` if the node did not become the leader within 3 s. After a timeout, this
+  /// node no longer leads either, and a new election follows.
+  void transfer_leadership(const NodeArgument& node) const {
+    detail::must(seafoam_cluster_transfer_leadership, raw(), node.c_str());
   }
 
   /// Sets one tag of this node and leaves the others as they are.
@@ -252,6 +288,24 @@ public:
     detail::must(seafoam_cluster_set_meta, raw(), payload(bytes.data()), bytes.size());
   }
 
+  /// Sends up to 64 KiB to one node, and waits for its acknowledgement.
+  ///
+  /// The node can be a member, or the address of a node that is not a member yet. It receives the
+  /// payload at most once, as a `message` event.
+  ///
+  /// The message is retransmitted for 5 s, or until the node is dead or has left. Messages can
+  /// arrive out of order. If the receiving application reads too slowly, its queue can still drop
+  /// the message and report a `lagged` event.
+  ///
+  /// The argument `node` is a name, an address or a `Node`.
+  ///
+  /// Throws `payload_too_large`, `unknown_node`, `resolve_failed`; `busy` if too many messages are
+  /// waiting; `timeout` if the message was not acknowledged, although the node may have received
+  /// it.
+  void send(const NodeArgument& node, std::string_view bytes) const {
+    detail::must(seafoam_cluster_send, raw(), node.c_str(), payload(bytes.data()), bytes.size());
+  }
+
   // End of wrappers.
   // clang-format on
 
@@ -286,19 +340,6 @@ public:
     const auto joined = detail::obtain<OwnedJoined>(seafoam_cluster_join, raw(), texts.data(),
                                                     texts.size(), detail::millis(timeout));
     return detail::joined_of(joined.get());
-  }
-  /// Pings a node and returns the round-trip time.
-  ///
-  /// The node can be a member, or the address of a node that is not a member.
-  ///
-  /// The argument `node` is a name, an address or a `Node`. The result is in milliseconds.
-  ///
-  /// Throws `timeout` after 2 s without a response; `unknown_node` if `node` is neither a member
-  /// nor an address; `resolve_failed`, `busy`.
-  double ping_node(const NodeArgument& node) const {
-    double millis = ping_no_data;
-    detail::must(seafoam_cluster_ping_node, raw(), node.c_str(), &millis);
-    return millis;
   }
   /// Pings a node, as `ping_node` does. Returns `nullopt` and sets `error` instead of throwing.
   std::optional<double> try_ping_node(Error& error, const NodeArgument& node) const {
@@ -378,23 +419,6 @@ public:
                                      payload(bytes.data()), bytes.size(), detail::millis(timeout));
     return detail::receipt_of(receipt.get());
   }
-  /// Sends up to 64 KiB to one node, and waits for its acknowledgement.
-  ///
-  /// The node can be a member, or the address of a node that is not a member yet. It receives the
-  /// payload at most once, as a `message` event.
-  ///
-  /// The message is retransmitted for 5 s, or until the node is dead or has left. Messages can
-  /// arrive out of order. If the receiving application reads too slowly, its queue can still drop
-  /// the message and report a `lagged` event.
-  ///
-  /// The argument `node` is a name, an address or a `Node`.
-  ///
-  /// Throws `payload_too_large`, `unknown_node`, `resolve_failed`; `busy` if too many messages are
-  /// waiting; `timeout` if the message was not acknowledged, although the node may have received
-  /// it.
-  void send(const NodeArgument& node, std::string_view bytes) const {
-    detail::must(seafoam_cluster_send, raw(), node.c_str(), payload(bytes.data()), bytes.size());
-  }
 
   /// Returns the leader that was last announced.
   ///
@@ -423,24 +447,6 @@ public:
                  &quality);
     lease.term_quality = static_cast<TermQuality>(quality);
     return held ? std::optional<Lease>(lease) : std::nullopt;
-  }
-  /// Gives up the lead.
-  ///
-  /// This node does not lead from the moment of the call. The call completes when the arbiter or a
-  /// majority of the voters has confirmed the resignation, so that another node can be elected
-  /// immediately.
-  ///
-  /// Throws `not_leader`.
-  void resign() const { detail::must(seafoam_cluster_resign, raw()); }
-  /// Hands the lead over to another node, and waits until that node leads.
-  ///
-  /// The argument `node` is a name, an address or a `Node`.
-  ///
-  /// Throws `not_leader`, `unknown_node`; `invalid_config` if the node is not alive or not
-  /// eligible; `timeout` if the node did not become the leader within 3 s. After a timeout, this
-  /// node no longer leads either, and a new election follows.
-  void transfer_leadership(const NodeArgument& node) const {
-    detail::must(seafoam_cluster_transfer_leadership, raw(), node.c_str());
   }
   /// Returns the tenures of this node, the periods in which it leads, one by one.
   ///

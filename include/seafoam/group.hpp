@@ -3,6 +3,7 @@
 #define SEAFOAM_GROUP_HPP
 
 #include "events.hpp"
+#include "handlers.hpp"
 
 #include <optional>
 #include <string>
@@ -39,6 +40,22 @@ public:
   /// shares state, and a `member` event for each member that joins or leaves, those that are
   /// in the group already first. Read them until the `closed` event.
   Events& events() noexcept { return events_; }
+
+  /// Calls handlers for the events of the group, on this thread, until the group or the cluster
+  /// ends.
+  ///
+  /// They run one after the other. A request waits at most 20 ms for a slow handler, and then gets
+  /// one of up to 64 other threads. An exception costs only its event: it is logged and counted.
+  ///
+  /// To end the call, `leave` on any thread. It then handles what still arrives, and returns when
+  /// all handlers have.
+  ///
+  /// Throws `not_available` with the text of an exception if `stop_on_error` is set; the reason if
+  /// the cluster closes itself.
+  void serve(Handlers handlers) const {
+    detail::must(seafoam_group_serve, raw(), detail::call_handler, &handlers,
+                 handlers.stop_on_error);
+  }
 
   /// Returns the members of the group, including this node, sorted by name.
   std::vector<Node> members() const {

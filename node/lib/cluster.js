@@ -184,9 +184,26 @@ class Cluster {
     return decodeNode(this.#run(this.forget, (handle) => handle.forget(...given)))
   }
 
+  async pingNode(node, options) {
+    const given = [args.nodeName(node)]
+    const signal = onlySignal(options)
+    return this.#settle(this.pingNode, (handle) => handle.pingNode(...given), signal)
+  }
+
   touchNode(node) {
     const given = [args.nodeName(node)]
     this.#run(this.touchNode, (handle) => handle.touchNode(...given))
+  }
+
+  async resign(options) {
+    const signal = onlySignal(options)
+    await this.#settle(this.resign, (handle) => handle.resign(), signal)
+  }
+
+  async transferLeadership(node, options) {
+    const given = [args.nodeName(node)]
+    const signal = onlySignal(options)
+    await this.#settle(this.transferLeadership, (handle) => handle.transferLeadership(...given), signal)
   }
 
   setTag(name, value) {
@@ -202,6 +219,12 @@ class Cluster {
   setMeta(payload) {
     const given = [args.bytes('payload', payload)]
     this.#run(this.setMeta, (handle) => handle.setMeta(...given))
+  }
+
+  async send(node, payload, options) {
+    const given = [args.nodeName(node), args.bytes('payload', payload)]
+    const signal = onlySignal(options)
+    await this.#settle(this.send, (handle) => handle.send(...given), signal)
   }
 
   // End of wrappers.
@@ -222,12 +245,6 @@ class Cluster {
     const call = (handle) => handle.join(texts, timeout)
     const { members, failures } = await this.#settle(this.join, call, args.signal(signal))
     return { members: decodeNodes(members), failures }
-  }
-
-  async pingNode(node, options) {
-    const name = args.nodeName(node)
-    const signal = onlySignal(options)
-    return this.#settle(this.pingNode, (handle) => handle.pingNode(name), signal)
   }
 
   updateNodeStatus(node, status, options) {
@@ -254,13 +271,6 @@ class Cluster {
     return { label, confirmed: decodeNodes(confirmed), missing: decodeNodes(missing) }
   }
 
-  async send(node, payload, options) {
-    const name = args.nodeName(node)
-    const bytes = args.bytes('payload', payload)
-    const signal = onlySignal(options)
-    await this.#settle(this.send, (handle) => handle.send(name, bytes), signal)
-  }
-
   leader() {
     return decodeNode(this.#run(this.leader, (handle) => handle.leader()))
   }
@@ -272,17 +282,6 @@ class Cluster {
   lease(options) {
     const job = onlyJob(options)
     return this.#run(this.lease, (handle) => (job === undefined ? handle : handle.job(job)).lease())
-  }
-
-  async resign(options) {
-    const signal = onlySignal(options)
-    await this.#settle(this.resign, (handle) => handle.resign(), signal)
-  }
-
-  async transferLeadership(node, options) {
-    const name = args.nodeName(node)
-    const signal = onlySignal(options)
-    await this.#settle(this.transferLeadership, (handle) => handle.transferLeadership(name), signal)
   }
 
   leadership(options) {
@@ -544,4 +543,4 @@ const kindOf = (type) => wordOf(type, clusterKinds)
 /** Returns a type that `on` accepts: a kind of event or a status. */
 const typeOf = (type) => wordOf(type, [...clusterKinds, ...statuses])
 
-module.exports = { Cluster, FOR_WORKERS }
+module.exports = { Cluster, FOR_WORKERS, NATIVE }

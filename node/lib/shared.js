@@ -2,9 +2,10 @@
 
 // The cluster that all libraries of a process share.
 
-const { Cluster, FOR_WORKERS } = require('./cluster.js')
-const { row, toText } = require('./config.js')
-const { SeafoamError, refused } = require('./errors.js')
+const native = require('../native.js')
+const { Cluster, FOR_WORKERS, NATIVE } = require('./cluster.js')
+const { apply } = require('./config.js')
+const { refused, run } = require('./errors.js')
 const { Ending } = require('./exit.js')
 
 /** The state is global, so that bundles and reloaded modules with their own copy of this file find it. */
@@ -22,17 +23,14 @@ async function shared(config) {
     return start(repeats ? state.config : given)
   }
   const cluster = await state.started
-  const found = Object.entries(given).flatMap(([key, value]) => difference(state, key, value) ?? [])
-  if (found.length === 0) return cluster
-  throw new SeafoamError(
-    'invalid_config',
-    `the shared cluster of this process already runs with ${found.join('; ')}. Give all settings to the ` +
-      'first call of shared(), or set them as SEAFOAM_ variables',
-  )
+  state.check?.(given)
+  return cluster
 }
 
 function start(config) {
   const state = { config, environment: { ...process.env }, cluster: null, hasFailed: false }
+  // Only the addon that has started the cluster can check it. A copy of version 0.1.0 reads `environment` instead.
+  state.check = (given) => check(state, given)
   state.started = Cluster.start({ ...config, [FOR_WORKERS]: true }).then(
     (cluster) => {
       Ending.leaveAtExit(cluster)
@@ -48,26 +46,12 @@ function start(config) {
   return state.started
 }
 
-/** Describes how a setting differs from that of the running cluster. Returns null if it does not. */
-function difference({ config, environment, cluster }, key, value) {
-  if (OBJECTS.includes(key)) return config[key] === value ? null : `another value of ${key}`
-  const { environment: variable, default: preset, secret, shape } = row(key)
-  const textOf = (each) => {
-    const text = toText(key, each)
-    return shape === 'map of text to text' || shape === 'list of text' ? text.split(',').sort().join() : text
-  }
-  const [wanted, first] = [value, config[key] ?? (environment[variable] || preset)].map(textOf)
-  if (wanted === first) return null
-  if (secret) return `other ${key}`
-  const running = textOf(cluster.get(key) ?? '')
-  if (wanted === running || (key === 'listenPort' && allows(wanted, Number(running)))) return null
-  return `${key} = ${JSON.stringify(running)}, not ${JSON.stringify(wanted)}`
-}
-
-/** Returns whether a value of `listenPort` lets a node choose this port. */
-function allows(ports, port) {
-  const [least, most] = ports.split('-').map(Number)
-  return ports === '0' || (least <= port && port <= most)
+function check({ config, cluster }, given) {
+  const wanted = new native.Config()
+  apply(wanted, Object.fromEntries(Object.entries(given).filter(([key]) => !OBJECTS.includes(key))))
+  const changed = OBJECTS.filter((key) => key in given && given[key] !== config[key])
+  const others = changed.map((key) => `another value of ${key}`)
+  run(shared, () => cluster[NATIVE].checkShared(wanted, others))
 }
 
 /** Returns the shared cluster if it has started. */

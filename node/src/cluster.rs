@@ -108,6 +108,11 @@ impl NativeCluster {
 #[napi]
 impl NativeCluster {
     #[napi]
+    pub fn check_shared(&self, wanted: &NativeConfig, others: Vec<String>) -> Result<(), Failure> {
+        guard(|| self.cluster.check_shared(&wanted.config, &others))
+    }
+
+    #[napi]
     pub fn ready(
         &self,
         min_members: f64,
@@ -188,8 +193,23 @@ impl NativeCluster {
     }
 
     #[napi]
+    pub fn ping_node(&self, node: String) -> Result<NativePending, Failure> {
+        guard(|| Ok(NativePending::millis(self.cluster.ping_node(&node), &self.bell)))
+    }
+
+    #[napi]
     pub fn touch_node(&self, node: String) -> Result<(), Failure> {
         guard(|| self.cluster.touch_node(&node))
+    }
+
+    #[napi]
+    pub fn resign(&self) -> Result<NativePending, Failure> {
+        guard(|| Ok(NativePending::done(self.cluster.resign(), &self.bell)))
+    }
+
+    #[napi]
+    pub fn transfer_leadership(&self, node: String) -> Result<NativePending, Failure> {
+        guard(|| Ok(NativePending::done(self.cluster.transfer_leadership(&node), &self.bell)))
     }
 
     #[napi]
@@ -205,6 +225,11 @@ impl NativeCluster {
     #[napi]
     pub fn set_meta(&self, bytes: &[u8]) -> Result<(), Failure> {
         guard(|| self.cluster.set_meta(bytes))
+    }
+
+    #[napi]
+    pub fn send(&self, node: String, bytes: &[u8]) -> Result<NativePending, Failure> {
+        guard(|| Ok(NativePending::done(self.cluster.send(&node, bytes), &self.bell)))
     }
 
     // End of wrappers.
@@ -224,14 +249,6 @@ impl NativeCluster {
         guard(|| {
             let timeout = parse::millis("timeoutMillis", timeout)?;
             Ok(NativePending::joined(self.cluster.join(&addresses, timeout), &self.bell))
-        })
-    }
-
-    #[napi]
-    pub fn ping_node(&self, name: String) -> Result<NativePending, Failure> {
-        guard(|| {
-            let pending = self.cluster.ping_node(&name);
-            Ok(NativePending::millis(pending, &self.bell))
         })
     }
 
@@ -274,14 +291,6 @@ impl NativeCluster {
     }
 
     #[napi]
-    pub fn send(&self, name: String, bytes: &[u8]) -> Result<NativePending, Failure> {
-        guard(|| {
-            let pending = self.cluster.send(&name, bytes);
-            Ok(NativePending::done(pending, &self.bell))
-        })
-    }
-
-    #[napi]
     pub fn leader(&self) -> Result<Option<Buffer>, Failure> {
         guard(|| Ok(node(self.cluster.leader()?)))
     }
@@ -294,19 +303,6 @@ impl NativeCluster {
     #[napi]
     pub fn lease(&self) -> Result<Option<NativeLease>, Failure> {
         guard(|| Ok(self.cluster.lease()?.map(NativeLease::from)))
-    }
-
-    #[napi]
-    pub fn resign(&self) -> Result<NativePending, Failure> {
-        guard(|| Ok(NativePending::done(self.cluster.resign(), &self.bell)))
-    }
-
-    #[napi]
-    pub fn transfer_leadership(&self, name: String) -> Result<NativePending, Failure> {
-        guard(|| {
-            let pending = self.cluster.transfer_leadership(&name);
-            Ok(NativePending::done(pending, &self.bell))
-        })
     }
 
     /// The lease of the next tenure in a term above `after_term`.

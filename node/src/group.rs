@@ -5,6 +5,7 @@ use std::sync::Arc;
 use napi::bindgen_prelude::Buffer;
 use napi_derive::napi;
 use seafoam::Group;
+use seafoam::unstable::Concurrency;
 
 use crate::error::{Failure, guard};
 use crate::event::NativeEvents;
@@ -32,6 +33,42 @@ impl NativeGroup {
     #[napi]
     pub fn events(&self) -> NativeEvents {
         NativeEvents::new(self.group.any_events(), &self.bell)
+    }
+
+    #[napi]
+    pub fn serve(&self) -> Result<NativeEvents, Failure> {
+        let begin = || self.group.dispatcher().begin(Concurrency::TASKS);
+        guard(|| Ok(NativeEvents::new(begin()?, &self.bell)))
+    }
+
+    #[napi]
+    pub fn respond(&self, id: f64, bytes: &[u8]) -> Result<(), Failure> {
+        guard(|| self.group.dispatcher().respond(id as u64, bytes))
+    }
+
+    #[napi]
+    pub fn fail(&self, kind: String, origin: String, id: f64, reason: String) -> String {
+        self.group.dispatcher().fail(&kind, &origin, id as u64, &reason)
+    }
+
+    #[napi]
+    pub fn reject(&self, id: f64) {
+        self.group.dispatcher().reject(id as u64, None);
+    }
+
+    #[napi]
+    pub fn warn_of_lag(&self, missed: f64) {
+        self.group.dispatcher().warn_of_lag(missed as u64);
+    }
+
+    #[napi]
+    pub fn cancel(&self) {
+        self.group.dispatcher().cancel();
+    }
+
+    #[napi]
+    pub fn end(&self, has_failed: bool) {
+        self.group.dispatcher().end(has_failed);
     }
 
     #[napi]

@@ -273,6 +273,18 @@ export declare class Cluster {
   forget(node: NodeArgument): Node
 
   /**
+   * Pings a node and returns the round-trip time.
+   *
+   * The node can be a member, or the address of a node that is not a member.
+   *
+   * The argument `node` is a name, an address or a `Node`. The result is in milliseconds.
+   *
+   * @throws {SeafoamError} `timeout` after 2 s without a response; `unknown_node` if `node` is
+   * neither a member nor an address; `resolve_failed`, `busy`.
+   */
+  pingNode(node: NodeArgument, options?: WaitOptions): Promise<number>
+
+  /**
    * Sets the local timestamp of a node to the current time.
    *
    * The argument `node` is a name, an address or a `Node`.
@@ -280,6 +292,28 @@ export declare class Cluster {
    * @throws {SeafoamError} `unknown_node`.
    */
   touchNode(node: NodeArgument): void
+
+  /**
+   * Gives up the lead.
+   *
+   * This node does not lead from the moment of the call. The call completes when the arbiter or a
+   * majority of the voters has confirmed the resignation, so that another node can be elected
+   * immediately.
+   *
+   * @throws {SeafoamError} `not_leader`.
+   */
+  resign(options?: WaitOptions): Promise<void>
+
+  /**
+   * Hands the lead over to another node, and waits until that node leads.
+   *
+   * The argument `node` is a name, an address or a `Node`.
+   *
+   * @throws {SeafoamError} `not_leader`, `unknown_node`; `invalid_config` if the node is not alive
+   * or not eligible; `timeout` if the node did not become the leader within 3 s. After a timeout,
+   * this node no longer leads either, and a new election follows.
+   */
+  transferLeadership(node: NodeArgument, options?: WaitOptions): Promise<void>
 
   /**
    * Sets one tag of this node and leaves the others as they are.
@@ -314,6 +348,24 @@ export declare class Cluster {
    */
   setMeta(payload: Uint8Array | string): void
 
+  /**
+   * Sends up to 64 KiB to one node, and waits for its acknowledgement.
+   *
+   * The node can be a member, or the address of a node that is not a member yet. It receives the
+   * payload at most once, as a `message` event.
+   *
+   * The message is retransmitted for 5 s, or until the node is dead or has left. Messages can
+   * arrive out of order. If the receiving application reads too slowly, its queue can still drop
+   * the message and report a `lagged` event.
+   *
+   * The argument `node` is a name, an address or a `Node`.
+   *
+   * @throws {SeafoamError} `payload_too_large`, `unknown_node`, `resolve_failed`; `busy` if too
+   * many messages are waiting; `timeout` if the message was not acknowledged, although the node may
+   * have received it.
+   */
+  send(node: NodeArgument, payload: Uint8Array | string, options?: WaitOptions): Promise<void>
+
   // End of wrappers.
 
   /** Returns this node. */
@@ -340,17 +392,6 @@ export declare class Cluster {
    * contacted in these cases.
    */
   join(addresses: readonly string[], options?: JoinOptions): Promise<Joined>
-  /**
-   * Pings a node and returns the round-trip time.
-   *
-   * The node can be a member, or the address of a node that is not a member.
-   *
-   * The argument `node` is a name, an address or a `Node`. The result is in milliseconds.
-   *
-   * @throws {SeafoamError} `timeout` after 2 s without a response; `unknown_node` if `node` is
-   * neither a member nor an address; `resolve_failed`, `busy`.
-   */
-  pingNode(node: NodeArgument, options?: WaitOptions): Promise<number>
   /**
    * Reports the status of another member to the cluster.
    *
@@ -401,25 +442,6 @@ export declare class Cluster {
    * if the queue is full or 64 receipts are pending. Nothing was sent.
    */
   broadcastWithReceipt(payload: Uint8Array | string, options?: ReceiptOptions): Promise<Receipt>
-  /**
-   * Sends up to 64 KiB to one node, and waits for its acknowledgement.
-   *
-   * The node can be a member, or the address of a node that is not a member yet. It receives the
-   * payload at most once, as a `message` event.
-   *
-   * The message is retransmitted for 5 s, or until the node is dead or has left. Messages can
-   * arrive out of order. If the receiving application reads too slowly, its queue can still drop
-   * the message and report a `lagged` event.
-   *
-   * The argument `node` is a name, an address or a `Node`.
-   *
-   * Note: Text is sent as UTF-8.
-   *
-   * @throws {SeafoamError} `payload_too_large`, `unknown_node`, `resolve_failed`; `busy` if too
-   * many messages are waiting; `timeout` if the message was not acknowledged, although the node may
-   * have received it.
-   */
-  send(node: NodeArgument, payload: Uint8Array | string, options?: WaitOptions): Promise<void>
 
   /**
    * Returns the leader that was last announced.
@@ -451,26 +473,6 @@ export declare class Cluster {
    * @throws {SeafoamError} `invalid_config` if `job` is not an accepted name.
    */
   lease(options?: JobOptions): Lease | null
-  /**
-   * Gives up the lead.
-   *
-   * This node does not lead from the moment of the call. The call completes when the arbiter or a
-   * majority of the voters has confirmed the resignation, so that another node can be elected
-   * immediately.
-   *
-   * @throws {SeafoamError} `not_leader`.
-   */
-  resign(options?: WaitOptions): Promise<void>
-  /**
-   * Hands the lead over to another node, and waits until that node leads.
-   *
-   * The argument `node` is a name, an address or a `Node`.
-   *
-   * @throws {SeafoamError} `not_leader`, `unknown_node`; `invalid_config` if the node is not alive
-   * or not eligible; `timeout` if the node did not become the leader within 3 s. After a timeout,
-   * this node no longer leads either, and a new election follows.
-   */
-  transferLeadership(node: NodeArgument, options?: WaitOptions): Promise<void>
 
   /**
    * Returns the tenures of this node, the periods in which it leads, one by one.

@@ -137,6 +137,14 @@ impl ClusterBase {
         self.setup.configure(py, config)
     }
 
+    /// Checks the settings of a later call of `shared`. The error shows values as Python does.
+    #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
+    fn _check_shared(&self, given: &Bound<'_, PyDict>, others: Vec<String>) -> PyResult<()> {
+        let wanted = crate::config::config(given.py(), Some(given))?;
+        let quoted = |it: Error| Error::new(it.code(), it.message().replace('"', "'"));
+        self.call(given.py(), |cluster| cluster.check_shared(&wanted, &others).map_err(quoted))
+    }
+
     /// Selects the default ports for the workers of a server. Call this before the start.
     fn _for_workers(&self) {
         self.setup.set_for_workers();
@@ -198,13 +206,6 @@ impl ClusterBase {
         Some(Pending::nothing(py.detach(|| cluster.close())))
     }
 
-    fn _ping_node(&self, py: Python<'_>, node: &Bound<'_, PyAny>) -> PyResult<Pending> {
-        let pending = self.cluster(py)?.ping_node(&name_of(node)?);
-        Ok(Pending::new(pending, |py, millis: f64| {
-            Ok(millis.into_pyobject(py)?.into_any().unbind())
-        }))
-    }
-
     #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned list
     fn _join(
         &self,
@@ -215,10 +216,6 @@ impl ClusterBase {
         let timeout = seconds(py, timeout)?;
         let pending = self.cluster(py)?.join(&addresses, timeout);
         Ok(Pending::new(pending, |py, joined| Ok(Py::new(py, Joined(joined))?.into_any())))
-    }
-
-    fn _resign(&self, py: Python<'_>) -> PyResult<Pending> {
-        Ok(Pending::nothing(self.cluster(py)?.resign()))
     }
 
     /// Waits until this node leads in a term higher than `after_term`, and returns the lease.
@@ -281,22 +278,6 @@ impl ClusterBase {
             }
         };
         self.call(py, join).map(NativeGroup::new)
-    }
-
-    fn _transfer_leadership(&self, py: Python<'_>, node: &Bound<'_, PyAny>) -> PyResult<Pending> {
-        let pending = self.cluster(py)?.transfer_leadership(&name_of(node)?);
-        Ok(Pending::nothing(pending))
-    }
-
-    fn _send(
-        &self,
-        py: Python<'_>,
-        node: &Bound<'_, PyAny>,
-        bytes: &Bound<'_, PyAny>,
-    ) -> PyResult<Pending> {
-        let payload = bytes_of("bytes", bytes)?;
-        let pending = self.cluster(py)?.send(&name_of(node)?, &payload);
-        Ok(Pending::nothing(pending))
     }
 
     fn _broadcast_with_receipt(
@@ -437,6 +418,11 @@ impl ClusterBase {
         self.call(py, |cluster| cluster.forget(&node)).map(Node)
     }
 
+    fn _ping_node(&self, py: Python<'_>, node: &Bound<'_, PyAny>) -> PyResult<Pending> {
+        let node = name_of(node)?;
+        Ok(Pending::number(self.cluster(py)?.ping_node(&node)))
+    }
+
     /// Set the local timestamp of a node to the current time.
     ///
     /// The argument `node` is a name, an address or a Node.
@@ -445,6 +431,15 @@ impl ClusterBase {
     fn touch_node(&self, py: Python<'_>, node: &Bound<'_, PyAny>) -> PyResult<()> {
         let node = name_of(node)?;
         self.call(py, |cluster| cluster.touch_node(&node))
+    }
+
+    fn _resign(&self, py: Python<'_>) -> PyResult<Pending> {
+        Ok(Pending::nothing(self.cluster(py)?.resign()))
+    }
+
+    fn _transfer_leadership(&self, py: Python<'_>, node: &Bound<'_, PyAny>) -> PyResult<Pending> {
+        let node = name_of(node)?;
+        Ok(Pending::nothing(self.cluster(py)?.transfer_leadership(&node)))
     }
 
     /// Set one tag of this node and leave the others as they are.
@@ -479,6 +474,17 @@ impl ClusterBase {
     fn set_meta(&self, py: Python<'_>, bytes: &Bound<'_, PyAny>) -> PyResult<()> {
         let bytes = bytes_of("bytes", bytes)?;
         self.call(py, |cluster| cluster.set_meta(&bytes))
+    }
+
+    fn _send(
+        &self,
+        py: Python<'_>,
+        node: &Bound<'_, PyAny>,
+        bytes: &Bound<'_, PyAny>,
+    ) -> PyResult<Pending> {
+        let node = name_of(node)?;
+        let bytes = bytes_of("bytes", bytes)?;
+        Ok(Pending::nothing(self.cluster(py)?.send(&node, &bytes)))
     }
 
     // End of wrappers.

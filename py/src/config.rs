@@ -70,14 +70,6 @@ pub(crate) fn config_keys(py: Python<'_>) -> PyResult<Bound<'_, PyTuple>> {
     PyTuple::new(py, ALL_CONFIG_KEYS.iter().map(ConfigKey))
 }
 
-/// Returns the value of every key as text, as a cluster with these keyword arguments would start.
-#[pyfunction]
-pub(crate) fn resolve(given: &Bound<'_, PyDict>) -> PyResult<BTreeMap<&'static str, String>> {
-    let py = given.py();
-    let settings = config(py, Some(given))?.resolve_all();
-    settings.and_then(|settings| texts(&settings)).map_err(|error| raise(py, error))
-}
-
 /// Returns the value of every key as text.
 pub(crate) fn texts(settings: &AllSettings) -> seafoam::Result<BTreeMap<&'static str, String>> {
     ALL_CONFIG_KEYS.iter().map(|key| Ok((key.name, settings.get(key.name)?))).collect()

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use pyo3::prelude::*;
-use pyo3::types::PyBytes;
+use pyo3::types::{PyBytes, PyString};
+use seafoam::unstable::Concurrency;
 
 use crate::config::bytes_of;
 use crate::error::{raise, refused};
@@ -44,6 +45,41 @@ impl NativeGroup {
 
     fn events_blocking(&self, py: Python<'_>, timeout: Option<f64>) -> PyResult<BlockingEvents> {
         Ok(BlockingEvents::new(self.group.any_events(), limit(py, timeout)?))
+    }
+
+    fn serve(&self, py: Python<'_>) -> PyResult<Subscription> {
+        let overdue = self.group.dispatcher().begin(Concurrency::TASKS);
+        Ok(Subscription::new(overdue.map_err(|error| raise(py, error))?))
+    }
+
+    fn serve_blocking(&self, py: Python<'_>) -> PyResult<BlockingEvents> {
+        let overdue = self.group.dispatcher().begin(Concurrency::THREADS);
+        Ok(BlockingEvents::new(overdue.map_err(|error| raise(py, error))?, None))
+    }
+
+    fn respond(&self, py: Python<'_>, id: u64, bytes: &Bound<'_, PyAny>) -> PyResult<()> {
+        let response = bytes_of("bytes", bytes)?;
+        self.group.dispatcher().respond(id, &response).map_err(|error| raise(py, error))
+    }
+
+    fn fail(&self, kind: &str, origin: &str, id: u64, reason: &Bound<'_, PyString>) -> String {
+        self.group.dispatcher().fail(kind, origin, id, &reason.to_string_lossy())
+    }
+
+    fn reject(&self, id: u64, reason: Option<&str>) {
+        self.group.dispatcher().reject(id, reason);
+    }
+
+    fn warn_of_lag(&self, missed: u64) {
+        self.group.dispatcher().warn_of_lag(missed);
+    }
+
+    fn cancel(&self) {
+        self.group.dispatcher().cancel();
+    }
+
+    fn end(&self, has_failed: bool) {
+        self.group.dispatcher().end(has_failed);
     }
 
     fn members(&self, py: Python<'_>) -> PyResult<Vec<Node>> {

@@ -122,7 +122,6 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_function(wrap_pyfunction!(words::vocabularies, module)?)?;
     module.add_function(wrap_pyfunction!(words::install, module)?)?;
     module.add_function(wrap_pyfunction!(config::config_keys, module)?)?;
-    module.add_function(wrap_pyfunction!(config::resolve, module)?)?;
     module.add_function(wrap_pyfunction!(node::node_of_fields, module)?)?;
     module.add_function(wrap_pyfunction!(process::close_all, module)?)?;
     module.add_function(wrap_pyfunction!(log::log, module)?)?;

@@ -80,6 +80,10 @@ impl Pending {
         Self::new(pending, |py, ()| Ok(py.None()))
     }
 
+    pub(crate) fn number(pending: seafoam::Pending<f64>) -> Self {
+        Self::new(pending, |py, number| Ok(number.into_pyobject(py)?.into_any().unbind()))
+    }
+
     /// Ends the wait if the program received Ctrl-C.
     fn answer_signals(&self, py: Python<'_>) -> PyResult<()> {
         py.check_signals().inspect_err(|_| self.give_up())

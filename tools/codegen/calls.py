@@ -41,13 +41,18 @@ class Call:
         """The name with its owner, such as `Group.leave`."""
         return f"{self.owner}.{self.name}"
 
+    @property
+    def waits(self) -> bool:
+        """Whether the call waits for other nodes or for the system."""
+        return "waits" in self.flags
+
     def row(self) -> Row:
         """Return the row of the manifest."""
         return {
             "name": self.name,
             "arguments": [{"name": name, "shape": shape} for name, shape in self.arguments.items()],
             "returns": self.returns,
-            "waits": "waits" in self.flags,
+            "waits": self.waits,
             "doc": re.sub(r"\{(?:\w+\.)?(\w+)(?:\(\))?\}", r"`\1`", self.summary),
         }
 

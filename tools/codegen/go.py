@@ -214,7 +214,8 @@ def write(sources: Sources, calls: list[Call]) -> None:
     sources.write("go/words_gen.go", head + "".join(words))
     sources.write("go/config_gen.go", head + _config(api))
     sources.write("go/stats_gen.go", head + _stats(api["stats"]))
-    sources.write("go/calls_gen.go", f'{head}\nimport "unsafe"\n\n{go_methods(calls)}')
+    imports = 'import (\n\t"context"\n\t"time"\n\t"unsafe"\n)'
+    sources.write("go/calls_gen.go", f"{head}\n{imports}\n\n{go_methods(calls)}")
     functions = _functions(sources)
     variables = {variable: f'declare("{name}")' for variable, name in functions.items()}
     doc = "The functions of the C library that this package calls."

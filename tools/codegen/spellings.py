@@ -170,7 +170,7 @@ class Go(Spelling):
             errors.append(f"ErrNotFound {call.none_if}")
         if "closed" in _ended(call) and call.returns != _IDIOM:
             errors.append("ErrClosed")
-        if "waits" in call.flags and "ctx" in function.parameters:
+        if call.waits and "ctx" in function.parameters:
             errors.append("the context's error")
         return errors
 

@@ -6,6 +6,7 @@ The facade and the C function are written by hand. `documentation.py` adds the c
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from typing import NamedTuple
 
 from codegen.calls import TABLE, Call
@@ -104,6 +105,31 @@ _RESULTS = {
         "pyi": _Form("list[Node]"),
     },
 }
+# The same for calls that wait. Go and Java name the function that takes the result.
+_AWAITED = {
+    "nothing": {
+        **_RESULTS["nothing"],
+        "go": _Form("error", "wait({0})"),
+        "java": _Form("void", "Results::nothing"),
+        "napi": _Form("NativePending", "Ok(NativePending::done({0}, &self.bell))"),
+        "js": _Form("", "await {0}"),
+        "pyo3": _Form("Pending", "Ok(Pending::nothing({0}))"),
+    },
+    "f64": {
+        "cpp": _Form("double", _RESULTS["bool"]["cpp"].converted, "double result = 0;"),
+        "go": _Form("(time.Duration, error)", "await({0}, finishDuration)"),
+        "java": _Form("Duration", "Results::duration"),
+        "napi": _Form("NativePending", "Ok(NativePending::millis({0}, &self.bell))"),
+        "js": _Form("", "return {0}"),
+        "ts": _Form("number"),
+        "pyo3": _Form("Pending", "Ok(Pending::number({0}))"),
+        "pyi": _Form("float"),
+    },
+}
+
+
+def _results(call: Call) -> dict[str, dict[str, _Form]]:
+    return _AWAITED if call.waits else _RESULTS
 
 
 class _Parts(NamedTuple):
@@ -121,7 +147,7 @@ def _parts(call: Call, language: str, cased: Callable[[str], str] = str) -> _Par
         [form.declared.format(name) for form, name in forms],
         [form.converted.format(name) for form, name in forms],
         [form.prepared.format(name) for form, name in forms if form.prepared],
-        _RESULTS[call.returns][language],
+        _results(call)[call.returns][language],
     )
 
 
@@ -150,8 +176,13 @@ def _go(call: Call) -> str:
         name = statement.partition("Text, ")[0]
         body += [f'{statement}terminated("{name}", {name})']
         body += ["if err != nil {", f"\treturn {zero}err", "}"]
-    passed = ", ".join([f"seafoamCluster{go_name(call.name)}", *arguments])
-    if result.prepared:
+    passed = ", ".join([f"seafoamCluster{go_name(call.name)}{'Async' * call.waits}", *arguments])
+    if call.waits:
+        parameters.insert(0, "ctx context.Context")
+        body += [f"return c.call({passed}, call)"]
+        body = ["start := func(call uintptr) error {", *(f"\t{line}" for line in body), "}"]
+        body += ["return " + result.converted.format(f'ctx, "{call.name}", start')]
+    elif result.prepared:
         body += [result.prepared, f"failure := c.call({passed}, uintptr(unsafe.Pointer(&result)))"]
         body += [f"return {result.converted}, failure"]
     else:
@@ -160,7 +191,31 @@ def _go(call: Call) -> str:
     return head + prefixed("\t", body) + "}\n"
 
 
+def _java_waiting(call: Call) -> str:
+    parameters, names, _, result = _parts(call, "java", camel)
+    name, boxed = camel(call.name), result.declared.capitalize()
+    declared = ", ".join(parameters)
+    shapes = dict(zip(names, call.arguments.values(), strict=True))
+    # A call that waits for its turn must not see later changes of an array.
+    copies = (f"{it}.clone()" if shapes[it] == "bytes or text" else it for it in names)
+    made = f"{name}Call({', '.join(copies)})"
+    start = f"C.{camel(f'cluster_{call.name}_async')}({', '.join(['handle()', *names])})"
+    member = "".join(f".to({it})" for it in names if shapes[it] == "node argument")
+    return (
+        f"  public {result.declared} {name}({declared}) throws InterruptedException {{\n"
+        f"    {'return ' * (call.returns != 'nothing')}{made}.get();\n  }}\n\n"
+        f"  /** See {{@link Cluster#{name}}}. */\n"
+        f"  public CompletableFuture<{boxed}> {name}Async({declared}) {{\n"
+        f"    return {made}.async();\n  }}\n\n"
+        f"  private Call<{boxed}> {name}Call({declared}) {{\n"
+        + listed("    return Call.of(", [f"() -> {start}", result.converted], f"){member};")
+        + "  }\n"
+    )
+
+
 def _java(call: Call) -> str:
+    if call.waits:
+        return _java_waiting(call)
     parameters, arguments, _, result = _parts(call, "java", camel)
     made = f"C.{camel(f'cluster_{call.name}')}({', '.join(['handle()', *arguments])})"
     head = listed(f"  public {result.declared} {camel(call.name)}(", parameters, ") {")
@@ -179,50 +234,73 @@ def _js(call: Call) -> str:
     parameters, arguments, _, result = _parts(call, "js", camel)
     name = camel(call.name)
     body = [f"const given = [{', '.join(arguments)}]"] if arguments else []
-    made = f"this.#run(this.{name}, (handle) => handle.{name}({'...given' if arguments else ''}))"
+    passed = f"this.{name}, (handle) => handle.{name}({'...given' if arguments else ''})"
+    made = f"this.#run({passed})"
+    if call.waits:
+        name, made = f"async {name}", f"this.#settle({passed}, signal)"
+        parameters.append("options")
+        body.append("const signal = onlySignal(options)")
     body.append(result.converted.format(made))
     return f"  {name}({', '.join(parameters)}) {{\n{prefixed('    ', body)}  }}\n"
 
 
 def _ts(call: Call) -> str:
     parameters, _, _, result = _parts(call, "ts", camel)
-    return f"  {camel(call.name)}({', '.join(parameters)}): {result.declared}\n"
+    parameters += ["options?: WaitOptions"] * call.waits
+    returned = f"Promise<{result.declared}>" if call.waits else result.declared
+    return f"  {camel(call.name)}({', '.join(parameters)}): {returned}\n"
 
 
 def _pyo3(call: Call) -> str:
     parameters, arguments, statements, result = _parts(call, "pyo3")
     closure = f"|cluster| cluster.{call.name}({', '.join(arguments)})"
     made = f"self.call(py, {closure if arguments else f'Cluster::{call.name}'})"
-    tail = f" -> PyResult<{result.declared}> {{"
-    head = _signature(f"fn {call.name}", ["&self", "py: Python<'_>", *parameters], tail)
+    if call.waits:
+        made = f"self.cluster(py)?.{call.name}({', '.join(arguments)})"
+    name, tail = "_" * call.waits + call.name, f" -> PyResult<{result.declared}> {{"
+    head = _signature(f"fn {name}", ["&self", "py: Python<'_>", *parameters], tail)
     return f"{head}{prefixed(' ' * 8, [*statements, result.converted.format(made)])}    }}\n"
 
 
 def _pyi(call: Call) -> str:
     parameters, _, _, result = _parts(call, "pyi")
-    return f"    def {call.name}({', '.join(['self', *parameters])}) -> {result.declared}: ...\n"
+    name, returned = (f"_{call.name}", "Pending") if call.waits else (call.name, result.declared)
+    return f"    def {name}({', '.join(['self', *parameters])}) -> {returned}: ...\n"
 
 
-_REGIONS = {
+def _python(keyword: str, wait: str, call: Call) -> str:
+    """Return the method that waits for a native one. Other calls are inherited."""
+    if not call.waits:
+        return ""
+    parameters, arguments, _, result = _parts(call, "pyi")
+    body = [wait.format(f"self._{call.name}({', '.join(arguments)})")]
+    if call.returns != "nothing":
+        body = [f"value: {result.declared} = {body[0]}", "return value"]
+    head = f"    {keyword} {call.name}({', '.join(['self', *parameters])}) -> {result.declared}:\n"
+    return head + prefixed(" " * 8, ['"""."""', *body])
+
+
+_REGIONS: dict[str, Callable[[Call], str]] = {
     "include/seafoam/cluster.hpp": _cpp,
     "node/src/cluster.rs": _napi,
     "node/lib/cluster.js": _js,
     "node/types/cluster.d.ts": _ts,
     "py/src/cluster.rs": _pyo3,
     "py/python/seafoam/_native.pyi": _pyi,
+    "py/python/seafoam/_cluster.py": partial(_python, "async def", "await result({})"),
+    "py/python/seafoam/blocking.py": partial(_python, "def", "{}.wait()"),
 }
 
 
 def _chosen(calls: list[Call]) -> list[Call]:
     chosen = [call for call in calls if "generated" in call.flags]
     for call in chosen:
-        is_plain = call.owner == "Cluster" and call.flags == {"generated"} and not call.extras
-        if not (
-            is_plain and {*call.arguments.values()} <= {*_ARGUMENTS} and call.returns in _RESULTS
-        ):
+        is_plain = call.owner == "Cluster" and "optional" not in call.flags and not call.extras
+        shapes, results = {*call.arguments.values()}, list(_results(call))
+        if not (is_plain and shapes <= {*_ARGUMENTS} and call.returns in results):
             raise SourceError(
-                f"{TABLE}: {call.path} cannot be generated. That takes a call of Cluster that does "
-                f"not wait, with arguments of {list(_ARGUMENTS)} and a result of {list(_RESULTS)}"
+                f"{TABLE}: {call.path} cannot be generated. That takes a call of Cluster with "
+                f"arguments of {list(_ARGUMENTS)} and a result of {results}"
             )
     return chosen
 
@@ -230,7 +308,7 @@ def _chosen(calls: list[Call]) -> list[Call]:
 def write_regions(sources: Sources, calls: list[Call]) -> None:
     """Write the methods of the languages whose classes must be in one file."""
     for path, method in _REGIONS.items():
-        methods = "".join(f"{method(call)}\n" for call in _chosen(calls))
+        methods = "".join(f"{text}\n" for text in map(method, _chosen(calls)) if text)
         sources.write(path, with_region(sources.read(path), "Wrappers", methods))
 
 

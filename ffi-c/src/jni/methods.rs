@@ -35,32 +35,12 @@ super::define_methods! {
         => crate::cluster::seafoam_cluster_prepare(config.get(), &raw mut cluster, &raw mut error);
     c"clusterStartPrepared" c"(J[J)J" (cluster: Long) [error]
         => crate::cluster::seafoam_cluster_start_prepared(cluster.get(), &raw mut error);
-    c"clusterReady" c"(JJJJ[J)J" (cluster: Long, min_members: Long, valid: Long, timeout_millis: Long) [error]
-        => crate::cluster::seafoam_cluster_ready(
-            cluster.get(),
-            min_members.get(),
-            valid.get(),
-            timeout_millis.get(),
-            &raw mut error);
-    c"clusterSettled" c"(JJ[J)J" (cluster: Long, timeout_millis: Long) [error]
-        => crate::cluster::seafoam_cluster_settled(
-            cluster.get(),
-            timeout_millis.get(),
-            &raw mut error);
     c"clusterClose" c"(J[J)J" (cluster: Long) [error]
         => crate::cluster::seafoam_cluster_close(cluster.get(), &raw mut error);
     c"clusterIsClosed" c"(J[J)J" (cluster: Long) []
         => crate::cluster::seafoam_cluster_is_closed(cluster.get());
     c"clusterFree" c"(J[J)J" (cluster: Long) []
         => crate::cluster::seafoam_cluster_free(cluster.get());
-    c"clusterJoin" c"(J[BJ[J)J" (cluster: Long, addresses: Texts, timeout_millis: Long) [joined, error]
-        => crate::joined::seafoam_cluster_join(
-            cluster.get(),
-            addresses.get(),
-            addresses.len(),
-            timeout_millis.get(),
-            &raw mut joined,
-            &raw mut error);
     c"joinedMembersLength" c"(J[J)J" (joined: Long) []
         => crate::joined::seafoam_joined_members_length(joined.get());
     c"joinedMembers" c"(JJ[J)J" (joined: Long, index: Long) []
@@ -89,13 +69,6 @@ super::define_methods! {
             &raw mut term,
             &raw mut remaining_millis,
             &raw mut quality,
-            &raw mut error);
-    c"clusterResign" c"(J[J)J" (cluster: Long) [error]
-        => crate::leadership::seafoam_cluster_resign(cluster.get(), &raw mut error);
-    c"clusterTransferLeadership" c"(J[B[J)J" (cluster: Long, node: Bytes) [error]
-        => crate::leadership::seafoam_cluster_transfer_leadership(
-            cluster.get(),
-            node.get(),
             &raw mut error);
     c"clusterValidity" c"(J[J)J" (cluster: Long) [validity, error]
         => crate::leadership::seafoam_cluster_validity(
@@ -153,12 +126,6 @@ super::define_methods! {
             node.get(),
             &raw mut forgotten,
             &raw mut error);
-    c"clusterPingNode" c"(J[B[J)J" (cluster: Long, node: Bytes) [millis, error]
-        => crate::members::seafoam_cluster_ping_node(
-            cluster.get(),
-            node.get(),
-            &raw mut millis,
-            &raw mut error);
     c"clusterUpdateNodeStatus" c"(J[BJJJ[J)J" (cluster: Long, node: Bytes, status: Long, rank: Long, datacenter: Long) [error]
         => crate::members::seafoam_cluster_update_node_status(
             cluster.get(),
@@ -181,13 +148,6 @@ super::define_methods! {
             bytes.get(),
             bytes.len(),
             &raw mut label,
-            &raw mut error);
-    c"clusterSend" c"(J[B[B[J)J" (cluster: Long, node: Bytes, bytes: Bytes) [error]
-        => crate::messages::seafoam_cluster_send(
-            cluster.get(),
-            node.get(),
-            bytes.get(),
-            bytes.len(),
             &raw mut error);
     c"clusterSetTags" c"(J[B[B[J)J" (cluster: Long, names: Texts, values: Texts) [error]
         => crate::messages::seafoam_cluster_set_tags(
@@ -231,14 +191,6 @@ super::define_methods! {
             values.len(),
             &raw mut owners,
             &raw mut error);
-    c"clusterBroadcastWithReceipt" c"(J[BJ[J)J" (cluster: Long, bytes: Bytes, timeout_millis: Long) [receipt, error]
-        => crate::receipt::seafoam_cluster_broadcast_with_receipt(
-            cluster.get(),
-            bytes.get(),
-            bytes.len(),
-            timeout_millis.get(),
-            &raw mut receipt,
-            &raw mut error);
     c"receiptLabel" c"(J[J)J" (receipt: Long) []
         => crate::receipt::seafoam_receipt_label(receipt.get());
     c"receiptConfirmedLength" c"(J[J)J" (receipt: Long) []
@@ -280,14 +232,6 @@ super::define_methods! {
             &raw mut error);
     c"groupMembers" c"(J[J)J" (group: Long) [members, error]
         => crate::group::seafoam_group_members(group.get(), &raw mut members, &raw mut error);
-    c"groupReady" c"(JJJ[J)J" (group: Long, min_members: Long, timeout_millis: Long) [error]
-        => crate::group::seafoam_group_ready(
-            group.get(),
-            min_members.get(),
-            timeout_millis.get(),
-            &raw mut error);
-    c"groupSettled" c"(JJ[J)J" (group: Long, timeout_millis: Long) [error]
-        => crate::group::seafoam_group_settled(group.get(), timeout_millis.get(), &raw mut error);
     c"groupOwner" c"(J[B[J)J" (group: Long, key: Bytes) [owner, error]
         => crate::group::seafoam_group_owner(
             group.get(),
@@ -295,42 +239,8 @@ super::define_methods! {
             key.len(),
             &raw mut owner,
             &raw mut error);
-    c"groupPublish" c"(J[B[J)J" (group: Long, bytes: Bytes) [receipt, error]
-        => crate::group::seafoam_group_publish(
-            group.get(),
-            bytes.get(),
-            bytes.len(),
-            &raw mut receipt,
-            &raw mut error);
-    c"groupPublishWithin" c"(J[BJ[J)J" (group: Long, bytes: Bytes, timeout_millis: Long) [receipt, error]
-        => crate::group::seafoam_group_publish_within(
-            group.get(),
-            bytes.get(),
-            bytes.len(),
-            timeout_millis.get(),
-            &raw mut receipt,
-            &raw mut error);
     c"groupPost" c"(J[B[J)J" (group: Long, bytes: Bytes) [error]
         => crate::group::seafoam_group_post(group.get(), bytes.get(), bytes.len(), &raw mut error);
-    c"groupPublishTo" c"(J[B[B[J)J" (group: Long, members: Texts, bytes: Bytes) [receipt, error]
-        => crate::group::seafoam_group_publish_to(
-            group.get(),
-            members.get(),
-            members.len(),
-            bytes.get(),
-            bytes.len(),
-            &raw mut receipt,
-            &raw mut error);
-    c"groupPublishToWithin" c"(J[B[BJ[J)J" (group: Long, members: Texts, bytes: Bytes, timeout_millis: Long) [receipt, error]
-        => crate::group::seafoam_group_publish_to_within(
-            group.get(),
-            members.get(),
-            members.len(),
-            bytes.get(),
-            bytes.len(),
-            timeout_millis.get(),
-            &raw mut receipt,
-            &raw mut error);
     c"groupPostTo" c"(J[B[B[J)J" (group: Long, members: Texts, bytes: Bytes) [error]
         => crate::group::seafoam_group_post_to(
             group.get(),
@@ -338,30 +248,6 @@ super::define_methods! {
             members.len(),
             bytes.get(),
             bytes.len(),
-            &raw mut error);
-    c"groupSend" c"(J[B[B[J)J" (group: Long, node: Bytes, bytes: Bytes) [error]
-        => crate::group::seafoam_group_send(
-            group.get(),
-            node.get(),
-            bytes.get(),
-            bytes.len(),
-            &raw mut error);
-    c"groupSendWithin" c"(J[B[BJ[J)J" (group: Long, node: Bytes, bytes: Bytes, timeout_millis: Long) [error]
-        => crate::group::seafoam_group_send_within(
-            group.get(),
-            node.get(),
-            bytes.get(),
-            bytes.len(),
-            timeout_millis.get(),
-            &raw mut error);
-    c"groupRequest" c"(J[B[BJ[J)J" (group: Long, node: Bytes, bytes: Bytes, timeout_millis: Long) [answer, error]
-        => crate::group::seafoam_group_request(
-            group.get(),
-            node.get(),
-            bytes.get(),
-            bytes.len(),
-            timeout_millis.get(),
-            &raw mut answer,
             &raw mut error);
     c"groupAsk" c"(J[BJ[J)J" (group: Long, bytes: Bytes, timeout_millis: Long) [answers, error]
         => crate::group::seafoam_group_ask(
@@ -436,19 +322,6 @@ super::define_methods! {
         => crate::keyring::seafoam_cluster_keyring_reload(
             cluster.get(),
             &raw mut keys,
-            &raw mut error);
-    c"clusterKeyringReport" c"(JJ[J)J" (cluster: Long, timeout_millis: Long) [report, error]
-        => crate::keyring::seafoam_cluster_keyring_report(
-            cluster.get(),
-            timeout_millis.get(),
-            &raw mut report,
-            &raw mut error);
-    c"clusterKeyringRotate" c"(J[BJ[J)J" (cluster: Long, key_id: Bytes, timeout_millis: Long) [report, error]
-        => crate::keyring::seafoam_cluster_keyring_rotate(
-            cluster.get(),
-            key_id.get(),
-            timeout_millis.get(),
-            &raw mut report,
             &raw mut error);
     c"keysLength" c"(J[J)J" (keys: Long) []
         => crate::keyring::seafoam_keys_length(keys.get());
@@ -537,24 +410,6 @@ super::define_methods! {
             buffer.len(),
             &raw mut count,
             &raw mut error);
-    c"clusterClaim" c"(J[BJJ[J)J" (cluster: Long, name: Bytes, remember_millis: Long, timeout_millis: Long) [won, error]
-        => crate::claim::seafoam_cluster_claim(
-            cluster.get(),
-            name.get(),
-            remember_millis.get(),
-            timeout_millis.get(),
-            &raw mut won,
-            &raw mut error);
-    c"clusterJobLeadership" c"(J[BJJ[J)J" (cluster: Long, job: Bytes, after_term: Long, timeout_millis: Long) [term, remaining_millis, quality, error]
-        => crate::job::seafoam_cluster_job_leadership(
-            cluster.get(),
-            job.get(),
-            after_term.get(),
-            timeout_millis.get(),
-            &raw mut term,
-            &raw mut remaining_millis,
-            &raw mut quality,
-            &raw mut error);
     c"clusterJobLeadershipLost" c"(J[BJJ[J)J" (cluster: Long, job: Bytes, term: Long, timeout_millis: Long) [error]
         => crate::job::seafoam_cluster_job_leadership_lost(
             cluster.get(),
@@ -589,15 +444,6 @@ super::define_methods! {
             overlap.get(),
             &raw mut run,
             &raw mut error);
-    c"clusterTryLock" c"(J[BJJJ[J)J" (cluster: Long, name: Bytes, at_least_millis: Long, at_most_millis: Long, timeout_millis: Long) [run, error]
-        => crate::run::seafoam_cluster_try_lock(
-            cluster.get(),
-            name.get(),
-            at_least_millis.get(),
-            at_most_millis.get(),
-            timeout_millis.get(),
-            &raw mut run,
-            &raw mut error);
     c"clusterRunAsLeader" c"(J[BJ[J)J" (cluster: Long, job: Bytes, progress_timeout_millis: Long) [run, error]
         => crate::run::seafoam_cluster_run_as_leader(
             cluster.get(),
@@ -605,10 +451,6 @@ super::define_methods! {
             progress_timeout_millis.get(),
             &raw mut run,
             &raw mut error);
-    c"runNext" c"(J[J)J" (run: Long) [started, error]
-        => crate::run::seafoam_run_next(run.get(), &raw mut started, &raw mut error);
-    c"runEnd" c"(J[B[J)J" (run: Long, failure: Bytes) [error]
-        => crate::run::seafoam_run_end(run.get(), failure.get(), &raw mut error);
     c"runCancel" c"(J[J)J" (run: Long) []
         => crate::run::seafoam_run_cancel(run.get());
     c"runToken" c"(J[J)J" (run: Long) []
@@ -619,38 +461,252 @@ super::define_methods! {
         => crate::run::seafoam_run_is_held(run.get());
     c"runLost" c"(JJ[J)J" (run: Long, timeout_millis: Long) [error]
         => crate::run::seafoam_run_lost(run.get(), timeout_millis.get(), &raw mut error);
-    c"runExtend" c"(JJJ[J)J" (run: Long, at_least_millis: Long, at_most_millis: Long) [is_held, error]
-        => crate::run::seafoam_run_extend(
-            run.get(),
-            at_least_millis.get(),
-            at_most_millis.get(),
-            &raw mut is_held,
-            &raw mut error);
     c"runProgress" c"(J[J)J" (run: Long) []
         => crate::run::seafoam_run_progress(run.get());
     c"runHolder" c"(J[J)J" (run: Long) [holder, error]
         => crate::run::seafoam_run_holder(run.get(), &raw mut holder, &raw mut error);
     c"runFree" c"(J[J)J" (run: Long) []
         => crate::run::seafoam_run_free(run.get());
-    c"clusterLeadership" c"(JJJ[J)J" (cluster: Long, after_term: Long, timeout_millis: Long) [term, remaining_millis, quality, error]
-        => crate::tenure::seafoam_cluster_leadership(
-            cluster.get(),
-            after_term.get(),
-            timeout_millis.get(),
-            &raw mut term,
-            &raw mut remaining_millis,
-            &raw mut quality,
-            &raw mut error);
     c"clusterLeadershipLost" c"(JJJ[J)J" (cluster: Long, term: Long, timeout_millis: Long) [error]
         => crate::tenure::seafoam_cluster_leadership_lost(
             cluster.get(),
             term.get(),
             timeout_millis.get(),
             &raw mut error);
-    c"clusterLeadershipResign" c"(JJ[J)J" (cluster: Long, term: Long) [error]
-        => crate::tenure::seafoam_cluster_leadership_resign(
+    c"callPoll" c"(JJ[J)J" (call: Long, timeout_millis: Long) []
+        => crate::call::seafoam_call_poll(call.get(), timeout_millis.get());
+    c"callNotify" c"(JJJ[J)J" (call: Long, completions: Long, tag: Long) [error]
+        => crate::call::seafoam_call_notify(
+            call.get(),
+            completions.get(),
+            tag.get(),
+            &raw mut error);
+    c"callFinish" c"(J[J)J" (call: Long) [error]
+        => crate::call::seafoam_call_finish(call.get(), &raw mut error);
+    c"callFinishBool" c"(J[J)J" (call: Long) [value, error]
+        => crate::call::seafoam_call_finish_bool(call.get(), &raw mut value, &raw mut error);
+    c"callFinishDouble" c"(J[J)J" (call: Long) [value, error]
+        => crate::call::seafoam_call_finish_double(call.get(), &raw mut value, &raw mut error);
+    c"callFinishReceipt" c"(J[J)J" (call: Long) [receipt, error]
+        => crate::call::seafoam_call_finish_receipt(call.get(), &raw mut receipt, &raw mut error);
+    c"callFinishEvent" c"(J[J)J" (call: Long) [event, error]
+        => crate::call::seafoam_call_finish_event(call.get(), &raw mut event, &raw mut error);
+    c"callFinishJoined" c"(J[J)J" (call: Long) [joined, error]
+        => crate::call::seafoam_call_finish_joined(call.get(), &raw mut joined, &raw mut error);
+    c"callFinishKeyReport" c"(J[J)J" (call: Long) [report, error]
+        => crate::call::seafoam_call_finish_key_report(call.get(), &raw mut report, &raw mut error);
+    c"callFinishRun" c"(J[J)J" (call: Long) [run, error]
+        => crate::call::seafoam_call_finish_run(call.get(), &raw mut run, &raw mut error);
+    c"callFinishLease" c"(J[J)J" (call: Long) [term, remaining_millis, quality, error]
+        => crate::call::seafoam_call_finish_lease(
+            call.get(),
+            &raw mut term,
+            &raw mut remaining_millis,
+            &raw mut quality,
+            &raw mut error);
+    c"callFree" c"(J[J)J" (call: Long) []
+        => crate::call::seafoam_call_free(call.get());
+    c"completionsNew" c"([J)J" () []
+        => crate::completions::seafoam_completions_new();
+    c"completionsNext" c"(JJ[J)J" (completions: Long, timeout_millis: Long) [tag, error]
+        => crate::completions::seafoam_completions_next(
+            completions.get(),
+            timeout_millis.get(),
+            &raw mut tag,
+            &raw mut error);
+    c"completionsFree" c"(J[J)J" (completions: Long) []
+        => crate::completions::seafoam_completions_free(completions.get());
+    c"clusterClaimAsync" c"(J[BJJ[J)J" (cluster: Long, name: Bytes, remember_millis: Long, timeout_millis: Long) [call, error]
+        => crate::async_calls::seafoam_cluster_claim_async(
+            cluster.get(),
+            name.get(),
+            remember_millis.get(),
+            timeout_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"clusterReadyAsync" c"(JJJJ[J)J" (cluster: Long, min_members: Long, valid: Long, timeout_millis: Long) [call, error]
+        => crate::async_calls::seafoam_cluster_ready_async(
+            cluster.get(),
+            min_members.get(),
+            valid.get(),
+            timeout_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"clusterSettledAsync" c"(JJ[J)J" (cluster: Long, timeout_millis: Long) [call, error]
+        => crate::async_calls::seafoam_cluster_settled_async(
+            cluster.get(),
+            timeout_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"groupReadyAsync" c"(JJJ[J)J" (group: Long, min_members: Long, timeout_millis: Long) [call, error]
+        => crate::async_calls::seafoam_group_ready_async(
+            group.get(),
+            min_members.get(),
+            timeout_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"groupSettledAsync" c"(JJ[J)J" (group: Long, timeout_millis: Long) [call, error]
+        => crate::async_calls::seafoam_group_settled_async(
+            group.get(),
+            timeout_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"groupPublishAsync" c"(J[B[J)J" (group: Long, bytes: Bytes) [call, error]
+        => crate::async_calls::seafoam_group_publish_async(
+            group.get(),
+            bytes.get(),
+            bytes.len(),
+            &raw mut call,
+            &raw mut error);
+    c"groupPublishWithinAsync" c"(J[BJ[J)J" (group: Long, bytes: Bytes, timeout_millis: Long) [call, error]
+        => crate::async_calls::seafoam_group_publish_within_async(
+            group.get(),
+            bytes.get(),
+            bytes.len(),
+            timeout_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"groupPublishToAsync" c"(J[B[B[J)J" (group: Long, members: Texts, bytes: Bytes) [call, error]
+        => crate::async_calls::seafoam_group_publish_to_async(
+            group.get(),
+            members.get(),
+            members.len(),
+            bytes.get(),
+            bytes.len(),
+            &raw mut call,
+            &raw mut error);
+    c"groupPublishToWithinAsync" c"(J[B[BJ[J)J" (group: Long, members: Texts, bytes: Bytes, timeout_millis: Long) [call, error]
+        => crate::async_calls::seafoam_group_publish_to_within_async(
+            group.get(),
+            members.get(),
+            members.len(),
+            bytes.get(),
+            bytes.len(),
+            timeout_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"groupSendAsync" c"(J[B[B[J)J" (group: Long, node: Bytes, bytes: Bytes) [call, error]
+        => crate::async_calls::seafoam_group_send_async(
+            group.get(),
+            node.get(),
+            bytes.get(),
+            bytes.len(),
+            &raw mut call,
+            &raw mut error);
+    c"groupSendWithinAsync" c"(J[B[BJ[J)J" (group: Long, node: Bytes, bytes: Bytes, timeout_millis: Long) [call, error]
+        => crate::async_calls::seafoam_group_send_within_async(
+            group.get(),
+            node.get(),
+            bytes.get(),
+            bytes.len(),
+            timeout_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"groupRequestAsync" c"(J[B[BJ[J)J" (group: Long, node: Bytes, bytes: Bytes, timeout_millis: Long) [call, error]
+        => crate::async_calls::seafoam_group_request_async(
+            group.get(),
+            node.get(),
+            bytes.get(),
+            bytes.len(),
+            timeout_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"clusterJobLeadershipAsync" c"(J[BJ[J)J" (cluster: Long, job: Bytes, after_term: Long) [call, error]
+        => crate::async_calls::seafoam_cluster_job_leadership_async(
+            cluster.get(),
+            job.get(),
+            after_term.get(),
+            &raw mut call,
+            &raw mut error);
+    c"clusterJoinAsync" c"(J[BJ[J)J" (cluster: Long, addresses: Texts, timeout_millis: Long) [call, error]
+        => crate::async_calls::seafoam_cluster_join_async(
+            cluster.get(),
+            addresses.get(),
+            addresses.len(),
+            timeout_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"clusterKeyringReportAsync" c"(JJ[J)J" (cluster: Long, timeout_millis: Long) [call, error]
+        => crate::async_calls::seafoam_cluster_keyring_report_async(
+            cluster.get(),
+            timeout_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"clusterKeyringRotateAsync" c"(J[BJ[J)J" (cluster: Long, key_id: Bytes, timeout_millis: Long) [call, error]
+        => crate::async_calls::seafoam_cluster_keyring_rotate_async(
+            cluster.get(),
+            key_id.get(),
+            timeout_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"clusterResignAsync" c"(J[J)J" (cluster: Long) [call, error]
+        => crate::async_calls::seafoam_cluster_resign_async(
+            cluster.get(),
+            &raw mut call,
+            &raw mut error);
+    c"clusterTransferLeadershipAsync" c"(J[B[J)J" (cluster: Long, node: Bytes) [call, error]
+        => crate::async_calls::seafoam_cluster_transfer_leadership_async(
+            cluster.get(),
+            node.get(),
+            &raw mut call,
+            &raw mut error);
+    c"clusterPingNodeAsync" c"(J[B[J)J" (cluster: Long, node: Bytes) [call, error]
+        => crate::async_calls::seafoam_cluster_ping_node_async(
+            cluster.get(),
+            node.get(),
+            &raw mut call,
+            &raw mut error);
+    c"clusterSendAsync" c"(J[B[B[J)J" (cluster: Long, node: Bytes, bytes: Bytes) [call, error]
+        => crate::async_calls::seafoam_cluster_send_async(
+            cluster.get(),
+            node.get(),
+            bytes.get(),
+            bytes.len(),
+            &raw mut call,
+            &raw mut error);
+    c"clusterBroadcastWithReceiptAsync" c"(J[BJ[J)J" (cluster: Long, bytes: Bytes, timeout_millis: Long) [call, error]
+        => crate::async_calls::seafoam_cluster_broadcast_with_receipt_async(
+            cluster.get(),
+            bytes.get(),
+            bytes.len(),
+            timeout_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"clusterTryLockAsync" c"(J[BJJJ[J)J" (cluster: Long, name: Bytes, at_least_millis: Long, at_most_millis: Long, timeout_millis: Long) [call, error]
+        => crate::async_calls::seafoam_cluster_try_lock_async(
+            cluster.get(),
+            name.get(),
+            at_least_millis.get(),
+            at_most_millis.get(),
+            timeout_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"runNextAsync" c"(J[J)J" (run: Long) [call, error]
+        => crate::async_calls::seafoam_run_next_async(run.get(), &raw mut call, &raw mut error);
+    c"runEndAsync" c"(J[B[J)J" (run: Long, failure: Bytes) [call, error]
+        => crate::async_calls::seafoam_run_end_async(
+            run.get(),
+            failure.get(),
+            &raw mut call,
+            &raw mut error);
+    c"runExtendAsync" c"(JJJ[J)J" (run: Long, at_least_millis: Long, at_most_millis: Long) [call, error]
+        => crate::async_calls::seafoam_run_extend_async(
+            run.get(),
+            at_least_millis.get(),
+            at_most_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"clusterLeadershipAsync" c"(JJ[J)J" (cluster: Long, after_term: Long) [call, error]
+        => crate::async_calls::seafoam_cluster_leadership_async(
+            cluster.get(),
+            after_term.get(),
+            &raw mut call,
+            &raw mut error);
+    c"clusterLeadershipResignAsync" c"(JJ[J)J" (cluster: Long, term: Long) [call, error]
+        => crate::async_calls::seafoam_cluster_leadership_resign_async(
             cluster.get(),
             term.get(),
+            &raw mut call,
             &raw mut error);
     c"clusterStats" c"(J[J)J" (cluster: Long) [stats, error]
         => crate::stats::seafoam_cluster_stats(cluster.get(), &raw mut stats, &raw mut error);
@@ -692,6 +748,49 @@ super::define_methods! {
         => crate::flat_work::seafoam_flat_leave(
             cluster.get(),
             timeout_millis.get(),
+            &raw mut error);
+    c"flatReadableAsync" c"(J[J)J" (events: Long) [call, error]
+        => crate::flat_wait::seafoam_flat_readable_async(
+            events.get(),
+            &raw mut call,
+            &raw mut error);
+    c"flatServeBegin" c"(JJJ[J)J" (group: Long, requests: Long, bytes: Long) [overdue, error]
+        => crate::flat_serve::seafoam_flat_serve_begin(
+            group.get(),
+            requests.get(),
+            bytes.get(),
+            &raw mut overdue,
+            &raw mut error);
+    c"flatServeRespond" c"(JJ[B[J)J" (group: Long, id: Long, bytes: Bytes) [error]
+        => crate::flat_serve::seafoam_flat_serve_respond(
+            group.get(),
+            id.get(),
+            bytes.get(),
+            bytes.len(),
+            &raw mut error);
+    c"flatServeFail" c"(J[B[BJ[B[J)J" (group: Long, kind: Bytes, origin: Bytes, id: Long, reason: Bytes) [line, error]
+        => crate::flat_serve::seafoam_flat_serve_fail(
+            group.get(),
+            kind.get(),
+            origin.get(),
+            id.get(),
+            reason.get(),
+            &raw mut line,
+            &raw mut error);
+    c"flatServeReject" c"(JJ[J)J" (group: Long, id: Long) [error]
+        => crate::flat_serve::seafoam_flat_serve_reject(group.get(), id.get(), &raw mut error);
+    c"flatServeLagged" c"(JJ[J)J" (group: Long, missed: Long) [error]
+        => crate::flat_serve::seafoam_flat_serve_lagged(group.get(), missed.get(), &raw mut error);
+    c"flatServeCancel" c"(J[J)J" (group: Long) [error]
+        => crate::flat_serve::seafoam_flat_serve_cancel(group.get(), &raw mut error);
+    c"flatServeEnd" c"(JJ[J)J" (group: Long, has_failed: Long) [error]
+        => crate::flat_serve::seafoam_flat_serve_end(group.get(), has_failed.get(), &raw mut error);
+    c"flatSharedConfig" c"(J[J)J" (config: Long) [error]
+        => crate::flat_shared::seafoam_flat_shared_config(config.get(), &raw mut error);
+    c"flatSharedCheck" c"(JJ[J)J" (cluster: Long, config: Long) [error]
+        => crate::flat_shared::seafoam_flat_shared_check(
+            cluster.get(),
+            config.get(),
             &raw mut error);
     c"flatWorkReturned" c"(J[BJ[J)J" (cluster: Long, job: Bytes, term: Long) [error]
         => crate::flat_work::seafoam_flat_work_returned(

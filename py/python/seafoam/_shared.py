@@ -8,11 +8,9 @@ import threading
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
-from seafoam import _native
-from seafoam._errors import SeafoamError, SeafoamValueError
+from seafoam._errors import SeafoamError
 from seafoam._forked import call_in_child
 from seafoam._log import records
-from seafoam._words import ErrorCode
 from seafoam.blocking import Cluster
 
 if TYPE_CHECKING:
@@ -25,12 +23,11 @@ _OBJECTS = ("logger", "on_callback_error")
 
 
 class _Running:
-    """A started cluster, and the values of its keys at the start."""
+    """A started cluster, and its arguments."""
 
     def __init__(self, config: dict[str, Any]) -> None:
         self.cluster = Cluster(**config)
         self.cluster._for_workers()
-        self._values = _resolve(config)
         self._config = config
         self.before_leave: list[Callable[[], None]] = []
         self.cluster.start()
@@ -38,45 +35,9 @@ class _Running:
     def check(self, config: dict[str, Any]) -> None:
         """Raise `invalid_config` unless the cluster has started with these settings."""
         changed = {key: value for key, value in config.items() if self._config.get(key) != value}
-        if not changed:
-            return
-        Cluster(**changed)  # raises for an unknown key or an invalid value
-        found = [text for item in changed.items() if (text := self._difference(*item))]
-        if found:
-            error = SeafoamValueError(
-                f"the shared cluster of this process already runs with {'; '.join(found)}. Give "
-                "all settings to the first call of shared(), or set them as SEAFOAM_ variables"
-            )
-            error.code = ErrorCode.INVALID_CONFIG
-            raise error
-
-    def _difference(self, key: str, value: object) -> str | None:
-        if key in _OBJECTS:
-            return f"{key} = {self._config.get(key)!r}, not {value!r}"
-        running = self._values[key]
-        try:
-            wanted = _resolve({**self._config, key: value})[key]
-        except SeafoamError:  # the value does not fit the other settings
-            wanted = None
-        if key == "listen_port" and key not in self._config:  # the core may have chosen it
-            running = str(self.cluster.get(key))
-            if wanted is not None and _allows(wanted, int(running)):
-                return None
-        if wanted == running:
-            return None
-        if any(each.secret and each.name == key for each in _native.config_keys()):
-            return f"other {key}"
-        return f"{key} = {running!r}, not {wanted or value!r}"
-
-
-def _allows(ports: str, port: int) -> bool:
-    """Return whether a value of `listen_port` lets a node choose this port."""
-    first, _, last = ports.partition("-")
-    return ports == "0" or int(first) <= port <= int(last or first)
-
-
-def _resolve(config: dict[str, Any]) -> dict[str, str]:
-    return _native.resolve({key: value for key, value in config.items() if key not in _OBJECTS})
+        objects = [key for key in _OBJECTS if key in changed]
+        others = [f"{key} = {self._config.get(key)!r}, not {changed.pop(key)!r}" for key in objects]
+        self.cluster._check_shared(changed, others)
 
 
 _running: _Running | None = None

@@ -30,6 +30,24 @@ bool seafoam_flat_log_next_of_cluster(const seafoam_flat_log *log, seafoam_level
 void seafoam_flat_log_free(seafoam_flat_log *log);
 seafoam_code seafoam_flat_leave(const seafoam_cluster *cluster, int64_t timeout_millis,
   seafoam_error **error);
+seafoam_code seafoam_flat_readable_async(const seafoam_events *events, seafoam_call **call,
+  seafoam_error **error);
+seafoam_code seafoam_flat_serve_begin(const seafoam_group *group, uint64_t requests, uint64_t bytes,
+  seafoam_events **overdue, seafoam_error **error);
+seafoam_code seafoam_flat_serve_respond(const seafoam_group *group, uint64_t id, const void *bytes,
+  size_t length, seafoam_error **error);
+seafoam_code seafoam_flat_serve_fail(const seafoam_group *group, const char *kind,
+  const char *origin, uint64_t id, const char *reason, char **line, seafoam_error **error);
+seafoam_code seafoam_flat_serve_reject(const seafoam_group *group, uint64_t id,
+  seafoam_error **error);
+seafoam_code seafoam_flat_serve_lagged(const seafoam_group *group, uint64_t missed,
+  seafoam_error **error);
+seafoam_code seafoam_flat_serve_cancel(const seafoam_group *group, seafoam_error **error);
+seafoam_code seafoam_flat_serve_end(const seafoam_group *group, bool has_failed,
+  seafoam_error **error);
+seafoam_code seafoam_flat_shared_config(const seafoam_config *config, seafoam_error **error);
+seafoam_code seafoam_flat_shared_check(const seafoam_cluster *cluster, const seafoam_config *config,
+  seafoam_error **error);
 seafoam_code seafoam_flat_work_returned(const seafoam_cluster *cluster, const char *job,
   uint64_t term, seafoam_error **error);
 void seafoam_flat_leave_unconfirmed(const seafoam_group *group, bool has_stopped);

@@ -13,6 +13,7 @@ _IMPORTS = (
     "java.nio.ByteBuffer",
     "java.nio.charset.StandardCharsets",
     "java.nio.file.Path",
+    "java.time.Duration",
     "java.util.Arrays",
     "java.util.Collections",
     "java.util.List",
@@ -21,6 +22,7 @@ _IMPORTS = (
     "java.util.Optional",
     "java.util.OptionalInt",
     "java.util.TreeMap",
+    "java.util.concurrent.CompletableFuture",
 )
 
 

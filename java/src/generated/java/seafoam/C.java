@@ -95,33 +95,6 @@ final class C {
     }
   }
 
-  static void clusterReady(Handle cluster, long minMembers, boolean valid, long timeoutMillis) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.clusterReady(
-          raw,
-          Arguments.notNegative("minMembers", minMembers),
-          valid ? 1 : 0,
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      cluster.release();
-    }
-  }
-
-  static void clusterSettled(Handle cluster, long timeoutMillis) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.clusterSettled(raw, timeoutMillis, stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      cluster.release();
-    }
-  }
-
   static void clusterClose(Handle cluster) {
     var raw = cluster.acquire();
     try {
@@ -145,22 +118,6 @@ final class C {
 
   static void clusterFree(long cluster) {
     Jni.clusterFree(cluster, null);
-  }
-
-  static long clusterJoin(Handle cluster, List<String> addresses, long timeoutMillis) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.clusterJoin(
-          raw,
-          Native.texts("addresses", addresses),
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
-    } finally {
-      cluster.release();
-    }
   }
 
   static long joinedMembersLength(long joined) {
@@ -228,28 +185,6 @@ final class C {
       var result = Jni.clusterLease(raw, stored);
       Native.check((int) result, stored[4]);
       return new ClusterLeaseResult(stored[0] != 0, stored[1], stored[2], (int) stored[3]);
-    } finally {
-      cluster.release();
-    }
-  }
-
-  static void clusterResign(Handle cluster) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.clusterResign(raw, stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      cluster.release();
-    }
-  }
-
-  static void clusterTransferLeadership(Handle cluster, String node) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.clusterTransferLeadership(raw, Native.text("node", node), stored);
-      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
@@ -400,18 +335,6 @@ final class C {
     }
   }
 
-  static double clusterPingNode(Handle cluster, String node) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.clusterPingNode(raw, Native.text("node", node), stored);
-      Native.check((int) result, stored[1]);
-      return Double.longBitsToDouble(stored[0]);
-    } finally {
-      cluster.release();
-    }
-  }
-
   static void clusterUpdateNodeStatus(
       Handle cluster,
       String node,
@@ -464,21 +387,6 @@ final class C {
       var result = Jni.clusterBroadcast(raw, Objects.requireNonNull(bytes, "bytes"), stored);
       Native.check((int) result, stored[1]);
       return Native.takeText(stored[0]);
-    } finally {
-      cluster.release();
-    }
-  }
-
-  static void clusterSend(Handle cluster, String node, byte[] bytes) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.clusterSend(
-          raw,
-          Native.text("node", node),
-          Objects.requireNonNull(bytes, "bytes"),
-          stored);
-      Native.check((int) result, stored[0]);
     } finally {
       cluster.release();
     }
@@ -568,22 +476,6 @@ final class C {
           Arguments.notNegative("most", most),
           Native.texts("names", names),
           Native.texts("values", values),
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
-    } finally {
-      cluster.release();
-    }
-  }
-
-  static long clusterBroadcastWithReceipt(Handle cluster, byte[] bytes, long timeoutMillis) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.clusterBroadcastWithReceipt(
-          raw,
-          Objects.requireNonNull(bytes, "bytes"),
-          timeoutMillis,
           stored);
       Native.check((int) result, stored[1]);
       return stored[0];
@@ -688,65 +580,11 @@ final class C {
     }
   }
 
-  static void groupReady(Handle group, long minMembers, long timeoutMillis) {
-    var raw = group.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.groupReady(
-          raw,
-          Arguments.notNegative("minMembers", minMembers),
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      group.release();
-    }
-  }
-
-  static void groupSettled(Handle group, long timeoutMillis) {
-    var raw = group.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.groupSettled(raw, timeoutMillis, stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      group.release();
-    }
-  }
-
   static long groupOwner(Handle group, byte[] key) {
     var raw = group.acquire();
     try {
       var stored = new long[2];
       var result = Jni.groupOwner(raw, Objects.requireNonNull(key, "key"), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
-    } finally {
-      group.release();
-    }
-  }
-
-  static long groupPublish(Handle group, byte[] bytes) {
-    var raw = group.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.groupPublish(raw, Objects.requireNonNull(bytes, "bytes"), stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
-    } finally {
-      group.release();
-    }
-  }
-
-  static long groupPublishWithin(Handle group, byte[] bytes, long timeoutMillis) {
-    var raw = group.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.groupPublishWithin(
-          raw,
-          Objects.requireNonNull(bytes, "bytes"),
-          timeoutMillis,
-          stored);
       Native.check((int) result, stored[1]);
       return stored[0];
     } finally {
@@ -765,43 +603,6 @@ final class C {
     }
   }
 
-  static long groupPublishTo(Handle group, List<String> members, byte[] bytes) {
-    var raw = group.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.groupPublishTo(
-          raw,
-          Native.texts("members", members),
-          Objects.requireNonNull(bytes, "bytes"),
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
-    } finally {
-      group.release();
-    }
-  }
-
-  static long groupPublishToWithin(
-      Handle group,
-      List<String> members,
-      byte[] bytes,
-      long timeoutMillis) {
-    var raw = group.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.groupPublishToWithin(
-          raw,
-          Native.texts("members", members),
-          Objects.requireNonNull(bytes, "bytes"),
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
-    } finally {
-      group.release();
-    }
-  }
-
   static void groupPostTo(Handle group, List<String> members, byte[] bytes) {
     var raw = group.acquire();
     try {
@@ -812,54 +613,6 @@ final class C {
           Objects.requireNonNull(bytes, "bytes"),
           stored);
       Native.check((int) result, stored[0]);
-    } finally {
-      group.release();
-    }
-  }
-
-  static void groupSend(Handle group, String node, byte[] bytes) {
-    var raw = group.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.groupSend(
-          raw,
-          Native.text("node", node),
-          Objects.requireNonNull(bytes, "bytes"),
-          stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      group.release();
-    }
-  }
-
-  static void groupSendWithin(Handle group, String node, byte[] bytes, long timeoutMillis) {
-    var raw = group.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.groupSendWithin(
-          raw,
-          Native.text("node", node),
-          Objects.requireNonNull(bytes, "bytes"),
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      group.release();
-    }
-  }
-
-  static long groupRequest(Handle group, String node, byte[] bytes, long timeoutMillis) {
-    var raw = group.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.groupRequest(
-          raw,
-          Native.text("node", node),
-          Objects.requireNonNull(bytes, "bytes"),
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
     } finally {
       group.release();
     }
@@ -1025,34 +778,6 @@ final class C {
     try {
       var stored = new long[2];
       var result = Jni.clusterKeyringReload(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
-    } finally {
-      cluster.release();
-    }
-  }
-
-  static long clusterKeyringReport(Handle cluster, long timeoutMillis) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.clusterKeyringReport(raw, timeoutMillis, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
-    } finally {
-      cluster.release();
-    }
-  }
-
-  static long clusterKeyringRotate(Handle cluster, String keyId, long timeoutMillis) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.clusterKeyringRotate(
-          raw,
-          Native.text("keyId", keyId),
-          timeoutMillis,
-          stored);
       Native.check((int) result, stored[1]);
       return stored[0];
     } finally {
@@ -1267,50 +992,6 @@ final class C {
     }
   }
 
-  static boolean clusterClaim(
-      Handle cluster,
-      String name,
-      long rememberMillis,
-      long timeoutMillis) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.clusterClaim(
-          raw,
-          Native.text("name", name),
-          rememberMillis,
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0] != 0;
-    } finally {
-      cluster.release();
-    }
-  }
-
-  record ClusterJobLeadershipResult(long term, long remainingMillis, int quality) {}
-
-  static ClusterJobLeadershipResult clusterJobLeadership(
-      Handle cluster,
-      String job,
-      long afterTerm,
-      long timeoutMillis) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[4];
-      var result = Jni.clusterJobLeadership(
-          raw,
-          Native.text("job", job),
-          afterTerm,
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[3]);
-      return new ClusterJobLeadershipResult(stored[0], stored[1], (int) stored[2]);
-    } finally {
-      cluster.release();
-    }
-  }
-
   static void clusterJobLeadershipLost(Handle cluster, String job, long term, long timeoutMillis) {
     var raw = cluster.acquire();
     try {
@@ -1387,29 +1068,6 @@ final class C {
     }
   }
 
-  static long clusterTryLock(
-      Handle cluster,
-      String name,
-      long atLeastMillis,
-      long atMostMillis,
-      long timeoutMillis) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.clusterTryLock(
-          raw,
-          Native.text("name", name),
-          atLeastMillis,
-          atMostMillis,
-          timeoutMillis,
-          stored);
-      Native.check((int) result, stored[1]);
-      return stored[0];
-    } finally {
-      cluster.release();
-    }
-  }
-
   static long clusterRunAsLeader(Handle cluster, String job, long progressTimeoutMillis) {
     var raw = cluster.acquire();
     try {
@@ -1423,29 +1081,6 @@ final class C {
       return stored[0];
     } finally {
       cluster.release();
-    }
-  }
-
-  static boolean runNext(Handle run) {
-    var raw = run.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.runNext(raw, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0] != 0;
-    } finally {
-      run.release();
-    }
-  }
-
-  static void runEnd(Handle run, String failure) {
-    var raw = run.acquire();
-    try {
-      var stored = new long[1];
-      var result = Jni.runEnd(raw, Native.text("failure", failure), stored);
-      Native.check((int) result, stored[0]);
-    } finally {
-      run.release();
     }
   }
 
@@ -1499,18 +1134,6 @@ final class C {
     }
   }
 
-  static boolean runExtend(Handle run, long atLeastMillis, long atMostMillis) {
-    var raw = run.acquire();
-    try {
-      var stored = new long[2];
-      var result = Jni.runExtend(raw, atLeastMillis, atMostMillis, stored);
-      Native.check((int) result, stored[1]);
-      return stored[0] != 0;
-    } finally {
-      run.release();
-    }
-  }
-
   static void runProgress(Handle run) {
     var raw = run.acquire();
     try {
@@ -1536,23 +1159,6 @@ final class C {
     Jni.runFree(run, null);
   }
 
-  record ClusterLeadershipResult(long term, long remainingMillis, int quality) {}
-
-  static ClusterLeadershipResult clusterLeadership(
-      Handle cluster,
-      long afterTerm,
-      long timeoutMillis) {
-    var raw = cluster.acquire();
-    try {
-      var stored = new long[4];
-      var result = Jni.clusterLeadership(raw, afterTerm, timeoutMillis, stored);
-      Native.check((int) result, stored[3]);
-      return new ClusterLeadershipResult(stored[0], stored[1], (int) stored[2]);
-    } finally {
-      cluster.release();
-    }
-  }
-
   static void clusterLeadershipLost(Handle cluster, long term, long timeoutMillis) {
     var raw = cluster.acquire();
     try {
@@ -1564,12 +1170,500 @@ final class C {
     }
   }
 
-  static void clusterLeadershipResign(Handle cluster, long term) {
+  static boolean callPoll(long call, long timeoutMillis) {
+    var result = Jni.callPoll(call, timeoutMillis, null);
+    return result != 0;
+  }
+
+  static void callNotify(long call, long completions, long tag) {
+    var stored = new long[1];
+    var result = Jni.callNotify(call, completions, tag, stored);
+    Native.check((int) result, stored[0]);
+  }
+
+  static void callFinish(long call) {
+    var stored = new long[1];
+    var result = Jni.callFinish(call, stored);
+    Native.check((int) result, stored[0]);
+  }
+
+  static boolean callFinishBool(long call) {
+    var stored = new long[2];
+    var result = Jni.callFinishBool(call, stored);
+    Native.check((int) result, stored[1]);
+    return stored[0] != 0;
+  }
+
+  static double callFinishDouble(long call) {
+    var stored = new long[2];
+    var result = Jni.callFinishDouble(call, stored);
+    Native.check((int) result, stored[1]);
+    return Double.longBitsToDouble(stored[0]);
+  }
+
+  static long callFinishReceipt(long call) {
+    var stored = new long[2];
+    var result = Jni.callFinishReceipt(call, stored);
+    Native.check((int) result, stored[1]);
+    return stored[0];
+  }
+
+  static long callFinishEvent(long call) {
+    var stored = new long[2];
+    var result = Jni.callFinishEvent(call, stored);
+    Native.check((int) result, stored[1]);
+    return stored[0];
+  }
+
+  static long callFinishJoined(long call) {
+    var stored = new long[2];
+    var result = Jni.callFinishJoined(call, stored);
+    Native.check((int) result, stored[1]);
+    return stored[0];
+  }
+
+  static long callFinishKeyReport(long call) {
+    var stored = new long[2];
+    var result = Jni.callFinishKeyReport(call, stored);
+    Native.check((int) result, stored[1]);
+    return stored[0];
+  }
+
+  static long callFinishRun(long call) {
+    var stored = new long[2];
+    var result = Jni.callFinishRun(call, stored);
+    Native.check((int) result, stored[1]);
+    return stored[0];
+  }
+
+  record CallFinishLeaseResult(long term, long remainingMillis, int quality) {}
+
+  static CallFinishLeaseResult callFinishLease(long call) {
+    var stored = new long[4];
+    var result = Jni.callFinishLease(call, stored);
+    Native.check((int) result, stored[3]);
+    return new CallFinishLeaseResult(stored[0], stored[1], (int) stored[2]);
+  }
+
+  static void callFree(long call) {
+    Jni.callFree(call, null);
+  }
+
+  static long completionsNew() {
+    var result = Jni.completionsNew(null);
+    return result;
+  }
+
+  static long completionsNext(long completions, long timeoutMillis) {
+    var stored = new long[2];
+    var result = Jni.completionsNext(completions, timeoutMillis, stored);
+    Native.check((int) result, stored[1]);
+    return stored[0];
+  }
+
+  static void completionsFree(long completions) {
+    Jni.completionsFree(completions, null);
+  }
+
+  static long clusterClaimAsync(
+      Handle cluster,
+      String name,
+      long rememberMillis,
+      long timeoutMillis) {
     var raw = cluster.acquire();
     try {
-      var stored = new long[1];
-      var result = Jni.clusterLeadershipResign(raw, term, stored);
-      Native.check((int) result, stored[0]);
+      var stored = new long[2];
+      var result = Jni.clusterClaimAsync(
+          raw,
+          Native.text("name", name),
+          rememberMillis,
+          timeoutMillis,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long clusterReadyAsync(
+      Handle cluster,
+      long minMembers,
+      boolean valid,
+      long timeoutMillis) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterReadyAsync(
+          raw,
+          Arguments.notNegative("minMembers", minMembers),
+          valid ? 1 : 0,
+          timeoutMillis,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long clusterSettledAsync(Handle cluster, long timeoutMillis) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterSettledAsync(raw, timeoutMillis, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long groupReadyAsync(Handle group, long minMembers, long timeoutMillis) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.groupReadyAsync(
+          raw,
+          Arguments.notNegative("minMembers", minMembers),
+          timeoutMillis,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      group.release();
+    }
+  }
+
+  static long groupSettledAsync(Handle group, long timeoutMillis) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.groupSettledAsync(raw, timeoutMillis, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      group.release();
+    }
+  }
+
+  static long groupPublishAsync(Handle group, byte[] bytes) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.groupPublishAsync(raw, Objects.requireNonNull(bytes, "bytes"), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      group.release();
+    }
+  }
+
+  static long groupPublishWithinAsync(Handle group, byte[] bytes, long timeoutMillis) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.groupPublishWithinAsync(
+          raw,
+          Objects.requireNonNull(bytes, "bytes"),
+          timeoutMillis,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      group.release();
+    }
+  }
+
+  static long groupPublishToAsync(Handle group, List<String> members, byte[] bytes) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.groupPublishToAsync(
+          raw,
+          Native.texts("members", members),
+          Objects.requireNonNull(bytes, "bytes"),
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      group.release();
+    }
+  }
+
+  static long groupPublishToWithinAsync(
+      Handle group,
+      List<String> members,
+      byte[] bytes,
+      long timeoutMillis) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.groupPublishToWithinAsync(
+          raw,
+          Native.texts("members", members),
+          Objects.requireNonNull(bytes, "bytes"),
+          timeoutMillis,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      group.release();
+    }
+  }
+
+  static long groupSendAsync(Handle group, String node, byte[] bytes) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.groupSendAsync(
+          raw,
+          Native.text("node", node),
+          Objects.requireNonNull(bytes, "bytes"),
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      group.release();
+    }
+  }
+
+  static long groupSendWithinAsync(Handle group, String node, byte[] bytes, long timeoutMillis) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.groupSendWithinAsync(
+          raw,
+          Native.text("node", node),
+          Objects.requireNonNull(bytes, "bytes"),
+          timeoutMillis,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      group.release();
+    }
+  }
+
+  static long groupRequestAsync(Handle group, String node, byte[] bytes, long timeoutMillis) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.groupRequestAsync(
+          raw,
+          Native.text("node", node),
+          Objects.requireNonNull(bytes, "bytes"),
+          timeoutMillis,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      group.release();
+    }
+  }
+
+  static long clusterJobLeadershipAsync(Handle cluster, String job, long afterTerm) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterJobLeadershipAsync(raw, Native.text("job", job), afterTerm, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long clusterJoinAsync(Handle cluster, List<String> addresses, long timeoutMillis) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterJoinAsync(
+          raw,
+          Native.texts("addresses", addresses),
+          timeoutMillis,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long clusterKeyringReportAsync(Handle cluster, long timeoutMillis) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterKeyringReportAsync(raw, timeoutMillis, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long clusterKeyringRotateAsync(Handle cluster, String keyId, long timeoutMillis) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterKeyringRotateAsync(
+          raw,
+          Native.text("keyId", keyId),
+          timeoutMillis,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long clusterResignAsync(Handle cluster) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterResignAsync(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long clusterTransferLeadershipAsync(Handle cluster, String node) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterTransferLeadershipAsync(raw, Native.text("node", node), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long clusterPingNodeAsync(Handle cluster, String node) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterPingNodeAsync(raw, Native.text("node", node), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long clusterSendAsync(Handle cluster, String node, byte[] bytes) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterSendAsync(
+          raw,
+          Native.text("node", node),
+          Objects.requireNonNull(bytes, "bytes"),
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long clusterBroadcastWithReceiptAsync(Handle cluster, byte[] bytes, long timeoutMillis) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterBroadcastWithReceiptAsync(
+          raw,
+          Objects.requireNonNull(bytes, "bytes"),
+          timeoutMillis,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long clusterTryLockAsync(
+      Handle cluster,
+      String name,
+      long atLeastMillis,
+      long atMostMillis,
+      long timeoutMillis) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterTryLockAsync(
+          raw,
+          Native.text("name", name),
+          atLeastMillis,
+          atMostMillis,
+          timeoutMillis,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long runNextAsync(Handle run) {
+    var raw = run.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.runNextAsync(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      run.release();
+    }
+  }
+
+  static long runEndAsync(Handle run, String failure) {
+    var raw = run.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.runEndAsync(raw, Native.text("failure", failure), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      run.release();
+    }
+  }
+
+  static long runExtendAsync(Handle run, long atLeastMillis, long atMostMillis) {
+    var raw = run.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.runExtendAsync(raw, atLeastMillis, atMostMillis, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      run.release();
+    }
+  }
+
+  static long clusterLeadershipAsync(Handle cluster, long afterTerm) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterLeadershipAsync(raw, afterTerm, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long clusterLeadershipResignAsync(Handle cluster, long term) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterLeadershipResignAsync(raw, term, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
     } finally {
       cluster.release();
     }
@@ -1679,6 +1773,120 @@ final class C {
     try {
       var stored = new long[1];
       var result = Jni.flatLeave(raw, timeoutMillis, stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long flatReadableAsync(Handle events) {
+    var raw = events.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.flatReadableAsync(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      events.release();
+    }
+  }
+
+  static long flatServeBegin(Handle group, long requests, long bytes) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.flatServeBegin(raw, requests, bytes, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      group.release();
+    }
+  }
+
+  static void flatServeRespond(Handle group, long id, byte[] bytes) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.flatServeRespond(raw, id, Objects.requireNonNull(bytes, "bytes"), stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      group.release();
+    }
+  }
+
+  static String flatServeFail(Handle group, String kind, String origin, long id, String reason) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.flatServeFail(
+          raw,
+          Native.text("kind", kind),
+          Native.text("origin", origin),
+          id,
+          Native.text("reason", reason),
+          stored);
+      Native.check((int) result, stored[1]);
+      return Native.takeText(stored[0]);
+    } finally {
+      group.release();
+    }
+  }
+
+  static void flatServeReject(Handle group, long id) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.flatServeReject(raw, id, stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      group.release();
+    }
+  }
+
+  static void flatServeLagged(Handle group, long missed) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.flatServeLagged(raw, missed, stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      group.release();
+    }
+  }
+
+  static void flatServeCancel(Handle group) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.flatServeCancel(raw, stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      group.release();
+    }
+  }
+
+  static void flatServeEnd(Handle group, boolean hasFailed) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.flatServeEnd(raw, hasFailed ? 1 : 0, stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      group.release();
+    }
+  }
+
+  static void flatSharedConfig(long config) {
+    var stored = new long[1];
+    var result = Jni.flatSharedConfig(config, stored);
+    Native.check((int) result, stored[0]);
+  }
+
+  static void flatSharedCheck(Handle cluster, long config) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.flatSharedCheck(raw, config, stored);
       Native.check((int) result, stored[0]);
     } finally {
       cluster.release();

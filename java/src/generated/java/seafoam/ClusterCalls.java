@@ -2,7 +2,9 @@
 
 package seafoam;
 
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 
 /** The methods of {@link Cluster} that only call the C library. */
 abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
@@ -69,6 +71,29 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
   }
 
   /**
+   * Pings a node and returns the round-trip time.
+   *
+   * <p>The node can be a member, or the address of a node that is not a member.
+   *
+   * <p>The argument {@code node} is a name or an address.
+   *
+   * @throws SeafoamException {@code TIMEOUT} after 2 s without a response; {@code UNKNOWN_NODE} if
+   *     {@code node} is neither a member nor an address; {@code RESOLVE_FAILED}, {@code BUSY}.
+   */
+  public Duration pingNode(String node) throws InterruptedException {
+    return pingNodeCall(node).get();
+  }
+
+  /** See {@link Cluster#pingNode}. */
+  public CompletableFuture<Duration> pingNodeAsync(String node) {
+    return pingNodeCall(node).async();
+  }
+
+  private Call<Duration> pingNodeCall(String node) {
+    return Call.of(() -> C.clusterPingNodeAsync(handle(), node), Results::duration).to(node);
+  }
+
+  /**
    * Sets the local timestamp of a node to the current time.
    *
    * <p>The argument {@code node} is a name or an address.
@@ -77,6 +102,53 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
    */
   public void touchNode(String node) {
     C.clusterTouchNode(handle(), node);
+  }
+
+  /**
+   * Gives up the lead.
+   *
+   * <p>This node does not lead from the moment of the call. The call completes when the arbiter or
+   * a majority of the voters has confirmed the resignation, so that another node can be elected
+   * immediately.
+   *
+   * @throws SeafoamException {@code NOT_LEADER}.
+   */
+  public void resign() throws InterruptedException {
+    resignCall().get();
+  }
+
+  /** See {@link Cluster#resign}. */
+  public CompletableFuture<Void> resignAsync() {
+    return resignCall().async();
+  }
+
+  private Call<Void> resignCall() {
+    return Call.of(() -> C.clusterResignAsync(handle()), Results::nothing);
+  }
+
+  /**
+   * Hands the lead over to another node, and waits until that node leads.
+   *
+   * <p>The argument {@code node} is a name or an address.
+   *
+   * @throws SeafoamException {@code NOT_LEADER}, {@code UNKNOWN_NODE}; {@code INVALID_CONFIG} if
+   *     the node is not alive or not eligible; {@code TIMEOUT} if the node did not become the
+   *     leader within 3 s. After a timeout, this node no longer leads either, and a new election
+   *     follows.
+   */
+  public void transferLeadership(String node) throws InterruptedException {
+    transferLeadershipCall(node).get();
+  }
+
+  /** See {@link Cluster#transferLeadership}. */
+  public CompletableFuture<Void> transferLeadershipAsync(String node) {
+    return transferLeadershipCall(node).async();
+  }
+
+  private Call<Void> transferLeadershipCall(String node) {
+    return Call.of(
+        () -> C.clusterTransferLeadershipAsync(handle(), node),
+        Results::nothing).to(node);
   }
 
   /**
@@ -116,5 +188,34 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
    */
   public void setMeta(byte[] bytes) {
     C.clusterSetMeta(handle(), bytes);
+  }
+
+  /**
+   * Sends up to 64 KiB to one node, and waits for its acknowledgement.
+   *
+   * <p>The node can be a member, or the address of a node that is not a member yet. It receives the
+   * payload at most once, as a {@link MessageEvent}.
+   *
+   * <p>The message is retransmitted for 5 s, or until the node is dead or has left. Messages can
+   * arrive out of order. If the receiving application reads too slowly, its queue can still drop
+   * the message and report a {@link LaggedEvent}.
+   *
+   * <p>The argument {@code node} is a name or an address.
+   *
+   * @throws SeafoamException {@code PAYLOAD_TOO_LARGE}, {@code UNKNOWN_NODE}, {@code
+   *     RESOLVE_FAILED}; {@code BUSY} if too many messages are waiting; {@code TIMEOUT} if the
+   *     message was not acknowledged, although the node may have received it.
+   */
+  public void send(String node, byte[] bytes) throws InterruptedException {
+    sendCall(node, bytes.clone()).get();
+  }
+
+  /** See {@link Cluster#send}. */
+  public CompletableFuture<Void> sendAsync(String node, byte[] bytes) {
+    return sendCall(node, bytes.clone()).async();
+  }
+
+  private Call<Void> sendCall(String node, byte[] bytes) {
+    return Call.of(() -> C.clusterSendAsync(handle(), node, bytes), Results::nothing).to(node);
   }
 }

@@ -50,22 +50,11 @@ final class Jni {
 
   static native long clusterStartPrepared(long cluster, long[] stored);
 
-  static native long clusterReady(
-      long cluster,
-      long minMembers,
-      long valid,
-      long timeoutMillis,
-      long[] stored);
-
-  static native long clusterSettled(long cluster, long timeoutMillis, long[] stored);
-
   static native long clusterClose(long cluster, long[] stored);
 
   static native long clusterIsClosed(long cluster, long[] stored);
 
   static native long clusterFree(long cluster, long[] stored);
-
-  static native long clusterJoin(long cluster, byte[] addresses, long timeoutMillis, long[] stored);
 
   static native long joinedMembersLength(long joined, long[] stored);
 
@@ -86,10 +75,6 @@ final class Jni {
   static native long clusterIsLeader(long cluster, long[] stored);
 
   static native long clusterLease(long cluster, long[] stored);
-
-  static native long clusterResign(long cluster, long[] stored);
-
-  static native long clusterTransferLeadership(long cluster, byte[] node, long[] stored);
 
   static native long clusterValidity(long cluster, long[] stored);
 
@@ -125,8 +110,6 @@ final class Jni {
 
   static native long clusterForget(long cluster, byte[] node, long[] stored);
 
-  static native long clusterPingNode(long cluster, byte[] node, long[] stored);
-
   static native long clusterUpdateNodeStatus(
       long cluster,
       byte[] node,
@@ -140,8 +123,6 @@ final class Jni {
   static native long clusterWhy(long cluster, byte[] node, long[] stored);
 
   static native long clusterBroadcast(long cluster, byte[] bytes, long[] stored);
-
-  static native long clusterSend(long cluster, byte[] node, byte[] bytes, long[] stored);
 
   static native long clusterSetTags(long cluster, byte[] names, byte[] values, long[] stored);
 
@@ -166,12 +147,6 @@ final class Jni {
       byte[] values,
       long[] stored);
 
-  static native long clusterBroadcastWithReceipt(
-      long cluster,
-      byte[] bytes,
-      long timeoutMillis,
-      long[] stored);
-
   static native long receiptLabel(long receipt, long[] stored);
 
   static native long receiptConfirmedLength(long receipt, long[] stored);
@@ -194,48 +169,11 @@ final class Jni {
 
   static native long groupMembers(long group, long[] stored);
 
-  static native long groupReady(long group, long minMembers, long timeoutMillis, long[] stored);
-
-  static native long groupSettled(long group, long timeoutMillis, long[] stored);
-
   static native long groupOwner(long group, byte[] key, long[] stored);
-
-  static native long groupPublish(long group, byte[] bytes, long[] stored);
-
-  static native long groupPublishWithin(
-      long group,
-      byte[] bytes,
-      long timeoutMillis,
-      long[] stored);
 
   static native long groupPost(long group, byte[] bytes, long[] stored);
 
-  static native long groupPublishTo(long group, byte[] members, byte[] bytes, long[] stored);
-
-  static native long groupPublishToWithin(
-      long group,
-      byte[] members,
-      byte[] bytes,
-      long timeoutMillis,
-      long[] stored);
-
   static native long groupPostTo(long group, byte[] members, byte[] bytes, long[] stored);
-
-  static native long groupSend(long group, byte[] node, byte[] bytes, long[] stored);
-
-  static native long groupSendWithin(
-      long group,
-      byte[] node,
-      byte[] bytes,
-      long timeoutMillis,
-      long[] stored);
-
-  static native long groupRequest(
-      long group,
-      byte[] node,
-      byte[] bytes,
-      long timeoutMillis,
-      long[] stored);
 
   static native long groupAsk(long group, byte[] bytes, long timeoutMillis, long[] stored);
 
@@ -268,14 +206,6 @@ final class Jni {
   static native long clusterKeyringRetire(long cluster, byte[] keyId, long[] stored);
 
   static native long clusterKeyringReload(long cluster, long[] stored);
-
-  static native long clusterKeyringReport(long cluster, long timeoutMillis, long[] stored);
-
-  static native long clusterKeyringRotate(
-      long cluster,
-      byte[] keyId,
-      long timeoutMillis,
-      long[] stored);
 
   static native long keysLength(long keys, long[] stored);
 
@@ -361,20 +291,6 @@ final class Jni {
       ByteBuffer buffer,
       long[] stored);
 
-  static native long clusterClaim(
-      long cluster,
-      byte[] name,
-      long rememberMillis,
-      long timeoutMillis,
-      long[] stored);
-
-  static native long clusterJobLeadership(
-      long cluster,
-      byte[] job,
-      long afterTerm,
-      long timeoutMillis,
-      long[] stored);
-
   static native long clusterJobLeadershipLost(
       long cluster,
       byte[] job,
@@ -397,23 +313,11 @@ final class Jni {
       byte[] overlap,
       long[] stored);
 
-  static native long clusterTryLock(
-      long cluster,
-      byte[] name,
-      long atLeastMillis,
-      long atMostMillis,
-      long timeoutMillis,
-      long[] stored);
-
   static native long clusterRunAsLeader(
       long cluster,
       byte[] job,
       long progressTimeoutMillis,
       long[] stored);
-
-  static native long runNext(long run, long[] stored);
-
-  static native long runEnd(long run, byte[] failure, long[] stored);
 
   static native long runCancel(long run, long[] stored);
 
@@ -425,19 +329,11 @@ final class Jni {
 
   static native long runLost(long run, long timeoutMillis, long[] stored);
 
-  static native long runExtend(long run, long atLeastMillis, long atMostMillis, long[] stored);
-
   static native long runProgress(long run, long[] stored);
 
   static native long runHolder(long run, long[] stored);
 
   static native long runFree(long run, long[] stored);
-
-  static native long clusterLeadership(
-      long cluster,
-      long afterTerm,
-      long timeoutMillis,
-      long[] stored);
 
   static native long clusterLeadershipLost(
       long cluster,
@@ -445,7 +341,144 @@ final class Jni {
       long timeoutMillis,
       long[] stored);
 
-  static native long clusterLeadershipResign(long cluster, long term, long[] stored);
+  static native long callPoll(long call, long timeoutMillis, long[] stored);
+
+  static native long callNotify(long call, long completions, long tag, long[] stored);
+
+  static native long callFinish(long call, long[] stored);
+
+  static native long callFinishBool(long call, long[] stored);
+
+  static native long callFinishDouble(long call, long[] stored);
+
+  static native long callFinishReceipt(long call, long[] stored);
+
+  static native long callFinishEvent(long call, long[] stored);
+
+  static native long callFinishJoined(long call, long[] stored);
+
+  static native long callFinishKeyReport(long call, long[] stored);
+
+  static native long callFinishRun(long call, long[] stored);
+
+  static native long callFinishLease(long call, long[] stored);
+
+  static native long callFree(long call, long[] stored);
+
+  static native long completionsNew(long[] stored);
+
+  static native long completionsNext(long completions, long timeoutMillis, long[] stored);
+
+  static native long completionsFree(long completions, long[] stored);
+
+  static native long clusterClaimAsync(
+      long cluster,
+      byte[] name,
+      long rememberMillis,
+      long timeoutMillis,
+      long[] stored);
+
+  static native long clusterReadyAsync(
+      long cluster,
+      long minMembers,
+      long valid,
+      long timeoutMillis,
+      long[] stored);
+
+  static native long clusterSettledAsync(long cluster, long timeoutMillis, long[] stored);
+
+  static native long groupReadyAsync(
+      long group,
+      long minMembers,
+      long timeoutMillis,
+      long[] stored);
+
+  static native long groupSettledAsync(long group, long timeoutMillis, long[] stored);
+
+  static native long groupPublishAsync(long group, byte[] bytes, long[] stored);
+
+  static native long groupPublishWithinAsync(
+      long group,
+      byte[] bytes,
+      long timeoutMillis,
+      long[] stored);
+
+  static native long groupPublishToAsync(long group, byte[] members, byte[] bytes, long[] stored);
+
+  static native long groupPublishToWithinAsync(
+      long group,
+      byte[] members,
+      byte[] bytes,
+      long timeoutMillis,
+      long[] stored);
+
+  static native long groupSendAsync(long group, byte[] node, byte[] bytes, long[] stored);
+
+  static native long groupSendWithinAsync(
+      long group,
+      byte[] node,
+      byte[] bytes,
+      long timeoutMillis,
+      long[] stored);
+
+  static native long groupRequestAsync(
+      long group,
+      byte[] node,
+      byte[] bytes,
+      long timeoutMillis,
+      long[] stored);
+
+  static native long clusterJobLeadershipAsync(
+      long cluster,
+      byte[] job,
+      long afterTerm,
+      long[] stored);
+
+  static native long clusterJoinAsync(
+      long cluster,
+      byte[] addresses,
+      long timeoutMillis,
+      long[] stored);
+
+  static native long clusterKeyringReportAsync(long cluster, long timeoutMillis, long[] stored);
+
+  static native long clusterKeyringRotateAsync(
+      long cluster,
+      byte[] keyId,
+      long timeoutMillis,
+      long[] stored);
+
+  static native long clusterResignAsync(long cluster, long[] stored);
+
+  static native long clusterTransferLeadershipAsync(long cluster, byte[] node, long[] stored);
+
+  static native long clusterPingNodeAsync(long cluster, byte[] node, long[] stored);
+
+  static native long clusterSendAsync(long cluster, byte[] node, byte[] bytes, long[] stored);
+
+  static native long clusterBroadcastWithReceiptAsync(
+      long cluster,
+      byte[] bytes,
+      long timeoutMillis,
+      long[] stored);
+
+  static native long clusterTryLockAsync(
+      long cluster,
+      byte[] name,
+      long atLeastMillis,
+      long atMostMillis,
+      long timeoutMillis,
+      long[] stored);
+
+  static native long runNextAsync(long run, long[] stored);
+
+  static native long runEndAsync(long run, byte[] failure, long[] stored);
+
+  static native long runExtendAsync(long run, long atLeastMillis, long atMostMillis, long[] stored);
+
+  static native long clusterLeadershipAsync(long cluster, long afterTerm, long[] stored);
+
+  static native long clusterLeadershipResignAsync(long cluster, long term, long[] stored);
 
   static native long clusterStats(long cluster, long[] stored);
 
@@ -476,6 +509,32 @@ final class Jni {
   static native long flatLogFree(long log, long[] stored);
 
   static native long flatLeave(long cluster, long timeoutMillis, long[] stored);
+
+  static native long flatReadableAsync(long events, long[] stored);
+
+  static native long flatServeBegin(long group, long requests, long bytes, long[] stored);
+
+  static native long flatServeRespond(long group, long id, byte[] bytes, long[] stored);
+
+  static native long flatServeFail(
+      long group,
+      byte[] kind,
+      byte[] origin,
+      long id,
+      byte[] reason,
+      long[] stored);
+
+  static native long flatServeReject(long group, long id, long[] stored);
+
+  static native long flatServeLagged(long group, long missed, long[] stored);
+
+  static native long flatServeCancel(long group, long[] stored);
+
+  static native long flatServeEnd(long group, long hasFailed, long[] stored);
+
+  static native long flatSharedConfig(long config, long[] stored);
+
+  static native long flatSharedCheck(long cluster, long config, long[] stored);
 
   static native long flatWorkReturned(long cluster, byte[] job, long term, long[] stored);
 

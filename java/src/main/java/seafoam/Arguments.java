@@ -12,7 +12,7 @@ final class Arguments {
   /** The timeout in milliseconds that means no limit. */
   static final long FOREVER = -1;
 
-  private static final Duration LONGEST = Duration.ofMillis(Limits.WAIT_MILLIS);
+  static final Duration LONGEST = Duration.ofMillis(Limits.WAIT_MILLIS);
 
   private Arguments() {}
 

@@ -1,24 +1,19 @@
 package seafoam;
 
-import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.ThreadFactory;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
-import java.util.function.LongConsumer;
-import java.util.function.LongFunction;
-import java.util.function.Supplier;
 
-/** Turns calls that block in C into waits that park, can be interrupted, or complete a future. */
+/**
+ * Threads for what is no {@link Call}: the start and the end of a cluster, and the application's
+ * own functions.
+ */
 final class Blocking {
-  /** How long a wait without a timeout continues in C after an interrupt. */
-  private static final long SLICE_MILLIS = 1000;
-
   private static final ThreadFactory ASYNC = Threads.virtual("seafoam-async");
 
   private Blocking() {}
@@ -28,51 +23,12 @@ final class Blocking {
     void run() throws InterruptedException;
   }
 
-  /** Returns the result of a call. After an interrupt, the call finishes in the background. */
-  static <T> T get(Supplier<T> call) throws InterruptedException {
-    return get(Turn.ANY_MEMBER, call);
-  }
-
-  /** Returns the result of a call that waits for one member. */
-  static <T> T get(String member, Supplier<T> call) throws InterruptedException {
-    return get(member, Limits.WAIT_MILLIS, left -> call.get());
-  }
-
-  /** The same for a call with a timeout. It gets the time that is left when it has its turn. */
-  static <T> T get(String member, long millis, LongFunction<T> call) throws InterruptedException {
-    var begin = System.nanoTime();
-    var turn = Turn.take(Objects.requireNonNull(member, "node"), millis);
-    Future<T> result;
+  /** Waits for a call that blocks in C. After an interrupt, it finishes in the background. */
+  static void run(Runnable call) throws InterruptedException {
     try {
-      var left = Math.max(0, millis - TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begin));
-      result =
-          begin(
-              () -> {
-                try {
-                  return call.apply(left);
-                } finally {
-                  turn.release();
-                }
-              });
-    } catch (OutOfMemoryError noThread) {
-      turn.release();
-      throw noThread;
-    }
-    try {
-      return result.get();
+      begin(call).get();
     } catch (ExecutionException failure) {
       throw here(failure.getCause());
-    }
-  }
-
-  static void run(Runnable call) throws InterruptedException {
-    get(returningNull(call));
-  }
-
-  /** Repeats a call that takes a timeout until it does not time out. */
-  static void forever(LongConsumer call) throws InterruptedException {
-    while (!get(() -> inTime(() -> call.accept(SLICE_MILLIS)))) {
-      // The next slice begins.
     }
   }
 
@@ -89,17 +45,19 @@ final class Blocking {
     }
   }
 
-  /** Returns the result of a short call that must finish. It does not wait for a turn. */
-  static <T> T getUninterruptibly(Supplier<T> call) {
+  /** Waits for a short call that must finish. */
+  static void runUninterruptibly(Runnable call) {
     if (!Threads.isCurrentVirtual()) {
-      return call.get();
+      call.run();
+      return;
     }
-    var result = begin(call::get);
+    var result = begin(call);
     var wasInterrupted = false;
     try {
       while (true) {
         try {
-          return result.get();
+          result.get();
+          return;
         } catch (InterruptedException interrupted) {
           wasInterrupted = true;
         } catch (ExecutionException failure) {
@@ -111,10 +69,6 @@ final class Blocking {
         Thread.currentThread().interrupt();
       }
     }
-  }
-
-  static void runUninterruptibly(Runnable call) {
-    getUninterruptibly(returningNull(call));
   }
 
   static CompletableFuture<Void> runAsync(Wait wait) {
@@ -166,7 +120,7 @@ final class Blocking {
     return future;
   }
 
-  private static void fail(CompletableFuture<?> future, Throwable thrown) {
+  static void fail(CompletableFuture<?> future, Throwable thrown) {
     while (!future.isDone()) {
       try {
         future.completeExceptionally(thrown);
@@ -177,21 +131,14 @@ final class Blocking {
   }
 
   /** Unlike a CompletableFuture, a FutureTask can complete while the heap is full. */
-  private static <T> Future<T> begin(Callable<T> call) {
-    var task = new FutureTask<>(call);
+  private static Future<?> begin(Runnable call) {
+    var task = new FutureTask<>(call, null);
     Threads.WAITERS.execute(task);
     return task;
   }
 
-  static Supplier<Void> returningNull(Runnable call) {
-    return () -> {
-      call.run();
-      return null;
-    };
-  }
-
   /** Throws the failure of another thread, with the stack of the caller if it is ours. */
-  private static AssertionError here(Throwable thrown) {
+  static AssertionError here(Throwable thrown) {
     if (thrown instanceof SeafoamException) {
       thrown.fillInStackTrace();
     }

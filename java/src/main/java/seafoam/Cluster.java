@@ -8,6 +8,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Flow;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 
 /**
  * A node and its membership in one cluster. {@link Seafoam#start} returns one, and a process can
@@ -64,13 +65,12 @@ public final class Cluster extends TaskCalls implements Leadership, AutoCloseabl
    *     the state of each seed in the message.
    */
   public void ready(int minMembers, Duration timeout) throws InterruptedException {
-    var millis = Arguments.millis(timeout);
-    Blocking.run(() -> C.clusterReady(handle, minMembers, false, millis));
+    counting(minMembers, false, timeout).get();
   }
 
   /** Waits until the other members are found, or it is clear that there are none. */
   public void ready() throws InterruptedException {
-    Blocking.forever(millis -> C.clusterSettled(handle, millis));
+    settling(Arguments.LONGEST).get();
   }
 
   /**
@@ -79,28 +79,35 @@ public final class Cluster extends TaskCalls implements Leadership, AutoCloseabl
    * @throws SeafoamException {@code TIMEOUT}, with what is known of each seed
    */
   public void ready(Duration timeout) throws InterruptedException {
-    var millis = Arguments.millis(timeout);
-    Blocking.run(() -> C.clusterSettled(handle, millis));
+    settling(timeout).get();
   }
 
   /** See {@link #ready()}. */
   public CompletableFuture<Void> readyAsync() {
-    return Blocking.runAsync(this::ready);
+    return settling(Arguments.LONGEST).async();
   }
 
   /** See {@link #ready(Duration)}. */
   public CompletableFuture<Void> readyAsync(Duration timeout) {
-    return Blocking.runAsync(() -> ready(timeout));
+    return settling(timeout).async();
+  }
+
+  private Call<Void> settling(Duration timeout) {
+    return Call.of(() -> C.clusterSettledAsync(handle, Arguments.millis(timeout)));
   }
 
   /** Waits as {@link #ready(int, Duration)} does, without a limit. */
   public void ready(int minMembers) throws InterruptedException {
-    Blocking.forever(millis -> C.clusterReady(handle, minMembers, false, millis));
+    counting(minMembers, false, Arguments.LONGEST).get();
   }
 
   /** See {@link #ready(int, Duration)}. */
   public CompletableFuture<Void> readyAsync(int minMembers, Duration timeout) {
-    return Blocking.runAsync(() -> ready(minMembers, timeout));
+    return counting(minMembers, false, timeout).async();
+  }
+
+  private Call<Void> counting(int minMembers, boolean valid, Duration timeout) {
+    return Call.of(() -> C.clusterReadyAsync(handle, minMembers, valid, Arguments.millis(timeout)));
   }
 
   /**
@@ -110,13 +117,12 @@ public final class Cluster extends TaskCalls implements Leadership, AutoCloseabl
    *     if the configuration does not allow a quorum
    */
   public void readyValid(int minMembers, Duration timeout) throws InterruptedException {
-    var millis = Arguments.millis(timeout);
-    Blocking.run(() -> C.clusterReady(handle, minMembers, true, millis));
+    counting(minMembers, true, timeout).get();
   }
 
   /** See {@link #readyValid}. */
   public CompletableFuture<Void> readyValidAsync(int minMembers, Duration timeout) {
-    return Blocking.runAsync(() -> readyValid(minMembers, timeout));
+    return counting(minMembers, true, timeout).async();
   }
 
   /**
@@ -253,35 +259,17 @@ public final class Cluster extends TaskCalls implements Leadership, AutoCloseabl
    *     many addresses. No address was contacted in these cases.
    */
   public Joined join(List<String> addresses, Duration timeout) throws InterruptedException {
-    var copy = List.copyOf(addresses);
-    var millis = Arguments.millis(timeout);
-    return Blocking.get(() -> Results.joined(C.clusterJoin(handle, copy, millis)));
+    return joining(addresses, timeout).get();
   }
 
   /** See {@link #join}. */
   public CompletableFuture<Joined> joinAsync(List<String> addresses, Duration timeout) {
-    var copy = List.copyOf(addresses);
-    return Blocking.getAsync(() -> join(copy, timeout));
+    return joining(addresses, timeout).async();
   }
 
-  /**
-   * Pings a node and returns the round-trip time.
-   *
-   * <p>The node can be a member, or the address of a node that is not a member.
-   *
-   * <p>The argument {@code node} is a name or an address.
-   *
-   * @throws SeafoamException {@code TIMEOUT} after 2 s without a response; {@code UNKNOWN_NODE} if
-   *     {@code node} is neither a member nor an address; {@code RESOLVE_FAILED}, {@code BUSY}.
-   */
-  public Duration pingNode(String node) throws InterruptedException {
-    return Duration.ofNanos(
-        Math.round(1e6 * Blocking.get(node, () -> C.clusterPingNode(handle, node))));
-  }
-
-  /** See {@link #pingNode}. */
-  public CompletableFuture<Duration> pingNodeAsync(String node) {
-    return Blocking.getAsync(() -> pingNode(node));
+  private Call<Joined> joining(List<String> addresses, Duration timeout) {
+    return Call.of(
+        () -> C.clusterJoinAsync(handle, addresses, Arguments.millis(timeout)), Results::joined);
   }
 
   /**
@@ -464,15 +452,18 @@ public final class Cluster extends TaskCalls implements Leadership, AutoCloseabl
    *     was sent.
    */
   public Receipt broadcastWithReceipt(byte[] bytes, Duration timeout) throws InterruptedException {
-    var copy = bytes.clone();
-    var millis = Arguments.millis(timeout);
-    return Blocking.get(() -> Results.receipt(C.clusterBroadcastWithReceipt(handle, copy, millis)));
+    return broadcasting(bytes, timeout).get();
   }
 
   /** See {@link #broadcastWithReceipt}. */
   public CompletableFuture<Receipt> broadcastWithReceiptAsync(byte[] bytes, Duration timeout) {
-    var copy = bytes.clone();
-    return Blocking.getAsync(() -> broadcastWithReceipt(copy, timeout));
+    return broadcasting(bytes, timeout).async();
+  }
+
+  private Call<Receipt> broadcasting(byte[] bytes, Duration timeout) {
+    var millis = Arguments.millis(timeout);
+    return Call.of(
+        () -> C.clusterBroadcastWithReceiptAsync(handle, bytes, millis), Results::receipt);
   }
 
   /**
@@ -491,20 +482,8 @@ public final class Cluster extends TaskCalls implements Leadership, AutoCloseabl
    *     RESOLVE_FAILED}; {@code BUSY} if too many messages are waiting; {@code TIMEOUT} if the
    *     message was not acknowledged, although the node may have received it.
    */
-  public void send(String node, byte[] bytes) throws InterruptedException {
-    var copy = bytes.clone();
-    Blocking.get(node, Blocking.returningNull(() -> C.clusterSend(handle, node, copy)));
-  }
-
-  /** See {@link #send(String, byte[])}. */
   public void send(String node, String text) throws InterruptedException {
     send(node, Arguments.utf8(text));
-  }
-
-  /** See {@link #send(String, byte[])}. */
-  public CompletableFuture<Void> sendAsync(String node, byte[] bytes) {
-    var copy = bytes.clone();
-    return Blocking.runAsync(() -> send(node, copy));
   }
 
   /**
@@ -628,6 +607,10 @@ public final class Cluster extends TaskCalls implements Leadership, AutoCloseabl
 
   // Leadership
 
+  Role role() {
+    return lead;
+  }
+
   @Override
   public Tenure leadership() throws InterruptedException {
     return lead.await();
@@ -664,43 +647,6 @@ public final class Cluster extends TaskCalls implements Leadership, AutoCloseabl
    */
   public Optional<Node> leader() {
     return Results.nodeIfAny(C.clusterLeader(handle));
-  }
-
-  /**
-   * Gives up the lead.
-   *
-   * <p>This node does not lead from the moment of the call. The call completes when the arbiter or
-   * a majority of the voters has confirmed the resignation, so that another node can be elected
-   * immediately.
-   *
-   * @throws SeafoamException {@code NOT_LEADER}.
-   */
-  public void resign() throws InterruptedException {
-    Blocking.run(() -> C.clusterResign(handle));
-  }
-
-  /** See {@link #resign}. */
-  public CompletableFuture<Void> resignAsync() {
-    return Blocking.runAsync(this::resign);
-  }
-
-  /**
-   * Hands the lead over to another node, and waits until that node leads.
-   *
-   * <p>The argument {@code node} is a name or an address.
-   *
-   * @throws SeafoamException {@code NOT_LEADER}, {@code UNKNOWN_NODE}; {@code INVALID_CONFIG} if
-   *     the node is not alive or not eligible; {@code TIMEOUT} if the node did not become the
-   *     leader within 3 s. After a timeout, this node no longer leads either, and a new election
-   *     follows.
-   */
-  public void transferLeadership(String node) throws InterruptedException {
-    Blocking.run(() -> C.clusterTransferLeadership(handle, node));
-  }
-
-  /** See {@link #transferLeadership}. */
-  public CompletableFuture<Void> transferLeadershipAsync(String node) {
-    return Blocking.runAsync(() -> transferLeadership(node));
   }
 
   /**
@@ -760,30 +706,35 @@ public final class Cluster extends TaskCalls implements Leadership, AutoCloseabl
    *     the call has not won, and can be retried.
    */
   public boolean claim(String name, Duration timeout) throws InterruptedException {
-    return claim(name, 0, timeout);
+    return claiming(name, () -> 0, timeout).get();
   }
 
   /** Claims a name for 1 s to 3650 days. See {@link #claim(String, Duration)}. */
   public boolean claim(String name, Duration remember, Duration timeout)
       throws InterruptedException {
-    if (remember.isNegative() || remember.isZero()) {
-      throw Arguments.refused("remember", remember, "1 s to 3650 days");
-    }
-    return claim(name, Arguments.millis(remember), timeout);
-  }
-
-  private boolean claim(String name, long remember, Duration timeout) throws InterruptedException {
-    var millis = Arguments.millis(timeout);
-    return Blocking.get(() -> C.clusterClaim(handle, name, remember, millis));
+    return claiming(name, () -> remembered(remember), timeout).get();
   }
 
   /** See {@link #claim(String, Duration)}. */
   public CompletableFuture<Boolean> claimAsync(String name, Duration timeout) {
-    return Blocking.getAsync(() -> claim(name, timeout));
+    return claiming(name, () -> 0, timeout).async();
   }
 
   /** See {@link #claim(String, Duration, Duration)}. */
   public CompletableFuture<Boolean> claimAsync(String name, Duration remember, Duration timeout) {
-    return Blocking.getAsync(() -> claim(name, remember, timeout));
+    return claiming(name, () -> remembered(remember), timeout).async();
+  }
+
+  private Call<Boolean> claiming(String name, LongSupplier remember, Duration timeout) {
+    LongSupplier start =
+        () -> C.clusterClaimAsync(handle, name, remember.getAsLong(), Arguments.millis(timeout));
+    return Call.of(start, C::callFinishBool).to(Window.ANY_MEMBER);
+  }
+
+  private static long remembered(Duration remember) {
+    if (remember.isNegative() || remember.isZero()) {
+      throw Arguments.refused("remember", remember, "1 s to 3650 days");
+    }
+    return Arguments.millis(remember);
   }
 }

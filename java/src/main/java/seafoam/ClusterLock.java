@@ -49,14 +49,15 @@ public final class ClusterLock implements AutoCloseable {
   public boolean extend(Duration atLeast, Duration atMost) {
     var least = atLeast.isZero() ? 0 : TaskCalls.positive("atLeast", atLeast);
     var most = TaskCalls.positive("atMost", atMost);
-    return Blocking.getUninterruptibly(() -> C.runExtend(runs, least, most));
+    return Call.of(() -> C.runExtendAsync(runs, least, most), C::callFinishBool)
+        .getUninterruptibly();
   }
 
   /** Returns when others can acquire the lock, or after 2 s if its release cannot be recorded. */
   @Override
   public void close() {
     SeafoamException.ignoring(
-        () -> Blocking.runUninterruptibly(() -> C.runEnd(runs, "")), ErrorCode.CLOSED);
+        Call.of(() -> C.runEndAsync(runs, ""))::getUninterruptibly, ErrorCode.CLOSED);
     runs.close();
   }
 }

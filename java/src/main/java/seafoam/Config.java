@@ -1,6 +1,5 @@
 package seafoam;
 
-import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -63,30 +62,21 @@ public final class Config extends ConfigKeys {
     return values.isEmpty() && meta == null && !ignoresEnvironment;
   }
 
-  /** Fails if a setting differs both from those of a cluster's start and from its current one. */
-  void checkAgrees(Config start, Cluster cluster) {
-    var accepted = "the value with which the shared cluster runs";
-    values.forEach(
-        (key, value) -> {
-          if (!value.equals(start.values.get(key)) && !value.equals(cluster.get(key))) {
-            var shown = key.equals("keys") ? "another list" : value; // get hides the secret too
-            throw Arguments.refused(key, shown, accepted + ", \"" + cluster.get(key) + "\"");
-          }
-        });
-    if (meta != null && !Arrays.equals(meta, start.meta)) {
-      throw Arguments.refused("meta", meta.length + " other bytes", accepted);
-    }
-  }
-
   /** Calls a function with this configuration in C's form, which is valid during the call. */
   <T> T lend(LongFunction<T> use) {
+    var all = copy();
+    if (ignoresEnvironment || System.getenv().getOrDefault("SEAFOAM_PROGRAM", "").isEmpty()) {
+      mainName().ifPresent(name -> all.values.putIfAbsent("program", name));
+    }
+    return all.lendGiven(use);
+  }
+
+  /** Like {@link #lend}, without the binding's own default for {@code program}. */
+  <T> T lendGiven(LongFunction<T> use) {
     var config = C.configNew();
     try {
       if (ignoresEnvironment) {
         C.configIgnoreEnvironment(config);
-      }
-      if (ignoresEnvironment || System.getenv().getOrDefault("SEAFOAM_PROGRAM", "").isEmpty()) {
-        mainName().ifPresent(name -> C.configSet(config, "program", name));
       }
       values.forEach((key, value) -> C.configSet(config, key, value));
       if (meta != null) {

@@ -1,6 +1,9 @@
 package seafoam;
 
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.Condition;
@@ -8,19 +11,13 @@ import java.util.concurrent.locks.ReentrantLock;
 
 /**
  * The reading end of a subscription in C. Readers pull batches themselves. While there is none,
- * they park, and one platform thread waits in C without reading. For a moment, that can be the
- * reader itself, which saves the wake-up of a second thread.
+ * they park until {@link Completions} wakes them. A platform thread first waits in C itself for a
+ * moment.
  *
  * <p>A cleaner refers to this object, so it must keep no {@link Recovery}: that leads to the
  * cluster, its groups and their subscriptions, which could then never be collected.
  */
 final class EventQueue {
-  /** Ends a wait in C whose wake-up was used by a reader that was faster. */
-  private static final long WATCH_MILLIS = 1000;
-
-  /** How long a reader waits in C itself. It notices an interrupt only afterwards. */
-  private static final long DIRECT_MILLIS = 10;
-
   private final Handle handle;
   private final ReentrantLock lock = new ReentrantLock();
   private final Condition changed = lock.newCondition();
@@ -89,7 +86,7 @@ final class EventQueue {
           }
           if (mayWaitDirectly
               && !isWatched
-              && nanos > TimeUnit.MILLISECONDS.toNanos(DIRECT_MILLIS)) {
+              && nanos > TimeUnit.MILLISECONDS.toNanos(Call.DIRECT_MILLIS)) {
             nanos -= waitDirectly();
           } else {
             watch(recovery);
@@ -126,7 +123,7 @@ final class EventQueue {
     isWatched = true;
     lock.unlock();
     try {
-      C.flatWait(handle, DIRECT_MILLIS);
+      C.flatWait(handle, Call.DIRECT_MILLIS);
     } catch (SeafoamException closed) {
       // The caller finds that out itself.
     } finally {
@@ -142,23 +139,14 @@ final class EventQueue {
 
   private void watch(Recovery recovery) {
     if (!isWatched) {
-      Threads.WAITERS.execute(() -> awaitArrival(recovery));
+      var call = C.flatReadableAsync(handle);
+      Completions.watch(call, () -> arrived(call, recovery));
       isWatched = true;
     }
   }
 
-  private void awaitArrival(Recovery recovery) {
-    try {
-      C.flatWait(handle, WATCH_MILLIS);
-    } catch (SeafoamException closed) {
-      // The reader finds that out itself.
-    } catch (OutOfMemoryError full) {
-      Recovery.pause();
-    } catch (Throwable thrown) {
-      recovery.close("a subscription cannot wait for events", thrown);
-      Recovery.pause();
-    }
-    Recovery.awaitMemory();
+  private void arrived(long call, Recovery recovery) {
+    Completions.free(call);
     try {
       wakeReaders();
     } catch (OutOfMemoryError full) {
@@ -173,6 +161,38 @@ final class EventQueue {
       changed.signalAll();
     } finally {
       lock.unlock();
+    }
+  }
+
+  /**
+   * Returns the events, which all have one type, when the subscription has ended. No thread waits
+   * for them.
+   */
+  <T> CompletableFuture<List<T>> collect(Class<T> type, Recovery recovery) {
+    var all = new CompletableFuture<List<T>>();
+    all.whenComplete((events, thrown) -> close());
+    collectMore(type, new ArrayList<>(), all, recovery);
+    return all;
+  }
+
+  private <T> void collectMore(
+      Class<T> type, List<T> found, CompletableFuture<List<T>> all, Recovery recovery) {
+    try {
+      for (Event event; (event = refill(0, recovery)) != null; ) {
+        if (event instanceof ClosedEvent) {
+          all.complete(List.copyOf(found));
+          return;
+        }
+        found.add(type.cast(event));
+      }
+      Call.of(() -> C.flatReadableAsync(handle))
+          .async()
+          .whenComplete((nothing, thrown) -> collectMore(type, found, all, recovery));
+    } catch (InterruptedException interrupted) {
+      collectMore(type, found, all, recovery);
+      Thread.currentThread().interrupt();
+    } catch (RuntimeException | Error thrown) {
+      Blocking.fail(all, thrown);
     }
   }
 

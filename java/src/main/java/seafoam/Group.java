@@ -9,7 +9,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Supplier;
+import java.util.function.LongSupplier;
 import java.util.stream.Stream;
 
 /**
@@ -28,7 +28,6 @@ public final class Group implements AutoCloseable {
   private final Events events;
   private final Set<Group> ofCluster;
   private final Recovery recovery;
-  private final Outbox outbox = new Outbox();
   private final AtomicReference<Server> server = new AtomicReference<>();
 
   Group(String name, long pointer, Events events, Set<Group> ofCluster, Recovery recovery) {
@@ -75,8 +74,7 @@ public final class Group implements AutoCloseable {
    * @throws SeafoamException {@code TIMEOUT}, with the number of members in the message.
    */
   public void ready(int minMembers, Duration timeout) throws InterruptedException {
-    var millis = Arguments.millis(timeout);
-    Blocking.run(() -> C.groupReady(handle, minMembers, millis));
+    counting(minMembers, timeout).get();
   }
 
   /**
@@ -84,7 +82,7 @@ public final class Group implements AutoCloseable {
    * shares state, until this program has it.
    */
   public void ready() throws InterruptedException {
-    Blocking.forever(millis -> C.groupSettled(handle, millis));
+    settling(Arguments.LONGEST).get();
   }
 
   /**
@@ -93,28 +91,35 @@ public final class Group implements AutoCloseable {
    * @throws SeafoamException {@code TIMEOUT}
    */
   public void ready(Duration timeout) throws InterruptedException {
-    var millis = Arguments.millis(timeout);
-    Blocking.run(() -> C.groupSettled(handle, millis));
+    settling(timeout).get();
   }
 
   /** See {@link #ready()}. */
   public CompletableFuture<Void> readyAsync() {
-    return Blocking.runAsync(this::ready);
+    return settling(Arguments.LONGEST).async();
   }
 
   /** See {@link #ready(Duration)}. */
   public CompletableFuture<Void> readyAsync(Duration timeout) {
-    return Blocking.runAsync(() -> ready(timeout));
+    return settling(timeout).async();
+  }
+
+  private Call<Void> settling(Duration timeout) {
+    return Call.of(() -> C.groupSettledAsync(handle, Arguments.millis(timeout)));
   }
 
   /** Waits as {@link #ready(int, Duration)} does, without a limit. */
   public void ready(int minMembers) throws InterruptedException {
-    Blocking.forever(millis -> C.groupReady(handle, minMembers, millis));
+    counting(minMembers, Arguments.LONGEST).get();
   }
 
   /** See {@link #ready(int, Duration)}. */
   public CompletableFuture<Void> readyAsync(int minMembers, Duration timeout) {
-    return Blocking.runAsync(() -> ready(minMembers, timeout));
+    return counting(minMembers, timeout).async();
+  }
+
+  private Call<Void> counting(int minMembers, Duration timeout) {
+    return Call.of(() -> C.groupReadyAsync(handle, minMembers, Arguments.millis(timeout)));
   }
 
   // Sending
@@ -130,7 +135,7 @@ public final class Group implements AutoCloseable {
    *     is full (64 MiB). Nothing was sent in these cases.
    */
   public Receipt publish(byte[] bytes) throws InterruptedException {
-    return Blocking.get(publishing(bytes));
+    return publishing(bytes).to(Window.ANY_MEMBER).get();
   }
 
   /** See {@link #publish(byte[])}. */
@@ -140,28 +145,35 @@ public final class Group implements AutoCloseable {
 
   /** Publishes a message, and waits up to the timeout even for a program that does not read. */
   public Receipt publish(byte[] bytes, Duration timeout) throws InterruptedException {
-    return Blocking.get(publishing(bytes, timeout));
+    return publishing(bytes, timeout).to(Window.ANY_MEMBER).get();
   }
 
   /** See {@link #publish(byte[])}. */
   public CompletableFuture<Receipt> publishAsync(byte[] bytes) {
-    return outbox.add(publishing(bytes));
+    return inOrder(publishing(bytes), bytes);
   }
 
   /** See {@link #publish(byte[], Duration)}. */
   public CompletableFuture<Receipt> publishAsync(byte[] bytes, Duration timeout) {
-    return outbox.add(publishing(bytes, timeout));
+    return inOrder(publishing(bytes, timeout), bytes);
   }
 
-  private Supplier<Receipt> publishing(byte[] bytes) {
+  /**
+   * Keeps the asynchronous messages of this group in order, with about 4 MiB of them in progress.
+   */
+  private <T> CompletableFuture<T> inOrder(Call<T> message, byte[] bytes) {
+    return message.inWindow(this, 1 + bytes.length / 4096).async();
+  }
+
+  private Call<Receipt> publishing(byte[] bytes) {
     var copy = bytes.clone();
-    return () -> Results.receipt(C.groupPublish(handle, copy));
+    return Call.of(() -> C.groupPublishAsync(handle, copy), Results::receipt);
   }
 
-  private Supplier<Receipt> publishing(byte[] bytes, Duration timeout) {
+  private Call<Receipt> publishing(byte[] bytes, Duration timeout) {
     var copy = bytes.clone();
     var millis = Arguments.millis(timeout);
-    return () -> Results.receipt(C.groupPublishWithin(handle, copy, millis));
+    return Call.of(() -> C.groupPublishWithinAsync(handle, copy, millis), Results::receipt);
   }
 
   /**
@@ -173,38 +185,38 @@ public final class Group implements AutoCloseable {
    * @throws SeafoamException the same as {@link #publish}.
    */
   public Receipt publishTo(Collection<String> members, byte[] bytes) throws InterruptedException {
-    return Blocking.get(publishingTo(members, bytes));
+    return publishingTo(members, bytes).to(Window.ANY_MEMBER).get();
   }
 
   /** See {@link #publishTo(Collection, byte[])} and {@link #publish(byte[], Duration)}. */
   public Receipt publishTo(Collection<String> members, byte[] bytes, Duration timeout)
       throws InterruptedException {
-    return Blocking.get(publishingTo(members, bytes, timeout));
+    return publishingTo(members, bytes, timeout).to(Window.ANY_MEMBER).get();
   }
 
   /** See {@link #publishTo(Collection, byte[])}. */
   public CompletableFuture<Receipt> publishToAsync(Collection<String> members, byte[] bytes) {
-    return outbox.add(publishingTo(members, bytes));
+    return inOrder(publishingTo(members, bytes), bytes);
   }
 
   /** See {@link #publishTo(Collection, byte[], Duration)}. */
   public CompletableFuture<Receipt> publishToAsync(
       Collection<String> members, byte[] bytes, Duration timeout) {
-    return outbox.add(publishingTo(members, bytes, timeout));
+    return inOrder(publishingTo(members, bytes, timeout), bytes);
   }
 
-  private Supplier<Receipt> publishingTo(
-      Collection<String> members, byte[] bytes, Duration timeout) {
+  private Call<Receipt> publishingTo(Collection<String> members, byte[] bytes, Duration timeout) {
     var names = List.copyOf(members);
     var copy = bytes.clone();
     var millis = Arguments.millis(timeout);
-    return () -> Results.receipt(C.groupPublishToWithin(handle, names, copy, millis));
+    return Call.of(
+        () -> C.groupPublishToWithinAsync(handle, names, copy, millis), Results::receipt);
   }
 
-  private Supplier<Receipt> publishingTo(Collection<String> members, byte[] bytes) {
+  private Call<Receipt> publishingTo(Collection<String> members, byte[] bytes) {
     var names = List.copyOf(members);
     var copy = bytes.clone();
-    return () -> Results.receipt(C.groupPublishTo(handle, names, copy));
+    return Call.of(() -> C.groupPublishToAsync(handle, names, copy), Results::receipt);
   }
 
   /**
@@ -244,7 +256,7 @@ public final class Group implements AutoCloseable {
    *     {@code PAYLOAD_TOO_LARGE}; {@code BUSY} if the send queue for the member is full (64 MiB).
    */
   public void send(String node, byte[] bytes) throws InterruptedException {
-    Blocking.get(node, sending(node, bytes));
+    sending(node, bytes).to(node).get();
   }
 
   /** See {@link #send(String, byte[])}. */
@@ -258,28 +270,28 @@ public final class Group implements AutoCloseable {
    * @throws SeafoamException also {@code TIMEOUT}. The member can still get the message
    */
   public void send(String node, byte[] bytes, Duration timeout) throws InterruptedException {
-    Blocking.get(node, sending(node, bytes, timeout));
+    sending(node, bytes, timeout).to(node).get();
   }
 
   /** See {@link #send(String, byte[])}. */
   public CompletableFuture<Void> sendAsync(String node, byte[] bytes) {
-    return outbox.add(sending(node, bytes));
+    return inOrder(sending(node, bytes), bytes);
   }
 
   /** See {@link #send(String, byte[], Duration)}. */
   public CompletableFuture<Void> sendAsync(String node, byte[] bytes, Duration timeout) {
-    return outbox.add(sending(node, bytes, timeout));
+    return inOrder(sending(node, bytes, timeout), bytes);
   }
 
-  private Supplier<Void> sending(String node, byte[] bytes) {
+  private Call<Void> sending(String node, byte[] bytes) {
     var copy = bytes.clone();
-    return Blocking.returningNull(() -> C.groupSend(handle, node, copy));
+    return Call.of(() -> C.groupSendAsync(handle, node, copy));
   }
 
-  private Supplier<Void> sending(String node, byte[] bytes, Duration timeout) {
+  private Call<Void> sending(String node, byte[] bytes, Duration timeout) {
     var copy = bytes.clone();
     var millis = Arguments.millis(timeout);
-    return Blocking.returningNull(() -> C.groupSendWithin(handle, node, copy, millis));
+    return Call.of(() -> C.groupSendWithinAsync(handle, node, copy, millis));
   }
 
   /**
@@ -292,16 +304,23 @@ public final class Group implements AutoCloseable {
    *     #send}.
    */
   public byte[] request(String node, byte[] bytes, Duration timeout) throws InterruptedException {
-    var copy = bytes.clone();
-    var millis = Arguments.millis(timeout);
-    return Blocking.get(
-        node, millis, left -> Results.answer(C.groupRequest(handle, node, copy, left)));
+    return requesting(node, bytes, timeout).get();
   }
 
   /** See {@link #request}. The request can overtake messages and other requests. */
   public CompletableFuture<byte[]> requestAsync(String node, byte[] bytes, Duration timeout) {
+    return requesting(node, bytes, timeout).async();
+  }
+
+  private Call<byte[]> requesting(String node, byte[] bytes, Duration timeout) {
     var copy = bytes.clone();
-    return Blocking.getAsync(() -> request(node, copy, timeout));
+    var millis = Arguments.millis(timeout);
+    var begin = System.nanoTime();
+    LongSupplier left = () -> Math.max(0, millis - (System.nanoTime() - begin) / 1_000_000);
+    var text = "the call to %s was not sent within %d ms, because too many others are waiting";
+    return Call.of(() -> C.groupRequestAsync(handle, node, copy, left.getAsLong()), Results::answer)
+        .to(node)
+        .within(millis, true, () -> text.formatted(node, millis));
   }
 
   /**
@@ -322,13 +341,8 @@ public final class Group implements AutoCloseable {
   /** Collects the answers of {@link #ask}. */
   public CompletableFuture<List<AnswerEvent>> askAsync(byte[] bytes, Duration timeout) {
     try {
-      var answers = ask(bytes, timeout);
-      return Blocking.getAsync(
-          () -> {
-            try (answers) {
-              return answers.toList();
-            }
-          });
+      var answers = C.groupAsk(handle, bytes, Arguments.millis(timeout));
+      return new EventQueue(answers).collect(AnswerEvent.class, recovery);
     } catch (SeafoamException refused) {
       return CompletableFuture.failedFuture(refused);
     }
@@ -366,7 +380,7 @@ public final class Group implements AutoCloseable {
   }
 
   private Server reserve(Handlers handlers) {
-    var next = new Server(this, handlers.copy(), recovery.log());
+    var next = new Server(handle, handlers.copy(), recovery);
     if (!server.compareAndSet(null, next)) {
       throw new SeafoamException(ErrorCode.BUSY, "the group " + name + " is served already");
     }
@@ -374,17 +388,17 @@ public final class Group implements AutoCloseable {
   }
 
   private void serve(Server reserved) throws InterruptedException {
-    try {
-      reserved.run();
-    } finally {
-      // A handler that is still stopping its work must be able to reply.
-      reserved.afterHandlers(
-          () -> {
-            free();
-            server.set(null);
-          });
-      reserved.ended();
+    if (!handle.tryAcquire()) {
+      server.set(null);
+      return; // the group has ended
     }
+    reserved.run(
+        events,
+        () -> {
+          free();
+          server.set(null);
+          handle.release();
+        });
   }
 
   /**
@@ -576,7 +590,7 @@ public final class Group implements AutoCloseable {
    */
   void skipIdleWork(Thread caller) {
     var running = server.get();
-    if (running == null ? events.workers().areIdle(caller) : running.isBlockedBy(caller)) {
+    if (events.workers().areIdle(caller)) {
       var hasStopped = running == null; // work that a handler has started may still be running
       SeafoamException.ignoring(() -> C.flatLeaveUnconfirmed(handle, hasStopped), ErrorCode.CLOSED);
     }

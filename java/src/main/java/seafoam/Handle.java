@@ -21,10 +21,14 @@ final class Handle {
 
   /** Returns the pointer, which is valid until {@link #release}. */
   long acquire() {
-    if (users.getAndUpdate(count -> count == 0 ? 0 : count + 1) == 0) {
+    if (!tryAcquire()) {
       throw closed();
     }
     return pointer;
+  }
+
+  boolean tryAcquire() {
+    return users.getAndUpdate(count -> count == 0 ? 0 : count + 1) != 0;
   }
 
   void release() {

@@ -15,6 +15,10 @@ public final class Job implements Leadership {
     this.role = role;
   }
 
+  Role role() {
+    return role;
+  }
+
   /** Returns the name of the job. */
   public String name() {
     return role.job();

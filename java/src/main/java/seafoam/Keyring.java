@@ -81,13 +81,17 @@ public final class Keyring {
    * @throws SeafoamException {@code BUSY} if too many such calls are waiting.
    */
   public List<MemberKeys> report(Duration timeout) throws InterruptedException {
-    var millis = Arguments.millis(timeout);
-    return Blocking.get(() -> Results.keyReport(C.clusterKeyringReport(cluster, millis)));
+    return reporting(timeout).get();
   }
 
   /** See {@link #report}. */
   public CompletableFuture<List<MemberKeys>> reportAsync(Duration timeout) {
-    return Blocking.getAsync(() -> report(timeout));
+    return reporting(timeout).async();
+  }
+
+  private Call<List<MemberKeys>> reporting(Duration timeout) {
+    var millis = Arguments.millis(timeout);
+    return Call.of(() -> C.clusterKeyringReportAsync(cluster, millis), Results::keyReport);
   }
 
   /**
@@ -102,12 +106,16 @@ public final class Keyring {
    *     {@code BUSY} if too many such calls are waiting.
    */
   public List<MemberKeys> rotate(String keyId, Duration timeout) throws InterruptedException {
-    var millis = Arguments.millis(timeout);
-    return Blocking.get(() -> Results.keyReport(C.clusterKeyringRotate(cluster, keyId, millis)));
+    return rotating(keyId, timeout).get();
   }
 
   /** See {@link #rotate}. */
   public CompletableFuture<List<MemberKeys>> rotateAsync(String keyId, Duration timeout) {
-    return Blocking.getAsync(() -> rotate(keyId, timeout));
+    return rotating(keyId, timeout).async();
+  }
+
+  private Call<List<MemberKeys>> rotating(String keyId, Duration timeout) {
+    var millis = Arguments.millis(timeout);
+    return Call.of(() -> C.clusterKeyringRotateAsync(cluster, keyId, millis), Results::keyReport);
   }
 }

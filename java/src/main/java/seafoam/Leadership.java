@@ -17,8 +17,7 @@ import java.util.concurrent.CompletableFuture;
  */
 public sealed interface Leadership permits Cluster, Job {
   /**
-   * Waits until this node leads. If it leads already, returns the current tenure. An interrupt ends
-   * the wait within 0.2 s.
+   * Waits until this node leads. If it leads already, returns the current tenure.
    *
    * @throws SeafoamException {@code NOT_VALID}, at once, if this node can never lead; {@code BUSY}
    *     if it has too many jobs
@@ -34,12 +33,12 @@ public sealed interface Leadership permits Cluster, Job {
 
   /** Waits until this node leads. A tenure that begins during a cancellation is resigned. */
   default CompletableFuture<Tenure> leadershipAsync() {
-    return Blocking.getAsync(() -> leadership().passOn(), Tenure::close);
+    return leadershipAsync(Arguments.LONGEST);
   }
 
   /** See {@link #leadership(Duration)} and {@link #leadershipAsync()}. */
   default CompletableFuture<Tenure> leadershipAsync(Duration timeout) {
-    return Blocking.getAsync(() -> leadership(timeout).passOn(), Tenure::close);
+    return Role.of(this).awaitAsync(timeout);
   }
 
   /**

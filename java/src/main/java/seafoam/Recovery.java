@@ -51,7 +51,8 @@ record Recovery(Log log, Runnable closeCluster) {
   void close(String reason, Throwable thrown) {
     while (true) {
       try {
-        Threads.WAITERS.execute(this::closeNow); // first, because the error may affect the log too
+        // First, because the error may affect the log too.
+        Threads.WAITERS.execute(() -> retry(closeCluster));
         log.error(reason + ", so the cluster is closed", thrown);
         return;
       } catch (OutOfMemoryError full) {
@@ -60,10 +61,11 @@ record Recovery(Log log, Runnable closeCluster) {
     }
   }
 
-  private void closeNow() {
+  /** Runs an action until it no longer finds the heap full. */
+  static void retry(Runnable action) {
     while (true) {
       try {
-        closeCluster.run();
+        action.run();
         return;
       } catch (OutOfMemoryError full) {
         pause();

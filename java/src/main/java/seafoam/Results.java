@@ -1,5 +1,6 @@
 package seafoam;
 
+import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Optional;
@@ -11,6 +12,15 @@ import java.util.stream.LongStream;
 /** Converts the results of C functions to values, and frees them. */
 final class Results {
   private Results() {}
+
+  static Void nothing(long call) {
+    C.callFinish(call);
+    return null;
+  }
+
+  static Duration duration(long call) {
+    return Duration.ofNanos(Math.round(1e6 * C.callFinishDouble(call)));
+  }
 
   static Node node(long node) {
     return taken(node, C::nodeFree, () -> borrowedNode(node));
@@ -24,7 +34,8 @@ final class Results {
     return taken(nodes, C::nodesFree, () -> Batch.nodes(to -> C.flatReadNodes(nodes, to)));
   }
 
-  static Receipt receipt(long it) {
+  static Receipt receipt(long call) {
+    var it = C.callFinishReceipt(call);
     return taken(
         it,
         C::receiptFree,
@@ -35,7 +46,8 @@ final class Results {
                 list(C.receiptMissingLength(it), i -> borrowedNode(C.receiptMissing(it, i)))));
   }
 
-  static Joined joined(long it) {
+  static Joined joined(long call) {
+    var it = C.callFinishJoined(call);
     LongFunction<JoinFailure> failure =
         i ->
             new JoinFailure(
@@ -105,7 +117,8 @@ final class Results {
     return taken(keys, C::keysFree, () -> borrowedKeys(keys));
   }
 
-  static List<MemberKeys> keyReport(long it) {
+  static List<MemberKeys> keyReport(long call) {
+    var it = C.callFinishKeyReport(call);
     LongFunction<MemberKeys> member =
         i ->
             new MemberKeys(
@@ -115,7 +128,8 @@ final class Results {
     return taken(it, C::keyReportFree, () -> list(C.keyReportLength(it), member));
   }
 
-  static byte[] answer(long event) {
+  static byte[] answer(long call) {
+    var event = C.callFinishEvent(call);
     return taken(event, C::eventFree, () -> C.eventBytes(event));
   }
 

@@ -3,53 +3,55 @@ package seafoam;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
+import java.util.function.UnaryOperator;
 
 /** Implements {@link Leadership} for a job, or for the lead of the cluster if job is null. */
 record Role(Handle cluster, String job, Callbacks callbacks, Log log, RunningWork running) {
-  /** A wait cannot be abandoned: it could get a job that nobody would give back. */
-  private static final long SLICE_MILLIS = 200;
-
   private static final Duration PAUSE_AFTER_FAILURE = Duration.ofSeconds(1);
 
+  static Role of(Leadership leadership) {
+    return leadership instanceof Job job ? job.role() : ((Cluster) leadership).role();
+  }
+
   Tenure await() throws InterruptedException {
-    return await(Duration.ofMillis(Limits.WAIT_MILLIS));
+    return await(Arguments.LONGEST);
   }
 
   Tenure await(Duration timeout) throws InterruptedException {
-    var millis = Arguments.millis(timeout);
-    var begin = System.nanoTime();
-    for (var left = millis; !Thread.interrupted(); ) {
-      var slice = Math.min(left, SLICE_MILLIS);
-      var tenure = Blocking.getUninterruptibly(() -> elected(slice));
-      if (tenure.isPresent()) {
-        return tenure.get().workHere();
-      }
-      left = millis - TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - begin);
-      if (left <= 0) {
-        var message = "this node does not lead " + this + " yet, after " + millis + " ms";
-        throw new SeafoamException(ErrorCode.TIMEOUT, message);
-      }
-    }
-    throw new InterruptedException();
+    return elected(timeout, Tenure::workHere).get();
   }
 
-  private Optional<Tenure> elected(long millis) {
-    try {
-      if (job == null) {
-        var lease = C.clusterLeadership(cluster, 0, millis);
-        return Optional.of(new Tenure(this, lease.term(), TermQuality.of(lease.quality())));
-      }
-      var lease = C.clusterJobLeadership(cluster, job, 0, millis);
-      return Optional.of(new Tenure(this, lease.term(), TermQuality.of(lease.quality())));
-    } catch (SeafoamException failure) {
-      if (failure.code() != ErrorCode.TIMEOUT) {
-        throw failure;
-      }
-      return Optional.empty();
-    }
+  CompletableFuture<Tenure> awaitAsync(Duration timeout) {
+    return elected(timeout, Tenure::passOn).async(Tenure::close);
+  }
+
+  private Call<Tenure> elected(Duration timeout, UnaryOperator<Tenure> assign) {
+    var millis = Arguments.millis(timeout);
+    return Call.of(this::startWaiting, call -> assign.apply(tenureOf(call)))
+        .within(
+            millis,
+            false,
+            () -> "this node does not lead " + this + " yet, after " + millis + " ms");
+  }
+
+  private long startWaiting() {
+    return job == null
+        ? C.clusterLeadershipAsync(cluster, 0)
+        : C.clusterJobLeadershipAsync(cluster, job, 0);
+  }
+
+  private Tenure tenureOf(long call) {
+    var lease = C.callFinishLease(call);
+    return new Tenure(this, lease.term(), TermQuality.of(lease.quality()));
+  }
+
+  private Optional<Tenure> current() {
+    var found = new Tenure[1];
+    Blocking.inTime(() -> found[0] = elected(Duration.ZERO, it -> it).getUninterruptibly());
+    return Optional.ofNullable(found[0]);
   }
 
   /** Blocks until a tenure has ended, and fails with TIMEOUT if it has not. */
@@ -65,9 +67,9 @@ record Role(Handle cluster, String job, Callbacks callbacks, Log log, RunningWor
     running.end(job, term);
     Runnable call =
         job == null
-            ? () -> C.clusterLeadershipResign(cluster, term)
+            ? Call.of(() -> C.clusterLeadershipResignAsync(cluster, term))::getUninterruptibly
             : () -> C.clusterJobLeadershipResign(cluster, job, term);
-    SeafoamException.ignoring(() -> Blocking.runUninterruptibly(call), ErrorCode.CLOSED);
+    SeafoamException.ignoring(call, ErrorCode.CLOSED);
   }
 
   boolean isLeader() {
@@ -86,7 +88,7 @@ record Role(Handle cluster, String job, Callbacks callbacks, Log log, RunningWor
 
   Registration install(Handler<Tenure> work) {
     Objects.requireNonNull(work, "work");
-    var first = elected(0); // fails if this node can never lead
+    var first = current(); // fails if this node can never lead
     var timeout = workTimeout();
     var interrupter = new Interrupter();
     return callbacks.install(

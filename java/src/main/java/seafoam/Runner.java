@@ -26,7 +26,7 @@ final class Runner implements AutoCloseable {
 
   /** Returns whether the function was called. */
   boolean drive(Handler<Run> function) throws InterruptedException {
-    while (Blocking.get(() -> C.runNext(runs))) {
+    while (Call.of(() -> C.runNextAsync(runs), C::callFinishBool).get()) {
       hasRun = true;
       thrown = call(function);
       if (thrown instanceof InterruptedException interrupted) {
@@ -61,7 +61,7 @@ final class Runner implements AutoCloseable {
       failure = isLeader ? null : new SeafoamException(ErrorCode.NOT_LEADER, lost);
     }
     var text = failure == null ? "" : describe(failure);
-    Blocking.runUninterruptibly(() -> C.runEnd(runs, text));
+    Call.of(() -> C.runEndAsync(runs, text)).getUninterruptibly();
     Blocking.runUninterruptibly(() -> Threads.join(watcher, Duration.ofSeconds(1)));
     if (failure instanceof Error error && !isLeader) {
       throw error;

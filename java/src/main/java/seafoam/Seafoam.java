@@ -5,6 +5,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
+import java.util.function.LongFunction;
 
 /**
  * Starts clusters, and has the calls that concern the whole process.
@@ -65,8 +66,12 @@ public final class Seafoam {
    * @throws SeafoamException {@code INVALID_CONFIG} for an unknown key or a refused value
    */
   public static Cluster prepare(Config config) {
+    return prepare(config, C::clusterPrepare);
+  }
+
+  static Cluster prepare(Config config, LongFunction<Long> create) {
     C.setLanguage("java " + Runtime.version().feature());
-    return new Cluster(config.lend(C::clusterPrepare));
+    return new Cluster(config.lend(create));
   }
 
   /** Returns the cluster of this process, as {@link #shared(Config)} does without settings. */
@@ -78,6 +83,9 @@ public final class Seafoam {
    * Returns the cluster of this process, and starts it at the first call. It leaves when the
    * virtual machine shuts down, unless {@link Cluster#closeAtExit(boolean) closeAtExit(false)} is
    * called. Later calls can repeat settings or leave them out.
+   *
+   * <p>{@code listen_port} is 9999-10030 by default, or any free port if these are in use, except
+   * with voters or a port in {@code advertise_address}.
    *
    * <p>Each class loader that loads the jar has its own. If that loader is closed, as when a
    * servlet container undeploys an application, the cluster leaves within some seconds.

@@ -16,7 +16,7 @@ final class Shared {
     LOCK.lock();
     try {
       if (running != null && !running.isClosed()) {
-        config.checkAgrees(settings, running);
+        config.lendGiven(Shared::check);
       } else {
         start(config.isEmpty() ? settings : config.copy());
       }
@@ -26,11 +26,21 @@ final class Shared {
     }
   }
 
+  private static Void check(long config) {
+    C.flatSharedCheck(running.handle(), config);
+    return null;
+  }
+
+  private static long prepare(long config) {
+    C.flatSharedConfig(config);
+    return C.clusterPrepare(config);
+  }
+
   private static void start(Config config) {
     if (running != null) {
       running.abort(); // it may have closed itself
     }
-    running = Seafoam.started(Seafoam.prepare(config), Cluster::closeAtExit);
+    running = Seafoam.started(Seafoam.prepare(config, Shared::prepare), Cluster::closeAtExit);
     settings = config;
     Undeployment.closes(running);
   }

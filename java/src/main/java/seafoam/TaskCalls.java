@@ -5,6 +5,7 @@ import java.time.Instant;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.function.LongSupplier;
 
 /** The calls of {@link Cluster} for scheduled tasks, locks and the functions of leaders. */
 abstract sealed class TaskCalls extends ClusterCalls permits Cluster {
@@ -90,12 +91,17 @@ abstract sealed class TaskCalls extends ClusterCalls permits Cluster {
    *     0.1.0. In these cases the lock was not acquired.
    */
   public ClusterLock tryLock(String name, Duration atLeast, Duration atMost) {
-    var least = atLeast.isZero() ? 0 : positive("atLeast", atLeast);
-    var most = atMost == null ? 0 : positive("atMost", atMost);
-    long runs =
-        Blocking.getUninterruptibly(
-            () -> C.clusterTryLock(handle(), name, least, most, LOCK_TIMEOUT_MILLIS));
-    return new ClusterLock(Runner.handle(runs));
+    return locking(name, atLeast, atMost).getUninterruptibly();
+  }
+
+  private Call<ClusterLock> locking(String name, Duration atLeast, Duration atMost) {
+    LongSupplier start =
+        () -> {
+          var least = atLeast.isZero() ? 0 : positive("atLeast", atLeast);
+          var most = atMost == null ? 0 : positive("atMost", atMost);
+          return C.clusterTryLockAsync(handle(), name, least, most, LOCK_TIMEOUT_MILLIS);
+        };
+    return Call.of(start, call -> new ClusterLock(Runner.handle(C.callFinishRun(call))));
   }
 
   /** Acquires a lock with a lease. See {@link #tryLock(String, Duration, Duration)}. */
@@ -106,7 +112,7 @@ abstract sealed class TaskCalls extends ClusterCalls permits Cluster {
   /** See {@link #tryLock(String, Duration, Duration)}. Cancelling the future releases the lock. */
   public CompletableFuture<ClusterLock> tryLockAsync(
       String name, Duration atLeast, Duration atMost) {
-    return Blocking.getAsync(() -> tryLock(name, atLeast, atMost), ClusterLock::close);
+    return locking(name, atLeast, atMost).async(ClusterLock::close);
   }
 
   /**

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.SynchronousQueue;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
@@ -24,9 +25,21 @@ final class Threads {
 
   /**
    * Runs the calls that block in C, which would pin the carrier of a virtual thread and could not
-   * be interrupted. {@link Turn} and the limit of subscriptions bound the number of threads.
+   * be interrupted.
    */
   static final Executor WAITERS = pool(task -> internal("seafoam-wait", task));
+
+  /**
+   * Runs the timeouts of futures. The JDK's own thread for that would keep the class loader alive.
+   */
+  static final ScheduledThreadPoolExecutor ALARMS =
+      new ScheduledThreadPoolExecutor(1, task -> internal("seafoam-alarm", task));
+
+  static {
+    ALARMS.setKeepAliveTime(2, TimeUnit.SECONDS);
+    ALARMS.allowCoreThreadTimeOut(true);
+    ALARMS.setRemoveOnCancelPolicy(true);
+  }
 
   private Threads() {}
 

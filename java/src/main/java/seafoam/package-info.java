@@ -11,8 +11,8 @@
  *   <li>A node argument is a name or an address. A text payload is sent as UTF-8.
  *   <li>A call that waits parks its thread, so a virtual thread releases its carrier. An interrupt
  *       ends the wait, but does not take back what was sent.
- *   <li>A method that ends in {@code Async} does the same on a new thread, usually a virtual one,
- *       which also completes the future. To cancel the future interrupts that thread.
+ *   <li>A method that ends in {@code Async} returns a future, which another thread completes,
+ *       usually a virtual one. Cancelling the future ends the wait as an interrupt does.
  *   <li>Objects can be used from several threads, except {@link seafoam.Config} and {@link
  *       seafoam.Handlers}.
  * </ul>

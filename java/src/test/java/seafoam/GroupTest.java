@@ -54,6 +54,24 @@ class GroupTest extends Support {
   }
 
   @Test
+  void aBurstBeyondTheLimitsOfTheEngineWaitsInsteadOfFailing() throws Exception {
+    var large = new byte[1 << 20];
+    var calls =
+        IntStream.range(0, 140)
+            .mapToObj(unused -> client.sendAsync("b", large, PATIENCE))
+            .toArray(CompletableFuture[]::new);
+    server.serveAsync(new Handlers());
+    CompletableFuture.allOf(calls).get();
+  }
+
+  @Test
+  void theResponsesOfAllMembersCompleteOneFuture() throws Exception {
+    var responses = client.askAsync(bytes("all"), PATIENCE);
+    server.serveAsync(new Handlers().onRequest(RequestEvent::bytes));
+    assertEquals(List.of("all"), responses.get().stream().map(AnswerEvent::text).toList());
+  }
+
+  @Test
   void largePayloadsArriveWhole() throws Exception {
     var large = new byte[3 << 20];
     new Random(1).nextBytes(large);

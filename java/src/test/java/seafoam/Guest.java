@@ -52,6 +52,7 @@ public final class Guest {
       case "served" -> Seafoam.shared().group("g").serve(new Handlers());
       case "busy" -> new Troubles().busyCarrier();
       case "heap" -> new Troubles().fullHeap();
+      case "many" -> new Troubles().manyCalls();
       case "slow" -> new Troubles().slowMember();
       default -> throw new IllegalArgumentException(arguments[0]);
     }

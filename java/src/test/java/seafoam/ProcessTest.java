@@ -58,6 +58,11 @@ class ProcessTest extends Support {
   }
 
   @Test
+  void waitingCallsTakeNoThreads() throws Exception {
+    run(0, "many");
+  }
+
+  @Test
   void anOpenClusterDoesNotKeepTheProcessAlive() throws Exception {
     assertEquals(NodeStatus.DEAD, statusAfter("open"));
   }

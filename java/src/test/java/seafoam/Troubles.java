@@ -1,6 +1,7 @@
 package seafoam;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.LinkedBlockingQueue;
@@ -76,6 +77,28 @@ final class Troubles {
     }
     tenure.get().close();
     stopped.await();
+  }
+
+  /** Fails if waiting calls take threads, and hangs if cancelled ones keep their turns. */
+  void manyCalls() throws Exception {
+    var group = a.groupForSending("shop");
+    var server = b.group("shop");
+    group.ready(2);
+    var before = Thread.getAllStackTraces().size();
+    var calls = new ArrayList<CompletableFuture<?>>();
+    var hour = Duration.ofHours(1);
+    for (var count = 0; count < 10_000; count++) {
+      calls.add(
+          count % 10 == 0
+              ? group.askAsync(new byte[1], hour)
+              : group.requestAsync("b", new byte[1], hour));
+    }
+    var added = Thread.getAllStackTraces().size() - before;
+    if (added > 4 || !calls.stream().allMatch(call -> call.cancel(true))) {
+      throw new AssertionError("the calls did not wait, or have added " + added + " threads");
+    }
+    server.serveAsync(new Handlers().onRequest(RequestEvent::bytes));
+    group.request("b", new byte[1], hour);
   }
 
   private void lead(Handler<Tenure> work) throws Exception {

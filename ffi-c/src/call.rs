@@ -1,0 +1,338 @@
+//! Asynchronous calls. `make bless` writes the functions that start them into `async_calls.rs`: one for each
+//! blocking function with a statement `let call = ...;`.
+
+use std::any::Any;
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+use seafoam_core::{
+    Error, GroupEvent, Joined, Lease, MemberKeys, Pending, Receipt, Result, WakeOnce, limits,
+};
+
+use crate::abi::{
+    bad_argument, fallible, handle, lock, maybe_handle, maybe_out, out, plain, take, timeout,
+};
+use crate::completions::{Registration, seafoam_completions};
+use crate::error::{seafoam_code, seafoam_error};
+use crate::event::seafoam_event;
+use crate::joined::seafoam_joined;
+use crate::keyring::seafoam_key_report;
+use crate::receipt::seafoam_receipt;
+use crate::run::{Locked, seafoam_run};
+use crate::words::seafoam_quality;
+
+/// A call in progress, which a function with the suffix `_async` has started. It needs no thread.
+///
+/// Wait for it with `seafoam_call_poll` or `seafoam_call_notify`, take its result with the function
+/// `seafoam_call_finish...` that its documentation names, and free it. It stays valid after its
+/// cluster or group was freed.
+pub struct seafoam_call(Mutex<State>);
+
+struct State {
+    /// `None` once the result was taken.
+    operation: Option<Box<dyn Operation>>,
+    registration: Option<Registration>,
+}
+
+/// Something that completes later. Dropping it cancels it, as far as that is possible.
+pub(crate) trait Operation: Send {
+    fn poll(&mut self, timeout: Duration) -> Progress;
+    fn set_wake(&self, wake: WakeOnce);
+    /// Returns the [`Pending`] that has the result, once `poll` has reported it.
+    fn result(&self) -> &dyn Any;
+}
+
+#[derive(PartialEq, Eq)]
+pub(crate) enum Progress {
+    Done,
+    Waiting,
+    /// It waits for something else now, and needs a new wake function.
+    Restarted,
+}
+
+impl<T: Send + 'static> Operation for Pending<T> {
+    fn poll(&mut self, timeout: Duration) -> Progress {
+        if self.arrives_within(timeout) { Progress::Done } else { Progress::Waiting }
+    }
+
+    fn set_wake(&self, wake: WakeOnce) {
+        self.set_wake(wake);
+    }
+
+    fn result(&self) -> &dyn Any {
+        self
+    }
+}
+
+/// An operation of the core whose truth value means nothing to C.
+pub(crate) struct WithoutValue(Pending<bool>, Pending<()>);
+
+impl WithoutValue {
+    pub(crate) fn new(pending: Pending<bool>) -> Self {
+        Self(pending, Pending::ready(Ok(())))
+    }
+
+    pub(crate) const fn inner(&self) -> &Pending<bool> {
+        &self.0
+    }
+}
+
+impl Operation for WithoutValue {
+    fn poll(&mut self, timeout: Duration) -> Progress {
+        let progress = Operation::poll(&mut self.0, timeout);
+        if let Some(Err(error)) = self.0.try_take() {
+            self.1 = Pending::ready(Err(error));
+        }
+        progress
+    }
+
+    fn set_wake(&self, wake: WakeOnce) {
+        self.0.set_wake(wake);
+    }
+
+    fn result(&self) -> &dyn Any {
+        &self.1
+    }
+}
+
+impl State {
+    fn arm(&self) -> Result<()> {
+        if let (Some(operation), Some(registration)) = (&self.operation, &self.registration) {
+            operation.set_wake(registration.arm()?);
+        }
+        Ok(())
+    }
+
+    fn poll(&mut self, timeout: Duration) -> bool {
+        let begun = Instant::now();
+        while let Some(operation) = &mut self.operation {
+            match operation.poll(timeout.saturating_sub(begun.elapsed())) {
+                Progress::Restarted => drop(self.arm()), // fails only after a fork
+                progress => return progress == Progress::Done,
+            }
+        }
+        true
+    }
+}
+
+impl seafoam_call {
+    pub(crate) fn new(operation: impl Operation + 'static) -> Self {
+        Self(Mutex::new(State { operation: Some(Box::new(operation)), registration: None }))
+    }
+
+    pub(crate) fn finish<T: 'static>(&self) -> Result<T> {
+        let mut state = lock(&self.0);
+        state.poll(limits::WAIT);
+        let operation = state.operation.as_ref().ok_or_else(finished)?;
+        let other =
+            "has another type of result: the function that started it names the one to call";
+        let pending: &Pending<T> =
+            operation.result().downcast_ref().ok_or_else(|| bad_argument("call", other))?;
+        let result = pending.try_take().ok_or_else(finished)?;
+        *state = State { operation: None, registration: None };
+        result
+    }
+}
+
+fn finished() -> Error {
+    bad_argument("call", "is finished already: its result can be taken only once")
+}
+
+/// Returns whether a call has completed, so that `seafoam_call_finish` does not block. With a
+/// `timeout_millis` of 0 it does not wait, with a negative value it waits without limit. The result
+/// is true for NULL.
+///
+/// Threads: one at a time for each call.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_call_poll(call: *const seafoam_call, timeout_millis: i64) -> bool {
+    plain!({ maybe_handle!(call).is_none_or(|call| lock(&call.0).poll(timeout(timeout_millis))) })
+}
+
+/// Puts `tag` into a completion queue when a call completes, or immediately if it has. This
+/// replaces an earlier queue and tag.
+///
+/// After taking the tag, call `seafoam_call_poll`. It can return false for a lock or a run that has
+/// expired meanwhile, and the tag then arrives again. No tag arrives after the call was finished
+/// or freed.
+///
+/// Threads: one at a time for each call.
+/// Errors: `SEAFOAM_INVALID_CONFIG` if the call is finished, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_call_notify(
+    call: *const seafoam_call,
+    completions: *const seafoam_completions,
+    tag: u64,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let (call, registration) = (handle!(call), Registration::new(handle!(completions), tag)?);
+        let mut state = lock(&call.0);
+        state.operation.as_ref().ok_or_else(finished)?;
+        state.registration = Some(registration);
+        state.arm()
+    })
+}
+
+/// Waits for a call that has no result but its error. The handle must still be freed.
+///
+/// Threads: one at a time for each call.
+/// Errors: those of the blocking form of the call; `SEAFOAM_INVALID_CONFIG` if the call is finished
+/// already, or has another type of result.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_call_finish(
+    call: *const seafoam_call,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, { handle!(call).finish::<()>() })
+}
+
+/// Waits for a call, as `seafoam_call_finish` does, and gets its truth value.
+///
+/// Threads: one at a time for each call.
+/// Errors: those of `seafoam_call_finish`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_call_finish_bool(
+    call: *const seafoam_call,
+    value: *mut bool,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        out!(value).put(handle!(call).finish()?);
+        Ok(())
+    })
+}
+
+/// Waits for a call, as `seafoam_call_finish` does, and gets its number.
+///
+/// Threads: one at a time for each call.
+/// Errors: those of `seafoam_call_finish`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_call_finish_double(
+    call: *const seafoam_call,
+    value: *mut f64,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        out!(value).put(handle!(call).finish()?);
+        Ok(())
+    })
+}
+
+/// Waits for a call, as `seafoam_call_finish` does, and gets its receipt.
+///
+/// Ownership: free `*receipt` with `seafoam_receipt_free`.
+/// Threads: one at a time for each call.
+/// Errors: those of `seafoam_call_finish`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_call_finish_receipt(
+    call: *const seafoam_call,
+    receipt: *mut *mut seafoam_receipt,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        out!(receipt).give(seafoam_receipt::new(handle!(call).finish::<Receipt>()?));
+        Ok(())
+    })
+}
+
+/// Waits for a call, as `seafoam_call_finish` does, and gets the response to its request.
+///
+/// Ownership: free `*event` with `seafoam_event_free`.
+/// Threads: one at a time for each call.
+/// Errors: those of `seafoam_call_finish`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_call_finish_event(
+    call: *const seafoam_call,
+    event: *mut *mut seafoam_event,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        out!(event).give(seafoam_event::owned(handle!(call).finish::<GroupEvent>()?));
+        Ok(())
+    })
+}
+
+/// Waits for a call, as `seafoam_call_finish` does, and gets the result of its join.
+///
+/// Ownership: free `*joined` with `seafoam_joined_free`.
+/// Threads: one at a time for each call.
+/// Errors: those of `seafoam_call_finish`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_call_finish_joined(
+    call: *const seafoam_call,
+    joined: *mut *mut seafoam_joined,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        out!(joined).give(seafoam_joined::new(handle!(call).finish::<Joined>()?));
+        Ok(())
+    })
+}
+
+/// Waits for a call, as `seafoam_call_finish` does, and gets the keys of all members.
+///
+/// Ownership: free `*report` with `seafoam_key_report_free`.
+/// Threads: one at a time for each call.
+/// Errors: those of `seafoam_call_finish`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_call_finish_key_report(
+    call: *const seafoam_call,
+    report: *mut *mut seafoam_key_report,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        out!(report).give(seafoam_key_report::new(&handle!(call).finish::<Vec<MemberKeys>>()?));
+        Ok(())
+    })
+}
+
+/// Waits for a call, as `seafoam_call_finish` does, and gets its lock.
+///
+/// Ownership: free `*run` with `seafoam_run_free`.
+/// Threads: one at a time for each call.
+/// Errors: those of `seafoam_call_finish`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_call_finish_run(
+    call: *const seafoam_call,
+    run: *mut *mut seafoam_run,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        out!(run).give(handle!(call).finish::<Locked>()?.keep());
+        Ok(())
+    })
+}
+
+/// Waits for a call, as `seafoam_call_finish` does, and gets the lease of its tenure.
+///
+/// Ownership: `remaining_millis` and `quality` can be NULL.
+/// Threads: one at a time for each call.
+/// Errors: those of `seafoam_call_finish`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_call_finish_lease(
+    call: *const seafoam_call,
+    term: *mut u64,
+    remaining_millis: *mut u64,
+    quality: *mut seafoam_quality,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let (remaining, quality) = (maybe_out!(remaining_millis), maybe_out!(quality));
+        let (term, lease) = (out!(term), handle!(call).finish::<Lease>()?);
+        term.put(lease.term);
+        remaining.inspect(|out| out.put(lease.remaining_millis));
+        quality.inspect(|out| out.put(lease.term_quality.number().into()));
+        Ok(())
+    })
+}
+
+/// Frees a call, and cancels it unless it is finished. Does nothing for NULL.
+///
+/// A cancelled call gives back a job or a lock that it has won. What it has sent is still delivered,
+/// and a claim can still win.
+///
+/// Threads: any, but not while another function uses this call.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_call_free(call: *mut seafoam_call) {
+    plain!({ drop(take!(call)) });
+}

@@ -1,0 +1,70 @@
+// SPDX-License-Identifier: Apache-2.0
+#ifndef SEAFOAM_HANDLERS_HPP
+#define SEAFOAM_HANDLERS_HPP
+
+#include "callback.hpp"
+
+namespace seafoam {
+
+/// The functions that `Group::serve` calls. Each is optional. Payloads are valid during the call.
+struct Handlers {
+  using Keys = std::vector<std::string>;
+
+  /// Gets each message.
+  std::function<void(const Node& sender, std::string_view bytes)> message;
+  /// Returns the response to a request. It must be thread-safe.
+  std::function<std::string(const Node& sender, std::string_view bytes)> request;
+  /// Returns the state of this application.
+  std::function<std::string()> state;
+  /// Merges the state of another member.
+  std::function<void(const Node& member, std::string_view state)> merge;
+  /// Gets keys. The work on the removed ones must have stopped when it returns.
+  std::function<void(const Keys& added, const Keys& removed)> work;
+  /// Gets each member that joins, or that leaves or dies.
+  std::function<void(const Node& member, bool joined)> member;
+  /// Gets the number of missed messages, which is 0 if it is unknown. The default logs a warning.
+  std::function<void(std::uint64_t missed)> lagged;
+  /// Whether an exception of a function other than `request` ends `serve`.
+  bool stop_on_error = false;
+};
+
+namespace detail {
+
+/// Returns the response, which is empty if the event needs none, or `nullopt` without a handler.
+inline std::optional<std::string> handle(const Handlers& handlers, const Event& event) {
+  const EventKind kind = event.kind();
+  if (kind == EventKind::message && handlers.message) {
+    handlers.message(*event.sender(), *event.bytes());
+  } else if (kind == EventKind::request && handlers.request) {
+    return handlers.request(*event.sender(), *event.bytes());
+  } else if (kind == EventKind::state) {
+    if (event.node() && handlers.merge) {
+      handlers.merge(*event.node(), *event.bytes());
+    }
+    return *event.wanted() && handlers.state ? handlers.state() : "";
+  } else if (kind == EventKind::work && handlers.work) {
+    handlers.work(*event.added(), *event.removed());
+  } else if (kind == EventKind::member && handlers.member) {
+    handlers.member(*event.node(), *event.joined());
+  } else if (kind == EventKind::lagged && handlers.lagged) {
+    handlers.lagged(*event.missed());
+  } else {
+    return std::nullopt;
+  }
+  return "";
+}
+
+inline void call_handler(void* handlers, const seafoam_event* borrowed, seafoam_outcome* outcome) {
+  const auto respond = [&] {
+    const Event event(Handle<seafoam_event, seafoam_event_free>(seafoam_event_clone(borrowed)));
+    if (const auto response = handle(*static_cast<const Handlers*>(handlers), event)) {
+      seafoam_outcome_respond(outcome, response->data(), response->size());
+    }
+  };
+  guarded(respond, [&](const char* why) noexcept { seafoam_outcome_fail(outcome, why); });
+}
+
+} // namespace detail
+} // namespace seafoam
+
+#endif
