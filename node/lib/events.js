@@ -84,11 +84,10 @@ class EventStream {
     return event
   }
 
-  /** Calls `call` when events start to wait, until a reader waits for them. Without `call`, ends this. */
-  onArrival(call) {
-    if (this.#armed) return
-    if (call === undefined || this.#finished) forget(this.#native.token)
-    else listen(this.#native.token, call)
+  /** Undoes `unref`. */
+  ref() {
+    if (this.#armed && !this.#keepsAlive) hold()
+    this.#keepsAlive = true
   }
 
   /** Lets the process end while a reader waits. */

@@ -6,10 +6,12 @@ const { run } = require('./errors.js')
 const { EventStream } = require('./events.js')
 const { onAbort, settle } = require('./loop.js')
 const { Outbox } = require('./outbox.js')
-const { END_MILLIS, Server } = require('./serve.js')
+const { Server } = require('./serve.js')
 
 const READY_MILLIS = 30_000
 const ANSWER_MILLIS = 5_000
+/** Maximum time that the disposal of a group waits for `serve`. */
+const END_MILLIS = 10_000
 
 const HANDLERS = ['message', 'request', 'state', 'merge', 'work', 'member', 'lagged']
 
@@ -173,38 +175,20 @@ class Group {
     } = args.options(options, ['signal', 'stopOnError', 'ref'])
     const given = args.signal(signal)
     if (!args.flag('ref', ref)) this.#events.unref()
-    const server = new Server(this, this.#events, functions, args.flag('stopOnError', stopOnError))
-    let timer
-    let forgetAbort
-    const expired = new Promise((resolve) => {
-      if (given === undefined) return
-      forgetAbort = onAbort(given, () => {
-        this.leave() // the functions still handle what arrives until the group has ended
-        timer = setTimeout(resolve, END_MILLIS)
-      })
-    })
-    // Nothing confirms later events, and work that a function has started may still run.
-    this.#served = server.run().finally(() => this.#leaveUnconfirmed(false))
-    try {
-      await Promise.race([this.#served, expired])
-      given?.throwIfAborted()
-    } finally {
-      server.stop()
-      forgetAbort?.()
-      clearTimeout(timer)
-      this.leave()
-    }
+    const stops = args.flag('stopOnError', stopOnError)
+    const server = new Server(this.#native, functions)
+    const forgetAbort = given && onAbort(given, () => server.cancel())
+    this.#served = server.run(this.#events, stops).finally(forgetAbort)
+    await this.#served
+    given?.throwIfAborted()
   }
 
   /** Declares that the work on exclusive keys has stopped as soon as no loop reads the events any more. */
   static skipIfIdle(group) {
     group.#isEnding = true
-    if (group.#wasIterated && group.#loops === 0 && group.#served === undefined) group.#leaveUnconfirmed(true)
-  }
-
-  #leaveUnconfirmed(hasStopped) {
-    this.#outbox.pass()
-    this.#native.leaveUnconfirmed(hasStopped)
+    if (!group.#wasIterated || group.#loops > 0 || group.#served !== undefined) return
+    group.#outbox.pass()
+    group.#native.leaveUnconfirmed(true)
   }
 
   /** Discards what has arrived, and answers for a program that cannot handle events any more. */

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import weakref
-from collections.abc import AsyncGenerator, AsyncIterator, Callable, Coroutine, Iterator
+from collections.abc import AsyncGenerator, AsyncIterator, Coroutine, Iterator
+from time import monotonic
 from types import TracebackType
 from typing import TYPE_CHECKING, Any
 
@@ -13,6 +14,9 @@ from seafoam._native import Subscription
 
 if TYPE_CHECKING:
     from seafoam import Event
+
+_SLICE = 0.001
+"""Seconds for which small batches follow each other before other tasks run."""
 
 
 class Reader:
@@ -25,12 +29,11 @@ class Reader:
     __slots__ = (
         "__weakref__",
         "_arrived",
-        "_handed_over",
         "_hub",
+        "_since",
         "_token",
         "ended",
         "iterates",
-        "on_arrival",
         "ready",
         "subscription",
         "task",
@@ -40,13 +43,12 @@ class Reader:
         self.subscription = subscription
         self.ready: Iterator[Event] = iter(())
         self.ended = False
-        self.on_arrival: Callable[[], object] | None = None
-        """Called when events start to wait and no task waits for them."""
         self.task: weakref.ref[asyncio.Task[Any]] | None = None
         """The task that has last waited for events."""
         self.iterates = False
         """Whether that task runs a loop. Otherwise it may only fetch one event for another task."""
-        self._handed_over = False
+        self._since: float | None = None
+        """When the reader got its first events after the loop had last run."""
         self._arrived: asyncio.Future[None] | None = None
         self._hub: LoopHub | None = None
         self._token = 0
@@ -55,14 +57,14 @@ class Reader:
         if self._hub is not None:
             self._hub.discard(self._token)
 
-    async def fill(self, *, iterates: bool = True) -> bool:
+    async def fill(self, *, iterates: bool = True, has_small_batches: bool = False) -> bool:
         """Wait until events are ready. Return False after the last event."""
         task = asyncio.current_task()
         self.task, self.iterates = None if task is None else weakref.ref(task), iterates
-        if self._handed_over:
+        if self._since is not None and monotonic() >= self._since + _SLICE * has_small_batches:
             # Reading events that have already arrived does not suspend the task. Without this
             # pause, a busy subscription would block all other tasks of the loop.
-            self._handed_over = False
+            self._since = None
             await asyncio.sleep(0)
         while not self.ended:
             events = self.subscription.drain()
@@ -70,26 +72,12 @@ class Reader:
                 self.ended = True
             elif events:
                 self.ready = iter(events)
-                self._handed_over = True
+                self._since = self._since or monotonic()
                 return True
             else:
+                self._since = None
                 await self._wait()
         return False
-
-    def take(self) -> Event | None:
-        """Return the next event if one has arrived."""
-        event = next(self.ready, None)
-        if event is None and not self.ended:
-            events = self.subscription.drain(1)
-            self.ended = events is None
-            event = events[0] if events else None
-        return event
-
-    def notify(self, call: Callable[[], object]) -> None:
-        """Call a function on the loop when events start to wait and no task waits for them."""
-        if self.on_arrival is None:
-            self.on_arrival = call
-            self._listen(running_hub())
 
     async def _wait(self) -> None:
         if self._arrived is not None:
@@ -128,11 +116,8 @@ class Reader:
 
     def rung(self) -> None:
         """Wake the waiting task."""
-        if self._arrived is not None:
-            if not self._arrived.done():
-                self._arrived.set_result(None)
-        elif self.on_arrival is not None:
-            self.on_arrival()
+        if self._arrived is not None and not self._arrived.done():
+            self._arrived.set_result(None)
 
 
 class Events:

@@ -200,7 +200,7 @@ class Group(GroupCalls):
     def _skip_if_idle(self) -> None:
         reader, native = self._events._reader, self._native
         if self._server is not None:
-            if self._server.is_caller():
+            if self._server.task is current_task():
                 native.leave_unconfirmed(False)  # work that a function has started may still run
         elif reader.task is not None:
             task, here = reader.task(), current_task()
@@ -358,7 +358,7 @@ class Group(GroupCalls):
         handlers = Handlers(
             message, request, state, merge, work, member, lagged, stop_on_error=stop_on_error
         )
-        server = self._server = Server(self, self._events._reader, handlers)
+        server = self._server = Server(self._native, self._events._reader, handlers)
         await server.run()
 
 
@@ -384,7 +384,7 @@ class BlockingGroup(GroupCalls):
     def _skip_if_idle(self) -> None:
         reader = self._reader
         if self._server is not None:
-            if self._server.is_caller():
+            if self._server.thread is threading.current_thread():
                 # Work that a function has started may still run.
                 self._native.leave_unconfirmed(False)
         elif reader is not None and not self._native.is_read_elsewhere():
@@ -537,7 +537,7 @@ class BlockingGroup(GroupCalls):
         handlers = Handlers(
             message, request, state, merge, work, member, lagged, stop_on_error=stop_on_error
         )
-        server = self._server = ThreadServer(self, self.events(), handlers)
+        server = self._server = ThreadServer(self._native, self.events(), handlers)
         server.run()
 
 

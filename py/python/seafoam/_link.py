@@ -232,7 +232,7 @@ class Link(ABC):
             if event is None:
                 records.exception("group %s: the periodic cleanup failed", self.group.name)
             else:
-                report(self.group, event, error)
+                report(self.group._native, event, error)
 
     def _handle(self, event: Event, woken: list[Waiter]) -> None:
         if isinstance(event, MessageEvent):
