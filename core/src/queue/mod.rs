@@ -229,6 +229,16 @@ impl<E> Inner<E> {
         }
     }
 
+    /// Wakes the tasks and the event loop. Returns false if the readers were woken already.
+    fn wake_tasks(&mut self) -> bool {
+        if std::mem::replace(&mut self.woken, true) {
+            return false;
+        }
+        self.wakers.drain(..).for_each(|waker| call_hook(|| waker.wake()));
+        self.wake.iter().for_each(call_hook);
+        true
+    }
+
     /// Returns the cost of the events in `ring` and `runs`, as the engine counts it.
     pub(crate) fn cost(&self) -> usize {
         let count = self.ring.len() + self.runs.len();
@@ -456,7 +466,7 @@ impl<E: EventType> Queue<E> {
             }
         }
         if inner.next != before {
-            self.wake(&mut inner);
+            self.unlock_and_wake(inner);
         }
     }
 
@@ -466,7 +476,7 @@ impl<E: EventType> Queue<E> {
         if inner.closed.is_none() && !inner.ended {
             inner.unreported += payload_bytes + run.len() * limits::GROUP_ITEM_BYTES;
             inner.runs.push(run, payload_bytes);
-            self.wake(&mut inner);
+            self.unlock_and_wake(inner);
         }
     }
 
@@ -533,16 +543,16 @@ impl<E: EventType> Queue<E> {
     }
 
     pub(crate) fn wake(&self, inner: &mut Inner<E>) {
-        if inner.woken {
-            return;
+        if inner.wake_tasks() {
+            self.arrived.notify_all();
         }
-        inner.woken = true;
-        self.arrived.notify_all();
-        for waker in inner.wakers.drain(..) {
-            call_hook(|| waker.wake());
-        }
-        if let Some(wake) = &inner.wake {
-            call_hook(wake);
+    }
+
+    /// A thread that is woken under the lock would only block again.
+    fn unlock_and_wake(&self, mut inner: MutexGuard<'_, Inner<E>>) {
+        if inner.wake_tasks() {
+            drop(inner);
+            self.arrived.notify_all();
         }
     }
 }

@@ -43,19 +43,19 @@ final class Batch {
     Arrays.setAll(nodes, index -> readNode(integer(20) + index * integer(24)));
   }
 
-  /** Takes the events that wait in a subscription. Returns null if there are none. */
-  static Event[] pull(Handle events, Recovery recovery) {
+  /** Takes the events that wait in a subscription. Returns null if none arrives in time. */
+  static Event[] pull(Handle events, long millis, Recovery recovery) {
     var buffer = borrow();
     try {
-      return pull(events, buffer, recovery);
+      return pull(events, millis, buffer, recovery);
     } finally {
       BUFFERS.offer(buffer);
     }
   }
 
-  private static Event[] pull(Handle events, ByteBuffer buffer, Recovery recovery) {
+  private static Event[] pull(Handle events, long millis, ByteBuffer buffer, Recovery recovery) {
     try {
-      var count = C.eventsNextFlat(events, 0, MOST_EVENTS, buffer);
+      var count = C.eventsNextFlat(events, millis, MOST_EVENTS, buffer);
       return count == 0 ? null : decode(buffer, recovery);
     } catch (SeafoamException failure) {
       var isTooSmall = failure.code() == ErrorCode.INVALID_CONFIG;
@@ -65,7 +65,7 @@ final class Batch {
     }
     var larger = Jni.allocateBuffer(4L * buffer.capacity());
     try {
-      return pull(events, larger, recovery);
+      return pull(events, millis, larger, recovery);
     } finally {
       Jni.freeBuffer(larger);
     }

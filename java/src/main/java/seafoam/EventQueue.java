@@ -18,6 +18,8 @@ import java.util.concurrent.locks.ReentrantLock;
  * cluster, its groups and their subscriptions, which could then never be collected.
  */
 final class EventQueue {
+  private static final long DIRECT_NANOS = TimeUnit.MILLISECONDS.toNanos(Call.DIRECT_MILLIS);
+
   private final Handle handle;
   private final ReentrantLock lock = new ReentrantLock();
   private final Condition changed = lock.newCondition();
@@ -25,6 +27,7 @@ final class EventQueue {
 
   // Guarded by lock.
   private boolean isWatched;
+  private boolean isPulling;
   private boolean isEnded;
 
   /** Events that readers take without a lock. */
@@ -71,6 +74,7 @@ final class EventQueue {
   private Event refill(long timeoutNanos, Recovery recovery) throws InterruptedException {
     lock.lockInterruptibly();
     try {
+      var begin = System.nanoTime();
       var mayWaitDirectly = !Threads.isCurrentVirtual();
       for (var nanos = timeoutNanos; ; ) {
         var event = pulled.take();
@@ -80,19 +84,15 @@ final class EventQueue {
         if (isEnded) {
           throw handle.closed();
         }
-        if (!pull(recovery)) {
+        var waitsDirectly = mayWaitDirectly && !isWatched && nanos > DIRECT_NANOS;
+        mayWaitDirectly = false;
+        if (isPulling || !pull(waitsDirectly ? Call.DIRECT_MILLIS : 0, recovery)) {
+          nanos = timeoutNanos - (System.nanoTime() - begin);
           if (nanos <= 0) {
             return null;
           }
-          if (mayWaitDirectly
-              && !isWatched
-              && nanos > TimeUnit.MILLISECONDS.toNanos(Call.DIRECT_MILLIS)) {
-            nanos -= waitDirectly();
-          } else {
-            watch(recovery);
-            nanos = changed.awaitNanos(nanos);
-          }
-          mayWaitDirectly = false;
+          watch(recovery);
+          changed.awaitNanos(nanos);
         }
       }
     } finally {
@@ -100,9 +100,13 @@ final class EventQueue {
     }
   }
 
-  private boolean pull(Recovery recovery) {
+  /** Returns false if nothing has changed. A wait in C releases the lock. */
+  private boolean pull(long millis, Recovery recovery) {
     var next = new Pulled(); // before any event is taken, which a full heap would lose
-    var events = Batch.pull(handle, recovery);
+    var events = millis == 0 ? Batch.pull(handle, 0, recovery) : pullUnlocked(millis, recovery);
+    if (isEnded) {
+      return true;
+    }
     if (events == null) {
       pulled = next; // so that a waiting reader keeps no payloads alive
       return false;
@@ -117,28 +121,22 @@ final class EventQueue {
     return true;
   }
 
-  /** Waits without the lock, and returns the nanoseconds that have passed. */
-  private long waitDirectly() throws InterruptedException {
-    var begin = System.nanoTime();
-    isWatched = true;
+  private Event[] pullUnlocked(long millis, Recovery recovery) {
+    handle.acquire();
+    isPulling = true;
     lock.unlock();
     try {
-      C.flatWait(handle, Call.DIRECT_MILLIS);
-    } catch (SeafoamException closed) {
-      // The caller finds that out itself.
+      return Batch.pull(handle, millis, recovery);
     } finally {
+      handle.release();
       lock.lock();
-      isWatched = false;
+      isPulling = false;
       changed.signalAll(); // another reader may have to watch now
     }
-    if (Thread.interrupted()) {
-      throw new InterruptedException();
-    }
-    return System.nanoTime() - begin;
   }
 
   private void watch(Recovery recovery) {
-    if (!isWatched) {
+    if (!isWatched && !isPulling) {
       var call = C.flatReadableAsync(handle);
       Completions.watch(call, () -> arrived(call, recovery));
       isWatched = true;
