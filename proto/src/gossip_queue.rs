@@ -64,6 +64,7 @@ impl GossipQueue {
             return false;
         };
         self.order.remove(&(entry.sent, entry.rank));
+        debug_assert_eq!(self.order.len(), self.entries.len());
         entry.sent = entry.sent.saturating_add(1);
         entry.left -= 1;
         if entry.left == 0 {

@@ -200,7 +200,7 @@ impl Survey {
         let message = Message::KeysAsk { sequence: self.sequence, from: ctx.short_id(), first };
         let mut count = 0;
         for id in members {
-            let Some(member) = ctx.members.get(*id) else { continue };
+            let Some(member) = ctx.members.existing(*id) else { continue };
             let (short_id, to) = (member.short_id, member.address());
             let asked = self.asked.get(&short_id);
             if asked.is_some_and(|asked| now.since(asked.at) < REPEAT_INTERVAL) {

@@ -1,6 +1,7 @@
 //! Detection of duplicates by sequence number: a bounded window below the highest number of a
 //! sender. Numbers wrap around and are compared as in RFC 1982.
 
+use crate::invariant::Invariant;
 use crate::limits::NUMBER_WINDOW;
 
 const WORDS: usize = (NUMBER_WINDOW / 64) as usize;
@@ -57,7 +58,7 @@ impl Window {
     /// Sets the bit of a number and returns its old value.
     fn set(&mut self, number: u32, to: bool) -> bool {
         let place = (number % NUMBER_WINDOW) as usize;
-        let Some(word) = self.seen.get_mut(place / 64) else {
+        let Some(word) = self.seen.get_mut(place / 64).invariant("each number has a bit") else {
             return true;
         };
         let bit = 1 << (place % 64);

@@ -18,6 +18,7 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::claims::{check_call, has_exited, not_decided, not_decided_before_leave};
 use crate::context::Context;
 use crate::hash;
+use crate::invariant::Invariant;
 use crate::tasks::registers::Finding;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -159,7 +160,14 @@ impl StoreClaims {
 
     /// Fails a call at its deadline. `obstacle` is why this node does not use the store.
     pub(super) fn time_out(&mut self, ctx: &mut Context, id: (u8, u64), obstacle: Option<&str>) {
-        let Some(call) = self.queues.get(&id.0).and_then(|it| it.calls.get(&id.1)) else { return };
+        let Some(call) = self
+            .queues
+            .get(&id.0)
+            .and_then(|it| it.calls.get(&id.1))
+            .invariant("a timer ends with its call")
+        else {
+            return;
+        };
         let why = match (obstacle, self.lane.failure(), call.rival) {
             (Some(obstacle), ..) => obstacle.to_owned(),
             (None, Some(failure), _) => format!("the arbiter has failed: {failure}"),
@@ -184,8 +192,12 @@ impl StoreClaims {
     }
 
     fn finish(&mut self, ctx: &mut Context, (index, caller): (u8, u64), result: Result<bool>) {
-        let Some(queue) = self.queues.get_mut(&index) else { return };
-        let Some(call) = queue.calls.remove(&caller) else { return };
+        let Some(queue) = self.queues.get_mut(&index).invariant("a call is in a queue") else {
+            return;
+        };
+        let Some(call) = queue.calls.remove(&caller).invariant("a call finishes once") else {
+            return;
+        };
         ctx.timers.disarm(Timer::StoreClaim(index, caller));
         // A call that has lost has read a later version than any that it tried to replace.
         if call.written.is_some() && result != Ok(false) {
@@ -231,7 +243,11 @@ impl StoreClaims {
         response: StoreResponse,
         may_decide: bool,
     ) {
-        let Some(Operation { index, write }) = self.operation.take() else { return };
+        let Some(Operation { index, write }) =
+            self.operation.take().invariant("a request has an operation")
+        else {
+            return;
+        };
         match (response, write) {
             (StoreResponse::Read(snapshot), None) => {
                 self.on_read(ctx, (began, now), index, snapshot, may_decide);

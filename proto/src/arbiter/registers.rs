@@ -14,6 +14,7 @@ use super::store::{Lane, RecordWrite, Snapshot, StoreResponse};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::task::TaskRecord;
 use crate::context::Context;
+use crate::invariant::Invariant;
 use crate::register::Content;
 use crate::tasks::operation::{Found, Verdict, task_record};
 use crate::tasks::registers::{Finding, Request, Response, full};
@@ -141,7 +142,7 @@ impl StoreRegisters {
         response: StoreResponse,
         may_decide: bool,
     ) {
-        match (self.in_flight.take(), response) {
+        match (self.in_flight.take().invariant("a response has a request"), response) {
             (Some(InFlight::Read(index)), StoreResponse::Read(snapshot)) => {
                 self.on_read(ctx, (began, now), (index, may_decide), snapshot);
             }

@@ -56,7 +56,9 @@ impl Arbiter {
 
     /// Returns the number of candidates whose turn comes before that of this node.
     fn rank(&self, ctx: &Context) -> u32 {
-        let Some(own) = ctx.members.get(SELF).map(|me| candidate_key(ctx, me)) else { return 0 };
+        let Some(own) = ctx.members.existing(SELF).map(|me| candidate_key(ctx, me)) else {
+            return 0;
+        };
         self.successors(ctx).filter(|(_, member)| candidate_key(ctx, member) < own).count() as u32
     }
 

@@ -147,6 +147,7 @@ impl Lane {
         name: Arc<str>,
         write: Option<RecordWrite>,
     ) {
+        debug_assert!(self.is_idle(), "a lane has one request in flight");
         let timeout = (lease * 3 / 10).saturating_mul(1 << self.timeouts.min(16));
         let timeout = timeout.min(lease.max(LONGEST_TIMEOUT));
         self.in_flight = Some((token, now, timeout, write.is_some()));

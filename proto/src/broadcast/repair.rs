@@ -83,6 +83,7 @@ impl RepairBuffer {
     fn remove(&mut self, key: Key) {
         let Some(stored) = self.stored.remove(&key) else { return };
         self.order.remove(&(stored.at, key));
+        debug_assert_eq!(self.order.len(), self.stored.len());
         self.bytes -= stored.record.bytes.len();
         self.shares.remove(key.0, stored.record.bytes.len());
         if self.stored.is_empty() {

@@ -23,6 +23,7 @@ use super::{Claims, RESEND, VOTE_VALID};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
 use crate::hash;
+use crate::invariant::Invariant;
 use crate::limits;
 use crate::members::{Member, MemberId};
 use crate::sorted::SortedMap;
@@ -170,8 +171,10 @@ impl Claims {
     /// Starts the next queued call if there is room. Returns whether there was one.
     pub(super) fn start_queued_call(&mut self, ctx: &mut Context, now: Time) -> bool {
         let calls = &mut self.calls;
+        debug_assert_eq!(calls.active + calls.queued.len(), calls.calls.len());
         let next = (calls.active < ACTIVE).then(|| calls.queued.pop_front()).flatten();
-        let Some((caller, mut call)) = next.and_then(|it| calls.calls.remove_entry(&it)) else {
+        let next = next.and_then(|it| calls.calls.remove_entry(&it).invariant("it is queued"));
+        let Some((caller, mut call)) = next else {
             return false;
         };
         call.is_active = true;
@@ -182,7 +185,10 @@ impl Claims {
 
     /// Continues a call, or ends it at its deadline.
     pub(crate) fn call_timer(&mut self, ctx: &mut Context, now: Time, caller: u64) {
-        let Some(call) = self.calls.calls.remove(&caller) else { return };
+        let Some(call) = self.calls.calls.remove(&caller).invariant("a timer ends with its call")
+        else {
+            return;
+        };
         if now < call.deadline {
             return self.advance(ctx, now, caller, call);
         }
@@ -192,6 +198,7 @@ impl Claims {
 
     /// Asks the keepers whose votes are missing, or yields to another caller.
     fn advance(&mut self, ctx: &mut Context, now: Time, caller: u64, mut call: Call) {
+        debug_assert!(call.is_active, "a queued call sends nothing");
         if let Some(remaining) = self.table.taken(now, call.key) {
             return self.lose(ctx, now, (caller, &call), remaining);
         }
@@ -264,7 +271,7 @@ impl Claims {
             if matches!(answer, Some((sent, ClaimAnswer::Granted)) if is_recent(sent)) {
                 continue;
             }
-            let Some(member) = ctx.members.get(id) else { continue };
+            let Some(member) = ctx.members.existing(id) else { continue };
             if call.answers.len() >= ANSWERS && !call.answers.contains_key(&member.short_id) {
                 call.answers.retain(|_, answer| answer.is_some_and(|(sent, _)| is_recent(sent)));
             }

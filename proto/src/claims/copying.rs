@@ -9,6 +9,7 @@ use std::time::Duration;
 use super::registers::next_page;
 use super::{Claims, RESEND, request};
 use crate::context::Context;
+use crate::invariant::Invariant;
 use crate::limits;
 use crate::members::{Member, MemberId};
 use crate::sorted::SortedMap;
@@ -182,7 +183,9 @@ impl Claims {
         source: u32,
         payload: Option<&[u8]>,
     ) {
-        let Some(pull) = self.pulls.0.get_mut(&source) else { return };
+        let Some(pull) = self.pulls.0.get_mut(&source).invariant("a stream has a copy") else {
+            return;
+        };
         pull.stream = None;
         if let Some(last_page) = pull.last_page.take() {
             let rows = payload.and_then(|payload| RegisterRow::take_all(payload).ok());
@@ -198,7 +201,7 @@ impl Claims {
     }
 
     fn on_page(&mut self, ctx: &mut Context, now: Time, source: u32, page: &Page) {
-        let Some(pull) = self.pulls.0.get(&source) else { return };
+        let Some(pull) = self.pulls.0.get(&source).invariant("a page has a copy") else { return };
         if page.next.is_some_and(|next| next <= pull.start) {
             ctx.stats.dropped_malformed += 1;
             return;
@@ -206,7 +209,9 @@ impl Claims {
         if !self.merge_copied(now, &page.rows) {
             return; // the page is requested again
         }
-        let Some(mut pull) = self.pulls.0.remove(&source) else { return };
+        let Some(mut pull) = self.pulls.0.remove(&source).invariant("a merge ends no copy") else {
+            return;
+        };
         if std::mem::replace(&mut pull.was_blank, page.blank) && !page.blank {
             return self.catch_up.forget(source); // the earlier pages may lack rows
         }
@@ -242,7 +247,9 @@ impl Claims {
         last_page: Page,
         start: Option<ClaimKey>,
     ) {
-        let Some(mut pull) = self.pulls.0.remove(&source) else { return };
+        let Some(mut pull) = self.pulls.0.remove(&source).invariant("a page has a copy") else {
+            return;
+        };
         let Some(start) = start else {
             self.on_voter_copied(ctx, now, source, (&pull, &last_page));
             return self.on_member_copied(ctx, now, source);

@@ -13,6 +13,7 @@ use super::keepers::{best, candidates_without};
 use super::{Claims, STREAM_ROWS, request};
 use crate::api::level::LogLevel;
 use crate::context::Context;
+use crate::invariant::Invariant;
 use crate::limits;
 use crate::sorted::SortedMap;
 use crate::time::Time;
@@ -122,8 +123,12 @@ impl Claims {
         to: u32,
         result: Option<bool>,
     ) {
-        let Some(handover) = &mut self.handover else { return };
-        let Some(push) = handover.pushes.get_mut(&to) else { return };
+        let Some(handover) = self.handover.as_mut().invariant("a stream has a handover") else {
+            return;
+        };
+        let Some(push) = handover.pushes.get_mut(&to).invariant("a stream has a push") else {
+            return;
+        };
         push.token = None;
         if result.is_some() {
             handover.progress = now;

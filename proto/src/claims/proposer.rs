@@ -11,6 +11,7 @@ use super::keepers::{best, candidates};
 use super::{Claims, Outgoing, RESEND, VOTE_VALID};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
+use crate::invariant::Invariant;
 use crate::limits;
 use crate::members::{Member, MemberId, SELF};
 use crate::register::{Ballot, Content, LINGER, Reading, Register, RegisterState};
@@ -149,6 +150,7 @@ impl Registers for Claims {
             if let Some(response) = self.proposer.responses.pop_front() {
                 return Some(response);
             }
+            debug_assert!(self.proposer.active <= self.proposer.queues.len());
             let has_capacity = self.proposer.active < ACTIVE;
             let key = has_capacity.then(|| self.proposer.waiting.pop_front()).flatten()?;
             if self.proposer.queues.get(&key).is_some_and(|queue| !queue.is_active) {
@@ -199,8 +201,10 @@ impl Claims {
 
     /// Starts the first request for a register.
     fn begin_turn(&mut self, ctx: &mut Context, now: Time, key: ClaimKey) {
-        let Some(queue) = self.proposer.queues.get_mut(&key) else { return };
-        let Some(request) = queue.requests.front() else { return };
+        let Some(queue) = self.proposer.queues.get_mut(&key).invariant("a turn has a queue") else {
+            return;
+        };
+        let Some(request) = queue.requests.front().invariant("no queue is empty") else { return };
         self.proposer.active += usize::from(!std::mem::replace(&mut queue.is_active, true));
         (queue.round, queue.conflicts) = (None, 0);
         queue.is_forced = request.has_written || request.operation.is_urgent();
@@ -243,7 +247,9 @@ impl Claims {
     }
 
     fn prepare(&mut self, ctx: &mut Context, now: Time, key: ClaimKey) {
-        let Some(queue) = self.proposer.queues.get(&key) else { return };
+        let Some(queue) = self.proposer.queues.get(&key).invariant("a turn has a queue") else {
+            return;
+        };
         let counter = (self.proposer.counter + 1).max(ctx.wall_micros(now));
         let ballot = Ballot { counter, proposer: ctx.short_id() };
         let proposal = Proposal::Prepare { is_forced: queue.is_forced };
@@ -259,7 +265,10 @@ impl Claims {
         (verdict, is_renewal): (Option<Verdict>, bool),
     ) {
         let (processes, proposer) = (self.voter_processes(ctx), &mut self.proposer);
-        let Some(queue) = proposer.queues.get_mut(&key) else { return };
+        let Some(queue) = proposer.queues.get_mut(&key).invariant("a turn has a queue") else {
+            return;
+        };
+        debug_assert!(queue.is_active, "only an active queue has rounds");
         if let (Some(request), true) = (queue.requests.front_mut(), verdict.is_some()) {
             request.has_written = true;
             proposer.written.remove(&key); // a ballot proposes only one content
@@ -286,7 +295,10 @@ impl Claims {
         let is_blocked = self.obstacle(ctx, now).is_some();
         let keepers = if is_blocked { Vec::new() } else { self.register_keepers(ctx, &key).0 };
         let queue = self.proposer.queues.get_mut(&key);
-        let Some(round) = queue.and_then(|queue| queue.round.as_mut()) else { return };
+        let Some(round) = queue.and_then(|queue| queue.round.as_mut()).invariant("a round is open")
+        else {
+            return;
+        };
         round.votes.retain(|_, (sent, _)| now.since(*sent) < VOTE_VALID);
         let is_missing = |keeper: &&Member| match round.votes.get(&keeper.short_id) {
             Some((sent, Vote::State(_) | Vote::Accepted)) => now.since(*sent) >= VOTE_VALID / 2,
@@ -303,7 +315,10 @@ impl Claims {
         ctx.timers.arm(now + round.poll, Timer::Register(key));
         round.poll = (2 * round.poll).min(if is_blocked { RESEND / 4 } else { RESEND });
         for (short_id, may_be_outdated) in missing {
-            let Some(to) = ctx.members.by_short_id(short_id) else { continue };
+            let Some(to) = ctx.members.by_short_id(short_id).invariant("a keeper is a member")
+            else {
+                continue;
+            };
             self.send(ctx, to, Outgoing::Register(message.clone()));
             if may_be_outdated && to != SELF {
                 let start = RowId { key: [u8::MAX; 16], caller: RowId::TAKEN };
@@ -318,7 +333,10 @@ impl Claims {
 
     /// Retransmits the request of a round, or begins the next round.
     pub(crate) fn register_timer(&mut self, ctx: &mut Context, now: Time, key: ClaimKey) {
-        let Some(queue) = self.proposer.queues.get(&key) else { return };
+        let Some(queue) = self.proposer.queues.get(&key).invariant("a timer ends with its turn")
+        else {
+            return;
+        };
         let processes = self.voter_processes(ctx);
         let is_open = |it: &Round| it.processes == processes && now.since(it.began) < ROUND_TIME;
         if !queue.round.as_ref().is_some_and(is_open) {
@@ -398,7 +416,9 @@ impl Claims {
         (ballot, reading): (Ballot, Reading),
         is_late: bool,
     ) -> bool {
-        let Some(request) = self.first(key) else { return false };
+        let Some(request) = self.first(key).invariant("a round has a request") else {
+            return false;
+        };
         let found = Found { content: &reading.latest, basis: now, least_token: ballot.counter };
         match request.operation.apply(ctx, found) {
             Err(error) => self.complete(ctx, key, now, Err(error)),
@@ -455,8 +475,10 @@ impl Claims {
 
     /// Ends a round that another proposer has disturbed, and waits for a random time.
     fn retry_later(&mut self, ctx: &mut Context, now: Time, key: ClaimKey, must_force: bool) {
-        let Some(queue) = self.proposer.queues.get_mut(&key) else { return };
-        let Some(round) = queue.round.take() else { return };
+        let Some(queue) = self.proposer.queues.get_mut(&key).invariant("a turn has a queue") else {
+            return;
+        };
+        let Some(round) = queue.round.take().invariant("a round is open") else { return };
         let window = (2 * now.since(round.began)).max(FIRST_WINDOW);
         // A holder retries sooner than the callers that disturb it.
         let is_urgent = queue.requests.front().is_some_and(|it| it.operation.is_urgent());
@@ -470,6 +492,7 @@ impl Claims {
 
     fn complete(&mut self, ctx: &mut Context, key: ClaimKey, basis: Time, result: Result<Verdict>) {
         let request = self.proposer.queues.get_mut(&key).and_then(|it| it.requests.pop_front());
+        debug_assert!(request.is_some(), "a round has a request");
         self.proposer.responses.extend(request.map(|request| request.response(basis, result)));
         self.end_turn(ctx, key);
     }
@@ -477,7 +500,9 @@ impl Claims {
     /// Lets the next request take its turn, after the first one was removed.
     fn end_turn(&mut self, ctx: &mut Context, key: ClaimKey) {
         let proposer = &mut self.proposer;
-        let Some(queue) = proposer.queues.get_mut(&key) else { return };
+        let Some(queue) = proposer.queues.get_mut(&key).invariant("a turn has a queue") else {
+            return;
+        };
         ctx.timers.disarm(Timer::Register(key));
         queue.round = None;
         let was_active = std::mem::take(&mut queue.is_active);

@@ -9,6 +9,7 @@ use super::registers::next_page;
 use super::{Claims, request};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
+use crate::invariant::Invariant;
 use crate::limits;
 use crate::register::Register;
 use crate::sorted::SortedMap;
@@ -99,7 +100,10 @@ impl Claims {
         (ticket, token): (u64, u64),
         payload: Option<&[u8]>,
     ) {
-        let Some(mut survey) = self.surveys.open.remove(&ticket) else { return };
+        let Some(mut survey) = self.surveys.open.remove(&ticket).invariant("a stream has a survey")
+        else {
+            return;
+        };
         if let Some(member) = survey.exchanges.remove(&token) {
             survey.add(ctx, now, member, payload);
         }

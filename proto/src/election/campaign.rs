@@ -12,6 +12,7 @@ use crate::election::rules::{
 use crate::election::succession::Succession;
 use crate::election::transfer::{LeadershipTransfer, Release};
 use crate::election::{Effects, Election, LocalState, bit, wall_term};
+use crate::invariant::Invariant;
 use crate::limits::TERMS_PER_MILLI;
 use crate::output::Notice;
 use crate::time::Time;
@@ -260,7 +261,10 @@ impl Election {
 
     /// Sends the present message of the open round to every lighthouse that has not answered it.
     fn send_round(&mut self, ctx: &mut Context, now: Time) {
-        let Some(candidate) = &self.campaign.candidate else { return };
+        let Some(candidate) = self.campaign.candidate.as_ref().invariant("a round has a candidate")
+        else {
+            return;
+        };
         let Some((prepare, accept)) = candidate.round(now) else { return };
         let unanswered = candidate.unanswered();
         self.campaign.resend_at = now + RESEND;
@@ -398,6 +402,7 @@ impl Election {
         let campaign = &mut self.campaign;
         let lease = campaign.candidate.as_ref().and_then(|it| it.leads(now, &self.timing));
         let Some((term, until)) = lease else { return };
+        debug_assert!(now < until, "a reported lease is valid");
         campaign.failures = 0;
         let is_durable = campaign.durable.count_ones() as usize >= quorum;
         let quality = if is_durable { TermQuality::Durable } else { TermQuality::ClockFloor };

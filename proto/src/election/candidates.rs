@@ -47,7 +47,7 @@ impl Election {
 
     /// Returns the number of candidates that campaign before this node.
     pub(super) fn own_rank(&self, ctx: &Context) -> usize {
-        let Some(me) = ctx.members.get(SELF) else { return 0 };
+        let Some(me) = ctx.members.existing(SELF) else { return 0 };
         rank(&key(ctx, me), self.candidates(ctx).map(|(_, member)| key(ctx, member)))
     }
 

@@ -11,6 +11,7 @@ use crate::context::Context;
 use crate::election::messages::own_owner;
 use crate::election::rules::{Ballot, Flaws, HighestTerm, majority};
 use crate::election::{Election, VoteState, bit};
+use crate::invariant::Invariant;
 use crate::members::MemberId;
 use crate::time::Time;
 use crate::wire::ElectionMessage;
@@ -131,7 +132,9 @@ impl Election {
         if self.persist_recovered_term(ctx, now) {
             return;
         }
-        let Some(recovery) = self.recovery() else { return };
+        let Some(recovery) = self.recovery().invariant("only a written term ends it") else {
+            return;
+        };
         if now < recovery.next {
             return;
         }

@@ -11,6 +11,7 @@ use crate::election::rules::{
 };
 use crate::election::succession::Legacy;
 use crate::election::{Effects, Election, LocalState, StoredTerm, TermFile};
+use crate::invariant::Invariant;
 use crate::job_leases::JobRecords;
 use crate::members::MemberId;
 use crate::output::Transmit;
@@ -270,7 +271,9 @@ impl Election {
         if self.configuration == file.configuration {
             self.finish_recovery(ctx, file.floor);
         }
-        let Some(voter) = &mut self.voter else { return Effects::default() };
+        let Some(voter) = self.voter.as_mut().invariant("a recovery keeps its voter") else {
+            return Effects::default();
+        };
         let Some(grant) = voter.acceptor.on_persisted(now, file.floor) else {
             return Effects::default();
         };

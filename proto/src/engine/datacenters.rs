@@ -214,7 +214,7 @@ impl Engine {
 
     fn place_as_bridge(&self, number: u8) -> usize {
         let score = |name: &str| hash::bridge(number, name);
-        let Some(me) = self.ctx.members.get(SELF) else { return usize::MAX };
+        let Some(me) = self.ctx.members.existing(SELF) else { return usize::MAX };
         let mine = score(&me.identity.name);
         self.near_others().filter(|(_, member)| score(&member.identity.name) > mine).count()
     }
@@ -499,7 +499,7 @@ impl Engine {
 
     /// Returns a member of a lost datacenter to ALIVE, as the same instance.
     pub(super) fn restore(&mut self, now: Time, id: MemberId) {
-        let Some(member) = self.ctx.members.get(id) else { return };
+        let Some(member) = self.ctx.members.existing(id) else { return };
         let (before, incarnation) = (public_status(member.status), member.incarnation);
         let separated = self.separated_since(id);
         self.set_status(now, id, Status::Alive, incarnation, 0);

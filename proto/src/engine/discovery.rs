@@ -299,7 +299,7 @@ impl Engine {
     /// Removes the added address, or the added text that equals its name, once a member has
     /// answered.
     pub(super) fn settle_named(&mut self, id: MemberId) {
-        let Some(member) = self.ctx.members.get(id) else {
+        let Some(member) = self.ctx.members.existing(id) else {
             return;
         };
         let (name, address) = (Arc::clone(&member.identity.name), member.address());

@@ -10,6 +10,7 @@ use super::Engine;
 use super::merge::{UpdateSource, run_of};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::node::Node;
+use crate::invariant::Invariant;
 use crate::limits;
 use crate::members::{Member, MemberId};
 use crate::sorted::SortedMap;
@@ -97,7 +98,8 @@ impl Forgotten {
     /// Adds waiting tombstones to a datagram.
     pub(super) fn write(&mut self, now: Time, packet: &mut PacketWriter<'_>) {
         for _ in 0..self.queue.len() {
-            let Some(entry) = self.queue.front().and_then(|name| self.entries.get_mut(name)) else {
+            let entry = self.queue.front().and_then(|name| self.entries.get_mut(name));
+            let Some(entry) = entry.invariant("a queued name has a tombstone") else {
                 return;
             };
             if !packet.push(&entry.record(now)) {

@@ -75,7 +75,7 @@ impl Engine {
     /// Gossips the record of a new member, unless it came with this node's first table (`gossips` is false)
     /// or this node waits for the end of a wave.
     pub(super) fn spread_join(&mut self, now: Time, id: MemberId, gossips: bool) {
-        let Some(member) = self.ctx.members.get(id) else { return };
+        let Some(member) = self.ctx.members.existing(id) else { return };
         let (generation, is_near) = (member.identity.generation, self.is_near(member));
         let is_recent = generation.saturating_add(RECENT_MILLIS) >= self.ctx.wall_millis(now);
         if is_near && (gossips || is_recent) {

@@ -46,7 +46,7 @@ impl Engine {
 
     /// Changes this node's metadata. The caller has checked its length.
     pub fn set_meta(&mut self, now: Time, meta: &[u8]) {
-        let Some(me) = self.ctx.members.get(SELF) else { return };
+        let Some(me) = self.ctx.members.existing(SELF) else { return };
         let mut map = BTreeMap::clone(me.tags.map());
         map.remove(META_TAG);
         let map = with_meta(map, meta);
@@ -151,7 +151,7 @@ impl Engine {
 
     /// Changes this node's address. Other members learn of it as they learn of changed tags.
     pub fn move_to(&mut self, now: Time, address: SocketAddr) {
-        let Some(before) = self.ctx.members.get(SELF).map(Member::address) else { return };
+        let Some(before) = self.ctx.members.existing(SELF).map(Member::address) else { return };
         if before == address {
             return;
         }

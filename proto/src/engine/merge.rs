@@ -11,6 +11,7 @@ use std::sync::Arc;
 use super::Engine;
 use crate::api::event::Event;
 use crate::api::node::NodeStatus;
+use crate::invariant::Invariant;
 use crate::limits;
 use crate::members::{Member, MemberId, SELF, public_status};
 use crate::time::Time;
@@ -84,7 +85,7 @@ impl Engine {
             self.add_new_member(now, record, source);
             return Applied::Silently;
         };
-        let Some(member) = self.ctx.members.get(id) else {
+        let Some(member) = self.ctx.members.existing(id) else {
             return Applied::Silently;
         };
         match run_of(&record.identity).cmp(&run_of(&member.identity)) {
@@ -208,9 +209,10 @@ impl Engine {
         record: &MemberRecord,
         source: UpdateSource,
     ) {
-        let Some(old) = self.ctx.members.get(id) else {
+        let Some(old) = self.ctx.members.existing(id) else {
             return;
         };
+        debug_assert_ne!(id, SELF, "no record replaces the local node");
         let (was, old_address) = (public_status(old.status), old.address());
         let before = (old.healthy_since, old.has_returned);
         // The process has only raised its generation, to override an earlier instance. It keeps
@@ -260,7 +262,7 @@ impl Engine {
         record: &MemberRecord,
         source: UpdateSource,
     ) -> Applied {
-        let Some(member) = self.ctx.members.get(id) else {
+        let Some(member) = self.ctx.members.existing(id) else {
             return Applied::Silently;
         };
         let (status, incarnation) = (member.status, member.incarnation);
@@ -305,9 +307,10 @@ impl Engine {
         record: &MemberRecord,
         source: UpdateSource,
     ) {
-        let Some(member) = self.ctx.members.get(id) else {
+        let Some(member) = self.ctx.members.existing(id) else {
             return;
         };
+        debug_assert_ne!(member.status, Status::Left, "an instance that has left never returns");
         let (before, datacenter) = (public_status(member.status), member.datacenter);
         let separated = self.separated_since(id);
         let moved = !self.is_behind(id, record) && self.relocate(id, record.address);
@@ -411,6 +414,7 @@ impl Engine {
             if !member.is_healthy() {
                 (member.healthy_since, member.has_returned) = (now, true);
             }
+            debug_assert!(incarnation >= member.incarnation, "an incarnation never falls");
             member.status = status;
             member.incarnation = incarnation;
             member.since = now;
@@ -436,7 +440,7 @@ impl Engine {
     /// Publishes a change of a member's status that the table already contains.
     pub(super) fn emit_status(&mut self, id: MemberId, previous: NodeStatus) {
         self.end_pending_leave(id);
-        let Some(node) = self.ctx.node(id) else { return };
+        let Some(node) = self.ctx.node(id).invariant("only a member has a status") else { return };
         let (status, source) = (node.status, Arc::clone(&node.status_source));
         if status != previous {
             self.tell_datacenter(id);

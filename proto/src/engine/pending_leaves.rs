@@ -88,7 +88,8 @@ impl Engine {
         let Some(node) = self.ctx.node(id).filter(|_| !is_complete) else {
             return self.emit_status(id, previous);
         };
-        let Some(origin) = self.ctx.members.get(id).map(|member| member.identity.clone()) else {
+        let Some(origin) = self.ctx.members.existing(id).map(|member| member.identity.clone())
+        else {
             return;
         };
         let (status, source) = (node.status, std::sync::Arc::clone(&node.status_source));

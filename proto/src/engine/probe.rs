@@ -878,7 +878,8 @@ impl Engine {
 
     /// Redirects the program's pings of a member to its new instance.
     pub(super) fn repeat_pings(&mut self, now: Time, id: MemberId) {
-        let Some((short_id, address)) = self.ctx.members.get(id).map(|m| (m.short_id, m.address()))
+        let Some((short_id, address)) =
+            self.ctx.members.existing(id).map(|m| (m.short_id, m.address()))
         else {
             return;
         };

@@ -269,7 +269,7 @@ impl Engine {
 
     /// Adds witnesses to the suspicion of a member, and gossips it if it has new ones.
     fn merge_suspicion(&mut self, now: Time, id: MemberId, witnesses: WitnessSet, source: u32) {
-        let Some(member) = self.ctx.members.get(id) else {
+        let Some(member) = self.ctx.members.existing(id) else {
             return;
         };
         let before = public_status(member.status);
@@ -376,7 +376,7 @@ impl Engine {
     /// Applies a DEAD record of another member. It is accepted if this node has suspected the
     /// member for at least half the timeout; otherwise this node checks the member itself.
     pub(super) fn apply_death(&mut self, now: Time, id: MemberId, record: &MemberRecord) {
-        let Some(member) = self.ctx.members.get(id) else {
+        let Some(member) = self.ctx.members.existing(id) else {
             return;
         };
         let before = public_status(member.status);
@@ -512,7 +512,7 @@ impl Engine {
     }
 
     fn declare_dead(&mut self, now: Time, id: MemberId) {
-        let Some(member) = self.ctx.members.get(id) else {
+        let Some(member) = self.ctx.members.existing(id) else {
             return;
         };
         let (before, incarnation) = (public_status(member.status), member.incarnation);

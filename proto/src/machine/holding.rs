@@ -12,6 +12,7 @@ use crate::api::level::LogLevel;
 use crate::api::validity::TermQuality;
 use crate::context::Context;
 use crate::election::not_leader;
+use crate::invariant::Invariant;
 use crate::members::SELF;
 use crate::output::Notice;
 use crate::sorted::SortedMap;
@@ -205,7 +206,8 @@ impl MachineLock {
     }
 
     fn begin_leading(&mut self, ctx: &mut Context, now: Time, term: u64) {
-        let Some(holding) = &mut self.holding else { return };
+        let Some(holding) = self.holding.as_mut().invariant("only a holder leads") else { return };
+        debug_assert!(!holding.is_deputy, "a deputy never leads");
         holding.leads = true;
         holding.renew(ctx, now, term);
         let name = ctx.me().identity.name;
@@ -314,13 +316,16 @@ impl MachineLock {
     /// Passes the lock to a node that wants it more, or renews the lease. Returns the time of the next
     /// check.
     fn update_active(&mut self, ctx: &mut Context, now: Time, (term, until): (u64, Time)) -> Time {
-        let Some(holding) = &mut self.holding else { return Time::NEVER };
+        let Some(holding) = self.holding.as_mut().invariant("only a holder is active") else {
+            return Time::NEVER;
+        };
         let lease = ctx.settings.leader_lease();
         let keeps = !holding.leads || ctx.me().candidacy.seeks || now < holding.keeps_until;
         if let Some(successor) = holding.first_waiting(ctx).filter(|_| !keeps) {
             self.release(ctx, successor, Some((LogLevel::Info, "another program waits")));
             return Time::NEVER;
         }
+        debug_assert!(now < until, "an expired lease is never renewed");
         let mut remaining = until.since(now);
         if remaining <= lease - lease / 3 {
             holding.renew(ctx, now, term);

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use crate::api::node::Node;
 use crate::hash::{self, TableDigest};
+use crate::invariant::Invariant;
 use crate::limits;
 use crate::members::groups::Groups;
 use crate::members::hash_index::{HashIndex, Slots};
@@ -130,6 +131,7 @@ impl Members {
             self.slots.push(None);
             self.slots.len() - 1
         });
+        debug_assert_eq!(self.by_name(&member.identity.name), None, "names are unique");
         self.tombstones.remove(&member.identity.name);
         if let Some(digested) = member.digested() {
             self.digest.toggle(digested.digest());
@@ -148,6 +150,7 @@ impl Members {
     }
 
     pub(crate) fn remove(&mut self, id: MemberId) -> Option<Member> {
+        debug_assert_ne!(id, SELF, "the local node stays in the table");
         let member = self.slots.get_mut(id)?.take()?;
         self.names.remove(id, &*member.identity.name);
         self.unindex(id, member.address(), member.short_id);
@@ -160,6 +163,7 @@ impl Members {
         self.groups.change(Some((member.datacenter, member.status)), None);
         self.stamp += 1;
         self.free.push(id);
+        debug_assert_eq!(self.counts.iter().sum::<usize>(), self.len());
         self.removed.push(Arc::clone(&member.identity.name));
         Some(*member)
     }
@@ -192,6 +196,14 @@ impl Members {
 
     pub(crate) fn tombstones(&self) -> usize {
         self.tombstones.len()
+    }
+
+    /// Like [`get`](Self::get), for an id that was found during the present input. A debug build panics if
+    /// the member is missing. Use `get` for a stored id, whose member may have been removed.
+    #[inline]
+    #[track_caller]
+    pub(crate) fn existing(&self, id: MemberId) -> Option<&Member> {
+        self.get(id).invariant("the member is in the table")
     }
 
     pub(crate) fn by_name(&self, name: &str) -> Option<MemberId> {
@@ -311,7 +323,7 @@ impl Members {
 
     fn count(&mut self, status: Status, by: isize) {
         if let Some(count) = self.counts.get_mut(usize::from(status as u8)) {
-            *count = count.saturating_add_signed(by);
+            *count = count.checked_add_signed(by).invariant("each member was counted").unwrap_or(0);
         }
     }
 

@@ -246,6 +246,7 @@ impl Tasks {
         if call.is_dropped && call.request.is_none() && next == Time::NEVER {
             self.calls.remove(&id);
         }
+        debug_assert!(self.turns.len() <= self.calls.len(), "a call has at most one turn");
         if has_changed {
             self.changed.insert(id);
         }

@@ -15,6 +15,7 @@ use std::time::Duration;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::event::Event;
 use crate::context::Context;
+use crate::invariant::Invariant;
 use crate::limits;
 use crate::members::{MemberId, SELF};
 use crate::output::{Notice, StreamFailure, StreamKind, Transmit};
@@ -203,7 +204,7 @@ impl Unicast {
             self.end(ctx, now, sequence, false);
             return;
         };
-        let Some(message) = self.queues.get_mut(sequence) else {
+        let Some(message) = self.queues.get_mut(sequence).invariant("it has a destination") else {
             return;
         };
         let next = (now + message.retry_interval).min(message.deadline);

@@ -14,6 +14,7 @@ use std::io;
 use std::time::Duration;
 
 use super::{Input, MachineInput, Plan};
+use crate::invariant::Invariant;
 use crate::time::Time;
 use held::Held;
 pub use host::LockHost;
@@ -197,7 +198,9 @@ impl<S> LockSockets<S> {
         visits: &Visits,
         inputs: &mut Vec<Input>,
     ) -> io::Result<Standing> {
-        let Some(held) = &mut self.held else { return Ok(Standing::Unsure) };
+        let Some(held) = self.held.as_mut().invariant("the caller is a holder") else {
+            return Ok(Standing::Unsure);
+        };
         let is_deputy = held.is_deputy();
         if is_deputy && visits.has_new_link {
             return Ok(Standing::Lost("another node has taken over"));
@@ -310,6 +313,7 @@ impl<S> LockSockets<S> {
 
     /// Connects to all slots, and reports the new role to the engine.
     fn begin<H: LockHost<Socket = S>>(&mut self, host: &H, mut held: Held<S>) -> io::Result<()> {
+        debug_assert!(self.held.is_none(), "a node takes the lock once");
         held.search(host, &self.place, self.slot.number)?;
         // Another node may have held the lock since the slot was last read.
         let mut inputs = Vec::new();
