@@ -13,6 +13,7 @@ use crate::context::Context;
 use crate::limits;
 use crate::members::{Member, MemberId, SELF};
 use crate::output::Notice;
+use crate::retransmit::Retransmit;
 use crate::secure::{KeyId, KeyRing};
 use crate::sorted::SortedMap;
 use crate::time::Time;
@@ -24,7 +25,7 @@ const BATCH: usize = 64;
 /// Interval between two batches.
 const BATCH_INTERVAL: Duration = Duration::from_millis(50);
 /// Interval after which a member is asked again if its answer is missing or not the expected one.
-const REPEAT_INTERVAL: Duration = Duration::from_millis(400);
+const RESEND: Duration = Duration::from_millis(400);
 /// Maximum number of member names in one part of an error text.
 const NAMES_SHOWN: usize = 8;
 
@@ -57,7 +58,7 @@ struct Survey {
 }
 
 struct Asked {
-    at: Time,
+    resend: Retransmit,
     /// The last answer.
     ids: Option<KeyIds>,
 }
@@ -203,11 +204,12 @@ impl Survey {
             let Some(member) = ctx.members.existing(*id) else { continue };
             let (short_id, to) = (member.short_id, member.address());
             let asked = self.asked.get(&short_id);
-            if asked.is_some_and(|asked| now.since(asked.at) < REPEAT_INTERVAL) {
+            if asked.is_some_and(|asked| !asked.resend.is_due(now)) {
                 continue;
             }
             let ids = asked.and_then(|asked| asked.ids);
-            self.asked.insert(short_id, Asked { at: now, ids });
+            let resend = Retransmit::every(RESEND).starting_at(now + RESEND);
+            self.asked.insert(short_id, Asked { resend, ids });
             ctx.send(to, &message);
             count += 1;
             if count == BATCH {

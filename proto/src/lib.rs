@@ -35,6 +35,7 @@ mod ordered;
 pub mod output;
 mod quorum;
 mod register;
+mod retransmit;
 mod roles;
 mod rtt;
 pub mod secure;

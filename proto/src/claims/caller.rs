@@ -19,13 +19,14 @@ use std::time::Duration;
 
 use super::keepers::has_exited;
 use super::reports::Outcome;
-use super::{Claims, RESEND, VOTE_VALID};
+use super::{Claims, VOTE_RESEND, VOTE_VALID};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
 use crate::hash;
 use crate::invariant::Invariant;
 use crate::limits;
 use crate::members::{Member, MemberId};
+use crate::retransmit::Retransmit;
 use crate::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -34,11 +35,9 @@ use crate::wire::{Bid, ClaimAnswer, ClaimKey, ClaimMessage};
 /// Maximum number of calls that send messages at the same time. More would overflow the socket
 /// buffers of the keepers.
 const ACTIVE: usize = 64;
-/// Time before the first repetition of a question. It doubles up to [`RESEND`].
-const FIRST_POLL: Duration = Duration::from_millis(10);
-/// The longest such time while other callers are about to return their votes to this one. They pause
-/// only briefly before they ask again.
-const QUICK_POLL: Duration = Duration::from_millis(20);
+/// Longest retransmission interval while other callers are about to return their votes to this one.
+/// They pause only briefly before they ask again.
+const QUICK_RESEND: Duration = Duration::from_millis(20);
 /// Time after which a caller returns its votes in favour of a caller with a lower number. It doubles
 /// each time, so that it soon exceeds any round trip.
 const FIRST_PATIENCE: Duration = Duration::from_millis(50);
@@ -72,7 +71,7 @@ struct Call {
     /// The keepers that were asked, by short id, with their last answer in this attempt and the time
     /// of its question.
     answers: SortedMap<u32, Option<(Time, ClaimAnswer)>>,
-    poll: Duration,
+    resend: Retransmit,
     patience: Duration,
     /// Another caller that has enough votes, and since when.
     rival: Option<(Bid, Time)>,
@@ -133,7 +132,7 @@ impl Claims {
             began: None,
             voters: 0,
             answers: SortedMap::new(),
-            poll: FIRST_POLL,
+            resend: VOTE_RESEND,
             patience: FIRST_PATIENCE,
             rival: None,
         };
@@ -202,23 +201,23 @@ impl Claims {
         if let Some(remaining) = self.table.taken(now, call.key) {
             return self.lose(ctx, now, (caller, &call), remaining);
         }
-        let pause = if self.obstacle(ctx, now).is_some() {
-            FIRST_PATIENCE
+        let next = if self.obstacle(ctx, now).is_some() {
+            now + FIRST_PATIENCE
         } else if self.must_yield(ctx, now, caller, &call) {
             self.end_attempt(ctx, now, (caller, &call), Outcome::Lost(Duration::ZERO));
             call.began = None;
             let pause = call.patience / 4;
             call.patience = (2 * call.patience).min(VOTE_VALID);
-            pause + Duration::from_micros(ctx.below(pause.as_micros() as u64))
+            now + pause + Duration::from_micros(ctx.below(pause.as_micros() as u64))
         } else {
             self.ask(ctx, now, caller, &mut call);
-            let pause = call.poll;
-            let longest =
-                if self.has_priority(ctx, now, caller, &call) { QUICK_POLL } else { RESEND };
-            call.poll = (2 * pause).min(longest);
-            pause
+            let next = call.resend.on_sent(now);
+            if self.has_priority(ctx, now, caller, &call) {
+                call.resend.shorten(QUICK_RESEND);
+            }
+            next
         };
-        ctx.timers.arm(call.deadline.min(now + pause), Timer::Claim(caller));
+        ctx.timers.arm(call.deadline.min(next), Timer::Claim(caller));
         self.calls.calls.insert(caller, call);
     }
 
@@ -261,7 +260,7 @@ impl Claims {
     fn ask(&mut self, ctx: &mut Context, now: Time, caller: u64, call: &mut Call) {
         if !self.is_open(now, call) {
             call.attempt += 1;
-            (call.began, call.voters, call.poll) = (Some(now), self.voters.digest, FIRST_POLL);
+            (call.began, call.voters, call.resend) = (Some(now), self.voters.digest, VOTE_RESEND);
             call.answers.values_mut().for_each(|answer| *answer = None);
         }
         let Call { key, voters, remember, .. } = *call;

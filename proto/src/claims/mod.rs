@@ -32,6 +32,7 @@ pub use table::{ClaimWrite, Memory, StoredClaims};
 use crate::context::Context;
 use crate::members::{MemberId, SELF};
 use crate::output::{StreamKind, Transmit};
+use crate::retransmit::Retransmit;
 use crate::time::Time;
 use crate::wire::claims::{HAS_REGISTERS, Page, RowsRequest, SERVES_STREAMS};
 use crate::wire::registers::RegisterRow;
@@ -54,6 +55,8 @@ use table::Table;
 const VOTE_VALID: Duration = Duration::from_secs(1);
 /// Interval at which an unanswered message is repeated.
 const RESEND: Duration = Duration::from_millis(200);
+/// The timer of a request for votes.
+const VOTE_RESEND: Retransmit = Retransmit::doubling(Duration::from_millis(10), RESEND);
 /// Maximum number of rows in one exchange over a stream. It limits how long the engine is busy.
 const STREAM_ROWS: usize = 4096;
 

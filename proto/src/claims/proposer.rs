@@ -8,13 +8,14 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use super::keepers::{best, candidates};
-use super::{Claims, Outgoing, RESEND, VOTE_VALID};
+use super::{Claims, Outgoing, RESEND, VOTE_RESEND, VOTE_VALID};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
 use crate::invariant::Invariant;
 use crate::limits;
 use crate::members::{Member, MemberId, SELF};
 use crate::register::{Ballot, Content, LINGER, Reading, Register, RegisterState};
+use crate::retransmit::Retransmit;
 use crate::sorted::SortedMap;
 use crate::tasks::operation::{Found, Step, Verdict};
 use crate::tasks::registers::{Finding, Inspection, Registers, Request, Response, full};
@@ -26,8 +27,6 @@ use crate::wire::{ClaimKey, ClaimMessage, RowId};
 /// Maximum number of registers with a round, apart from urgent ones. More would overflow the socket buffers
 /// of the keepers.
 const ACTIVE: usize = 64;
-/// Time before the first retransmission. It doubles up to [`RESEND`].
-const FIRST_POLL: Duration = Duration::from_millis(10);
 /// Bounds of the window in which a request is retried after a conflict. It doubles each time.
 const FIRST_WINDOW: Duration = Duration::from_millis(1);
 const LONGEST_WINDOW: Duration = Duration::from_millis(500);
@@ -52,7 +51,7 @@ struct Round {
     began: Time,
     /// The last response of each keeper by short id, with the time of its request.
     votes: SortedMap<u32, (Time, Vote)>,
-    poll: Duration,
+    resend: Retransmit,
 }
 
 /// The requests for one register.
@@ -285,7 +284,7 @@ impl Claims {
             processes,
             began: now,
             votes: SortedMap::new(),
-            poll: FIRST_POLL,
+            resend: VOTE_RESEND,
         });
         self.transmit(ctx, now, key);
     }
@@ -305,15 +304,18 @@ impl Claims {
             Some(_) | None => true,
         };
         let may_be_outdated = |keeper: &Member| {
-            round.poll > 2 * FIRST_POLL && !round.votes.contains_key(&keeper.short_id)
+            round.resend.interval() > 2 * VOTE_RESEND.interval()
+                && !round.votes.contains_key(&keeper.short_id)
         };
         let missing = keepers.into_iter().filter(is_missing);
         let missing: Vec<_> = missing.map(|it| (it.short_id, may_be_outdated(it))).collect();
         let Round { voters, ballot, .. } = *round;
         let body = Body::Request { voters, ballot, proposal: round.proposal.clone() };
         let message = RegisterMessage { key, round: round.number, sent: now.0, body };
-        ctx.timers.arm(now + round.poll, Timer::Register(key));
-        round.poll = (2 * round.poll).min(if is_blocked { RESEND / 4 } else { RESEND });
+        ctx.timers.arm(round.resend.on_sent(now), Timer::Register(key));
+        if is_blocked {
+            round.resend.shorten(RESEND / 4);
+        }
         for (short_id, may_be_outdated) in missing {
             let Some(to) = ctx.members.by_short_id(short_id).invariant("a keeper is a member")
             else {

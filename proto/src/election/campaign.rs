@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::RESEND;
 use crate::api::level::LogLevel;
 use crate::api::validity::TermQuality;
 use crate::context::Context;
@@ -15,12 +16,11 @@ use crate::election::{Effects, Election, LocalState, bit, wall_term};
 use crate::invariant::Invariant;
 use crate::limits::TERMS_PER_MILLI;
 use crate::output::Notice;
+use crate::retransmit::Retransmit;
 use crate::time::Time;
 use crate::wire::{ElectionMessage, NO_DATACENTER};
 use crate::work::assignment::TERM_STEP;
 
-/// Interval at which a candidate repeats a message that a lighthouse has not answered.
-const RESEND: Duration = Duration::from_millis(100);
 /// Maximum random delay after the first round in which candidates rejected each other. The maximum
 /// doubles with each further round.
 const FIRST_BACK_OFF: Duration = Duration::from_millis(100);
@@ -44,7 +44,7 @@ pub(super) struct Campaign {
     pre_voted: bool,
     /// Whether a lighthouse reported a free lease since the last round began.
     pub(super) lease_free: bool,
-    resend_at: Time,
+    resend: Retransmit,
     round_began: Time,
     /// Time of the last answer to Prepare in the open round; `round_began` if there is none.
     answered: Time,
@@ -69,7 +69,7 @@ impl Campaign {
             next_round: now,
             pre_voted: false,
             lease_free: false,
-            resend_at: Time::NEVER,
+            resend: Retransmit::every(RESEND),
             round_began: now,
             answered: now,
             renew_at: Time::NEVER,
@@ -88,7 +88,8 @@ impl Campaign {
             candidate.change_list(voters);
         }
         (self.pre_voted, self.lease_free, self.durable, self.failures) = (false, false, 0, 0);
-        (self.resend_at, self.renew_at) = (Time::NEVER, Time::NEVER);
+        self.resend.stop();
+        self.renew_at = Time::NEVER;
     }
 
     /// Returns the time of the next thing to do.
@@ -97,7 +98,8 @@ impl Campaign {
         let Some(candidate) = &self.candidate else {
             return release.min(self.next_round.max(now));
         };
-        let round = candidate.round_deadline().map_or(Time::NEVER, |at| at.min(self.resend_at));
+        let round =
+            candidate.round_deadline().map_or(Time::NEVER, |at| at.min(self.resend.deadline()));
         let lease_end = self.term.and(candidate.led_until(timing)).unwrap_or(Time::NEVER);
         let next_round = match (self.term, candidate.round_deadline()) {
             (Some(_), None) => self.renew_at,
@@ -154,7 +156,7 @@ impl Election {
         let campaign = &self.campaign;
         let is_open = campaign.candidate.as_ref().is_some_and(|it| it.round_deadline().is_some());
         if is_open {
-            if now >= campaign.resend_at {
+            if campaign.resend.is_due(now) {
                 self.send_round(ctx, now);
             }
         } else if self.is_leading() {
@@ -267,7 +269,7 @@ impl Election {
         };
         let Some((prepare, accept)) = candidate.round(now) else { return };
         let unanswered = candidate.unanswered();
-        self.campaign.resend_at = now + RESEND;
+        self.campaign.resend.on_sent(now);
         let message = accept.map_or(ElectionMessage::Prepare(prepare), ElectionMessage::Accept);
         self.send_to_voters(ctx, unanswered, message);
     }
@@ -339,7 +341,7 @@ impl Election {
         if ahead == 0 || self.campaign.term == Some(term) {
             self.send_round(ctx, now);
         } else {
-            self.campaign.resend_at = now + Duration::from_millis(ahead);
+            self.campaign.resend.schedule(now + Duration::from_millis(ahead));
         }
     }
 

@@ -20,6 +20,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::RESEND;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::level::LogLevel;
 use crate::api::lighthouses::LighthouseEntry;
@@ -35,12 +36,11 @@ use crate::election::{Effects, Election, LocalState, bit, index_of, names};
 use crate::limits;
 use crate::members::{Member, MemberId, SELF};
 use crate::output::{Notice, Transmit};
+use crate::retransmit::Retransmit;
 use crate::time::Time;
 use crate::token_bucket::Bucket;
 use crate::wire::{ElectionMessage, NO_DATACENTER};
 
-/// Interval at which the leader repeats an unanswered message while a change is under way.
-const RESEND: Duration = Duration::from_millis(100);
 /// Number of members that get a new list in each round of updates.
 const FANOUT: usize = 3;
 /// Interval between two rounds of updates after a change.
@@ -72,8 +72,8 @@ pub(super) struct LighthouseList {
     rewrite_at: Time,
     /// The state of this node as the leader.
     proposal: Proposal,
-    /// Time at which the leader sends its next message.
-    next: Time,
+    /// When the leader sends its next message.
+    resend: Retransmit,
     updates: Updates,
 }
 
@@ -118,7 +118,7 @@ impl LighthouseList {
             written: true,
             rewrite_at: Time::NEVER,
             proposal: Proposal::default(),
-            next: Time::NEVER,
+            resend: Retransmit::every(RESEND),
             updates: Updates {
                 rounds_left: 0,
                 next: Time::NEVER,
@@ -130,7 +130,7 @@ impl LighthouseList {
 
     /// Returns the time of the next thing to do.
     pub(super) fn next(&self) -> Time {
-        self.next.min(self.updates.next).min(self.rewrite_at)
+        self.resend.deadline().min(self.updates.next).min(self.rewrite_at)
     }
 
     fn file(&self) -> ListFile {
@@ -146,7 +146,7 @@ impl LighthouseList {
     pub(super) fn begin_term(&mut self, now: Time) {
         self.end_term();
         self.proposal.query = self.proposal.query.wrapping_add(1);
-        self.next = now;
+        self.resend.schedule(now);
     }
 
     /// Notes that the lighthouse at `index` votes with the present list.
@@ -157,7 +157,7 @@ impl LighthouseList {
     /// Drops the proposal, because this node does not lead any more.
     pub(super) fn end_term(&mut self) {
         self.proposal = Proposal { query: self.proposal.query, ..Proposal::default() };
-        self.next = Time::NEVER;
+        self.resend.stop();
     }
 }
 
@@ -253,7 +253,7 @@ impl Election {
         let result = self.check_change(ctx, local, new).map(|is_change| {
             if is_change {
                 self.list.proposal.proposed = Some(render(new));
-                self.list.next = now;
+                self.list.resend.schedule(now);
                 self.list_tick(ctx, now);
                 self.handle_own_messages(ctx, now, local);
                 self.arm_timer(ctx, now);
@@ -388,7 +388,7 @@ impl Election {
     /// Sends the messages of a leader: it asks which list the lighthouses accepted, completes an
     /// earlier change, or proposes a new list.
     fn propose_list(&mut self, ctx: &mut Context, now: Time) {
-        let Some(term) = self.campaign.term.filter(|_| now >= self.list.next) else { return };
+        let Some(term) = self.campaign.term.filter(|_| self.list.resend.fire(now)) else { return };
         let (quorum, all) = (self.quorum(), self.all_voters());
         let proposal = &mut self.list.proposal;
         let unanswered = all & !proposal.answered;
@@ -399,11 +399,12 @@ impl Election {
         let proposed = proposal.proposed.clone().filter(|_| has_quorum);
         let not_accepted = all & !proposal.accepted;
         let ballot = Ballot { counter: proposal.query, owner: own_owner(ctx) };
-        self.list.next = match (has_quorum, &proposed) {
-            (true, None) if unanswered == 0 => Time::NEVER,
-            (true, None) => now + self.timing.lease / 3,
-            (true, Some(_)) | (false, _) => now + RESEND,
-        };
+        if has_quorum && proposed.is_none() {
+            match unanswered {
+                0 => self.list.resend.stop(),
+                _ => self.list.resend.schedule(now + self.timing.lease / 3),
+            }
+        }
         self.send_to_voters(ctx, unanswered, ElectionMessage::ListAsk(ballot));
         if let Some(list) = proposed {
             let message = ElectionMessage::ListSet { ballot, term };
@@ -438,7 +439,7 @@ impl Election {
                 proposal.found = Some(AcceptedList { term, list: list.into() });
             }
             if proposal.proposed.is_none() && proposal.found.is_some() {
-                self.list.next = now;
+                self.list.resend.schedule(now);
             }
         }
         if proposal.accepted.count_ones() as usize >= quorum

@@ -31,6 +31,7 @@ mod tests;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::time::Duration;
 
 pub(crate) use candidates::key as candidate_key;
 pub(crate) use lighthouse_list::refused;
@@ -61,6 +62,9 @@ use lighthouse_list::LighthouseList;
 use peers::{PeerList, Peers};
 use rules::{Timing, majority};
 use voter::Voter;
+
+/// Interval at which a message is retransmitted to the voters that have not responded.
+const RESEND: Duration = Duration::from_millis(100);
 
 /// The state of the election on this node.
 ///

@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use super::RESEND;
 use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::election::messages::own_owner;
@@ -13,14 +14,13 @@ use crate::election::rules::{Ballot, Flaws, HighestTerm, majority};
 use crate::election::{Election, VoteState, bit};
 use crate::invariant::Invariant;
 use crate::members::MemberId;
+use crate::retransmit::Retransmit;
 use crate::time::Time;
 use crate::wire::ElectionMessage;
 
 /// Interval between two queries.
 const QUERY_INTERVAL: Duration = Duration::from_millis(500);
-/// Interval at which the first query is retransmitted, so that a lost datagram hardly delays an election.
-const RESEND: Duration = Duration::from_millis(100);
-/// Number of these retransmissions.
+/// Number of retransmissions of the first query, so that a lost datagram hardly delays an election.
 const RESENDS: u8 = 4;
 /// Number of queries without enough answers after which this node logs a warning.
 const FIRST_WARNING: u32 = 20;
@@ -44,7 +44,7 @@ pub(super) struct Recovery {
     /// Number of the last query. Answers to earlier ones do not count.
     query: u32,
     resends_left: u8,
-    next: Time,
+    resend: Retransmit,
     /// The result, while it is being written to disk.
     result: Option<HighestTerm>,
 }
@@ -59,7 +59,7 @@ impl Recovery {
             answers: [None; 16],
             query: 0,
             resends_left: RESENDS,
-            next: Time::ZERO,
+            resend: Retransmit::every(QUERY_INTERVAL).starting_at(Time::ZERO),
             result: None,
         }
     }
@@ -87,7 +87,7 @@ impl Recovery {
 
     /// Returns the time of the next query.
     pub(super) const fn next(&self) -> Time {
-        self.next
+        self.resend.deadline()
     }
 
     /// Returns the highest term, or `None` while too few lighthouses have answered.
@@ -126,7 +126,7 @@ impl Election {
         if !self.list.written {
             // After a restart this node could have the old list again. So it waits until the new
             // one is on disk.
-            recovery.next = now + QUERY_INTERVAL;
+            recovery.resend.schedule(now + QUERY_INTERVAL);
             return;
         }
         if self.persist_recovered_term(ctx, now) {
@@ -135,7 +135,7 @@ impl Election {
         let Some(recovery) = self.recovery().invariant("only a written term ends it") else {
             return;
         };
-        if now < recovery.next {
+        if !recovery.resend.fire(now) {
             return;
         }
         if recovery.query > 0 && recovery.resends_left > 0 {
@@ -143,7 +143,9 @@ impl Election {
         } else {
             recovery.query = recovery.query.wrapping_add(1);
         }
-        recovery.next = now + if recovery.resends_left > 0 { RESEND } else { QUERY_INTERVAL };
+        if recovery.resends_left > 0 {
+            recovery.resend.schedule(now + RESEND);
+        }
         let query = recovery.query;
         let ballot = Ballot { counter: query, owner: own_owner(ctx) };
         self.send_to_voters(ctx, self.all_voters() & !own, ElectionMessage::TermAsk(ballot));
@@ -168,11 +170,11 @@ impl Election {
         let Some(highest) = recovery.result.or_else(|| recovery.highest_term()) else {
             return false;
         };
-        if recovery.result.is_some() && now < recovery.next {
+        if recovery.result.is_some() && !recovery.resend.is_due(now) {
             return true;
         }
         recovery.result = Some(highest);
-        recovery.next = now + QUERY_INTERVAL;
+        recovery.resend.on_sent(now);
         self.persist_term(ctx, now, highest);
         true
     }

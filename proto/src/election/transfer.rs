@@ -7,6 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::RESEND;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::level::LogLevel;
 use crate::context::Context;
@@ -15,11 +16,10 @@ use crate::election::rules::{Ballot, majority};
 use crate::election::{Effects, Election, LocalState, bit, candidates};
 use crate::members::SELF;
 use crate::output::Notice;
+use crate::retransmit::Retransmit;
 use crate::time::Time;
 use crate::wire::{ElectionMessage, Status};
 
-/// Interval at which a release is repeated to lighthouses that have not acknowledged it.
-const RESEND: Duration = Duration::from_millis(100);
 /// Time within which a successor must lead.
 const SUCCESSOR_TIMEOUT: Duration = Duration::from_secs(3);
 /// Delay before a leader retries a failed transfer to a waiting program. Also the time for which a
@@ -35,7 +35,8 @@ pub(super) struct Release {
     voters: usize,
     /// The end of the lighthouses' records, or the deadline of the successor.
     until: Time,
-    next: Time,
+    /// `None` until the handover note is known.
+    resend: Option<Retransmit>,
     successor: Option<Arc<str>>,
     /// The call of the host program that waits for the end.
     ticket: Option<u64>,
@@ -49,12 +50,16 @@ impl Release {
         let unacknowledged = u16::try_from((1_u32 << voters) - 1).unwrap_or(u16::MAX);
         let has_successor = self.successor.is_some();
         let until = if has_successor { until.max(now + SUCCESSOR_TIMEOUT) } else { until };
-        Self { ballot, unacknowledged, voters, until, next: Time::NEVER, ..self }
+        Self { ballot, unacknowledged, voters, until, resend: None, ..self }
     }
 
     /// Returns the time of the next thing to do.
-    pub(super) const fn next(&self) -> Time {
-        self.next
+    pub(super) fn next(&self) -> Time {
+        self.resend.map_or(Time::NEVER, |resend| resend.deadline().min(self.until))
+    }
+
+    const fn send_at(&mut self, at: Time) {
+        self.resend = Some(Retransmit::every(RESEND).starting_at(at));
     }
 
     /// Returns true if so many lighthouses acknowledged the release that a successor can get a
@@ -227,7 +232,8 @@ impl Election {
         let ballot = Ballot { counter: 0, owner: own_owner(ctx) };
         let only_note = || Release::default().begin(now, ballot, self.voters.len(), fresh_until);
         let release = self.campaign.release.get_or_insert_with(only_note);
-        (release.next, release.note) = (now, (note.unwrap_or_default().into(), fresh_until));
+        release.note = (note.unwrap_or_default().into(), fresh_until);
+        release.send_at(now);
         self.release_tick(ctx, now);
         self.handle_own_messages(ctx, now, local);
         self.arm_timer(ctx, now);
@@ -238,10 +244,12 @@ impl Election {
     /// to campaign once a majority has.
     pub(super) fn release_tick(&mut self, ctx: &mut Context, now: Time) {
         let Some(release) = &mut self.campaign.release else { return };
-        if now < release.next {
+        if now < release.next() {
             return;
         }
-        release.next = (now + RESEND).min(release.until);
+        if let Some(resend) = &mut release.resend {
+            resend.on_sent(now);
+        }
         let (ballot, unacknowledged) = (release.ballot, release.unacknowledged);
         let (is_free, is_over) = (release.is_free(), now >= release.until);
         let successor = release.successor.clone();
@@ -276,7 +284,7 @@ impl Election {
         let was_free = release.is_free();
         release.unacknowledged &= !bit(index);
         if release.is_free() && !was_free {
-            release.next = now;
+            release.send_at(now);
             self.release_tick(ctx, now);
         }
     }

@@ -12,6 +12,7 @@ use crate::api::node::{DATACENTER_NONE, Node, NodeRank, NodeStatus, PING_NO_DATA
 use crate::limits;
 use crate::members::{Member, MemberId, SELF};
 use crate::output::Change;
+use crate::retransmit::Retransmit;
 use crate::sorted::SortedMap;
 use crate::time::Time;
 use crate::token_bucket::Bucket;
@@ -45,8 +46,7 @@ enum SeedSearch {
 pub(super) struct Named {
     /// All addresses of the host name. Empty if it has not been resolved yet.
     pub(super) addresses: Vec<SocketAddr>,
-    again_at: Time,
-    pause: Duration,
+    resend: Retransmit,
     pub(super) node: Node,
 }
 
@@ -256,8 +256,8 @@ impl Engine {
             return Err(Error::new(ErrorCode::Busy, text));
         }
         let node = self.named_node(now, address, resolved.first().copied());
-        let (addresses, pause) = (resolved.to_vec(), FIRST_PAUSE);
-        let named = Named { addresses, again_at: now + pause, pause, node: node.clone() };
+        let resend = Retransmit::doubling(FIRST_PAUSE, NAMED_PAUSE).starting_at(now + FIRST_PAUSE);
+        let named = Named { addresses: resolved.to_vec(), resend, node: node.clone() };
         self.discovery.changes.push_back(Change::Put { node: node.clone(), heard: now });
         self.discovery.named.insert(address.into(), named);
         self.arm_retry(now);
@@ -379,10 +379,8 @@ impl Engine {
     pub(super) fn retry_named(&mut self, now: Time) {
         let mut due = Vec::new();
         for named in self.discovery.named.values_mut() {
-            if !named.addresses.is_empty() && named.again_at <= now {
+            if !named.addresses.is_empty() && named.resend.fire(now) {
                 due.extend_from_slice(&named.addresses);
-                named.again_at = now + named.pause;
-                named.pause = (named.pause * 2).min(NAMED_PAUSE);
             }
         }
         self.contact(now, &due);

@@ -15,6 +15,7 @@ use crate::api::level::LogLevel;
 use crate::api::task::{LockOptions, Overlap, RunOutcome, TaskOptions};
 use crate::context::Context;
 use crate::limits;
+use crate::retransmit::Retransmit;
 use crate::time::Time;
 use crate::wire::ClaimKey;
 
@@ -85,7 +86,7 @@ pub(super) struct Call {
     pub(super) request: Option<(Step, Time)>,
     /// Time of the next request.
     due: Time,
-    poll: Duration,
+    poll: Retransmit,
     grant: Option<Grant>,
     /// Until when this call is certainly the holder.
     pub(super) valid_until: Time,
@@ -116,7 +117,7 @@ impl Call {
             deadline,
             request: None,
             due,
-            poll: FIRST_POLL,
+            poll: Retransmit::doubling(FIRST_POLL, LONGEST_POLL / 4),
             grant: None,
             valid_until: Time::ZERO,
             start: None,
@@ -391,8 +392,7 @@ impl Call {
             // The other call runs the occurrence, or records it as missed.
             (Step::Withdraw { .. }, Verdict::Reserved) => self.finish(None),
             (_, Verdict::Reserved) => {
-                self.due = io.now + self.poll;
-                self.poll = (2 * self.poll).min(LONGEST_POLL / 4);
+                self.due = self.poll.on_sent(io.now);
             }
             (_, Verdict::Blocked(held)) => self.due = io.now + held.min(LONGEST_POLL),
             (_, Verdict::Retriable(held)) => self.await_retry(io.now, held, held.min(LONGEST_POLL)),

@@ -6,9 +6,10 @@ use std::sync::Arc;
 
 use crate::ids::GroupId;
 use crate::limits;
+use crate::retransmit::Retransmit;
 use crate::time::Time;
 use crate::transport::frame::GroupFrameKind;
-use crate::transport::sending::{Repeat, Sending, cost};
+use crate::transport::sending::{Sending, cost};
 
 struct Absent {
     group: GroupId,
@@ -63,7 +64,7 @@ impl AbsentMembers {
         group: GroupId,
         instances: Option<&[u64]>,
         payloads: &[Arc<[u8]>],
-        repeat: Repeat,
+        resend: Retransmit,
     ) {
         let is_meant = |absent: &&mut Absent| {
             absent.group == group && instances.is_none_or(|some| some.contains(&absent.instance))
@@ -76,7 +77,7 @@ impl AbsentMembers {
                         && sending.queued_cost() + added <= limits::GROUP_ABSENT_BYTES =>
                 {
                     for payload in payloads {
-                        sending.push(GroupFrameKind::Message, Arc::clone(payload), None, repeat);
+                        sending.push(GroupFrameKind::Message, Arc::clone(payload), None, resend);
                     }
                 }
                 _ => {
@@ -122,10 +123,10 @@ mod tests {
 
     use super::*;
 
-    const REPEAT: Repeat = Repeat { at: Time::ZERO, interval: Duration::from_millis(40) };
+    const RESEND: Retransmit = Retransmit::every(Duration::from_millis(40)).starting_at(Time::ZERO);
 
     fn publish(absent: &mut AbsentMembers, now: Time, bytes: usize) {
-        absent.push(now, GroupId(1), None, &[vec![0; bytes].into()], REPEAT);
+        absent.push(now, GroupId(1), None, &[vec![0; bytes].into()], RESEND);
     }
 
     #[test]
@@ -147,7 +148,7 @@ mod tests {
         let mut absent = AbsentMembers::default();
         absent.add(Time::ZERO, GroupId(1), 7, Sending::new(5));
         absent.add(Time::ZERO, GroupId(1), 8, Sending::new(6));
-        absent.push(Time::ZERO, GroupId(1), Some(&[8]), &[Arc::default()], REPEAT);
+        absent.push(Time::ZERO, GroupId(1), Some(&[8]), &[Arc::default()], RESEND);
         let kept = [7, 8].map(|instance| match absent.take(Time::ZERO, GroupId(1), instance) {
             Some(Returned::Complete(sending)) => sending.queued_messages(),
             _ => panic!("both were absent"),

@@ -123,19 +123,19 @@ impl Channel {
         ticket: Option<Ticket>,
     ) {
         let Some((last, others)) = payloads.split_last() else { return };
-        let (sending, repeat) = (&mut self.sending, first_copy(ctx, now, self.peer.member));
+        let (sending, resend) = (&mut self.sending, first_copy(ctx, now, self.peer.member));
         let is_first = !sending.has_queued();
         for payload in others {
-            sending.push(kind, Arc::clone(payload), None, repeat);
+            sending.push(kind, Arc::clone(payload), None, resend);
         }
-        sending.push(kind, Arc::clone(last), ticket, repeat);
+        sending.push(kind, Arc::clone(last), ticket, resend);
         let goes_ahead = is_first && !matches!(sending.link, Link::Open(_));
         let is_small = is_first && others.is_empty() && is_small(ctx, last);
         sending.postpone_connection(now, FIRST_DELAY, is_small);
         if goes_ahead {
             sending.copy_at(now);
         }
-        let is_earlier = sending.copies_at.is_none_or(|at| repeat.at < at);
+        let is_earlier = sending.copies_at.is_none_or(|at| resend.deadline() < at);
         self.advance(transport, ctx, now);
         if is_earlier || goes_ahead {
             self.send_copies(ctx, now);

@@ -5,15 +5,17 @@ use std::time::Duration;
 use crate::context::Context;
 use crate::limits;
 use crate::members::MemberId;
+use crate::retransmit::Retransmit;
 use crate::time::Time;
 use crate::transport::frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
-use crate::transport::sending::Repeat;
 use crate::wire::{MAX_PIECE_BYTES, MIN_PACKET_BYTES};
 
 /// Minimum delay before the first copy. The acknowledgement or answer usually arrives earlier.
 ///
 /// Also the delay of the first connection. Only a connection reports that a program has no room.
 pub(super) const FIRST_DELAY: Duration = Duration::from_millis(40);
+/// Maximum interval between two datagrams with the same frame.
+const MAX_INTERVAL: Duration = Duration::from_secs(5);
 /// Bytes around the payload of a piece: the record's kind, and the lengths of record and piece.
 const PIECE_OVERHEAD_BYTES: usize = 5;
 
@@ -56,11 +58,11 @@ impl Copied {
 }
 
 /// Returns when to retransmit a frame that is sent to a member now: after its usual round trip time.
-pub(super) fn first_copy(ctx: &Context, now: Time, id: MemberId) -> Repeat {
+pub(super) fn first_copy(ctx: &Context, now: Time, id: MemberId) -> Retransmit {
     let history = ctx.members.get(id).map(|member| member.history);
     let millis = history.filter(|it| it.is_settled()).map_or(0.0, |it| it.timeout_millis());
     let interval = FIRST_DELAY.max(Duration::from_secs_f64(millis / 1000.0));
-    Repeat { at: now + interval, interval }
+    Retransmit::doubling(interval, MAX_INTERVAL).starting_at(now + interval)
 }
 
 /// Returns whether a payload fits into a datagram together with the longest name of a group.

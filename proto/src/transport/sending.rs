@@ -6,12 +6,10 @@ use std::time::Duration;
 
 use crate::ids::{ConnectionId, Ticket};
 use crate::limits;
+use crate::retransmit::Retransmit;
 use crate::sorted::SortedMap;
 use crate::time::Time;
 use crate::transport::frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
-
-/// Maximum interval between two datagrams with the same frame.
-const MAX_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Number of waiting calls up to which a program counts as one that waits for each call. Its messages are
 /// accepted beyond [`limits::GROUP_QUEUE_BYTES`].
@@ -62,30 +60,11 @@ pub(crate) fn read_missed(payload: &[u8]) -> Option<u64> {
     Some(u64::from_le_bytes(payload.try_into().ok()?))
 }
 
-/// When something is sent again as a datagram. The interval doubles each time.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct Repeat {
-    pub(super) at: Time,
-    pub(super) interval: Duration,
-}
-
-impl Repeat {
-    /// Returns whether it is time, and then sets the next time.
-    fn is_due(&mut self, now: Time) -> bool {
-        let is_due = self.at <= now;
-        if is_due {
-            self.at = now + self.interval;
-            self.interval = (self.interval * 2).min(MAX_INTERVAL);
-        }
-        is_due
-    }
-}
-
 /// A request without an answer.
 struct Question {
     /// The call that waits for the answer.
     ticket: Ticket,
-    repeat: Repeat,
+    resend: Retransmit,
 }
 
 /// Messages to a member.
@@ -103,7 +82,7 @@ pub(crate) struct Sending {
     /// Requests without an answer, by their numbers.
     asked: SortedMap<u64, Question>,
     /// When the first queued messages are sent again as a datagram. `None` after an acknowledgement.
-    repeat: Option<Repeat>,
+    resend: Option<Retransmit>,
     /// Deadline of the timer for datagrams.
     pub(super) copies_at: Option<Time>,
     full_since: Option<Time>,
@@ -125,7 +104,7 @@ impl Sending {
             written: 0,
             cost: 0,
             asked: SortedMap::new(),
-            repeat: None,
+            resend: None,
             copies_at: None,
             full_since: None,
             stalls: 0,
@@ -171,30 +150,30 @@ impl Sending {
         self.queue.is_empty() || self.cost + cost <= limits::GROUP_QUEUE_BYTES
     }
 
-    /// Queues a message. `repeat` says when it is sent as a datagram if nothing is queued before it.
+    /// Queues a message. `resend` says when it is sent as a datagram if nothing is queued before it.
     pub(super) fn push(
         &mut self,
         kind: GroupFrameKind,
         payload: Arc<[u8]>,
         ticket: Option<Ticket>,
-        repeat: Repeat,
+        resend: Retransmit,
     ) {
         if self.queue.is_empty() {
-            self.repeat = Some(repeat);
+            self.resend = Some(resend);
         }
         self.cost += cost(payload.len());
         self.calls += usize::from(ticket.is_some());
         self.queue.push_back(Item { kind, payload, ticket });
         if let Some(ticket) = ticket.filter(|_| kind.is_request()) {
             let number = self.acknowledged + self.queue.len() as u64;
-            self.asked.insert(number, Question { ticket, repeat });
+            self.asked.insert(number, Question { ticket, resend });
         }
     }
 
     /// Returns the messages for a member that is gone for now, as they are sent when it returns.
     pub(super) fn paused(mut self) -> Self {
         (self.link, self.written) = (Link::Closed(Time::ZERO), 0);
-        (self.repeat, self.copies_at, self.full_since) = (None, None, None);
+        (self.resend, self.copies_at, self.full_since) = (None, None, None);
         self.asked.clear();
         self.queue.iter_mut().for_each(|item| item.ticket = None);
         self.calls = 0;
@@ -202,7 +181,7 @@ impl Sending {
     }
 
     /// Tells the member, before the next message, that it has missed `count` messages.
-    pub(super) fn push_missed(&mut self, count: u64, repeat: Repeat) {
+    pub(super) fn push_missed(&mut self, count: u64, resend: Retransmit) {
         let written = self.written;
         let place = self.queue.len().checked_sub(1).filter(|place| *place >= written);
         let last = place.and_then(|place| self.queue.get_mut(place));
@@ -211,7 +190,7 @@ impl Sending {
             last.payload = sum.to_le_bytes()[..].into();
         } else if count > 0 {
             let payload = count.to_le_bytes()[..].into();
-            self.push(GroupFrameKind::Missed, payload, None, repeat);
+            self.push(GroupFrameKind::Missed, payload, None, resend);
         }
     }
 
@@ -237,8 +216,8 @@ impl Sending {
 
     /// Sets when the first queued messages are sent as a datagram.
     pub(super) fn copy_at(&mut self, at: Time) {
-        if let Some(repeat) = &mut self.repeat {
-            repeat.at = at;
+        if let Some(resend) = &mut self.resend {
+            resend.schedule(at);
         }
     }
 
@@ -291,7 +270,7 @@ impl Sending {
     pub(super) fn due_copies(
         &mut self,
         now: Time,
-        delayed: Repeat,
+        delayed: Retransmit,
         mut room: usize,
     ) -> Vec<GroupFrame> {
         let mut frames = Vec::new();
@@ -300,7 +279,7 @@ impl Sending {
             room = rest.unwrap_or(room);
             rest.is_some()
         };
-        if !self.queue.is_empty() && self.repeat.get_or_insert(delayed).is_due(now) {
+        if !self.queue.is_empty() && self.resend.get_or_insert(delayed).fire(now) {
             let numbered = self.queue.iter().zip(self.acknowledged + 1..);
             let copies = numbered.map(|(item, number)| {
                 let payload = Arc::clone(&item.payload);
@@ -313,8 +292,8 @@ impl Sending {
         for (number, question) in asked {
             let (kind, payload) = (GroupFrameKind::Want, Arc::default());
             let frame = GroupFrame { kind, number: *number, payload };
-            if question.repeat.at <= now && fits(&frame) {
-                question.repeat.is_due(now);
+            if question.resend.is_due(now) && fits(&frame) {
+                question.resend.on_sent(now);
                 frames.push(frame);
             }
         }
@@ -324,8 +303,8 @@ impl Sending {
     /// Returns when [`due_copies`](Self::due_copies) has something again, or `None` if nothing waits.
     pub(super) fn next_copy(&self) -> Option<Time> {
         let questions = self.asked.iter().take_while(|(number, _)| **number <= self.acknowledged);
-        let questions = questions.map(|(_, question)| question.repeat.at);
-        let first = self.repeat.filter(|_| !self.queue.is_empty()).map(|repeat| repeat.at);
+        let questions = questions.map(|(_, question)| question.resend.deadline());
+        let first = self.resend.filter(|_| !self.queue.is_empty()).map(|resend| resend.deadline());
         questions.chain(first).min()
     }
 
@@ -342,7 +321,7 @@ impl Sending {
             return None;
         }
         if count > 0 {
-            (self.repeat, self.full_since, self.stalls) = (None, None, 0);
+            (self.resend, self.full_since, self.stalls) = (None, None, 0);
         }
         self.acknowledged += count as u64;
         self.written = self.written.saturating_sub(count);
@@ -394,7 +373,7 @@ impl Sending {
         let delivered = self.acknowledged;
         self.asked.retain(|number, _| *number <= delivered);
         self.acknowledged += self.queue.len() as u64;
-        (self.written, self.cost, self.released, self.calls, self.repeat) = (0, 0, 0, 0, None);
+        (self.written, self.cost, self.released, self.calls, self.resend) = (0, 0, 0, 0, None);
         self.queue.drain(..).filter_map(|item| item.ticket).collect()
     }
 
@@ -421,8 +400,8 @@ mod tests {
     }
 
     fn push(sending: &mut Sending, kind: GroupFrameKind, payload: Arc<[u8]>, ticket: u64) {
-        let repeat = Repeat { at: Time::ZERO, interval: Duration::from_millis(40) };
-        sending.push(kind, payload, Some(Ticket(ticket)), repeat);
+        let resend = Retransmit::every(Duration::from_millis(40)).starting_at(Time::ZERO);
+        sending.push(kind, payload, Some(Ticket(ticket)), resend);
     }
 
     #[test]

@@ -19,6 +19,7 @@ use crate::invariant::Invariant;
 use crate::limits;
 use crate::members::{MemberId, SELF};
 use crate::output::{Notice, StreamFailure, StreamKind, Transmit};
+use crate::retransmit::Retransmit;
 use crate::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -142,7 +143,7 @@ impl Unicast {
             payload: payload.into(),
             ticket,
             deadline,
-            retry_interval: ping_timeout,
+            resend: Retransmit::doubling(ping_timeout, MAX_RETRY_INTERVAL),
             by_stream: !fits_datagram(ctx, payload.len()),
         });
         ctx.timers.arm(deadline, Timer::Message(sequence));
@@ -207,8 +208,7 @@ impl Unicast {
         let Some(message) = self.queues.get_mut(sequence).invariant("it has a destination") else {
             return;
         };
-        let next = (now + message.retry_interval).min(message.deadline);
-        message.retry_interval = (message.retry_interval * 2).min(MAX_RETRY_INTERVAL);
+        let next = message.resend.on_sent(now).min(message.deadline);
         let header = Header { sequence, to: short_id };
         if !message.by_stream {
             send_datagram(ctx, to, header, &message.payload);

@@ -6,10 +6,10 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::time::Duration;
 
 use crate::limits;
 use crate::members::MemberId;
+use crate::retransmit::Retransmit;
 use crate::sorted::SortedMap;
 use crate::time::Time;
 
@@ -22,8 +22,7 @@ pub(super) struct PendingMessage {
     pub(super) payload: Arc<[u8]>,
     pub(super) ticket: u64,
     pub(super) deadline: Time,
-    /// Time until the next transmission.
-    pub(super) retry_interval: Duration,
+    pub(super) resend: Retransmit,
     /// Whether the message is too long for a datagram.
     pub(super) by_stream: bool,
 }
@@ -163,7 +162,7 @@ mod tests {
             payload: Arc::from([0_u8; 10]),
             ticket: 0,
             deadline: Time::NEVER,
-            retry_interval: Duration::ZERO,
+            resend: Retransmit::every(std::time::Duration::ZERO),
             by_stream,
         }
     }

@@ -6,21 +6,20 @@ use crate::context::Context;
 use crate::limits;
 use crate::members::{MemberId, SELF};
 use crate::output::Transmit;
+use crate::retransmit::Retransmit;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::will::Will;
 
-/// Time before the first repetition. It doubles with each one, because released versions never
-/// acknowledge a will.
-const FIRST_PAUSE: Duration = Duration::from_millis(25);
-const LONGEST_PAUSE: Duration = Duration::from_millis(400);
+/// The interval doubles, because released versions never acknowledge a will.
+const RESEND: Retransmit =
+    Retransmit::doubling(Duration::from_millis(25), Duration::from_millis(400));
 
 struct Execution {
     will: Will,
     /// Short ids of the members that have acknowledged the will.
     acknowledged: Vec<u32>,
-    next: Time,
-    pause: Duration,
+    resend: Retransmit,
     /// When the lease and the permits of the process have expired anyway.
     until: Time,
 }
@@ -36,16 +35,15 @@ impl Executions {
             self.0.remove(0);
         }
         let (acknowledged, until) = (Vec::new(), now + span);
-        self.0.push(Execution { will, acknowledged, next: now, pause: FIRST_PAUSE, until });
+        self.0.push(Execution { will, acknowledged, resend: RESEND.starting_at(now), until });
     }
 
     /// Sends the wills that are due to those of `receivers` that have not acknowledged them. A will
     /// stays after the last acknowledgement, because another node may become the leader.
     pub(crate) fn send(&mut self, ctx: &mut Context, now: Time, receivers: &[MemberId]) {
         self.0.retain(|execution| now < execution.until);
-        for execution in self.0.iter_mut().filter(|execution| execution.next <= now) {
-            execution.next = now + execution.pause;
-            execution.pause = (execution.pause * 2).min(LONGEST_PAUSE);
+        for execution in self.0.iter_mut().filter(|execution| execution.resend.is_due(now)) {
+            execution.resend.on_sent(now);
             for id in receivers.iter().filter(|id| **id != SELF) {
                 let Some(member) = ctx.members.get(*id) else { continue };
                 let is_owner = member.short_id == execution.will.short_id;
@@ -55,7 +53,7 @@ impl Executions {
                 }
             }
         }
-        if let Some(next) = self.0.iter().map(|execution| execution.next).min() {
+        if let Some(next) = self.0.iter().map(|execution| execution.resend.deadline()).min() {
             ctx.timers.arm(next, Timer::Ended);
         }
     }

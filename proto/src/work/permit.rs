@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::api::level::LogLevel;
 use crate::context::Context;
+use crate::retransmit::Retransmit;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::work::assignment::{Ask, Assignment, Change, Offer, Worker};
@@ -13,8 +14,8 @@ use crate::work::wire::has_room_for_exceptions;
 const RENEWALS: u32 = 8;
 /// Number of questions for one renewal while no answer comes.
 const TRIES: u32 = 4;
-/// Time after which an urgent question is first repeated. It doubles with each repetition.
-const FIRST_REPEAT: Duration = Duration::from_millis(50);
+/// Time after which an urgent question is first retransmitted.
+const FIRST_RESEND: Duration = Duration::from_millis(50);
 
 /// A worker, and the timer that renews its permit.
 pub(super) struct Permit {
@@ -22,8 +23,8 @@ pub(super) struct Permit {
     timer: Timer,
     /// Duration of the last permit, as the leader has stated it.
     length: Duration,
-    /// Since when the leader has not confirmed a change, and the time until the next repetition.
-    urgent: Option<(Time, Duration)>,
+    /// Since when the leader has not confirmed a change, and the timer of the question.
+    urgent: Option<(Time, Retransmit)>,
 }
 
 impl Permit {
@@ -53,7 +54,7 @@ impl Permit {
     /// Asks the leader at once, and repeats the question until an answer comes.
     pub(super) fn hurry(&mut self, ctx: &mut Context, now: Time) {
         let at = now.max(self.worker.asked() + Duration::from_micros(1));
-        self.urgent = Some((at, FIRST_REPEAT));
+        self.urgent = Some((at, Retransmit::doubling(FIRST_RESEND, Duration::MAX)));
         ctx.timers.arm(at, self.timer);
     }
 
@@ -73,12 +74,12 @@ impl Permit {
     ) -> Option<Ask> {
         // An answer sets the timer again, so this is the time after which the question counts as lost.
         let mut interval = self.length / RENEWALS / if term.is_some() { TRIES } else { 1 };
-        if let Some((_, repeat)) = self.urgent.as_mut().filter(|_| term.is_some()) {
-            interval = interval.min(*repeat);
-            *repeat = interval * 2;
+        if let Some((_, resend)) = self.urgent.as_mut().filter(|_| term.is_some()) {
+            resend.shorten(interval);
+            interval = resend.on_sent(now).since(now);
         }
         let end = Some(self.worker.until()).filter(|end| *end > now).unwrap_or(Time::NEVER);
-        ctx.timers.arm(end.min(now + interval.max(FIRST_REPEAT)), self.timer);
+        ctx.timers.arm(end.min(now + interval.max(FIRST_RESEND)), self.timer);
         offer.takes_exceptions = has_room_for_exceptions(ctx);
         if !offer.takes_exceptions {
             offer.declined = offer.declined.rounded_down();
