@@ -122,7 +122,8 @@ impl Descriptions {
     pub(crate) fn on_record(
         &mut self,
         ctx: &mut Context,
-        (id, from): (MemberId, SocketAddr),
+        id: MemberId,
+        from: SocketAddr,
         bytes: Arc<[u8]>,
     ) {
         if bytes.is_empty() {

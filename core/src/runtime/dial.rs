@@ -112,7 +112,7 @@ impl Dialer {
         loop {
             let stream = self.connect(shared, to, Attempts::Several).await?;
             shared.seeds.note_connection(to);
-            match self.ask_on(shared, (stream, to), request).await {
+            match self.ask_on(shared, stream, to, request).await {
                 Err(error) if error.kind() == io::ErrorKind::ResourceBusy => {}
                 answer => return answer.map_err(|_| StreamFailure::Broken),
             }
@@ -126,7 +126,8 @@ impl Dialer {
     async fn ask_on(
         &self,
         shared: &Shared,
-        (stream, to): (TcpStream, SocketAddr),
+        stream: TcpStream,
+        to: SocketAddr,
         request: &[u8],
     ) -> io::Result<Vec<u8>> {
         let sealed = is_sealed(shared);

@@ -79,10 +79,17 @@ pub(super) struct Driver {
     watch_out: Vec<WatchAction>,
 }
 
+/// The UDP socket of a node, and the alarm for its timers.
+pub(super) struct Endpoint {
+    pub(super) udp: CloseOnFork<Datagrams>,
+    pub(super) scope: Scope,
+    pub(super) alarm: Alarm,
+}
+
 impl Driver {
     pub(super) fn new(
         shared: Arc<Shared>,
-        (udp, scope, alarm): (CloseOnFork<Datagrams>, Scope, Alarm),
+        Endpoint { udp, scope, alarm }: Endpoint,
         dialer: Arc<Dialer>,
         multicast: Option<Arc<Multicast>>,
         state: Option<Arc<StateDir>>,
@@ -313,7 +320,7 @@ impl Driver {
                     self.free_buffers.push(bytes);
                 }
                 Transmit::Stream { to, token, request, kind } => {
-                    self.exchange((to, kind), token, request);
+                    self.exchange(to, kind, token, request);
                 }
                 Transmit::TcpProbe { to, token, timeout } => self.tcp_probe(to, token, timeout),
                 Transmit::Announce { bytes } => self.announce(bytes),
@@ -361,7 +368,7 @@ impl Driver {
         }
     }
 
-    fn exchange(&self, (to, kind): (SocketAddr, StreamKind), token: u64, request: Vec<u8>) {
+    fn exchange(&self, to: SocketAddr, kind: StreamKind, token: u64, request: Vec<u8>) {
         let shared = Arc::clone(&self.shared);
         let dialer = Arc::clone(&self.dialer);
         shared.counters.streams_opened.one();

@@ -60,8 +60,7 @@ async fn choose(settings: &Settings, listen: IpAddr) -> Result<Choice> {
     let hosts = settings.initial_hosts.iter().map(String::as_str);
     let hosts = hosts.chain(entries.iter().map(|entry| &*entry.host));
     let waits = host::look(listen.is_ipv4(), &[]).has_choice();
-    let seeds =
-        seeds::at_start(hosts, (settings.listen_port.max(1), listen.is_ipv4(), waits)).await;
+    let seeds = seeds::at_start(hosts, settings.listen_port.max(1), listen.is_ipv4(), waits).await;
     let choice = address::advertised(listen, &host::look(listen.is_ipv4(), &seeds))?;
     let Choice { ip, reach, .. } = choice;
     if reach == Reach::Loopback {

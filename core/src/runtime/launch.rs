@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use super::dial::Dialer;
-use super::driver::Driver;
+use super::driver::{Driver, Endpoint};
 use super::follow::Follower;
 use super::identity::identity;
 use super::inputs::Origins;
@@ -148,7 +148,8 @@ impl Resources {
         let announced = multicast.as_ref().map(|_| shared.settings.read().heartbeat_millis);
         let sources = seeds.len() + usize::from(state.is_some()) + usize::from(store.is_some());
         shared.search.begin(sources, announced);
-        let udp = (sockets.udp, Arc::clone(&sockets.scope), sockets.alarm);
+        let udp =
+            Endpoint { udp: sockets.udp, scope: Arc::clone(&sockets.scope), alarm: sockets.alarm };
         let (heard, kept) = (multicast.clone(), state.clone());
         let (of, will) = (Arc::clone(shared), will::start(shared));
         let driver = Driver::new(of, udp, dialer.clone(), heard, kept, follower, will);
@@ -156,8 +157,8 @@ impl Resources {
         spawn(shared, driver.run());
         spawn(shared, acceptor.clone().listen(sockets.tcp, sockets.held));
         if origins.has_default_range && !ports.contains(&listen.port()) {
-            let (of, at) = (Arc::clone(shared), (listen, sockets.scope));
-            spawn(shared, second_port::listen(of, acceptor, at, ports.clone()));
+            let of = Arc::clone(shared);
+            spawn(shared, second_port::listen(of, acceptor, listen, sockets.scope, ports.clone()));
         }
         machine::start(shared, state.as_ref());
         if let Some(store) = store {

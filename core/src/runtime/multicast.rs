@@ -27,7 +27,11 @@ use crate::system::address::{interfaces_of, plain};
 const RETRY_AFTER: Duration = Duration::from_secs(30);
 
 /// The number of an interface and one of its addresses.
-type Interface = (u32, IpAddr);
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct Interface {
+    number: u32,
+    ip: IpAddr,
+}
 
 /// The multicast sockets of one node.
 pub(super) struct Multicast {
@@ -58,7 +62,7 @@ impl Memberships {
         for interface in &found {
             match new.join(group, *interface) {
                 Ok(()) => new.joined.push(*interface),
-                Err(error) => new.refusal = Some((interface.1, error, Instant::now())),
+                Err(error) => new.refusal = Some((interface.ip, error, Instant::now())),
             }
         }
         Self { found, ..new }
@@ -111,6 +115,8 @@ impl Multicast {
     /// Returns whether the group was joined on a new interface.
     fn update(&self, advertised: IpAddr) -> bool {
         let (old, found) = (self.current(), interfaces_of(self.listen, advertised));
+        let found: Vec<_> =
+            found.into_iter().map(|(number, ip)| Interface { number, ip }).collect();
         let retries = old.refusal.as_ref().is_some_and(|(.., at)| at.elapsed() >= RETRY_AFTER);
         if old.found == found && !retries {
             return false;
@@ -156,7 +162,7 @@ impl Multicast {
     async fn send_on(
         &self,
         socket: &UdpSocket,
-        (number, ip): Interface,
+        Interface { number, ip }: Interface,
         bytes: &[u8],
     ) -> io::Result<()> {
         let options = SockRef::from(socket);
@@ -230,7 +236,7 @@ fn bind_address(group: SocketAddr) -> SocketAddr {
     SocketAddr::new(ip, group.port())
 }
 
-fn join_on(socket: &Socket, group: IpAddr, (number, ip): Interface) -> io::Result<()> {
+fn join_on(socket: &Socket, group: IpAddr, Interface { number, ip }: Interface) -> io::Result<()> {
     match (group, ip) {
         (IpAddr::V4(group), IpAddr::V4(ip)) => socket.join_multicast_v4(&group, &ip),
         (IpAddr::V6(group), _) => socket.join_multicast_v6(&group, number),
@@ -249,9 +255,10 @@ mod tests {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build();
         let runtime = runtime.expect("a runtime");
         let _entered = runtime.enter();
-        let (loopback, missing) = ((1, [127, 0, 0, 1].into()), (99, [203, 0, 113, 1].into()));
+        let loopback = Interface { number: 1, ip: [127, 0, 0, 1].into() };
+        let missing = Interface { number: 99, ip: [203, 0, 113, 1].into() };
         let made = Memberships::new(([224, 0, 0, 0], 0).into(), vec![loopback, missing, loopback]);
         assert_eq!((made.sockets.len(), made.joined), (2, vec![loopback, loopback]));
-        assert_eq!(made.refusal.map(|(ip, ..)| ip), Some(missing.1));
+        assert_eq!(made.refusal.map(|(ip, ..)| ip), Some(missing.ip));
     }
 }

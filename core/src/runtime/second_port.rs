@@ -25,7 +25,8 @@ const INTERVAL: Duration = Duration::from_millis(100);
 pub(super) async fn listen(
     shared: Arc<Shared>,
     acceptor: Acceptor,
-    (listen, scope): (SocketAddr, Scope),
+    listen: SocketAddr,
+    scope: Scope,
     range: RangeInclusive<u16>,
 ) {
     // Each node begins elsewhere, and tries one port per attempt: many nodes can be waiting.

@@ -43,7 +43,9 @@ const SHORT_PATIENCE: u32 = 3;
 /// Host names are looked up only if `waits` is true, and only for a short time.
 pub(super) async fn at_start(
     seeds: impl Iterator<Item = &str>,
-    (default_port, ipv4, waits): (u16, bool, bool),
+    default_port: u16,
+    ipv4: bool,
+    waits: bool,
 ) -> Vec<SocketAddr> {
     let targets: Vec<_> = seeds.filter_map(|text| Target::parse(text, default_port)).collect();
     let (literal, named): (Vec<_>, Vec<_>) =

@@ -119,7 +119,7 @@ async fn accept_all(acceptor: Acceptor, listener: &TcpListener, is_second_port: 
                     if is_second_port && is_probe(&stream).await {
                         return;
                     }
-                    serve(&served, &limits, (stream, slot), (from, sealed)).await;
+                    serve(&served, &limits, stream, slot, from, sealed).await;
                 });
             }
             Err(error) if is_exhausted(&error) => {
@@ -142,12 +142,14 @@ async fn accept_all(acceptor: Acceptor, listener: &TcpListener, is_second_port: 
 async fn serve(
     shared: &Arc<Shared>,
     limits: &ConnectionLimits,
-    (stream, slot): (TcpStream, Slot),
-    (from, sealed): (SocketAddr, bool),
+    stream: TcpStream,
+    slot: Slot,
+    from: SocketAddr,
+    sealed: bool,
 ) {
     let first = async {
         let (mut channel, request, slot) = if sealed {
-            let Some(accepted) = accept_sealed(shared, limits, (stream, slot), from).await? else {
+            let Some(accepted) = accept_sealed(shared, limits, stream, slot, from).await? else {
                 return Ok(None); // a TCP probe
             };
             accepted
@@ -234,7 +236,8 @@ async fn in_time<T>(
 async fn accept_sealed(
     shared: &Shared,
     limits: &ConnectionLimits,
-    (mut stream, waiting): (TcpStream, Slot),
+    mut stream: TcpStream,
+    waiting: Slot,
     from: SocketAddr,
 ) -> io::Result<Option<(Channel, Vec<u8>, Slot)>> {
     let place = limits.greetings.place(from.ip()).await.ok_or(io::ErrorKind::Other)?;

@@ -109,11 +109,13 @@ impl StoreClaims {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        (name, ticket): (&str, u64),
-        (remember, timeout): (Duration, Duration),
+        name: &str,
+        ticket: u64,
+        remember: Duration,
+        timeout: Duration,
     ) -> Result<()> {
         let open = self.queues.values().map(|it| it.calls.len() + it.settlements.len()).sum();
-        let timeout = check_call(name, (remember, timeout), open)?;
+        let timeout = check_call(name, remember, timeout, open)?;
         let key = hash::claim(name);
         let index = bucket::index_of(&key);
         // Other callers find this node by the lower half.
@@ -159,11 +161,17 @@ impl StoreClaims {
     }
 
     /// Fails a call at its deadline. `obstacle` is why this node does not use the store.
-    pub(super) fn time_out(&mut self, ctx: &mut Context, id: (u8, u64), obstacle: Option<&str>) {
+    pub(super) fn time_out(
+        &mut self,
+        ctx: &mut Context,
+        index: u8,
+        caller: u64,
+        obstacle: Option<&str>,
+    ) {
         let Some(call) = self
             .queues
-            .get(&id.0)
-            .and_then(|it| it.calls.get(&id.1))
+            .get(&index)
+            .and_then(|it| it.calls.get(&caller))
             .invariant("a timer ends with its call")
         else {
             return;
@@ -178,20 +186,20 @@ impl StoreClaims {
             (None, None, None) => "the arbiter has not responded yet".to_owned(),
         };
         let error = not_decided(&call.name, call.timeout, &why);
-        self.finish(ctx, id, Err(error));
+        self.finish(ctx, index, caller, Err(error));
     }
 
     /// Fails all calls, because this node leaves. An application that is about to exit must not win.
     pub(super) fn abandon_calls(&mut self, ctx: &mut Context) {
         let calls = self.queues.iter().flat_map(|(index, queue)| {
-            queue.calls.iter().map(|(caller, call)| ((*index, *caller), Arc::clone(&call.name)))
+            queue.calls.iter().map(|(caller, call)| (*index, *caller, Arc::clone(&call.name)))
         });
-        for (id, name) in calls.collect::<Vec<_>>() {
-            self.finish(ctx, id, Err(not_decided_before_leave(&name)));
+        for (index, caller, name) in calls.collect::<Vec<_>>() {
+            self.finish(ctx, index, caller, Err(not_decided_before_leave(&name)));
         }
     }
 
-    fn finish(&mut self, ctx: &mut Context, (index, caller): (u8, u64), result: Result<bool>) {
+    fn finish(&mut self, ctx: &mut Context, index: u8, caller: u64, result: Result<bool>) {
         let Some(queue) = self.queues.get_mut(&index).invariant("a call is in a queue") else {
             return;
         };
@@ -230,8 +238,13 @@ impl StoreClaims {
     fn send(&mut self, ctx: &mut Context, now: Time, it: Operation, expected: Option<String>) {
         let value = it.write.as_ref().map(|(bucket, _)| bucket.encode());
         let write = value.map(|value| RecordWrite { expected, value, holder: None });
-        let request = (now, ctx.next_token(), ctx.settings.leader_lease());
-        self.lane.send(request, bucket::name_of(it.index), write);
+        self.lane.send(
+            now,
+            ctx.next_token(),
+            ctx.settings.leader_lease(),
+            bucket::name_of(it.index),
+            write,
+        );
         self.operation = Some(it);
     }
 
@@ -239,7 +252,8 @@ impl StoreClaims {
     pub(super) fn on_response(
         &mut self,
         ctx: &mut Context,
-        (began, now): (Time, Time),
+        began: Time,
+        now: Time,
         response: StoreResponse,
         may_decide: bool,
     ) {
@@ -250,7 +264,7 @@ impl StoreClaims {
         };
         match (response, write) {
             (StoreResponse::Read(snapshot), None) => {
-                self.on_read(ctx, (began, now), index, snapshot, may_decide);
+                self.on_read(ctx, began, now, index, snapshot, may_decide);
             }
             (StoreResponse::Written(version), Some((mut bucket, settled))) => {
                 let Some(queue) = self.queues.get_mut(&index) else { return };
@@ -259,7 +273,7 @@ impl StoreClaims {
                 let row = |call: &Call| bucket.rows.get(&call.key);
                 let won = queue.calls.iter().filter(|(id, it)| it.has_won(now, **id, row(it)));
                 for caller in won.map(|(caller, _)| *caller).collect::<Vec<_>>() {
-                    self.finish(ctx, (index, caller), Ok(true));
+                    self.finish(ctx, index, caller, Ok(true));
                 }
                 let settled = self.settle(index, &mut bucket);
                 if settled > 0 {
@@ -287,7 +301,8 @@ impl StoreClaims {
     fn on_read(
         &mut self,
         ctx: &mut Context,
-        (began, now): (Time, Time),
+        began: Time,
+        now: Time,
         index: u8,
         Snapshot { record, clock, clock_resolution }: Snapshot,
         may_decide: bool,
@@ -329,7 +344,7 @@ impl StoreClaims {
             results.extend(result.map(|result| (*caller, result)));
         }
         for (caller, result) in results {
-            self.finish(ctx, (index, caller), result);
+            self.finish(ctx, index, caller, result);
         }
         let settled = self.settle(index, &mut bucket);
         if settled == 0 && !has_changed {

@@ -176,14 +176,16 @@ impl Arbiter {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        call: (&str, u64),
-        times: (Duration, Duration),
+        name: &str,
+        ticket: u64,
+        remember: Duration,
+        timeout: Duration,
     ) -> Result<()> {
-        self.claims.call(ctx, now, call, times)
+        self.claims.call(ctx, now, name, ticket, remember, timeout)
     }
 
-    pub(crate) fn time_out_claim(&mut self, ctx: &mut Context, id: (u8, u64)) {
-        self.claims.time_out(ctx, id, self.watch.barrier());
+    pub(crate) fn time_out_claim(&mut self, ctx: &mut Context, index: u8, caller: u64) {
+        self.claims.time_out(ctx, index, caller, self.watch.barrier());
     }
 
     pub(crate) fn abandon_claims(&mut self, ctx: &mut Context) {
@@ -211,15 +213,10 @@ impl Arbiter {
         let has_failed = matches!(response, StoreResponse::Failed(_) | StoreResponse::TimedOut);
         self.counts.1 += u64::from(has_failed);
         if let Some(began) = self.claims.lane.finish(now, token, &response) {
-            return self.claims.on_response(ctx, (began, now), response, self.watch.may_decide());
+            return self.claims.on_response(ctx, began, now, response, self.watch.may_decide());
         }
         if let Some(began) = self.registers.lane.finish(now, token, &response) {
-            return self.registers.on_response(
-                ctx,
-                (began, now),
-                response,
-                self.watch.may_decide(),
-            );
+            return self.registers.on_response(ctx, began, now, response, self.watch.may_decide());
         }
         if self.lane.finish(now, token, &response).is_none() {
             return;
@@ -365,7 +362,7 @@ impl Arbiter {
     }
 
     fn send(&mut self, ctx: &mut Context, now: Time, write: Option<store::RecordWrite>) {
-        self.lane.send((now, ctx.next_token(), self.timing.lease), Arc::from(LEADER), write);
+        self.lane.send(now, ctx.next_token(), self.timing.lease, Arc::from(LEADER), write);
     }
 
     /// Returns the time by which the turns of two candidates differ, and the longest pause of a holder

@@ -131,20 +131,21 @@ impl StoreRegisters {
     }
 
     fn send(&mut self, ctx: &mut Context, now: Time, index: u8, write: Option<RecordWrite>) {
-        self.lane.send((now, ctx.next_token(), ctx.settings.leader_lease()), name_of(index), write);
+        self.lane.send(now, ctx.next_token(), ctx.settings.leader_lease(), name_of(index), write);
     }
 
     /// Handles the response to the request that began at `began`.
     pub(super) fn on_response(
         &mut self,
         ctx: &mut Context,
-        (began, now): (Time, Time),
+        began: Time,
+        now: Time,
         response: StoreResponse,
         may_decide: bool,
     ) {
         match (self.in_flight.take().invariant("a response has a request"), response) {
             (Some(InFlight::Read(index)), StoreResponse::Read(snapshot)) => {
-                self.on_read(ctx, (began, now), (index, may_decide), snapshot);
+                self.on_read(ctx, began, now, index, may_decide, snapshot);
             }
             (Some(InFlight::Write(index, results, basis)), StoreResponse::Written(_)) => {
                 self.complete(now, index, results, basis);
@@ -188,8 +189,10 @@ impl StoreRegisters {
     fn on_read(
         &mut self,
         ctx: &mut Context,
-        (began, now): (Time, Time),
-        (index, may_decide): (u8, bool),
+        began: Time,
+        now: Time,
+        index: u8,
+        may_decide: bool,
         snapshot: Snapshot,
     ) {
         let record = snapshot.record.as_ref();
@@ -210,7 +213,7 @@ impl StoreRegisters {
         let Some(queue) = self.queues.get_mut(&index).filter(|_| may_decide) else { return };
         let (mut results, mut writes) = (BTreeMap::new(), false);
         for (key, request) in &mut queue.requests {
-            let result = shelf.apply(ctx, (*key, request), began, &snapshot);
+            let result = shelf.apply(ctx, *key, request, began, &snapshot);
             writes |= request.has_written;
             results.insert(request.operation.caller, result);
         }
@@ -257,7 +260,8 @@ impl Shelf {
     fn apply(
         &mut self,
         ctx: &Context,
-        (key, request): (ClaimKey, &mut Request),
+        key: ClaimKey,
+        request: &mut Request,
         basis: Time,
         &Snapshot { clock, clock_resolution, .. }: &Snapshot,
     ) -> Result<Verdict> {

@@ -143,7 +143,9 @@ impl Lane {
     /// with each timeout, so that a slow store is still usable.
     pub(super) fn send(
         &mut self,
-        (now, token, lease): (Time, u64, Duration),
+        now: Time,
+        token: u64,
+        lease: Duration,
         name: Arc<str>,
         write: Option<RecordWrite>,
     ) {

@@ -108,7 +108,8 @@ impl Broadcasts {
         now: Time,
         bytes: &[u8],
         fanout: Fanout,
-        (ticket, timeout): (u64, Duration),
+        ticket: u64,
+        timeout: Duration,
     ) -> Result<Started> {
         self.receipts.check_limit()?;
         let (started, record) = self.start(ctx, now, bytes, true, fanout)?;
@@ -307,7 +308,8 @@ impl Broadcasts {
         ctx: &mut Context,
         now: Time,
         member: u32,
-        (origin, index): (u32, u32),
+        origin: u32,
+        index: u32,
     ) {
         // Ignores late receipts for an earlier instance of this node, which used the same indexes.
         if origin == ctx.short_id() {
@@ -438,13 +440,13 @@ mod tests {
     #[test]
     fn a_broadcast_is_repeated_to_members_without_a_receipt() {
         let (mut broadcasts, mut ctx) = (Broadcasts::default(), Context::for_test(&["a", "b"]));
-        let receipt = (5, Duration::from_secs(1));
+        let timeout = Duration::from_secs(1);
         let started =
-            broadcasts.broadcast_with_receipt(&mut ctx, Time::ZERO, &[7], FANOUT, receipt);
+            broadcasts.broadcast_with_receipt(&mut ctx, Time::ZERO, &[7], FANOUT, 5, timeout);
         let index = started.unwrap().index;
         let (a, b) = (first_of(&ctx, "a", true), first_of(&ctx, "b", true));
-        let confirmed = (ctx.short_id(), index);
-        broadcasts.on_receipt(&mut ctx, Time::ZERO, a.1.origin.short_id(), confirmed);
+        let origin = ctx.short_id();
+        broadcasts.on_receipt(&mut ctx, Time::ZERO, a.1.origin.short_id(), origin, index);
         broadcasts.receipt_timer(&mut ctx, Time(400_000), index);
         assert_eq!(sent(&mut ctx).iter().map(|(to, _)| *to).collect::<Vec<_>>(), [b.0]);
         broadcasts.receipt_timer(&mut ctx, Time(1_000_000), index);

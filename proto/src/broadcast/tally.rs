@@ -93,14 +93,15 @@ impl Broadcasts {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        sender: (u32, SocketAddr),
+        sender: u32,
+        from: SocketAddr,
         tally: Tally,
     ) {
         if tally.origin == ctx.short_id() {
-            return self.tallies.confirm(&ctx.members, sender.0, tally.last);
+            return self.tallies.confirm(&ctx.members, sender, tally.last);
         }
-        let is_meant = (tally.origin, tally.member) == (sender.0, ctx.short_id());
-        let member = ctx.members.by_short_id(sender.0).filter(|_| is_meant);
+        let is_meant = (tally.origin, tally.member) == (sender, ctx.short_id());
+        let member = ctx.members.by_short_id(sender).filter(|_| is_meant);
         let Some(member) = member.and_then(|id| ctx.members.get(id)) else { return };
         let origin = member.identity.clone();
         if self.received.get(&origin).is_some_and(|received| received.gaps.is_open()) {
@@ -127,6 +128,6 @@ impl Broadcasts {
         if let Some(received) = self.received.get_mut(&origin) {
             received.gaps.account_for(tally.last);
         }
-        ctx.send_records(sender.1, [Record::Tally(tally)]);
+        ctx.send_records(from, [Record::Tally(tally)]);
     }
 }

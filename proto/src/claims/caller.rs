@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use super::keepers::has_exited;
 use super::reports::Outcome;
-use super::{Claims, VOTE_RESEND, VOTE_VALID};
+use super::{Attempt, Claims, VOTE_RESEND, VOTE_VALID};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
 use crate::hash;
@@ -115,10 +115,12 @@ impl Claims {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        (name, ticket): (&str, u64),
-        (remember, timeout): (Duration, Duration),
+        name: &str,
+        ticket: u64,
+        remember: Duration,
+        timeout: Duration,
     ) -> Result<()> {
-        let timeout = check_call(name, (remember, timeout), self.calls.calls.len())?;
+        let timeout = check_call(name, remember, timeout, self.calls.calls.len())?;
         let caller = self.new_caller(ctx);
         let call = Call {
             ticket,
@@ -159,7 +161,7 @@ impl Claims {
         self.calls.queued.clear();
         for (caller, call) in std::mem::take(&mut self.calls.calls) {
             let error = not_decided_before_leave(&call.name);
-            self.finish(ctx, now, (caller, &call), Err(error), Duration::ZERO);
+            self.finish(ctx, now, caller, &call, Err(error), Duration::ZERO);
         }
     }
 
@@ -192,19 +194,19 @@ impl Claims {
             return self.advance(ctx, now, caller, call);
         }
         let error = self.timed_out(ctx, now, &call);
-        self.finish(ctx, now, (caller, &call), Err(error), Duration::ZERO);
+        self.finish(ctx, now, caller, &call, Err(error), Duration::ZERO);
     }
 
     /// Asks the keepers whose votes are missing, or yields to another caller.
     fn advance(&mut self, ctx: &mut Context, now: Time, caller: u64, mut call: Call) {
         debug_assert!(call.is_active, "a queued call sends nothing");
         if let Some(remaining) = self.table.taken(now, call.key) {
-            return self.lose(ctx, now, (caller, &call), remaining);
+            return self.lose(ctx, now, caller, &call, remaining);
         }
         let next = if self.obstacle(ctx, now).is_some() {
             now + FIRST_PATIENCE
         } else if self.must_yield(ctx, now, caller, &call) {
-            self.end_attempt(ctx, now, (caller, &call), Outcome::Lost(Duration::ZERO));
+            self.end_attempt(ctx, now, caller, &call, Outcome::Lost(Duration::ZERO));
             call.began = None;
             let pause = call.patience / 4;
             call.patience = (2 * call.patience).min(VOTE_VALID);
@@ -296,7 +298,8 @@ impl Claims {
         now: Time,
         sender: MemberId,
         bid: Bid,
-        (sent, answer): (Time, ClaimAnswer),
+        sent: Time,
+        answer: ClaimAnswer,
     ) {
         let Some(short_id) = ctx.members.get(sender).map(|member| member.short_id) else { return };
         if answer == ClaimAnswer::Ended {
@@ -304,7 +307,7 @@ impl Claims {
         }
         let Some(mut call) = self.calls.calls.remove(&bid.caller) else { return };
         if let ClaimAnswer::Taken(remaining) = answer {
-            return self.lose(ctx, now, (bid.caller, &call), remaining);
+            return self.lose(ctx, now, bid.caller, &call, remaining);
         }
         if bid.attempt == call.attempt && sent <= now && self.is_open(now, &call) {
             let last = call.answers.get_mut(&short_id);
@@ -313,7 +316,7 @@ impl Claims {
             }
             if let Some(result) = self.decide(ctx, now, &mut call) {
                 let taken = if result == Ok(true) { call.remember } else { Duration::ZERO };
-                return self.finish(ctx, now, (bid.caller, &call), result, taken);
+                return self.finish(ctx, now, bid.caller, &call, result, taken);
             }
         }
         self.calls.calls.insert(bid.caller, call);
@@ -344,9 +347,16 @@ impl Claims {
         (now.since(since) >= SILENT_WINNER).then_some(Ok(false))
     }
 
-    fn lose(&mut self, ctx: &mut Context, now: Time, call: (u64, &Call), remaining: Duration) {
+    fn lose(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        caller: u64,
+        call: &Call,
+        remaining: Duration,
+    ) {
         let taken = if remaining >= WORTH_REPEATING { remaining } else { Duration::ZERO };
-        self.finish(ctx, now, call, Ok(false), taken);
+        self.finish(ctx, now, caller, call, Ok(false), taken);
     }
 
     /// Ends a call. The keepers record the claim as taken for the time `taken`.
@@ -354,7 +364,8 @@ impl Claims {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        (caller, call): (u64, &Call),
+        caller: u64,
+        call: &Call,
         result: Result<bool>,
         taken: Duration,
     ) {
@@ -369,7 +380,7 @@ impl Claims {
             Ok(false) => Outcome::Lost(taken),
             Err(_) => Outcome::Failed,
         };
-        self.end_attempt(ctx, now, (caller, call), outcome);
+        self.end_attempt(ctx, now, caller, call, outcome);
         self.calls.results.push_back((call.ticket, result));
     }
 
@@ -378,13 +389,21 @@ impl Claims {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        (caller, call): (u64, &Call),
+        caller: u64,
+        call: &Call,
         outcome: Outcome,
     ) {
         if !call.answers.is_empty() {
             let (bid, asked) =
                 (Bid { caller, attempt: call.attempt }, call.answers.keys().copied());
-            self.report(ctx, now, (call.key, bid), asked.collect(), (outcome, call.remember));
+            self.report(
+                ctx,
+                now,
+                Attempt { key: call.key, bid },
+                asked.collect(),
+                outcome,
+                call.remember,
+            );
         }
     }
 
@@ -457,7 +476,8 @@ pub(crate) fn not_decided_before_leave(name: &str) -> Error {
 /// Checks a new call while `open` others are undecided. Returns the timeout that applies.
 pub(crate) fn check_call(
     name: &str,
-    (remember, timeout): (Duration, Duration),
+    remember: Duration,
+    timeout: Duration,
     open: usize,
 ) -> Result<Duration> {
     let (range, most) = (limits::CLAIM_REMEMBER_RANGE, limits::CLAIM_NAME_BYTES);

@@ -133,7 +133,7 @@ impl Claims {
         let was_blank = |voter| self.catch_up.copy_of(voter).is_some_and(|it| it.voters == digest);
         let sources: Vec<_> = uncopied.iter().map(|it| (it.short_id, was_blank(it))).collect();
         for (source, only_state) in sources {
-            self.start_pull(ctx, now, source, (digest, 0), only_state);
+            self.start_pull(ctx, now, source, digest, 0, only_state);
         }
         self.arm_copy_timer(ctx, now + RESEND);
     }
@@ -163,7 +163,8 @@ impl Claims {
         ctx: &mut Context,
         now: Time,
         short_id: u32,
-        (pull, page): (&Pull, &Page),
+        pull: &Pull,
+        page: &Page,
     ) {
         let member = ctx.members.by_short_id(short_id).and_then(|id| ctx.members.get(id));
         let name = member.map(|member| Arc::clone(&member.identity.name));

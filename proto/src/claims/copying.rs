@@ -73,7 +73,8 @@ impl Claims {
         ctx: &mut Context,
         now: Time,
         sender: MemberId,
-        (voters, round): (u64, u32),
+        voters: u64,
+        round: u32,
     ) {
         let Some(source) = ctx.members.get(sender).map(|member| member.short_id) else { return };
         if (self.voters.exist() && !self.voters.includes_self) || self.handover.is_some() {
@@ -86,7 +87,7 @@ impl Claims {
         }
         // Round 0 only corrects the voters of a request.
         if (round > 0 || is_outdated) && now >= self.may_copy_at() {
-            self.start_pull(ctx, now, source, (voters, round), false);
+            self.start_pull(ctx, now, source, voters, round, false);
         }
         if round > 0 {
             self.catch_up(ctx, now);
@@ -100,7 +101,8 @@ impl Claims {
         ctx: &mut Context,
         now: Time,
         source: u32,
-        (voters, round): (u64, u32),
+        voters: u64,
+        round: u32,
         only_state: bool,
     ) {
         if self.pulls.0.contains_key(&source) || self.pulls.0.len() >= limits::CLAIM_COPIES {
@@ -165,8 +167,10 @@ impl Claims {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        (sender, nonce): (MemberId, u64),
-        (page, serves_streams): (&Page, bool),
+        sender: MemberId,
+        nonce: u64,
+        page: &Page,
+        serves_streams: bool,
     ) {
         let Some(source) = ctx.members.get(sender).map(|member| member.short_id) else { return };
         if let Some(pull) = self.pulls.0.get_mut(&source).filter(|pull| pull.nonce == nonce) {
@@ -251,7 +255,7 @@ impl Claims {
             return;
         };
         let Some(start) = start else {
-            self.on_voter_copied(ctx, now, source, (&pull, &last_page));
+            self.on_voter_copied(ctx, now, source, &pull, &last_page);
             return self.on_member_copied(ctx, now, source);
         };
         let next = RowsRequest::Registers { voters: Some(pull.voters), start };

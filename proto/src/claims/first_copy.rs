@@ -84,7 +84,7 @@ impl Claims {
             return true;
         }
         for source in awaited.clone() {
-            self.start_pull(ctx, now, source, (self.voters.digest, 0), false);
+            self.start_pull(ctx, now, source, self.voters.digest, 0, false);
         }
         self.arm_copy_timer(ctx, now + RESEND);
         false

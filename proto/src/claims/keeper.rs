@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use super::keepers::{best, candidates};
-use super::{ClaimWrite, Claims, StoredClaims};
+use super::{Attempt, ClaimWrite, Claims, StoredClaims};
 use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::limits;
@@ -69,8 +69,9 @@ impl Claims {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        (sender, voters): (MemberId, u64),
-        (key, bid): (ClaimKey, Bid),
+        sender: MemberId,
+        voters: u64,
+        Attempt { key, bid }: Attempt,
         remember: Duration,
     ) -> (ClaimAnswer, u64) {
         if let Some(remaining) = self.table.taken(now, key) {
@@ -83,7 +84,7 @@ impl Claims {
         if !is_ready || self.returned.contains(RowId { key, caller: bid.caller }, bid.attempt) {
             return (ClaimAnswer::Copying, 0);
         }
-        self.table.vote(now, (key, bid), remember)
+        self.table.vote(now, key, bid, remember)
     }
 
     /// Returns whether this node can be a keeper for a caller whose voters have this digest.
@@ -165,8 +166,9 @@ impl Claims {
         ctx: &mut Context,
         now: Time,
         sender: MemberId,
-        (key, bid): (ClaimKey, Bid),
-        (taken, won): (Duration, bool),
+        Attempt { key, bid }: Attempt,
+        taken: Duration,
+        won: bool,
     ) {
         // Each report of a loser is late by a round trip. If it prolonged the record, a claim that
         // is asked for all the time would never expire.

@@ -37,7 +37,7 @@ use crate::time::Time;
 use crate::wire::claims::{HAS_REGISTERS, Page, RowsRequest, SERVES_STREAMS};
 use crate::wire::registers::RegisterRow;
 use crate::wire::report::{from_stream, to_stream};
-use crate::wire::{ClaimMessage, ClaimRow, Message};
+use crate::wire::{Bid, ClaimKey, ClaimMessage, ClaimRow, Message};
 use caller::Calls;
 use catch_up::CatchUp;
 use copying::Pulls;
@@ -45,7 +45,7 @@ use first_copy::FirstCopy;
 use handover::Handover;
 use keeper::{Outgoing, PendingVotes, Returned};
 use keepers::Voters;
-use offers::Offers;
+use offers::{Offers, PageRequest, PageSize};
 use proposer::{Proposer, VERSION_PROBE};
 use reports::Reports;
 use survey::Surveys;
@@ -81,6 +81,13 @@ pub(crate) struct Claims {
     surveys: Surveys,
     /// Messages from this node to itself.
     own_messages: VecDeque<Outgoing>,
+}
+
+/// One attempt of a caller to win a claim.
+#[derive(Clone, Copy)]
+struct Attempt {
+    key: ClaimKey,
+    bid: Bid,
 }
 
 impl Claims {
@@ -138,20 +145,20 @@ impl Claims {
         match message {
             ClaimMessage::Ask { key, bid, voters, sent, remember } => {
                 let (answer, revision) =
-                    self.vote(ctx, now, (sender, voters), (key, bid), remember);
+                    self.vote(ctx, now, sender, voters, Attempt { key, bid }, remember);
                 self.reply(ctx, sender, revision, ClaimMessage::Vote { bid, sent, answer }.into());
             }
             ClaimMessage::Vote { bid, sent, answer } => {
-                self.on_vote(ctx, now, sender, bid, (Time(sent), answer));
+                self.on_vote(ctx, now, sender, bid, Time(sent), answer);
             }
             ClaimMessage::End { key, bid, taken, won } => {
-                self.on_end(ctx, now, sender, (key, bid), (taken, won));
+                self.on_end(ctx, now, sender, Attempt { key, bid }, taken, won);
             }
             ClaimMessage::Offer { voters, round } => {
-                self.on_offer(ctx, now, sender, (voters, round));
+                self.on_offer(ctx, now, sender, voters, round);
             }
             ClaimMessage::Pull { voters, round, nonce, start } => {
-                self.on_pull(ctx, now, sender, (voters, round, nonce), start);
+                self.on_pull(ctx, now, sender, PageRequest { voters, round, nonce, start });
             }
             ClaimMessage::Page { nonce: VERSION_PROBE, rows, .. } => {
                 let has_marker = piece.len() > usize::from(rows) * ClaimRow::BYTES;
@@ -166,7 +173,7 @@ impl Claims {
                         let has_registers = flags & HAS_REGISTERS != 0;
                         let page = &Page { rows, next, blank, founder, has_registers };
                         let serves_streams = flags & SERVES_STREAMS != 0;
-                        self.on_datagram_page(ctx, now, (sender, nonce), (page, serves_streams));
+                        self.on_datagram_page(ctx, now, sender, nonce, page, serves_streams);
                     }
                     Err(_) => ctx.stats.dropped_malformed += 1,
                 }
@@ -199,7 +206,15 @@ impl Claims {
         Some(match request {
             RowsRequest::Pull { voters, round, start } => {
                 ctx.members.by_short_id(from).filter(|_| voters == self.voters.digest)?;
-                self.page(ctx, now, (from, round), start, (STREAM_ROWS, STREAM_ROWS))?.encode()
+                self.page(
+                    ctx,
+                    now,
+                    from,
+                    round,
+                    start,
+                    PageSize { most_examined: STREAM_ROWS, most_rows: STREAM_ROWS },
+                )?
+                .encode()
             }
             RowsRequest::Push(rows, registers) => {
                 vec![
@@ -249,7 +264,7 @@ impl Claims {
         if let Some(source) = self.pulls.source_of(token) {
             self.on_stream_page(ctx, now, source, payload().as_deref());
         } else if let Some(ticket) = self.surveys.ticket_of(token) {
-            self.on_survey_response(ctx, now, (ticket, token), payload().as_deref());
+            self.on_survey_response(ctx, now, ticket, token, payload().as_deref());
         } else if let Some(receiver) = self.handover.as_ref().and_then(|it| it.receiver_of(token)) {
             self.on_handed_over(ctx, now, receiver, payload().map(|it| it == [1]));
         } else {

@@ -30,6 +30,22 @@ pub(super) struct Offers {
     open: SortedMap<u32, (u32, u8)>,
 }
 
+/// The fields of [`ClaimMessage::Pull`].
+#[derive(Clone, Copy)]
+pub(super) struct PageRequest {
+    pub(super) voters: u64,
+    pub(super) round: u32,
+    pub(super) nonce: u64,
+    pub(super) start: RowId,
+}
+
+/// Limits of the rows that are read for one page, and of those that it contains.
+#[derive(Clone, Copy)]
+pub(super) struct PageSize {
+    pub(super) most_examined: usize,
+    pub(super) most_rows: usize,
+}
+
 impl Claims {
     /// Offers the rows to keepers that are new, and retries earlier offers.
     pub(super) fn send_offers(&mut self, ctx: &mut Context, now: Time) {
@@ -86,8 +102,7 @@ impl Claims {
         ctx: &mut Context,
         now: Time,
         sender: MemberId,
-        (voters, round, nonce): (u64, u32, u64),
-        start: RowId,
+        PageRequest { voters, round, nonce, start }: PageRequest,
     ) {
         if voters != self.voters.digest {
             return self.send(
@@ -100,8 +115,9 @@ impl Claims {
         let (short_id, address) = (member.short_id, member.address());
         let most = ctx.settings.max_datagram_bytes as usize;
         let capacity = MAX_PIECE_BYTES.min(most.saturating_sub(PAGE_OVERHEAD_BYTES));
-        let limits = (ROWS_EXAMINED, capacity.saturating_sub(1) / ClaimRow::BYTES);
-        let Some(page) = self.page(ctx, now, (short_id, round), start, limits) else { return };
+        let most_rows = capacity.saturating_sub(1) / ClaimRow::BYTES;
+        let size = PageSize { most_examined: ROWS_EXAMINED, most_rows };
+        let Some(page) = self.page(ctx, now, short_id, round, start, size) else { return };
         let Page { rows, next, blank, founder, has_registers } = page;
         let mut piece = Vec::new();
         rows.iter().for_each(|row| row.put(&mut piece));
@@ -119,9 +135,10 @@ impl Claims {
         &mut self,
         ctx: &Context,
         now: Time,
-        (receiver, round): (u32, u32),
+        receiver: u32,
+        round: u32,
         start: RowId,
-        (most_examined, most_rows): (usize, usize),
+        PageSize { most_examined, most_rows }: PageSize,
     ) -> Option<Page> {
         // After a restart with its previous list, this node could give votes that the copy lacks.
         if !self.voters.is_stored || now < self.may_copy_at() {

@@ -178,6 +178,22 @@ impl Round {
     }
 }
 
+/// What a [`Round`] begins with.
+struct NewRound {
+    ballot: Ballot,
+    proposal: Proposal,
+    /// For accepts: the result if they succeed.
+    verdict: Option<Verdict>,
+    is_renewal: bool,
+}
+
+/// The round to which a vote belongs.
+#[derive(Clone, Copy)]
+pub(super) struct RoundId {
+    pub(super) key: ClaimKey,
+    pub(super) number: u32,
+}
+
 impl Claims {
     /// Returns the keepers of a register, and the number of them that a round needs.
     fn register_keepers<'a>(&self, ctx: &'a Context, key: &ClaimKey) -> (Vec<&'a Member>, usize) {
@@ -235,8 +251,12 @@ impl Claims {
             ctx,
             now,
             key,
-            (ballot, Proposal::Accept(content)),
-            (Some(verdict), is_renewal),
+            NewRound {
+                ballot,
+                proposal: Proposal::Accept(content),
+                verdict: Some(verdict),
+                is_renewal,
+            },
         );
         true
     }
@@ -252,7 +272,12 @@ impl Claims {
         let counter = (self.proposer.counter + 1).max(ctx.wall_micros(now));
         let ballot = Ballot { counter, proposer: ctx.short_id() };
         let proposal = Proposal::Prepare { is_forced: queue.is_forced };
-        self.begin_round(ctx, now, key, (ballot, proposal), (None, false));
+        self.begin_round(
+            ctx,
+            now,
+            key,
+            NewRound { ballot, proposal, verdict: None, is_renewal: false },
+        );
     }
 
     fn begin_round(
@@ -260,8 +285,7 @@ impl Claims {
         ctx: &mut Context,
         now: Time,
         key: ClaimKey,
-        (ballot, proposal): (Ballot, Proposal),
-        (verdict, is_renewal): (Option<Verdict>, bool),
+        NewRound { ballot, proposal, verdict, is_renewal }: NewRound,
     ) {
         let (processes, proposer) = (self.voter_processes(ctx), &mut self.proposer);
         let Some(queue) = proposer.queues.get_mut(&key).invariant("a turn has a queue") else {
@@ -353,8 +377,9 @@ impl Claims {
         ctx: &mut Context,
         now: Time,
         sender: MemberId,
-        (key, number): (ClaimKey, u32),
-        (sent, vote): (Time, Vote),
+        RoundId { key, number }: RoundId,
+        sent: Time,
+        vote: Vote,
     ) {
         let round = self.proposer.queues.get_mut(&key).and_then(|queue| queue.round.as_mut());
         let round = round.filter(|it| it.number == number && it.voters == self.voters.digest);
@@ -404,7 +429,7 @@ impl Claims {
                 .filter_map(|it| if let Vote::State(it) = it { Some(it) } else { None });
             let reading = Reading::of(&states.collect::<Vec<_>>(), round.ballot, quorum);
             let ballot = round.ballot;
-            return reading.is_some_and(|it| self.on_reading(ctx, now, key, (ballot, it), is_late));
+            return reading.is_some_and(|it| self.on_reading(ctx, now, key, ballot, it, is_late));
         }
         true
     }
@@ -415,7 +440,8 @@ impl Claims {
         ctx: &mut Context,
         now: Time,
         key: ClaimKey,
-        (ballot, reading): (Ballot, Reading),
+        ballot: Ballot,
+        reading: Reading,
         is_late: bool,
     ) -> bool {
         let Some(request) = self.first(key).invariant("a round has a request") else {
@@ -429,7 +455,12 @@ impl Claims {
             }
             Ok((content, verdict)) if reading.is_promised => {
                 let proposal = Proposal::Accept(content.unwrap_or(reading.latest));
-                self.begin_round(ctx, now, key, (ballot, proposal), (Some(verdict), false));
+                self.begin_round(
+                    ctx,
+                    now,
+                    key,
+                    NewRound { ballot, proposal, verdict: Some(verdict), is_renewal: false },
+                );
             }
             Ok((content, _)) if is_late => {
                 let must_force = content.is_some() && !reading.latest.held.is_zero();
@@ -452,14 +483,15 @@ impl Claims {
         else {
             return;
         };
-        self.remember_write(basis, (key, processes), ballot, &content);
+        self.remember_write(basis, key, processes, ballot, &content);
         self.complete(ctx, key, basis, Ok(verdict));
     }
 
     fn remember_write(
         &mut self,
         at: Time,
-        (key, processes): (ClaimKey, u64),
+        key: ClaimKey,
+        processes: u64,
         ballot: Ballot,
         content: &Content,
     ) {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::keeper::Outgoing;
 use super::keepers::{best, candidates};
+use super::proposer::RoundId;
 use super::{Claims, STREAM_ROWS};
 use crate::api::task::TaskRecord;
 use crate::context::Context;
@@ -90,7 +91,14 @@ impl Claims {
         let (voters, ballot, proposal) = match body {
             Body::Request { voters, ballot, proposal } => (voters, ballot, proposal),
             Body::Response(vote) => {
-                return self.on_register_vote(ctx, now, sender, (key, round), (Time(sent), vote));
+                return self.on_register_vote(
+                    ctx,
+                    now,
+                    sender,
+                    RoundId { key, number: round },
+                    Time(sent),
+                    vote,
+                );
             }
         };
         let (vote, revision) = if !self.is_keeper_with(ctx, voters) {

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::keepers::{candidates, has_exited, healthy, highest};
-use super::{Claims, RESEND};
+use super::{Attempt, Claims, RESEND};
 use crate::context::Context;
 use crate::limits;
 use crate::members::Member;
@@ -61,9 +61,10 @@ impl Claims {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        (key, bid): (ClaimKey, Bid),
+        Attempt { key, bid }: Attempt,
         asked: Vec<u32>,
-        (outcome, remember): (Outcome, Duration),
+        outcome: Outcome,
+        remember: Duration,
     ) {
         // Lasting reports leave half of the table to the others.
         let count = self.reports.0.len();

@@ -97,7 +97,8 @@ impl Claims {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        (ticket, token): (u64, u64),
+        ticket: u64,
+        token: u64,
         payload: Option<&[u8]>,
     ) {
         let Some(mut survey) = self.surveys.open.remove(&ticket).invariant("a stream has a survey")

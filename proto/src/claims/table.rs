@@ -190,7 +190,8 @@ impl Table {
     pub(super) fn vote(
         &mut self,
         now: Time,
-        (key, bid): (ClaimKey, Bid),
+        key: ClaimKey,
+        bid: Bid,
         remember: Duration,
     ) -> (ClaimAnswer, u64) {
         let all = RowId { key, caller: 0 }..RowId { key, caller: RowId::TAKEN };
@@ -338,7 +339,7 @@ mod tests {
     }
 
     fn ask(table: &mut Table, now: Time, bid: Bid) -> ClaimAnswer {
-        table.vote(now, (KEY, bid), MINUTE).0
+        table.vote(now, KEY, bid, MINUTE).0
     }
 
     fn key(number: usize) -> ClaimKey {
@@ -370,7 +371,7 @@ mod tests {
         let mut table = Table::default();
         let mut vote = |now, number| {
             table.sweep(now);
-            table.vote(now, (key(number), bid(1, 1)), MINUTE).0
+            table.vote(now, key(number), bid(1, 1), MINUTE).0
         };
         assert!((0..limits::CLAIMS).all(|number| vote(Time::ZERO, number) == ClaimAnswer::Granted));
         assert_eq!(vote(Time::ZERO, limits::CLAIMS), ClaimAnswer::Full);
@@ -382,9 +383,9 @@ mod tests {
     #[test]
     fn a_failed_write_is_repeated_as_a_whole_file() {
         let mut table = on_disk();
-        table.vote(Time::ZERO, (key(1), bid(1, 1)), MINUTE);
+        table.vote(Time::ZERO, key(1), bid(1, 1), MINUTE);
         assert!(table.begin_write(Time::ZERO).expect("a change").replaces);
-        let (_, revision) = table.vote(Time::ZERO, (key(2), bid(1, 1)), MINUTE);
+        let (_, revision) = table.vote(Time::ZERO, key(2), bid(1, 1), MINUTE);
         assert_eq!(table.begin_write(Time::ZERO), None);
         table.end_write(true);
         assert!(!table.is_written(revision));
@@ -402,7 +403,7 @@ mod tests {
     fn the_file_does_not_grow_without_limit() {
         let (mut table, mut lines) = (on_disk(), 0);
         for number in 0..3 * SPARE_LINES {
-            table.vote(Time::ZERO, (key(number), bid(1, 1)), MINUTE);
+            table.vote(Time::ZERO, key(number), bid(1, 1), MINUTE);
             table.release(key(number), bid(1, 1));
             let write = table.begin_write(Time::ZERO).expect("a change");
             lines = write.claims.rows.len() + if write.replaces { 0 } else { lines };

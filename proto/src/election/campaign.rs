@@ -280,7 +280,8 @@ impl Election {
         now: Time,
         local: LocalState,
         index: u8,
-        (promise, attached): (&Promise, &[u8]),
+        promise: &Promise,
+        attached: &[u8],
     ) {
         let Some(candidate) = &mut self.campaign.candidate else { return };
         let is_current = candidate.round(now).is_some_and(|(it, _)| it.ballot == promise.ballot);
@@ -303,7 +304,8 @@ impl Election {
         now: Time,
         local: LocalState,
         index: u8,
-        (accepted, durable): (&Accepted, bool),
+        accepted: &Accepted,
+        durable: bool,
     ) {
         self.list.note_vote(index);
         let Some(candidate) = &mut self.campaign.candidate else { return };

@@ -161,6 +161,24 @@ impl LighthouseList {
     }
 }
 
+/// An [`ElectionMessage::ListSet`] with its list.
+#[derive(Clone, Copy)]
+pub(super) struct ListProposal<'a> {
+    pub(super) ballot: Ballot,
+    pub(super) term: u64,
+    pub(super) list: &'a str,
+}
+
+/// An [`ElectionMessage::ListTell`] with its list.
+#[derive(Clone, Copy)]
+pub(super) struct ListReply<'a> {
+    pub(super) ballot: Ballot,
+    pub(super) durable: bool,
+    pub(super) written: bool,
+    pub(super) term: u64,
+    pub(super) list: &'a str,
+}
+
 impl Election {
     /// Returns the number of changes of the list, and its entries.
     pub(crate) fn lighthouse_list(&self) -> (u32, Arc<str>) {
@@ -417,9 +435,8 @@ impl Election {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        (index, ballot): (u8, Ballot),
-        (durable, written): (bool, bool),
-        (term, list): (u64, &str),
+        index: u8,
+        ListReply { ballot, durable, written, term, list }: ListReply<'_>,
     ) {
         let Some(own_term) = self.campaign.term else { return };
         if ballot.owner != own_owner(ctx) {
@@ -477,8 +494,8 @@ impl Election {
         ctx: &mut Context,
         now: Time,
         local: LocalState,
-        (sender, ballot): (MemberId, Ballot),
-        (term, list): (u64, &str),
+        sender: MemberId,
+        ListProposal { ballot, term, list }: ListProposal<'_>,
     ) {
         let Some(voter) = self.active_voter(local).filter(|voter| voter.has_disk) else { return };
         let record = voter.acceptor.live_record(now);

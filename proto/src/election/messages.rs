@@ -4,6 +4,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::lighthouse_list::{ListProposal, ListReply};
+use super::peers::ListHead;
 use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::election::overlap::differ_by_one;
@@ -43,22 +45,30 @@ pub(super) fn member_of(ctx: &Context, owner: Owner) -> Option<MemberId> {
     .map(|(id, _)| id)
 }
 
+/// A received message.
+#[derive(Clone, Copy)]
+pub(crate) struct Incoming<'a> {
+    /// The digest of the sender's configuration.
+    pub(crate) configuration: u64,
+    pub(crate) message: &'a ElectionMessage,
+    /// A voter list or a handover note, for the messages that carry one.
+    pub(crate) attached: &'a [u8],
+}
+
 impl Election {
-    /// Handles a message that `sender` sent from its own address. `attached` is what some messages
-    /// carry: a list of lighthouses, or a handover note.
+    /// Handles a message that `sender` sent from its own address.
     pub(crate) fn on_message(
         &mut self,
         ctx: &mut Context,
         now: Time,
         local: LocalState,
         sender: MemberId,
-        configuration: u64,
-        (message, attached): (&ElectionMessage, &[u8]),
+        Incoming { configuration, message, attached }: Incoming<'_>,
     ) -> Effects {
         if let ElectionMessage::ListNews { ballot, version } = *message {
             let list = std::str::from_utf8(attached).unwrap_or_default();
             self.on_list_update(ctx, now, sender, version, list);
-            let head = (ballot.counter, version, configuration);
+            let head = ListHead { counter: ballot.counter, version, configuration };
             self.on_published(ctx, now, local, sender, head, list);
             self.handle_own_messages(ctx, now, local);
         } else if self.configuration != configuration {
@@ -71,7 +81,7 @@ impl Election {
             self.ignore_other_configuration(ctx, now, sender, configuration);
         } else {
             self.detect_voter_pause(ctx, now);
-            self.dispatch(ctx, now, local, sender, (message, attached));
+            self.dispatch(ctx, now, local, sender, message, attached);
             self.handle_own_messages(ctx, now, local);
         }
         self.take_effects()
@@ -158,7 +168,7 @@ impl Election {
     pub(super) fn handle_own_messages(&mut self, ctx: &mut Context, now: Time, local: LocalState) {
         // This ends, because each message leads to a later step of a round.
         while let Some((message, attached)) = self.own_messages.pop_front() {
-            self.dispatch(ctx, now, local, SELF, (&message, &attached));
+            self.dispatch(ctx, now, local, SELF, &message, &attached);
         }
     }
 
@@ -169,7 +179,8 @@ impl Election {
         now: Time,
         local: LocalState,
         sender: MemberId,
-        (message, attached): (&ElectionMessage, &[u8]),
+        message: &ElectionMessage,
+        attached: &[u8],
     ) {
         let list = std::str::from_utf8(attached).unwrap_or_default();
         let is_owner = owner_of(ctx, sender) == Some(message.ballot().owner);
@@ -183,15 +194,15 @@ impl Election {
             }
             ElectionMessage::Release { ballot, successor } if is_owner => {
                 self.keep_note(now, local, attached);
-                self.on_release(ctx, now, local, sender, (*ballot, *successor));
+                self.on_release(ctx, now, local, sender, *ballot, *successor);
             }
             ElectionMessage::Handoff(_) if is_owner => self.on_handoff(ctx, now, local),
             ElectionMessage::TermAsk(ballot) if is_owner => self.reply_term(ctx, sender, *ballot),
             ElectionMessage::Promise { place, vote } if index == Some(*place) => {
-                self.on_promise(ctx, now, local, *place, (vote, attached));
+                self.on_promise(ctx, now, local, *place, vote, attached);
             }
             ElectionMessage::Accepted { place, grant, durable } if index == Some(*place) => {
-                self.on_accepted(ctx, now, local, *place, (grant, *durable));
+                self.on_accepted(ctx, now, local, *place, grant, *durable);
             }
             ElectionMessage::Released { place, ballot } if index == Some(*place) => {
                 self.on_released(ctx, now, *place, *ballot);
@@ -203,14 +214,18 @@ impl Election {
             ElectionMessage::ListAsk(ballot) if is_owner => {
                 self.on_list_query(ctx, now, local, sender, *ballot);
             }
-            ElectionMessage::ListSet { ballot, term } if is_owner => {
-                self.on_list_proposal(ctx, now, local, (sender, *ballot), (*term, list));
+            &ElectionMessage::ListSet { ballot, term } if is_owner => {
+                self.on_list_proposal(ctx, now, local, sender, ListProposal { ballot, term, list });
             }
-            ElectionMessage::ListTell { place, ballot, durable, written, term }
-                if index == Some(*place) =>
+            &ElectionMessage::ListTell { place, ballot, durable, written, term }
+                if index == Some(place) =>
             {
-                let flags = (*durable, *written);
-                self.on_list_reply(ctx, now, (*place, *ballot), flags, (*term, list));
+                self.on_list_reply(
+                    ctx,
+                    now,
+                    place,
+                    ListReply { ballot, durable, written, term, list },
+                );
             }
             ElectionMessage::Prepare(_)
             | ElectionMessage::Accept(_)

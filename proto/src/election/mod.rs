@@ -36,7 +36,7 @@ use std::time::Duration;
 pub(crate) use candidates::key as candidate_key;
 pub(crate) use lighthouse_list::refused;
 pub use list_file::{AcceptedList, ListFile};
-pub(crate) use messages::own_owner;
+pub(crate) use messages::{Incoming, own_owner};
 pub(crate) use report::VoterReport;
 pub(crate) use succession::Inheritance;
 pub use term_file::{StoredTerm, TermFile};

@@ -199,6 +199,15 @@ fn healthy<'a>(ctx: &'a Context, id: MemberId, peer: &Peer) -> Option<&'a Member
     ctx.members.get(id).filter(|member| member.short_id == peer.short_id && member.is_healthy())
 }
 
+/// The fields that precede a published list.
+#[derive(Clone, Copy)]
+pub(super) struct ListHead {
+    /// The sender's flags, vote state and scope, one byte each.
+    pub(super) counter: u32,
+    pub(super) version: u32,
+    pub(super) configuration: u64,
+}
+
 impl Election {
     /// Notes that the process, the status or the record of a member has changed.
     pub(crate) fn on_member_changed(&mut self, ctx: &mut Context, now: Time, id: MemberId) {
@@ -318,7 +327,7 @@ impl Election {
         now: Time,
         local: LocalState,
         sender: MemberId,
-        (counter, version, configuration): (u32, u32, u64),
+        ListHead { counter, version, configuration }: ListHead,
         list: &str,
     ) {
         let [flags, state, scope, _] = counter.to_le_bytes();

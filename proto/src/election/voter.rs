@@ -305,7 +305,8 @@ impl Election {
         now: Time,
         local: LocalState,
         sender: MemberId,
-        (ballot, successor): (Ballot, u32),
+        ballot: Ballot,
+        successor: u32,
     ) {
         let Some(voter) = self.active_voter(local) else { return };
         let place = voter.index;

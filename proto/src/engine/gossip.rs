@@ -225,7 +225,7 @@ impl Engine {
             if !far {
                 self.write_datacenter_records(&mut packet);
             }
-            self.write_updates(&mut packet, first, (far, since));
+            self.write_updates(&mut packet, first, far, since);
             self.broadcasts.write(&mut packet, far, since);
             if !far && living.is_some() {
                 self.forgotten.write(now, &mut packet);
@@ -261,7 +261,8 @@ impl Engine {
         &mut self,
         packet: &mut PacketWriter<'_>,
         first: Option<MemberId>,
-        (far, since): (bool, Time),
+        far: bool,
+        since: Time,
     ) {
         let mut sent = Vec::new();
         let kept = match self.broadcasts.waiting() {

@@ -192,8 +192,9 @@ impl Engine {
         let identity = Identity { name, generation, instance };
         let quorum = Quorum::new(settings, &identity.name);
         let cluster_tag = hash::cluster_tag(&settings.cluster_name);
-        let cluster = (cluster_tag, settings.cluster_name.as_str());
-        let secure = |ring| Box::new(SecureChannel::new(now, ring, cluster, entropy));
+        let secure = |ring| {
+            Box::new(SecureChannel::new(now, ring, cluster_tag, &settings.cluster_name, entropy))
+        };
         let channel = Some(KeyRing::new(&settings.keys)).filter(|it| !it.is_empty()).map(secure);
         let mut engine = Self {
             ctx: Context::new(with_room(settings, channel.is_some()), seed),
@@ -340,8 +341,8 @@ impl Engine {
                 Timer::Validity => self.update_quorum(now),
                 Timer::Name => self.name_timer(now),
                 Timer::Arbiter => self.update_arbiter(now),
-                Timer::StoreClaim(index, caller) => self.time_out_claim(now, (index, caller)),
-                Timer::Run(id) => self.with_tasks(now, |tasks, node| tasks.on_timer(node, id)),
+                Timer::StoreClaim(index, caller) => self.time_out_claim(now, index, caller),
+                Timer::Run(id) => self.with_tasks(now, |tasks, io| tasks.on_timer(io, id)),
                 Timer::Register(key) => {
                     self.with_claims(now, |claims, ctx| claims.register_timer(ctx, now, key));
                 }

@@ -834,7 +834,7 @@ impl Engine {
         timeout: Duration,
     ) -> Result<()> {
         let id = self.ctx.members.by_address(to).filter(|id| *id != SELF);
-        self.begin_ping(now, (id, 0), to, ticket, timeout)
+        self.begin_ping(now, id, 0, to, ticket, timeout)
     }
 
     /// Pings a member by its name: another process at the member's address does not answer, a new
@@ -854,13 +854,14 @@ impl Engine {
         let member = self.ctx.members.get(id).ok_or_else(|| self.unknown(node))?;
         let is_address = node.parse::<SocketAddr>().is_ok();
         let (short_id, to) = (if is_address { 0 } else { member.short_id }, member.address());
-        self.begin_ping(now, (Some(id).filter(|id| *id != SELF), short_id), to, ticket, timeout)
+        self.begin_ping(now, Some(id).filter(|id| *id != SELF), short_id, to, ticket, timeout)
     }
 
     fn begin_ping(
         &mut self,
         now: Time,
-        (id, short_id): (Option<MemberId>, u32),
+        id: Option<MemberId>,
+        short_id: u32,
         to: SocketAddr,
         ticket: u64,
         timeout: Duration,

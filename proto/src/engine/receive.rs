@@ -8,6 +8,7 @@ use super::Engine;
 use super::merge::UpdateSource;
 use super::probe::ProbeKind;
 use crate::api::level::LogLevel;
+use crate::election::Incoming;
 use crate::links::LinkRecord;
 use crate::members::{MemberId, SELF};
 use crate::quorum::Beacon;
@@ -73,7 +74,7 @@ impl Engine {
             return;
         };
         let known = self.note_sender(now, sender, from);
-        self.handle_message(now, from, (sender, known), &message, records);
+        self.handle_message(now, from, sender, known, &message, records);
         if known.is_none() && self.ctx.members.by_short_id(sender).is_none() {
             self.ask_unknown_sender(now, from); // its record was not in the datagram
         }
@@ -85,7 +86,8 @@ impl Engine {
         &mut self,
         now: Time,
         from: SocketAddr,
-        (sender, known): (u32, Option<MemberId>),
+        sender: u32,
+        known: Option<MemberId>,
         message: &Message,
         records: RecordIter<'_>,
     ) {
@@ -126,7 +128,7 @@ impl Engine {
             }
             Message::Claim { message, .. } => {
                 let piece = self.handle_records(now, from, sender, records);
-                self.on_claim_message(now, from, known, (message, &piece));
+                self.on_claim_message(now, from, known, message, &piece);
             }
             Message::Register { .. } => {
                 let piece = self.handle_records(now, from, sender, records);
@@ -147,7 +149,7 @@ impl Engine {
             Message::WorkAsk { .. } | Message::WorkTell { .. } => {
                 let details = work_details(records.clone());
                 let payload = self.handle_records(now, from, sender, records);
-                self.on_work_message(now, known, message, (&payload, details.as_deref()));
+                self.on_work_message(now, known, message, &payload, details.as_deref());
             }
             Message::GroupCopy { .. } | Message::GroupCopied { .. } => {
                 let payload = self.handle_records(now, from, sender, records);
@@ -159,7 +161,8 @@ impl Engine {
             }
             Message::Elect { configuration, word, .. } => {
                 let list = self.handle_records(now, from, sender, records);
-                self.handle_election_message(now, from, known, configuration, (&word, &list));
+                let incoming = Incoming { configuration, message: &word, attached: &list };
+                self.handle_election_message(now, from, known, incoming);
             }
             Message::Announce {}
             | Message::SyncRequest { .. }
@@ -211,7 +214,7 @@ impl Engine {
                 }
                 Ok(Record::Piece(piece)) => payload.extend_from_slice(&piece),
                 Ok(Record::Receipt { origin, index }) => {
-                    self.broadcasts.on_receipt(&mut self.ctx, now, speaker, (origin, index));
+                    self.broadcasts.on_receipt(&mut self.ctx, now, speaker, origin, index);
                 }
                 Ok(Record::Ask { peer }) => self.links.on_record(LinkRecord::Query { peer }),
                 Ok(Record::Heard { peer, millis }) => {
@@ -247,10 +250,10 @@ impl Engine {
             self.broadcasts.request_missing(&mut self.ctx, from, &offered);
             self.broadcasts.send_requested(&mut self.ctx, from, id, &wanted);
             if let Some(tally) = tally {
-                self.broadcasts.on_tally(&mut self.ctx, now, (speaker, from), tally);
+                self.broadcasts.on_tally(&mut self.ctx, now, speaker, from, tally);
             }
             if let Some(bytes) = about {
-                self.descriptions.on_record(&mut self.ctx, (id, from), bytes);
+                self.descriptions.on_record(&mut self.ctx, id, from, bytes);
             }
         }
         payload

@@ -142,7 +142,8 @@ impl MachineLock {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        (wall_millis, slots): (u64, &[u16]),
+        wall_millis: u64,
+        slots: &[u16],
         is_deputy: bool,
     ) {
         self.knows_last_term &= !is_deputy; // the silent holder may have chosen a term
@@ -306,7 +307,7 @@ impl MachineLock {
                 if !holding.leads && awaited.is_none() {
                     self.begin_leading(ctx, now, term);
                 }
-                let next = self.update_active(ctx, now, (term, until));
+                let next = self.update_active(ctx, now, term, until);
                 return next.min(awaited.unwrap_or(Time::NEVER));
             }
         }
@@ -315,7 +316,7 @@ impl MachineLock {
 
     /// Passes the lock to a node that wants it more, or renews the lease. Returns the time of the next
     /// check.
-    fn update_active(&mut self, ctx: &mut Context, now: Time, (term, until): (u64, Time)) -> Time {
+    fn update_active(&mut self, ctx: &mut Context, now: Time, term: u64, until: Time) -> Time {
         let Some(holding) = self.holding.as_mut().invariant("only a holder is active") else {
             return Time::NEVER;
         };

@@ -321,7 +321,7 @@ impl MachineLock {
                 self.authority_until = at + authority_of(ctx.settings.leader_lease());
             }
             Input::Deputized { wall_millis, slots } => {
-                self.on_locked(ctx, now, (wall_millis, &slots), true);
+                self.on_locked(ctx, now, wall_millis, &slots, true);
             }
             Input::Displaced(why) => self.release(ctx, 0, Some((LogLevel::Warn, why))),
             Input::SharesWithOldNode => self.waiting.shares_with_old_node = true,
@@ -333,7 +333,7 @@ impl MachineLock {
             MachineInput::Free => self.waiting.on_free(now),
             MachineInput::Taken { by } => self.waiting.on_taken(now, by),
             MachineInput::Locked { wall_millis, slots } => {
-                self.on_locked(ctx, now, (wall_millis, &slots), false);
+                self.on_locked(ctx, now, wall_millis, &slots, false);
             }
             MachineInput::Unlocked => self.on_unlocked(ctx, now),
             MachineInput::Holder(bytes) => {

@@ -95,7 +95,8 @@ impl SecureChannel {
     pub(crate) fn new(
         now: Time,
         ring: KeyRing,
-        (cluster_tag, cluster_name): (u32, &str),
+        cluster_tag: u32,
+        cluster_name: &str,
         mut entropy: Box<dyn Entropy>,
     ) -> Self {
         let session = draw(&mut *entropy).map_or(0, u64::from_le_bytes);
@@ -387,7 +388,7 @@ impl SecureChannel {
             };
         }
         if is_for_me && self.sessions.get_mut(nonce.session).is_some() {
-            self.accept(from, (nonce.session, nonce.counter), body)?;
+            self.accept(from, nonce.session, nonce.counter, body)?;
             if self.sessions.id_at(from).is_none() {
                 self.sessions.assign_address(self.now, from, nonce.session, self.now);
             }
@@ -424,7 +425,8 @@ impl SecureChannel {
             let is_new = self.sessions.is_new_at(self.now, from);
             return Err(if is_new { DropReason::UnknownSession } else { DropReason::Forged });
         };
-        self.accept(from, sender, body)?;
+        let (session, counter) = sender;
+        self.accept(from, session, counter, body)?;
         Ok(Some(body))
     }
 
@@ -433,7 +435,8 @@ impl SecureChannel {
     fn accept(
         &mut self,
         from: SocketAddr,
-        (session, counter): (u64, u64),
+        session: u64,
+        counter: u64,
         body: &[u8],
     ) -> Result<(), DropReason> {
         let now = self.now;

@@ -30,7 +30,8 @@ fn check_name(kind: &str, name: &str, most: usize) -> Result<()> {
 
 pub(super) fn check_task(
     name: &str,
-    (scheduled, wall_millis): (u64, u64),
+    scheduled: u64,
+    wall_millis: u64,
     options: &TaskOptions,
 ) -> Result<()> {
     check_name("task", name, limits::TASK_NAME_BYTES)?;

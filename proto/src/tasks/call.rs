@@ -68,10 +68,10 @@ pub struct Grant {
 }
 
 /// What a call needs from its node.
-pub(super) struct Io<'a> {
-    pub(super) ctx: &'a mut Context,
-    pub(super) now: Time,
-    pub(super) registers: &'a mut dyn Registers,
+pub(crate) struct Io<'a> {
+    pub(crate) ctx: &'a mut Context,
+    pub(crate) now: Time,
+    pub(crate) registers: &'a mut dyn Registers,
 }
 
 pub(super) struct Call {
@@ -104,9 +104,12 @@ pub(super) struct Call {
 impl Call {
     /// Creates a call that seeks from `due` until `deadline`.
     pub(super) fn new(
-        (caller, name, key): (u64, &str, ClaimKey),
+        caller: u64,
+        name: &str,
+        key: ClaimKey,
         subject: Subject,
-        (due, deadline): (Time, Time),
+        due: Time,
+        deadline: Time,
     ) -> Self {
         Self {
             caller,
@@ -368,7 +371,7 @@ impl Call {
         let Some((step, _)) = self.request.take() else { return };
         let verdict = match response.result {
             Ok(verdict) => verdict,
-            Err(error) => return self.on_error(io, &step, (&error, response.has_written)),
+            Err(error) => return self.on_error(io, &step, &error, response.has_written),
         };
         let lease = io.ctx.settings.leader_lease();
         if let Verdict::Held { token, attempt, held } = verdict {
@@ -417,7 +420,7 @@ impl Call {
         }
     }
 
-    fn on_error(&mut self, io: &mut Io<'_>, step: &Step, (error, has_written): (&Error, bool)) {
+    fn on_error(&mut self, io: &mut Io<'_>, step: &Step, error: &Error, has_written: bool) {
         let error = Error::new(error.code(), format!("{}: {}", self.title(), error.message()));
         match step {
             Step::Renew(_) if !self.has_lease() => self.status = RunStatus::Lost,

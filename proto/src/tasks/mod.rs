@@ -18,15 +18,14 @@ pub use call::{Grant, RunStatus};
 
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::task::{LockOptions, TaskOptions};
-use crate::context::Context;
 use crate::hash;
 use crate::limits;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::ClaimKey;
-use call::{Call, Io, PATIENCE};
+pub(crate) use call::Io;
+use call::{Call, PATIENCE};
 use operation::Subject;
-use registers::Registers;
 
 /// Identifies a call for a lock or for an occurrence of a task.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -47,47 +46,48 @@ pub(crate) struct Tasks {
     has_left: bool,
 }
 
-/// The node on which a function of [`Tasks`] acts.
-pub(crate) type Node<'a> = (&'a mut Context, Time, &'a mut dyn Registers);
-
 impl Tasks {
     /// Starts a call for an occurrence, or for an extra run without `scheduled`.
     pub(crate) fn begin_task(
         &mut self,
-        (ctx, now, registers): Node<'_>,
-        (name, scheduled): (&str, Option<u64>),
+        io: &mut Io<'_>,
+        name: &str,
+        scheduled: Option<u64>,
         options: TaskOptions,
     ) -> Result<RunId> {
-        let wall_millis = ctx.wall_millis(now);
+        let wall_millis = io.ctx.wall_millis(io.now);
         let (is_extra, scheduled) = (scheduled.is_none(), scheduled.unwrap_or(wall_millis));
-        arguments::check_task(name, (scheduled, wall_millis), &options)?;
+        arguments::check_task(name, scheduled, wall_millis, &options)?;
         if self.is_draining {
             return Err(leaves());
         }
         let from_now =
-            |millis: u64| now + Duration::from_millis(millis.saturating_sub(wall_millis));
-        let times = (from_now(scheduled), from_now(scheduled + options.grace.as_millis() as u64));
+            |millis: u64| io.now + Duration::from_millis(millis.saturating_sub(wall_millis));
+        let (due, deadline) =
+            (from_now(scheduled), from_now(scheduled + options.grace.as_millis() as u64));
         let subject = Subject::Task { name: name.into(), scheduled, is_extra, options };
-        self.begin((ctx, now, registers), ("task", name), subject, times)
+        self.begin(io, "task", name, subject, due, deadline)
     }
 
     pub(crate) fn begin_lock(
         &mut self,
-        (ctx, now, registers): Node<'_>,
+        io: &mut Io<'_>,
         name: &str,
         options: LockOptions,
     ) -> Result<RunId> {
         arguments::check_lock(name, &options)?;
-        let times = (now, now + options.timeout.min(limits::WAIT));
-        self.begin((ctx, now, registers), ("lock", name), Subject::Lock(options), times)
+        let (due, deadline) = (io.now, io.now + options.timeout.min(limits::WAIT));
+        self.begin(io, "lock", name, Subject::Lock(options), due, deadline)
     }
 
     fn begin(
         &mut self,
-        (ctx, now, registers): Node<'_>,
-        (kind, name): (&str, &str),
+        io: &mut Io<'_>,
+        kind: &str,
+        name: &str,
         subject: Subject,
-        times: (Time, Time),
+        due: Time,
+        deadline: Time,
     ) -> Result<RunId> {
         if self.has_left {
             return Err(leaves());
@@ -100,20 +100,21 @@ impl Tasks {
         }
         let id = loop {
             self.count = self.count.wrapping_add(1);
-            let id = RunId(u64::from(self.count) << 32 | u64::from(ctx.short_id()));
+            let id = RunId(u64::from(self.count) << 32 | u64::from(io.ctx.short_id()));
             if !self.calls.contains_key(&id) {
                 break id;
             }
         };
-        let call = Call::new((id.0, name, hash::claim(&format!("{kind} {name}"))), subject, times);
+        let call =
+            Call::new(id.0, name, hash::claim(&format!("{kind} {name}")), subject, due, deadline);
         self.calls.insert(id, call);
-        self.update((ctx, now, registers), id, |_, _| ());
+        self.update(io, id, |_, _| ());
         Ok(id)
     }
 
     /// Returns the status of a call at this instant.
-    pub(crate) fn status(&mut self, node: Node<'_>, id: RunId) -> RunStatus {
-        self.update(node, id, |_, _| ());
+    pub(crate) fn status(&mut self, io: &mut Io<'_>, id: RunId) -> RunStatus {
+        self.update(io, id, |_, _| ());
         self.calls.get(&id).map_or(RunStatus::Over(Ok(None)), |call| call.status.clone())
     }
 
@@ -123,73 +124,74 @@ impl Tasks {
         call.map_or(Time::ZERO, |call| call.valid_until)
     }
 
-    pub(crate) fn start(&mut self, node: Node<'_>, id: RunId, host: Arc<str>) -> Option<Grant> {
-        self.update(node, id, |call, io| call.start(io, host)).flatten()
+    pub(crate) fn start(&mut self, io: &mut Io<'_>, id: RunId, host: Arc<str>) -> Option<Grant> {
+        self.update(io, id, |call, io| call.start(io, host)).flatten()
     }
 
     pub(crate) fn extend(
         &mut self,
-        node: Node<'_>,
+        io: &mut Io<'_>,
         id: RunId,
-        (at_least, at_most): (Duration, Duration),
+        at_least: Duration,
+        at_most: Duration,
     ) -> Result<()> {
-        self.update(node, id, |call, io| call.extend(io, at_least, at_most)).unwrap_or(Ok(()))
+        self.update(io, id, |call, io| call.extend(io, at_least, at_most)).unwrap_or(Ok(()))
     }
 
-    pub(crate) fn end(&mut self, node: Node<'_>, id: RunId, failure: Option<&str>) {
-        self.update(node, id, |call, io| call.end(io, failure));
+    pub(crate) fn end(&mut self, io: &mut Io<'_>, id: RunId, failure: Option<&str>) {
+        self.update(io, id, |call, io| call.end(io, failure));
     }
 
-    pub(crate) fn remove(&mut self, (ctx, now, registers): Node<'_>, id: RunId) {
-        self.cancel((ctx, now, registers), id);
-        self.end((ctx, now, registers), id, Some("cancelled"));
-        self.detach((ctx, now, registers), id);
+    pub(crate) fn remove(&mut self, io: &mut Io<'_>, id: RunId) {
+        self.cancel(io, id);
+        self.end(io, id, Some("cancelled"));
+        self.detach(io, id);
     }
 
-    pub(crate) fn detach(&mut self, node: Node<'_>, id: RunId) {
-        self.update(node, id, |call, io| {
+    pub(crate) fn detach(&mut self, io: &mut Io<'_>, id: RunId) {
+        self.update(io, id, |call, io| {
             call.stop_seeking(io, Ok(None));
             call.is_dropped = true;
         });
     }
 
-    pub(crate) fn cancel(&mut self, node: Node<'_>, id: RunId) {
-        self.update(node, id, |call, io| call.stop_seeking(io, Ok(None)));
+    pub(crate) fn cancel(&mut self, io: &mut Io<'_>, id: RunId) {
+        self.update(io, id, |call, io| call.stop_seeking(io, Ok(None)));
     }
 
-    pub(crate) fn on_timer(&mut self, node: Node<'_>, id: RunId) {
-        self.update(node, id, |_, _| ());
+    pub(crate) fn on_timer(&mut self, io: &mut Io<'_>, id: RunId) {
+        self.update(io, id, |_, _| ());
     }
 
     /// Handles all results of requests. Call this after each input of `registers`.
-    pub(crate) fn take_responses(&mut self, (ctx, now, registers): Node<'_>) {
-        while let Some(response) = registers.poll_response(ctx, now) {
+    pub(crate) fn take_responses(&mut self, io: &mut Io<'_>) {
+        while let Some(response) = io.registers.poll_response(io.ctx, io.now) {
             let id = RunId(response.caller);
-            self.update((ctx, now, registers), id, |call, io| call.on_response(io, response));
+            self.update(io, id, |call, io| call.on_response(io, response));
         }
     }
 
     /// Ends the calls for tasks that have not started, so that other nodes run them.
-    pub(crate) fn drain(&mut self, (ctx, now, registers): Node<'_>) {
+    pub(crate) fn drain(&mut self, io: &mut Io<'_>) {
         self.is_draining = true;
         let tasks = self.calls.iter().filter(|(_, call)| call.is_task());
         for id in tasks.map(|(id, _)| *id).collect::<Vec<_>>() {
-            self.update((ctx, now, registers), id, |call, io| call.stop_seeking(io, Err(leaves())));
+            self.update(io, id, |call, io| call.stop_seeking(io, Err(leaves())));
         }
     }
 
     /// Ends all calls and leases. Returns whether the leave should wait for requests.
-    pub(crate) fn leave(&mut self, (ctx, now, registers): Node<'_>) -> bool {
+    pub(crate) fn leave(&mut self, io: &mut Io<'_>) -> bool {
         if !std::mem::replace(&mut self.has_left, true) {
             for id in self.calls.keys().copied().collect::<Vec<_>>() {
-                self.update((ctx, now, registers), id, |call, io| {
+                self.update(io, id, |call, io| {
                     call.stop_seeking(io, Err(leaves()));
                     call.abandon(io);
                 });
             }
         }
         let mut requests = self.calls.values().filter_map(|call| call.request.as_ref());
-        requests.any(|(_, since)| now.since(*since) < PATIENCE)
+        requests.any(|(_, since)| io.now.since(*since) < PATIENCE)
     }
 
     /// Returns whether the application works under a lease of this call.
@@ -208,11 +210,10 @@ impl Tasks {
     /// Changes a call, and then does what is due for it and for the call that waits behind it.
     fn update<R>(
         &mut self,
-        (ctx, now, registers): Node<'_>,
+        io: &mut Io<'_>,
         id: RunId,
         change: impl FnOnce(&mut Call, &mut Io<'_>) -> R,
     ) -> Option<R> {
-        let io = &mut Io { ctx, now, registers };
         let (result, mut follower) = self.update_one(io, id, change)?;
         while let Some(id) = follower {
             follower = self.update_one(io, id, |call, io| call.wake(io)).and_then(|(_, next)| next);

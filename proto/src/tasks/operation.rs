@@ -110,7 +110,7 @@ impl Operation {
                 let mut entry = TaskEntry::decode(value).map_err(unreadable)?;
                 entry.record.name = Arc::clone(name);
                 let first = Attempt { scheduled: *scheduled, number: 1, is_extra: *is_extra };
-                let (held, verdict) = self.change_task(ctx, found, (first, options), &mut entry);
+                let (held, verdict) = self.change_task(ctx, found, first, options, &mut entry);
                 (held.map(|held| (entry.encode(), held, limits::TASK_REMEMBER)), verdict)
             }
         };
@@ -156,7 +156,8 @@ impl Operation {
         &self,
         ctx: &Context,
         found: Found<'_>,
-        (first, options): (Attempt, &TaskOptions),
+        first: Attempt,
+        options: &TaskOptions,
         entry: &mut TaskEntry,
     ) -> (Option<Duration>, Verdict) {
         let (is_own, lease) = (entry.holder == self.caller, ctx.settings.leader_lease());
@@ -189,7 +190,7 @@ impl Operation {
         } else if held.is_zero() {
             entry.expire(|short_id| ctx.members.name_of(short_id));
         }
-        let verdict = self.decide(entry, held, (first, options));
+        let verdict = self.decide(entry, held, first, options);
         match verdict {
             Ok(attempt) => {
                 if entry.outcome() == Some(RunOutcome::Running) {
@@ -213,7 +214,8 @@ impl Operation {
         &self,
         entry: &TaskEntry,
         held: Duration,
-        (first, options): (Attempt, &TaskOptions),
+        first: Attempt,
+        options: &TaskOptions,
     ) -> std::result::Result<Attempt, Verdict> {
         let is_undecided =
             if first.is_extra { !self.has_run } else { entry.undecided.contains(first.scheduled) };

@@ -94,7 +94,8 @@ impl Leader {
     pub(crate) fn begin(
         &mut self,
         now: Time,
-        (term, PermitTimes { permit, hold }): (u64, PermitTimes),
+        term: u64,
+        PermitTimes { permit, hold }: PermitTimes,
         note: Option<&[u8]>,
         expiry: Time,
     ) {
@@ -372,7 +373,7 @@ mod tests {
     #[test]
     fn a_leader_forgets_groups_without_workers_but_not_their_versions() {
         let (mut ctx, mut leader) = (Context::for_test(&[]), Leader::default());
-        leader.begin(at(0), (5, TIMES), None, at(7));
+        leader.begin(at(0), 5, TIMES, None, at(7));
         for number in 0..MAX_GROUPS {
             assert_eq!(ask(&mut leader, &mut ctx, at(1), &format!("group-{number}")), Some(0));
         }
@@ -386,9 +387,9 @@ mod tests {
     #[test]
     fn leaders_that_follow_each_other_wait_only_once_for_unknown_permits() {
         let (mut ctx, mut leader) = (Context::for_test(&[]), Leader::default());
-        leader.begin(at(0), (5, TIMES), None, at(7));
+        leader.begin(at(0), 5, TIMES, None, at(7));
         let note = leader.note(at(5));
-        leader.begin(at(5), (9000, TIMES), note.as_deref(), at(12));
+        leader.begin(at(5), 9000, TIMES, note.as_deref(), at(12));
         assert_eq!(ask(&mut leader, &mut ctx, at(6), "jobs"), Some(0));
         assert!(ask(&mut leader, &mut ctx, at(7), "jobs") > Some(0));
     }
@@ -396,7 +397,7 @@ mod tests {
     #[test]
     fn a_leader_waits_for_the_permits_of_a_longer_lease() {
         let (mut ctx, mut leader) = (Context::for_test(&[]), Leader::default());
-        leader.begin(at(0), (5, TIMES), None, at(20));
+        leader.begin(at(0), 5, TIMES, None, at(20));
         assert_eq!(ask(&mut leader, &mut ctx, at(19), "jobs"), Some(0));
         assert!(ask(&mut leader, &mut ctx, at(20), "jobs") > Some(0));
     }
@@ -404,7 +405,7 @@ mod tests {
     #[test]
     fn the_revision_rises_with_each_new_holder_and_a_process_that_has_ended_gets_nothing() {
         let (mut ctx, mut leader) = (Context::for_test(&[]), Leader::default());
-        leader.begin(at(0), (5, TIMES), Some(&Leader::empty_note()), at(7));
+        leader.begin(at(0), 5, TIMES, Some(&Leader::empty_note()), at(7));
         let before = leader.revision();
         assert!(ask(&mut leader, &mut ctx, at(1), "#mailer") > Some(0));
         assert!(leader.revision() > before);

@@ -47,7 +47,11 @@ const LONGEST_BYTES: u32 = 900;
 const LONGEST_PERMIT: Duration = Duration::from_secs(1200);
 
 /// A member's address and short id.
-pub(crate) type Receiver = (SocketAddr, u32);
+#[derive(Clone, Copy)]
+pub(crate) struct Receiver {
+    pub(crate) address: SocketAddr,
+    pub(crate) short_id: u32,
+}
 
 /// A worker's request to the leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -72,7 +76,7 @@ pub(super) fn has_room_for_exceptions(ctx: &Context) -> bool {
 /// Sends a question to the leader.
 pub(crate) fn send_ask(
     ctx: &mut Context,
-    (address, to): Receiver,
+    Receiver { address, short_id: to }: Receiver,
     name: &str,
     request: &WorkRequest,
 ) {
@@ -100,7 +104,8 @@ pub(crate) fn send_ask(
 /// Sends an answer to a worker.
 pub(crate) fn send_answer(ctx: &mut Context, to: Receiver, name: &str, response: &WorkResponse) {
     let answer = &response.assignment;
-    let ((address, to), sent, version) = (to, answer.sent.0, answer.version);
+    let Receiver { address, short_id: to } = to;
+    let (sent, version) = (answer.sent.0, answer.version);
     let message = Message::WorkTell { from: ctx.short_id(), to, sent, version };
     let millis = u32::try_from(answer.permit.as_millis()).unwrap_or(u32::MAX);
     let (mut piece, mut details) = (Vec::new(), millis.to_le_bytes().to_vec());
@@ -142,7 +147,9 @@ pub(crate) fn work_details(mut records: RecordIter<'_>) -> Option<Arc<[u8]>> {
 
 /// Decodes a question with these fields: its time, version and weight.
 pub(crate) fn read_ask<'a>(
-    (sent, version, weight): (u64, u64, u8),
+    sent: u64,
+    version: u64,
+    weight: u8,
     mut piece: &'a [u8],
     details: Option<&[u8]>,
 ) -> Option<(&'a str, WorkRequest)> {
@@ -168,7 +175,8 @@ pub(crate) fn read_ask<'a>(
 /// Decodes an answer with these fields: the time of the question, and the version. A leader of version
 /// 0.1.0 does not state the duration of its permits; `permit` is used then.
 pub(crate) fn read_answer<'a>(
-    (sent, version): (u64, u64),
+    sent: u64,
+    version: u64,
     mut piece: &'a [u8],
     details: Option<&[u8]>,
     permit: Duration,
@@ -196,8 +204,10 @@ mod tests {
     use crate::wire::{Carrier, Packet};
     use crate::work::assignment::MAX_EXCEPTIONS;
 
-    const TO: Receiver =
-        (SocketAddr::new(std::net::IpAddr::V4(std::net::Ipv4Addr::LOCALHOST), 1), 7);
+    const TO: Receiver = Receiver {
+        address: SocketAddr::new(std::net::IpAddr::V4(std::net::Ipv4Addr::LOCALHOST), 1),
+        short_id: 7,
+    };
 
     /// The size, the piece and the details of the datagram that was sent.
     fn sent(ctx: &mut Context) -> (usize, Arc<[u8]>, Arc<[u8]>) {
@@ -223,9 +233,9 @@ mod tests {
         send_ask(&mut ctx, TO, &name, &request);
         let (size, piece, details) = sent(&mut ctx);
         assert!(size <= LONGEST_BYTES as usize, "{size}");
-        assert_eq!(read_ask((5, 8, 3), &piece, Some(&details)), Some((&*name, request)));
-        assert_eq!(read_ask((5, 8, 3), &piece, Some(&details[..details.len() - 1])), None);
-        let (_, older) = read_ask((5, 8, 3), &piece, None).expect("what version 0.1.0 reads");
+        assert_eq!(read_ask(5, 8, 3, &piece, Some(&details)), Some((&*name, request)));
+        assert_eq!(read_ask(5, 8, 3, &piece, Some(&details[..details.len() - 1])), None);
+        let (_, older) = read_ask(5, 8, 3, &piece, None).expect("what version 0.1.0 reads");
         assert_eq!((older.ask.term, older.ask.keys), (0, ask.keys.rounded_up()));
     }
 
@@ -237,8 +247,8 @@ mod tests {
         let answer = WorkResponse { assignment, needs_lease: true };
         send_answer(&mut ctx, TO, "jobs", &answer);
         let (_, piece, details) = sent(&mut ctx);
-        assert_eq!(read_answer((5, 8), &piece, Some(&details), own), Some(("jobs", answer)));
-        let older = read_answer((5, 8), &piece, None, own).map(|(_, it)| it.assignment.permit);
+        assert_eq!(read_answer(5, 8, &piece, Some(&details), own), Some(("jobs", answer)));
+        let older = read_answer(5, 8, &piece, None, own).map(|(_, it)| it.assignment.permit);
         assert_eq!(older, Some(own));
     }
 }

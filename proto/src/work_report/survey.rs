@@ -52,7 +52,8 @@ impl Survey {
     /// Begins a survey. Of the members that list a key, the first one in `peers` is asked for its name.
     pub(crate) fn new(
         query: WorkQuery,
-        (began, timeout): (Time, Duration),
+        began: Time,
+        timeout: Duration,
         leader: Option<Arc<str>>,
         peers: Vec<Peer>,
     ) -> Self {

@@ -72,7 +72,7 @@ impl Engine {
             leader.end();
             if let Some(term) = term {
                 let (note, expiry) = arbiter.take_inheritance(now);
-                leader.begin(now, (term, self.ctx.permit_times()), note.as_deref(), expiry);
+                leader.begin(now, term, self.ctx.permit_times(), note.as_deref(), expiry);
             }
         }
         let effects = arbiter.advance(&mut self.ctx, now, local);

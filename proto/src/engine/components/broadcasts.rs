@@ -38,9 +38,14 @@ impl Engine {
     ) -> Result<u32> {
         self.discovery.has_sent = true;
         let fanout = self.fanout(self.ctx.settings.datacenter);
-        let receipt = (ticket, timeout);
-        let started =
-            self.broadcasts.broadcast_with_receipt(&mut self.ctx, now, bytes, fanout, receipt)?;
+        let started = self.broadcasts.broadcast_with_receipt(
+            &mut self.ctx,
+            now,
+            bytes,
+            fanout,
+            ticket,
+            timeout,
+        )?;
         Ok(self.on_started(now, &started))
     }
 

@@ -8,6 +8,7 @@ use crate::claims::{ClaimWrite, Claims, StoredClaims};
 use crate::context::Context;
 use crate::engine::Engine;
 use crate::members::MemberId;
+use crate::tasks::Io;
 use crate::time::Time;
 use crate::wire::ClaimMessage;
 use crate::wire::registers::{RegisterMessage, RegisterRow};
@@ -21,7 +22,11 @@ impl Engine {
     ) -> R {
         self.follow_voters();
         let result = call(&mut self.claims, &mut self.ctx);
-        self.tasks.take_responses((&mut self.ctx, now, &mut *self.claims));
+        self.tasks.take_responses(&mut Io {
+            ctx: &mut self.ctx,
+            now,
+            registers: &mut *self.claims,
+        });
         result
     }
 
@@ -47,16 +52,19 @@ impl Engine {
             let text = "this node has left the cluster: start a new one to claim a name";
             return Err(Error::new(ErrorCode::Closed, text));
         }
-        let (call, times) = ((name, ticket), (remember, timeout));
         let Some(arbiter) = &mut self.arbiter else {
-            return self.with_claims(now, |claims, ctx| claims.call(ctx, now, call, times));
+            return self.with_claims(now, |claims, ctx| {
+                claims.call(ctx, now, name, ticket, remember, timeout)
+            });
         };
-        arbiter.claim(&mut self.ctx, now, call, times).map(|()| self.update_arbiter(now))
+        arbiter
+            .claim(&mut self.ctx, now, name, ticket, remember, timeout)
+            .map(|()| self.update_arbiter(now))
     }
 
-    pub(in crate::engine) fn time_out_claim(&mut self, now: Time, id: (u8, u64)) {
+    pub(in crate::engine) fn time_out_claim(&mut self, now: Time, index: u8, caller: u64) {
         if let Some(arbiter) = &mut self.arbiter {
-            arbiter.time_out_claim(&mut self.ctx, id);
+            arbiter.time_out_claim(&mut self.ctx, index, caller);
             self.update_arbiter(now);
         }
     }
@@ -148,7 +156,8 @@ impl Engine {
         now: Time,
         from: SocketAddr,
         sender: Option<MemberId>,
-        (message, piece): (ClaimMessage, &[u8]),
+        message: ClaimMessage,
+        piece: &[u8],
     ) {
         if let Some(sender) = sender.filter(|id| self.accepts_votes_of(*id, from)) {
             self.with_claims(now, |claims, ctx| {

@@ -11,8 +11,8 @@ use crate::api::lighthouses::LighthouseEntry;
 use crate::arbiter::Arbiter;
 use crate::context::Context;
 use crate::election::{
-    Effects, Election, ElectionView, ListFile, LocalState, StoredTerm, TermFile, VoterReport,
-    not_leader, refused,
+    Effects, Election, ElectionView, Incoming, ListFile, LocalState, StoredTerm, TermFile,
+    VoterReport, not_leader, refused,
 };
 use crate::engine::Engine;
 use crate::members::MemberId;
@@ -322,18 +322,18 @@ impl Engine {
         now: Time,
         from: SocketAddr,
         sender: Option<MemberId>,
-        configuration: u64,
-        message: (&ElectionMessage, &[u8]),
+        incoming: Incoming<'_>,
     ) {
         let Some(sender) = sender else { return };
         // As with ACKs, only a member that sends from its own address gets an answer.
         let is_own_address = self.speaks_at(sender, from);
-        if self.election.is_none() && !matches!(message.0, ElectionMessage::ListNews { .. }) {
+        if self.election.is_none() && !matches!(incoming.message, ElectionMessage::ListNews { .. })
+        {
             self.ctx.stats.election_ignored += 1;
         }
         self.with_election(now, |election, ctx, local| {
             if is_own_address {
-                election.on_message(ctx, now, local, sender, configuration, message)
+                election.on_message(ctx, now, local, sender, incoming)
             } else {
                 election.ignore_other_address(ctx, now, sender, from);
                 Effects::default()

@@ -10,7 +10,7 @@ use crate::hash;
 use crate::limits;
 use crate::members::SELF;
 use crate::tasks::registers::{Finding, Inspection, Registers};
-use crate::tasks::{Grant, Node, RunId, RunStatus, Tasks};
+use crate::tasks::{Grant, Io, RunId, RunStatus, Tasks};
 use crate::time::Time;
 
 impl Engine {
@@ -18,15 +18,16 @@ impl Engine {
     pub(in crate::engine) fn with_tasks<R>(
         &mut self,
         now: Time,
-        call: impl FnOnce(&mut Tasks, Node<'_>) -> R,
+        call: impl FnOnce(&mut Tasks, &mut Io<'_>) -> R,
     ) -> R {
         self.follow_voters();
         let registers: &mut dyn Registers = match &mut self.arbiter {
             Some(arbiter) => &mut **arbiter,
             None => &mut *self.claims,
         };
-        let result = call(&mut self.tasks, (&mut self.ctx, now, registers));
-        self.tasks.take_responses((&mut self.ctx, now, registers));
+        let io = &mut Io { ctx: &mut self.ctx, now, registers };
+        let result = call(&mut self.tasks, io);
+        self.tasks.take_responses(io);
         result
     }
 
@@ -42,7 +43,7 @@ impl Engine {
         scheduled_millis: Option<u64>,
         options: TaskOptions,
     ) -> Result<RunId> {
-        self.with_tasks(now, |it, node| it.begin_task(node, (name, scheduled_millis), options))
+        self.with_tasks(now, |it, io| it.begin_task(io, name, scheduled_millis, options))
     }
 
     /// Starts a call for a lock, as [`begin_task`](Self::begin_task) does for a task.
@@ -52,11 +53,11 @@ impl Engine {
         name: &str,
         options: LockOptions,
     ) -> Result<RunId> {
-        self.with_tasks(now, |tasks, node| tasks.begin_lock(node, name, options))
+        self.with_tasks(now, |tasks, io| tasks.begin_lock(io, name, options))
     }
 
     pub(crate) fn run_status(&mut self, now: Time, id: RunId) -> RunStatus {
-        self.with_tasks(now, |tasks, node| tasks.status(node, id))
+        self.with_tasks(now, |tasks, io| tasks.status(io, id))
     }
 
     pub(crate) fn run_remaining(&self, now: Time, id: RunId) -> Duration {
@@ -70,7 +71,7 @@ impl Engine {
         at_least: Duration,
         at_most: Duration,
     ) -> Result<()> {
-        self.with_tasks(now, |tasks, node| tasks.extend(node, id, (at_least, at_most)))
+        self.with_tasks(now, |tasks, io| tasks.extend(io, id, at_least, at_most))
     }
 
     /// Returns a call whose status has changed.
@@ -81,27 +82,27 @@ impl Engine {
     /// Takes the run that a call offers. Returns `None` if it offers none at this instant.
     pub(crate) fn start_run(&mut self, now: Time, id: RunId) -> Option<Grant> {
         let host = self.descriptions.get(&self.ctx, SELF).map(|about| Arc::from(about.host));
-        self.with_tasks(now, |tasks, node| tasks.start(node, id, host.unwrap_or_default()))
+        self.with_tasks(now, |tasks, io| tasks.start(io, id, host.unwrap_or_default()))
     }
 
     /// Records that a run is done or has failed, or releases a lock.
     pub(crate) fn end_run(&mut self, now: Time, id: RunId, failure: Option<&str>) {
-        self.with_tasks(now, |tasks, node| tasks.end(node, id, failure));
+        self.with_tasks(now, |tasks, io| tasks.end(io, id, failure));
     }
 
     /// Ends a call for good. A run in progress has failed.
     pub(crate) fn remove_run(&mut self, now: Time, id: RunId) {
-        self.with_tasks(now, |tasks, node| tasks.remove(node, id));
+        self.with_tasks(now, |tasks, io| tasks.remove(io, id));
     }
 
     /// Makes a call seek no further run. A run in progress continues.
     pub(crate) fn cancel_run(&mut self, now: Time, id: RunId) {
-        self.with_tasks(now, |tasks, node| tasks.cancel(node, id));
+        self.with_tasks(now, |tasks, io| tasks.cancel(io, id));
     }
 
     /// Removes a call as [`remove_run`](Self::remove_run) does, but lets its present hold continue.
     pub(crate) fn detach_run(&mut self, now: Time, id: RunId) {
-        self.with_tasks(now, |tasks, node| tasks.detach(node, id));
+        self.with_tasks(now, |tasks, io| tasks.detach(io, id));
     }
 
     /// Returns whether the application works under a lease that a leave would end.
@@ -130,17 +131,17 @@ impl Engine {
         releases: bool,
         ticket: u64,
     ) -> Result<()> {
-        crate::claims::check_call(name, (limits::CLAIM_REMEMBER, limits::CLAIM_TIMEOUT), 0)?;
+        crate::claims::check_call(name, limits::CLAIM_REMEMBER, limits::CLAIM_TIMEOUT, 0)?;
         self.inspect(now, ticket, Inspection::Claim { key: hash::claim(name), releases })
     }
 
     fn inspect(&mut self, now: Time, ticket: u64, inspection: Inspection) -> Result<()> {
-        self.with_tasks(now, |_, (ctx, now, registers)| {
-            if registers.inspections() >= limits::SURVEYS {
+        self.with_tasks(now, |_, io| {
+            if io.registers.inspections() >= limits::SURVEYS {
                 let text = format!("{} requests about tasks and claims are open", limits::SURVEYS);
                 return Err(Error::new(ErrorCode::Busy, text));
             }
-            registers.inspect(ctx, now, ticket, inspection);
+            io.registers.inspect(io.ctx, now, ticket, inspection);
             Ok(())
         })
     }

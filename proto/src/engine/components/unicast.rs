@@ -19,7 +19,7 @@ impl Engine {
     /// `payload_too_large`; `busy` if too many messages are not acknowledged.
     pub fn send(&mut self, now: Time, to: SocketAddr, bytes: &[u8], ticket: u64) -> Result<()> {
         let member = self.ctx.members.by_address(to);
-        self.send_unicast(now, (to, member), bytes, ticket)
+        self.send_unicast(now, to, member, bytes, ticket)
     }
 
     /// Sends a payload to a member, by name or address. Only the process that has this name at the
@@ -32,13 +32,14 @@ impl Engine {
     pub fn send_to(&mut self, now: Time, node: &str, bytes: &[u8], ticket: u64) -> Result<()> {
         let id = self.find(node)?;
         let to = self.ctx.members.get(id).ok_or_else(|| self.unknown(node))?.address();
-        self.send_unicast(now, (to, Some(id)), bytes, ticket)
+        self.send_unicast(now, to, Some(id), bytes, ticket)
     }
 
     fn send_unicast(
         &mut self,
         now: Time,
-        (to, member): (SocketAddr, Option<MemberId>),
+        to: SocketAddr,
+        member: Option<MemberId>,
         payload: &[u8],
         ticket: u64,
     ) -> Result<()> {

@@ -1,7 +1,6 @@
 //! Exclusive work and jobs: the calls of the host program, and the messages between workers and the
 //! leader.
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -194,7 +193,7 @@ impl Engine {
         unknown: Duration,
     ) {
         let times = self.ctx.permit_times();
-        self.work.leader.begin(now, (term, times), note, now + times.hold.max(unknown));
+        self.work.leader.begin(now, term, times, note, now + times.hold.max(unknown));
     }
 
     /// Stops to assign work. Returns the note for the next leader.
@@ -274,13 +273,14 @@ impl Engine {
         now: Time,
         sender: Option<MemberId>,
         message: &Message,
-        (piece, details): (&[u8], Option<&[u8]>),
+        piece: &[u8],
+        details: Option<&[u8]>,
     ) {
         let (me, Some(id)) = (self.ctx.short_id(), sender) else { return };
         if let Message::WorkAsk { to, sent, version, weight, .. } = *message
             && to == me
         {
-            match work_wire::read_ask((sent, version, weight), piece, details) {
+            match work_wire::read_ask(sent, version, weight, piece, details) {
                 Some((name, request)) => self.answer_worker(now, id, name, request),
                 None => self.ctx.stats.dropped_malformed += 1,
             }
@@ -288,7 +288,7 @@ impl Engine {
             && to == me
         {
             let permit = self.ctx.permit_times().permit;
-            match work_wire::read_answer((sent, version), piece, details, permit) {
+            match work_wire::read_answer(sent, version, piece, details, permit) {
                 Some((name, answer)) => self.on_work_answer(now, name, &answer),
                 None => self.ctx.stats.dropped_malformed += 1,
             }
@@ -306,8 +306,8 @@ impl Engine {
     /// Answers a worker, if this node leads.
     fn answer_worker(&mut self, now: Time, worker: MemberId, name: &str, request: WorkRequest) {
         let term = self.work_tenure(now).filter(|term| Some(*term) == self.work.leader.term());
-        let (Some(_), Some((_, id))) = (term, self.work_receiver(worker)) else { return };
-        let answer = self.work.leader.assign(&mut self.ctx, now, id, name, request);
+        let (Some(_), Some(to)) = (term, self.work_receiver(worker)) else { return };
+        let answer = self.work.leader.assign(&mut self.ctx, now, to.short_id, name, request);
         if let Some(mut answer) = answer {
             if let Some(arbiter) = &self.arbiter {
                 let permit = &mut answer.assignment.permit;
@@ -341,7 +341,8 @@ impl Engine {
         }
     }
 
-    fn work_receiver(&self, id: MemberId) -> Option<(SocketAddr, u32)> {
-        self.ctx.members.get(id).map(|member| (member.address(), member.short_id))
+    fn work_receiver(&self, id: MemberId) -> Option<work_wire::Receiver> {
+        let member = self.ctx.members.get(id)?;
+        Some(work_wire::Receiver { address: member.address(), short_id: member.short_id })
     }
 }

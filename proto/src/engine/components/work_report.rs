@@ -62,7 +62,7 @@ impl Engine {
         let own = |engine: &Self| engine.survey_peer(SELF);
         let peers: Vec<_> = engines.iter().filter_map(|(engine, _)| own(engine)).collect();
         let by_name: BTreeMap<_, _> = peers.iter().map(|it| it.name.clone()).zip(engines).collect();
-        let mut survey = Survey::new(query, (Time::ZERO, Duration::ZERO), None, peers);
+        let mut survey = Survey::new(query, Time::ZERO, Duration::ZERO, None, peers);
         while let Some(request) = survey.next_request(Time::ZERO, 0) {
             let answer =
                 |(engine, now): &&(&Self, Time)| engine.work_answer(*now, &request.question);
@@ -118,7 +118,7 @@ impl Engine {
         let leader = self.work_leader().and_then(|(id, _)| members.get(id));
         let leader = leader.filter(|member| member.is_healthy());
         let leader = leader.map(|member| Arc::clone(&member.identity.name));
-        self.advance_work_survey(now, ticket, Survey::new(query, (now, timeout), leader, peers));
+        self.advance_work_survey(now, ticket, Survey::new(query, now, timeout, leader, peers));
     }
 
     /// Sends the questions that a survey has, and then keeps the survey or delivers its report.

@@ -128,7 +128,7 @@ impl<S> Held<S> {
                 return Ok(false);
             }
             Occupant::Connected(socket) => {
-                Some(Link::new(host, socket, (slot, End::Holder), place.is_encrypted))
+                Some(Link::new(host, socket, slot, End::Holder, place.is_encrypted))
             }
             Occupant::Backlogged => None,
         };

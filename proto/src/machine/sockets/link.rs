@@ -35,7 +35,8 @@ impl<S> Link<S> {
     pub(super) fn new<H: LockHost<Socket = S>>(
         host: &H,
         socket: S,
-        (slot, end): (u16, End),
+        slot: u16,
+        end: End,
         is_encrypted: bool,
     ) -> Self {
         let (to_slot, to_holder) = (u64::from(slot) * 2, u64::from(slot) * 2 + 1);

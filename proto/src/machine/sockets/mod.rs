@@ -187,7 +187,7 @@ impl<S> LockSockets<S> {
                 Ok(!is_complete)
             }
             (None, _) if wants_lock && self.watch.is_none() => self.lock(host).map(|()| true),
-            (None, Some(turn)) => self.deputize(host, turn),
+            (None, Some((term, round))) => self.deputize(host, term, round),
             (None, None) => Ok(false),
         }
     }
@@ -297,7 +297,8 @@ impl<S> LockSockets<S> {
     fn deputize<H: LockHost<Socket = S>>(
         &mut self,
         host: &H,
-        turn: (u64, u64),
+        term: u64,
+        round: u64,
     ) -> io::Result<bool> {
         let Some(key) = self.watch.as_ref().and_then(|watch| watch.key) else { return Ok(false) };
         if !host.is_listening(&self.place.names.lease(key, self.place.lease_millis))?
@@ -305,7 +306,7 @@ impl<S> LockSockets<S> {
         {
             return Ok(false);
         }
-        match unless_taken(host.mark(&self.place.names.deputy(key, turn)))? {
+        match unless_taken(host.mark(&self.place.names.deputy(key, term, round)))? {
             Some(name) => self.begin(host, Held::new(Some(name))).map(|()| true),
             None => Ok(false),
         }

@@ -46,7 +46,7 @@ impl Names {
         format!("{}/lease-{millis}", self.lock(key))
     }
 
-    pub(super) fn deputy(&self, key: u64, (term, round): (u64, u64)) -> String {
+    pub(super) fn deputy(&self, key: u64, term: u64, round: u64) -> String {
         format!("{}/deputy-{term}-{round}", self.lock(key))
     }
 

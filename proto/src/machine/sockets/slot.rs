@@ -96,8 +96,9 @@ impl<S> Slot<S> {
         let (accepted, outcome) = accept_all(host, &self.listener);
         let mut visits =
             Visits { has_new_link: !accepted.is_empty(), has_lost_link: false, outcome };
-        let end = (self.number, End::Slot);
-        let accepted = accepted.into_iter().map(|it| Link::new(host, it, end, is_encrypted));
+        let accepted = accepted
+            .into_iter()
+            .map(|it| Link::new(host, it, self.number, End::Slot, is_encrypted));
         let mut links = self.holder.take().into_iter().chain(accepted).peekable();
         while let Some(mut link) = links.next() {
             let is_open = link.read(host, |it| inputs.push(MachineInput::Holder(it).into()));
