@@ -103,7 +103,8 @@ impl Stopping {
     pub(super) fn new(
         term: u64,
         holders: Holders,
-        (since, earliest): (Time, Time),
+        since: Time,
+        earliest: Time,
         timeout: Duration,
     ) -> Self {
         Self { term, holders, earliest, since, timeout }

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use super::holders::{Holders, Sign, Stopping};
-use crate::api::error::{Error, ErrorCode};
+use super::holders::Sign;
+use super::tenures::{Due, Tenures};
+use crate::api::error::Error;
 use crate::api::validity::{Lease, TermQuality};
-use crate::limits;
 use crate::pending::Promise;
 use crate::sync::Mutex;
 use crate::thread_mark::ThreadMark;
@@ -23,16 +23,10 @@ pub(crate) struct LeaseTracker {
 
 #[derive(Default)]
 struct State {
-    lease: Option<(u64, Time, TermQuality)>,
-    /// The parts of the application that have received the present tenure.
-    holders: Holders,
+    /// Only a leave waits for the work of a tenure. The engine keeps the lead meanwhile.
+    tenures: Tenures,
     /// Whether the node leaves. The application gets no further tenures.
     is_leaving: bool,
-    /// The tenure that the leave has ended, while the engine keeps the lead for its work.
-    stopping: Option<Stopping>,
-    /// Highest term of this node that was reported as ended. A lease of this term or a lower one
-    /// never counts again.
-    ended: u64,
     /// Term of the last tenure that a waiting call received.
     delivered: u64,
     /// Last time at which the program wanted the lead: a call waited for it, or used the tenure
@@ -44,65 +38,31 @@ struct State {
     closed: Option<Error>,
     /// The end of the lease under which the application was still working when the cluster closed.
     abandoned_until: Time,
-    /// Calls of `elected`, each with the term that the next tenure must exceed.
-    elected: Vec<(u64, Promise<Lease>)>,
-    /// Calls of `deposed`, each with the term whose end it waits for.
-    deposed: Vec<(u64, Promise<()>)>,
 }
 
 impl State {
     /// Returns the lease if it is valid at `now`. Marks an expired lease as ended.
     fn lease(&mut self, now: Time) -> Option<Lease> {
-        let (term, until, term_quality) = self.lease?;
-        if until <= now {
-            self.end();
-            return None;
+        if self.tenures.expiry() <= now {
+            self.tenures.end();
         }
-        let remaining_millis = u64::try_from(until.since(now).as_millis()).unwrap_or(u64::MAX);
-        Some(Lease { term, remaining_millis, term_quality })
+        self.tenures.held().map(|held| held.lease(now))
     }
 
     /// Returns whether the program wants the lead, or `None` if that has not changed. Removes calls
     /// that nobody waits for any more.
     fn update_wants_leadership(&mut self, now: Time) -> Option<bool> {
-        self.elected.retain(|(_, promise)| !promise.is_abandoned());
-        if !self.elected.is_empty() || self.lease.is_some_and(|(term, ..)| term == self.delivered) {
+        self.tenures.prune_elected();
+        if self.tenures.awaits_start() || self.tenures.holds(self.delivered) {
             self.last_wanted = Some(now);
         }
         let wants = match self.is_leaving {
             // The engine transfers a lead that the application does not want.
-            true => self.stopping.is_some(),
+            true => self.tenures.stopping_term().is_some(),
             false => self.last_wanted.is_some_and(|at| now.since(at) < WANTED_FOR),
         };
         (std::mem::replace(&mut self.wants_leadership, wants) != wants).then_some(wants)
     }
-
-    fn end(&mut self) {
-        if let Some((term, ..)) = self.lease.take() {
-            self.ended = self.ended.max(term);
-            self.holders = Holders::default();
-        }
-    }
-
-    /// Returns whether another call may wait. First removes calls that nobody waits for any more:
-    /// bindings that wait in short intervals leave one behind each time.
-    fn has_room(&mut self) -> bool {
-        self.elected.retain(|(_, promise)| !promise.is_abandoned());
-        self.deposed.retain(|(_, promise)| !promise.is_abandoned());
-        self.elected.len() + self.deposed.len() < limits::TENURE_WAITERS
-    }
-}
-
-/// Removes and returns the entries whose term is due.
-fn take_if<T>(all: &mut Vec<(u64, T)>, mut due: impl FnMut(u64) -> bool) -> Vec<(u64, T)> {
-    all.extract_if(.., |(term, _)| due(*term)).collect()
-}
-
-fn busy() -> Error {
-    let most = limits::TENURE_WAITERS;
-    let text =
-        format!("{most} calls wait for this node to gain or lose the lead, which is the limit");
-    Error::new(ErrorCode::Busy, text)
 }
 
 impl LeaseTracker {
@@ -112,20 +72,22 @@ impl LeaseTracker {
     /// tenure that has ended must never continue, so the caller must resign.
     #[must_use]
     pub(crate) fn update(&self, lease: Option<(u64, Time, TermQuality)>) -> bool {
-        let mut state = self.state.lock();
-        if state.is_leaving {
-            state.stopping.take_if(|it| lease.is_none_or(|(term, ..)| term != it.term));
+        let State { tenures, is_leaving, .. } = &mut *self.state.lock();
+        if *is_leaving {
+            if lease.map(|(term, ..)| term) != tenures.stopping_term() {
+                tenures.finish_stop();
+            }
             return true;
         }
-        match lease {
-            Some((term, ..)) if term <= state.ended => {
-                state.lease = None;
-                return false;
-            }
-            Some((term, ..)) if state.lease.is_some_and(|(before, ..)| before == term) => {}
-            Some(_) | None => state.end(),
+        let Some((term, until, quality)) = lease.filter(|(term, ..)| !tenures.has_ended(*term))
+        else {
+            tenures.end();
+            return lease.is_none();
+        };
+        if !tenures.holds(term) {
+            tenures.end();
         }
-        state.lease = lease;
+        tenures.grant(term, until, quality);
         true
     }
 
@@ -137,16 +99,11 @@ impl LeaseTracker {
     /// Delivers the lease once this node leads in a term higher than `after`.
     pub(crate) fn wait_elected(&self, after: u64, promise: Promise<Lease>) {
         let mut state = self.state.lock();
-        if let Some(stopping) = state.stopping.as_mut().filter(|it| it.term <= after) {
-            stopping.holders.note(Sign::ThreadReturned);
-        }
-        let refused = match state.closed.clone() {
-            Some(closed) => closed,
-            None if state.has_room() => return state.elected.push((after, promise)),
-            None => busy(),
-        };
+        state.tenures.note_next_wait(after);
+        let error = state.closed.clone().or_else(|| state.tenures.check_capacity(None).err());
+        let Some(error) = error else { return state.tenures.wait_elected(after, promise) };
         drop(state);
-        promise.deliver(Err(refused));
+        promise.deliver(Err(error));
     }
 
     /// Delivers once this node does not lead in `term`.
@@ -156,11 +113,11 @@ impl LeaseTracker {
             drop(state);
             return promise.deliver(Ok(()));
         }
-        if state.has_room() {
-            return state.deposed.push((term, promise));
-        }
+        let Err(error) = state.tenures.check_capacity(None) else {
+            return state.tenures.wait_deposed(term, promise);
+        };
         drop(state);
-        promise.deliver(Err(busy()));
+        promise.deliver(Err(error));
     }
 
     /// Wakes the calls whose tenure has begun or ended. Must run without locks, because it runs
@@ -169,58 +126,42 @@ impl LeaseTracker {
     /// Returns whether the program wants the lead, if that has changed.
     #[must_use]
     pub(crate) fn check(&self, now: Time) -> Option<bool> {
-        let mut state = self.state.lock();
+        let (mut state, mut due) = (self.state.lock(), Due::default());
         let wants = state.update_wants_leadership(now);
-        if state.elected.is_empty() && state.deposed.is_empty() {
+        if !state.tenures.has_calls() {
             return wants;
         }
-        let lease = state.lease(now);
-        let leads = |term: u64| lease.is_some_and(|lease| lease.term == term);
-        let due = |after: u64| lease.filter(|lease| lease.term > after);
-        let begun = take_if(&mut state.elected, |after| due(after).is_some());
-        let ended = take_if(&mut state.deposed, |term| !leads(term));
-        if let Some(lease) = lease.filter(|_| !begun.is_empty()) {
-            state.delivered = lease.term;
-            begun.iter().for_each(|(_, promise)| state.holders.offer(promise.delivery()));
+        if state.lease(now).is_some()
+            && let Some(term) = state.tenures.collect_elected(now, &mut due)
+        {
+            state.delivered = term;
         }
+        state.tenures.collect_deposed(&mut due);
         drop(state);
-        for (_, promise) in ended {
-            promise.deliver(Ok(()));
-        }
-        for (after, promise) in begun {
-            promise.deliver(due(after).ok_or_else(Error::closed)); // `due` returned a lease above
-        }
+        due.deliver();
         wants
     }
 
     /// Notes what a call shows about the work in a tenure, or in any tenure if `term` is `None`.
     pub(crate) fn note(&self, term: Option<u64>, sign: Sign) {
-        let state = &mut *self.state.lock();
-        let is_meant = |other: u64| term.is_none_or(|term| term == other);
-        if let Some(stopping) = state.stopping.as_mut().filter(|it| is_meant(it.term)) {
-            stopping.holders.note(sign);
-        } else if state.lease.is_some_and(|(held, ..)| is_meant(held)) {
-            state.holders.note(sign);
-        }
+        self.state.lock().tenures.note(term, sign);
     }
 
     /// Ends the tenure for the application, because the node leaves.
     pub(crate) fn leave(&self, now: Time, work_timeout: Duration) {
         let mut state = self.state.lock();
         state.is_leaving = true;
-        if let Some(Lease { term, .. }) = state.lease(now) {
-            let holders = std::mem::take(&mut state.holders);
-            state.stopping = Some(Stopping::new(term, holders, (now, now), work_timeout));
-            state.end();
+        if let Some(tenure) = state.tenures.end().filter(|tenure| now < tenure.until) {
+            state.tenures.await_stop(tenure, now, Duration::ZERO, work_timeout);
         }
     }
 
     /// Returns whether the work of the tenure that [`leave`](Self::leave) has ended may still be running.
     pub(crate) fn is_stopping(&self, now: Time, callers: &[ThreadMark]) -> bool {
-        let mut state = self.state.lock();
-        state.stopping.iter_mut().for_each(|stopping| stopping.holders.retract_offers());
-        state.stopping.take_if(|stopping| stopping.is_over(now, callers, None));
-        state.stopping.is_some()
+        let tenures = &mut self.state.lock().tenures;
+        tenures.retract_offers();
+        tenures.check_stop(now, callers, None);
+        tenures.stopping_term().is_some()
     }
 
     /// Returns whether the program wanted the lead at the last [`check`](Self::check).
@@ -230,9 +171,8 @@ impl LeaseTracker {
 
     /// Returns the time at which a waiting call must learn that the lease has expired.
     pub(crate) fn next_deadline(&self) -> Time {
-        let state = self.state.lock();
-        let until = state.lease.filter(|_| !state.deposed.is_empty());
-        until.map_or(Time::NEVER, |(_, until, _)| until)
+        let tenures = &self.state.lock().tenures;
+        if tenures.awaits_end() { tenures.expiry() } else { Time::NEVER }
     }
 
     /// Returns until when the application of a closed cluster may go on with the leader's work.
@@ -242,35 +182,29 @@ impl LeaseTracker {
 
     /// Fails the calls that wait for a tenure, because this node can no longer lead.
     pub(crate) fn fail_elected(&self, error: &Error) {
-        let elected = std::mem::take(&mut self.state.lock().elected);
-        for (_, promise) in elected {
-            promise.deliver(Err(error.clone()));
-        }
+        let mut due = Due::default();
+        self.state.lock().tenures.fail_elected(error, &mut due);
+        due.deliver();
     }
 
     /// Ends every tenure and every waiting call, because the cluster has closed.
     pub(crate) fn fail(&self, error: &Error) {
-        let mut state = self.state.lock();
-        if state.holders.is_working(&[]) {
-            state.abandoned_until = state.lease.map_or(Time::ZERO, |(_, until, _)| until);
+        let (mut state, mut due) = (self.state.lock(), Due::default());
+        if state.tenures.held().is_some_and(|held| held.holders.is_working(&[])) {
+            state.abandoned_until = state.tenures.expiry();
         }
-        state.end();
+        state.tenures.close(error, &mut due);
         state.closed = Some(error.clone());
-        let (elected, deposed) =
-            (std::mem::take(&mut state.elected), std::mem::take(&mut state.deposed));
         drop(state);
-        for (_, promise) in deposed {
-            promise.deliver(Ok(()));
-        }
-        for (_, promise) in elected {
-            promise.deliver(Err(error.clone()));
-        }
+        due.deliver();
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::api::error::ErrorCode;
+    use crate::limits;
     use crate::pending::{Pending, pending};
 
     fn lease(term: u64, until: u64) -> Option<(u64, Time, TermQuality)> {

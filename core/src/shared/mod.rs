@@ -20,6 +20,7 @@ pub(crate) mod run_calls;
 mod search;
 pub(crate) mod seeds;
 mod settings;
+mod tenures;
 pub(crate) mod waiters;
 
 use std::collections::BTreeSet;

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::holders::{Holders, Sign, Stopping};
-use crate::api::error::{Error, ErrorCode, Result};
+use super::holders::{Holders, Sign};
+use super::tenures::{Due, Tenures};
+use crate::api::error::{Error, Result};
 use crate::api::validity::{Lease, TermQuality};
 use crate::limits;
 use crate::pending::{Pending, Promise, pending};
@@ -40,95 +41,46 @@ struct State {
 #[derive(Default)]
 struct Tracked {
     work_timeout: Duration,
-    permit: Option<Permit>,
-    /// Highest term that has ended. A permit of this term or a lower one never counts again.
-    ended: u64,
-    /// A lost tenure whose work may still run.
-    stopping: Option<Stopping>,
+    tenures: Tenures,
+    /// Longest time that remained at a grant or renewal of the present permit.
+    length: Duration,
     /// Terms whose work has stopped, of which the engine has not been informed yet.
     stopped: Vec<u64>,
     /// Whether the node asks for the job, as the engine was last informed.
     is_wanted: bool,
     /// When the node stops asking. Set while the program neither waits for the job nor holds it.
     unused_until: Option<Time>,
-    /// Calls of `elected`, each with the term that the next tenure must exceed.
-    elected: Vec<(u64, Promise<Lease>)>,
-    /// Calls of `deposed`, each with the term whose end it waits for.
-    deposed: Vec<(u64, Promise<()>)>,
-}
-
-struct Permit {
-    term: u64,
-    until: Time,
-    /// Longest time that remained at a grant or renewal.
-    length: Duration,
-    holders: Holders,
-}
-
-impl Permit {
-    fn lease(&self, now: Time) -> Lease {
-        let remaining_millis = u64::try_from(self.until.since(now).as_millis()).unwrap_or(u64::MAX);
-        Lease { term: self.term, remaining_millis, term_quality: TermQuality::ClockFloor }
-    }
-}
-
-/// Results that must be delivered without locks, because they run wake functions of the program.
-#[derive(Default)]
-struct Due {
-    begun: Vec<(Promise<Lease>, Result<Lease>)>,
-    ended: Vec<Promise<()>>,
-}
-
-impl Due {
-    fn deliver(self) {
-        for promise in self.ended {
-            promise.deliver(Ok(()));
-        }
-        for (promise, lease) in self.begun {
-            promise.deliver(lease);
-        }
-    }
 }
 
 impl Tracked {
     /// Ends the tenure. If the program had it, the job stays with this node until its work has
     /// stopped.
     fn end(&mut self, now: Time) {
-        let Some(mut permit) = self.permit.take() else { return };
-        self.ended = self.ended.max(permit.term);
-        if permit.holders.is_used() {
+        let Some(mut tenure) = self.tenures.end() else { return };
+        let grace = std::mem::take(&mut self.length) / STOPS_PER_PERMIT;
+        if tenure.holders.is_used() {
             self.finish_stopping();
-            let since = permit.until.min(now);
-            let times = (since, since + permit.length / STOPS_PER_PERMIT);
-            self.stopping =
-                Some(Stopping::new(permit.term, permit.holders, times, self.work_timeout));
+            self.tenures.await_stop(tenure, now, grace, self.work_timeout);
         } else {
-            self.note_stopped(permit.term);
+            self.note_stopped(tenure.term);
         }
     }
 
     /// Ends the tenure, because the node leaves. The engine renews the permit until the work has stopped.
     fn leave(&mut self, now: Time) {
         self.expire(now);
-        if let Some(permit) = &mut self.permit {
-            permit.length = Duration::ZERO; // no time beyond that of the work is needed
-        }
+        self.length = Duration::ZERO; // no time beyond that of the work is needed
         self.end(now);
     }
 
-    fn holders_of(&mut self, term: u64) -> Option<&mut Holders> {
-        let held = self.permit.as_mut().filter(|it| it.term == term).map(|it| &mut it.holders);
-        held.or(self.stopping.as_mut().filter(|it| it.term == term).map(|it| &mut it.holders))
-    }
-
     fn expire(&mut self, now: Time) {
-        if self.permit.as_ref().is_some_and(|permit| permit.until <= now) {
+        if self.tenures.expiry() <= now {
             self.end(now);
         }
     }
 
     fn finish_stopping(&mut self) {
-        if let Some(Stopping { term, .. }) = self.stopping.take() {
+        if let Some(term) = self.tenures.finish_stop() {
             self.note_stopped(term);
         }
     }
@@ -140,87 +92,59 @@ impl Tracked {
     }
 
     fn is_stopping(&self, term: u64) -> bool {
-        self.stopping.as_ref().is_some_and(|lost| lost.term == term)
+        self.tenures.stopping_term() == Some(term)
     }
 
     fn update(&mut self, now: Time, lease: Option<(u64, Time)>) {
-        match (lease, &mut self.permit) {
-            (Some((term, until)), Some(permit)) if permit.term == term => {
-                permit.until = until;
-                permit.length = permit.length.max(until.since(now));
-            }
-            (Some((term, _)), _) if term <= self.ended => {
+        let Some((term, until)) = lease else { return self.end(now) };
+        if !self.tenures.holds(term) {
+            if self.tenures.has_ended(term) {
                 if !self.is_stopping(term) {
                     self.note_stopped(term);
                 }
+                return;
             }
-            (Some((term, until)), _) => {
-                self.end(now);
-                let length = until.since(now);
-                self.permit = Some(Permit { term, until, length, holders: Holders::default() });
-            }
-            (None, _) => self.end(now),
+            self.end(now);
         }
+        self.tenures.grant(term, until, TermQuality::ClockFloor);
+        self.length = self.length.max(until.since(now));
     }
 
     fn check_stopping(&mut self, now: Time, name: &str, callers: &[ThreadMark]) {
-        if self.stopping.as_mut().is_some_and(|it| it.is_over(now, callers, Some(name))) {
-            self.finish_stopping();
+        if let Some(term) = self.tenures.check_stop(now, callers, Some(name)) {
+            self.note_stopped(term);
         }
     }
 
     fn collect(&mut self, now: Time, name: &str, due: &mut Due) {
         self.expire(now);
         self.check_stopping(now, name, &[]);
-        self.elected.retain(|(_, promise)| !promise.is_abandoned());
-        if let Some(permit) = &mut self.permit {
-            let lease = permit.lease(now);
-            for (_, promise) in self.elected.extract_if(.., |(after, _)| *after < lease.term) {
-                permit.holders.offer(promise.delivery());
-                due.begun.push((promise, Ok(lease)));
-            }
-        }
+        self.tenures.prune_elected();
+        self.tenures.collect_elected(now, due);
         if self.is_used() {
             self.unused_until = None;
         } else if self.is_wanted && *self.unused_until.get_or_insert(now + WANTED_FOR) <= now {
             self.end(now);
         }
-        let held = self.permit.as_ref().map(|permit| permit.term);
-        let ended = self.deposed.extract_if(.., |(term, _)| Some(*term) != held);
-        due.ended.extend(ended.map(|(_, promise)| promise));
+        self.tenures.collect_deposed(due);
     }
 
     /// Returns whether the program waits for the job, holds it, or may still work on it.
     fn is_used(&mut self) -> bool {
-        let is_held = self.permit.as_mut().is_some_and(|permit| permit.holders.is_used());
-        is_held || !self.elected.is_empty() || self.stopping.is_some()
+        let is_held = self.tenures.held().is_some_and(|permit| permit.holders.is_used());
+        is_held || self.tenures.awaits_start() || self.tenures.stopping_term().is_some()
     }
 
     fn must_withdraw(&mut self, now: Time, is_leaving: bool) -> bool {
         if is_leaving {
-            return self.is_wanted && self.stopping.is_none();
+            return self.is_wanted && self.tenures.stopping_term().is_none();
         }
         self.is_wanted && self.unused_until.is_some_and(|end| end <= now) && !self.is_used()
     }
 
-    /// Fails if no further call may wait. First removes calls that nobody waits for any more.
-    fn check_room(&mut self, name: &str) -> Result<()> {
-        self.elected.retain(|(_, promise)| !promise.is_abandoned());
-        self.deposed.retain(|(_, promise)| !promise.is_abandoned());
-        let most = limits::TENURE_WAITERS;
-        if self.elected.len() + self.deposed.len() < most {
-            return Ok(());
-        }
-        let text = format!(
-            "{most} calls wait for this node to gain or lose the job {name:?}, which is the limit"
-        );
-        Err(Error::new(ErrorCode::Busy, text))
-    }
-
     fn next_deadline(&self, now: Time) -> Time {
-        let expiry = self.permit.as_ref().map(|permit| permit.until);
-        let stop = self.stopping.as_ref().map(|stopping| stopping.next_deadline(now));
-        [expiry, stop, self.unused_until].into_iter().flatten().min().unwrap_or(Time::NEVER)
+        let unused_until = self.unused_until.unwrap_or(Time::NEVER);
+        self.tenures.expiry().min(self.tenures.stop_deadline(now)).min(unused_until)
     }
 }
 
@@ -245,7 +169,7 @@ impl JobTracker {
         let mut state = self.state.lock();
         let job = state.jobs.get_mut(name)?;
         job.expire(now);
-        let permit = job.permit.as_mut()?;
+        let permit = job.tenures.held()?;
         permit.holders.is_used().then(|| permit.lease(now))
     }
 
@@ -264,23 +188,20 @@ impl JobTracker {
         }
         let (is_leaving, has_room) = (state.is_leaving, state.jobs.len() < REMEMBERED);
         match state.jobs.get_mut(name) {
-            Some(job) if job.is_wanted || is_leaving => job.check_room(name)?,
+            Some(job) if job.is_wanted || is_leaving => job.tenures.check_capacity(Some(name))?,
             None if is_leaving && has_room => {}
             None if is_leaving => return Err(Error::closed()),
             Some(_) | None => want()?,
         }
         if state.jobs.len() >= REMEMBERED {
-            let is_idle =
-                |job: &Tracked| !job.is_wanted && job.deposed.is_empty() && job.elected.is_empty();
+            let is_idle = |job: &Tracked| !job.is_wanted && !job.tenures.has_calls();
             state.jobs.retain(|other, job| other == name || !is_idle(job));
         }
         let new = || Tracked { work_timeout: self.work_timeout, ..Tracked::default() };
         let job = state.jobs.get_or_insert_with(Arc::clone(name), new);
-        if let Some(lost) = job.stopping.as_mut().filter(|lost| lost.term <= after) {
-            lost.holders.note(Sign::ThreadReturned);
-        }
+        job.tenures.note_next_wait(after);
         job.is_wanted |= !is_leaving;
-        job.elected.push((after, promise));
+        job.tenures.wait_elected(after, promise);
         Ok(())
     }
 
@@ -288,26 +209,25 @@ impl JobTracker {
     pub(crate) fn wait_deposed(&self, name: &str, term: u64) -> Pending<()> {
         let mut state = self.state.lock();
         let Some(job) = state.jobs.get_mut(name) else { return Pending::ready(Ok(())) };
-        if let Err(error) = job.check_room(name) {
+        if let Err(error) = job.tenures.check_capacity(Some(name)) {
             return Pending::ready(Err(error));
         }
         let (promise, pending) = pending();
-        job.deposed.push((term, promise));
+        job.tenures.wait_deposed(term, promise);
         pending
     }
 
     /// Notes what a call shows about the work in a tenure.
     pub(crate) fn note(&self, name: &str, term: u64, sign: Sign) {
-        let mut state = self.state.lock();
-        if let Some(holders) = state.jobs.get_mut(name).and_then(|job| job.holders_of(term)) {
-            holders.note(sign);
+        if let Some(job) = self.state.lock().jobs.get_mut(name) {
+            job.tenures.note(Some(term), sign);
         }
     }
 
     /// Notes that the work of all tenures has returned.
     pub(crate) fn note_all_returned(&self) {
         for job in self.state.lock().jobs.values_mut() {
-            job.permit.iter_mut().for_each(|permit| permit.holders = Holders::default());
+            job.tenures.held().into_iter().for_each(|permit| permit.holders = Holders::default());
             job.finish_stopping();
         }
     }
@@ -323,17 +243,17 @@ impl JobTracker {
     pub(crate) fn is_stopping(&self, now: Time, callers: &[ThreadMark]) -> bool {
         let mut state = self.state.lock();
         for (name, job) in state.jobs.iter_mut() {
-            job.stopping.iter_mut().for_each(|stopping| stopping.holders.retract_offers());
+            job.tenures.retract_offers();
             job.check_stopping(now, name, callers);
         }
-        state.jobs.values().any(|job| job.stopping.is_some())
+        state.jobs.values().any(|job| job.tenures.stopping_term().is_some())
     }
 
     /// Ends the tenure with this term, whose work has stopped.
     pub(crate) fn step_down(&self, name: &str, term: u64) {
         let mut state = self.state.lock();
         let Some(job) = state.jobs.get_mut(name) else { return };
-        if job.permit.as_ref().is_some_and(|permit| permit.term == term) {
+        if job.tenures.holds(term) {
             job.end(Time::ZERO);
         }
         if job.is_stopping(term) {
@@ -394,7 +314,7 @@ impl JobTracker {
     pub(crate) fn fail_elected(&self, error: &Error) {
         let mut due = Due::default();
         for job in self.state.lock().jobs.values_mut() {
-            due.begun.extend(job.elected.drain(..).map(|(_, it)| (it, Err(error.clone()))));
+            job.tenures.fail_elected(error, &mut due);
         }
         due.deliver();
     }
@@ -406,9 +326,8 @@ impl JobTracker {
         let jobs = std::mem::take(&mut state.jobs);
         drop(state);
         let mut due = Due::default();
-        for job in jobs.into_values() {
-            due.ended.extend(job.deposed.into_iter().map(|(_, promise)| promise));
-            due.begun.extend(job.elected.into_iter().map(|(_, it)| (it, Err(error.clone()))));
+        for mut job in jobs.into_values() {
+            job.tenures.close(error, &mut due);
         }
         due.deliver();
     }

@@ -1,4 +1,5 @@
 use super::*;
+use crate::api::error::ErrorCode;
 
 const JOB: &str = "mailer";
 const WORK_TIMEOUT: Duration = Duration::from_secs(20);
