@@ -1,12 +1,14 @@
-//! The target `groups`: a known member opens connections, sends frames and runs, changes its roles, and
+//! The target `groups`: a known member opens connections, sends frames and batches, changes its roles, and
 //! sends messages about work, wills, claims, tasks and the leases of jobs.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use seafoam_proto::unstable::RunId;
 use seafoam_proto::wire::{FrameWriter, MemberRecord, Message, Record, Status};
 use seafoam_proto::{Config, GroupFlow, GroupFrame, GroupFrameKind, GroupRun, StreamFailure, Time};
 
+use crate::calls;
 use crate::packets::{self, encode, home, speaker};
 use crate::source::Source;
 use crate::tag;
@@ -26,8 +28,8 @@ pub struct Reached {
     pub trace: u64,
     /// Number of frames on connections that the engine has accepted.
     pub frames: usize,
-    /// Number of runs that it has accepted.
-    pub runs: usize,
+    /// Number of batches that it has accepted.
+    pub batches: usize,
     /// Number of frames that it has written.
     pub written: usize,
 }
@@ -44,7 +46,14 @@ pub fn play_groups(bytes: &[u8]) -> Reached {
     let voters = Vec::from_iter(voter.map(str::to_owned));
     let config = Config::new().multicast_enabled(false).lighthouses(voters);
     let world = World::with(&config.leader_lease_millis(500_u32).job_leases(source.any::<bool>()));
-    let mut player = Player { world, source, version: 0, next: 1, reached: Reached::default() };
+    let mut player = Player {
+        world,
+        source,
+        version: 0,
+        next: 1,
+        runs: Vec::new(),
+        reached: Reached::default(),
+    };
     player.change_roles();
     player.open();
     for _ in 0..LONGEST {
@@ -64,17 +73,18 @@ struct Player<'a> {
     version: u32,
     /// The number that the engine most likely expects next.
     next: u64,
+    runs: Vec<RunId>,
     reached: Reached,
 }
 
 impl Player<'_> {
     fn step(&mut self) {
-        match self.source.below(16) {
+        match self.source.below(22) {
             0 => self.change_roles(),
             1 => self.open(),
             2 => self.respond_to_opening(),
             3 | 4 => self.send_frame(),
-            5 => self.send_run(),
+            5 => self.send_batch(),
             6 => self.write(),
             7 => {
                 let bytes = packets::from_group_member(&mut self.source, &self.world.overheard());
@@ -86,7 +96,12 @@ impl Player<'_> {
                 self.world.advance(Time(span), u8::from(!self.source.once_in(8)));
             }
             11 => self.end_exchange(),
-            _ => self.call(),
+            12..16 => self.call(),
+            16..20 => calls::lock_or_task(&mut self.source, &mut self.world, &mut self.runs),
+            _ => {
+                let connection = self.connection();
+                calls::rare(&mut self.source, &mut self.world, connection);
+            }
         }
     }
 
@@ -157,15 +172,15 @@ impl Player<'_> {
         self.reached.frames += usize::from(flow == GroupFlow::Continue);
     }
 
-    fn send_run(&mut self) {
+    fn send_batch(&mut self) {
         let (token, first, mut bytes) = (self.connection(), self.number(), Vec::new());
         for number in (first..=u64::MAX).take(self.source.below(4)) {
             let frame = self.frame(GroupFrameKind::Message, number);
             bytes.extend(frame.head().iter().chain(&*frame.payload));
         }
         let bytes = packets::damaged(&mut self.source, bytes);
-        if let Some(run) = GroupRun::find(&bytes) {
-            self.reached.runs += usize::from(self.world.run(token, run, bytes));
+        if let Some(batch) = GroupRun::find(&bytes) {
+            self.reached.batches += usize::from(self.world.batch(token, batch, bytes));
         }
     }
 

@@ -12,7 +12,10 @@
 // Each check handles only the kinds of output that it knows.
 #![allow(clippy::wildcard_enum_match_arm)]
 
+mod calls;
 mod groups;
+mod kernel;
+mod machine;
 mod packets;
 mod script;
 mod source;
@@ -25,6 +28,7 @@ mod world;
 pub mod mutate;
 
 pub use groups::{Reached, groups, play_groups};
+pub use machine::{LockReached, machine, play_machine};
 pub use script::engine;
 pub use tags::tags;
 pub use wire::{datagram, stream};
@@ -39,6 +43,7 @@ pub const TARGETS: &[(&str, Target)] = &[
     ("tags", tags),
     ("engine", engine),
     ("groups", groups),
+    ("machine", machine),
 ];
 
 /// Name of the cluster in all targets.

@@ -17,6 +17,8 @@ use crate::packets::{self, ME, Overheard, SPEAKERS};
 use crate::tag;
 use crate::watch::{Input, Outputs, Watch};
 
+/// The wall clock at the start.
+pub const WALL_MILLIS: u64 = 5_000_000;
 /// Number of packets that are kept, so that they can be sent again.
 const REMEMBERED: usize = 64;
 /// Maximum number of pings that can still be answered.
@@ -55,6 +57,8 @@ pub struct World {
     pub tcp_probes: Vec<u64>,
     /// The connections of groups, including those that have ended.
     pub connections: Vec<u64>,
+    /// The term of the lease that the engine has last reported.
+    pub leading_term: Option<u64>,
     tickets: u64,
     /// Terms that the engine wants to store on disk.
     pub writes: Vec<TermFile>,
@@ -80,7 +84,7 @@ impl World {
             instance: 1,
             seed: 7,
         };
-        let mut engine = Engine::new(Time::ZERO, 5_000_000, &settings, me);
+        let mut engine = Engine::new(Time::ZERO, WALL_MILLIS, &settings, me);
         engine.apply_later_settings(&settings);
         if settings.state_dir.is_some() {
             engine.restore_list(true, None);
@@ -98,6 +102,7 @@ impl World {
             streams: Vec::new(),
             tcp_probes: Vec::new(),
             connections: Vec::new(),
+            leading_term: None,
             tickets: 0,
             writes: Vec::new(),
             lists: Vec::new(),
@@ -206,10 +211,12 @@ impl World {
         self.tickets
     }
 
-    /// Passes in a run of messages, and checks its events. Returns whether the engine has accepted it.
-    pub fn run(&mut self, token: u64, run: GroupRun, frames: Vec<u8>) -> bool {
-        let Some((group, sender)) = self.engine.handle_group_run(token, run) else { return false };
-        let notices = run.events(sender, frames).map(|event| Notice::Group { group, event });
+    /// Passes in a batch of messages, and checks its events. Returns whether the engine has accepted it.
+    pub fn batch(&mut self, token: u64, batch: GroupRun, frames: Vec<u8>) -> bool {
+        let Some((group, sender)) = self.engine.handle_group_run(token, batch) else {
+            return false;
+        };
+        let notices = batch.events(sender, frames).map(|event| Notice::Group { group, event });
         let outputs = Outputs { notices: notices.collect(), ..Outputs::default() };
         self.watch.look(&Input::command(), &outputs, &self.engine);
         self.settle(&Input::command());
@@ -310,9 +317,17 @@ impl World {
         while self.engine.poll_work_notice().is_some() {}
         while let Some(notice) = self.engine.poll_notice() {
             self.trace_notice(&notice);
+            if let Notice::Lease(lease) = notice {
+                self.leading_term = lease.map(|(term, ..)| term);
+            }
             outputs.notices.push(notice);
         }
         self.watch.look(input, &outputs, &self.engine);
+        for transmit in outputs.transmits {
+            if let Transmit::Datagram { bytes, .. } = transmit {
+                self.engine.recycle(bytes);
+            }
+        }
     }
 
     fn trace_notice(&mut self, notice: &Notice) {

@@ -10,6 +10,7 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use seafoam_proto::secure::KeyList;
+use seafoam_proto::unstable::EngineExt;
 
 use process::{LEAD, Process, Spec};
 use world::{Counts, Defect, Workers, World};
@@ -237,4 +238,16 @@ fn a_node_that_cannot_store_its_term_leaves_the_lock_to_others() {
     world.kill(&other);
     world.is_disk_broken.set(false);
     assert!(time_until(&world, &broken, LEAD) < 3000);
+}
+
+#[test]
+fn a_leader_whose_seed_is_on_another_machine_gives_the_lock_up_for_good() {
+    let world = World::new(1, Workers::Itself, None);
+    let [first, second] = [(); 2].map(|()| start(&world, spec(&[LEAD])));
+    assert!(first.term(&world, LEAD).is_some() && first.engine.borrow().has_machine_lock());
+    first.feed(&world, |engine, now| engine.rule_out_lock(now, "far:9999"));
+    assert!(time_until(&world, &second, LEAD) < 500);
+    world.kill(&second);
+    world.run(5000);
+    assert!(first.term(&world, LEAD).is_none() && !first.engine.borrow().has_machine_lock());
 }
