@@ -35,7 +35,7 @@ impl Cluster {
     }
 
     /// Asks members for missing descriptions of their processes. Returns whether answers are due.
-    pub(crate) fn request_abouts(&self) -> Result<bool> {
+    pub(crate) fn request_descriptions(&self) -> Result<bool> {
         self.shared.with_engine(|engine, now| {
             engine.collect_abouts(now);
             Ok(engine.awaits_abouts())

@@ -64,7 +64,7 @@ pub(crate) enum Timer {
     MachineLock,
     /// Checks again a link that may work in one direction only.
     Link(MemberId),
-    /// Checks the witness of this node's will, or looks for one.
+    /// Checks the custodian of this node's will, or looks for one.
     Will,
     /// Repeats the wills of processes that have ended.
     Ended,

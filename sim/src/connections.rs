@@ -17,7 +17,7 @@ const REPEAT: Duration = Duration::from_secs(1);
 /// Delay by retransmissions from which a connection counts as stalled.
 const STALL: Duration = Duration::from_secs(1);
 
-/// Limits of the payloads in a run and of their number. They bound the copying, as the runtime's buffer does.
+/// Limits of the payloads in a batch and of their number. They bound the copying, as the runtime's buffer does.
 const RUN_BYTES: usize = 16 << 10;
 const RUN_FRAMES: usize = 16;
 
@@ -293,7 +293,7 @@ impl World {
         let Some(now) = self.hosts.get(node).map(|host| host.clock.at(self.now)) else { return };
         loop {
             if self.batches_frames() {
-                self.read_run(node, number, end);
+                self.read_batch(node, number, end);
             }
             let own = self.connections.end((number, end));
             let Some((token, frame)) = own.and_then(|it| Some((it.token?, it.held.pop_front()?)))
@@ -314,8 +314,8 @@ impl World {
         }
     }
 
-    /// Passes the messages at the front of the received frames to the engine as a run, if it accepts them.
-    fn read_run(&mut self, node: usize, number: u64, end: usize) -> Option<()> {
+    /// Passes the messages at the front of the received frames to the engine as a batch, if it accepts them.
+    fn read_batch(&mut self, node: usize, number: u64, end: usize) -> Option<()> {
         let own = self.connections.end((number, end))?;
         let is_short_message =
             |it: &&GroupFrame| it.kind == GroupFrameKind::Message && it.payload.len() <= RUN_BYTES;
@@ -324,9 +324,9 @@ impl World {
             bytes.extend_from_slice(&frame.head());
             bytes.extend_from_slice(&frame.payload);
         }
-        let (run, host) = (GroupRun::find(&bytes)?, self.hosts.get_mut(node)?);
-        let (group, sender) = host.engine.as_mut()?.handle_group_run(own.token?, run)?;
-        let events = run.events(sender, bytes);
+        let (batch, host) = (GroupRun::find(&bytes)?, self.hosts.get_mut(node)?);
+        let (group, sender) = host.engine.as_mut()?.handle_group_run(own.token?, batch)?;
+        let events = batch.events(sender, bytes);
         own.held.drain(..events.len());
         host.run_events.extend(events.map(|event| Notice::Group { group, event }));
         Some(())

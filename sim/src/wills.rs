@@ -14,11 +14,11 @@ const LOCAL_DELAY: Duration = Duration::from_micros(200);
 /// What a process learns about a local connection.
 #[derive(Debug)]
 pub(crate) enum Local {
-    /// The witness receives a frame.
+    /// The custodian receives a frame.
     Frame(Vec<u8>),
-    /// The witness reads the end of the connection.
+    /// The custodian reads the end of the connection.
     End,
-    /// The owner of a will notices that the witness has closed the connection.
+    /// The owner of a will notices that the custodian has closed the connection.
     Closed,
 }
 
@@ -27,8 +27,8 @@ pub(crate) enum Local {
 pub(crate) struct LocalSockets {
     /// The name under which it listens.
     name: Option<String>,
-    /// The number of the connection to its witness, and that node.
-    witness: Option<(u64, usize)>,
+    /// The number of the connection to its custodian, and that node.
+    custodian: Option<(u64, usize)>,
     /// The wills that it keeps, by the numbers of their connections.
     deposits: BTreeMap<u64, Deposit>,
 }
@@ -41,19 +41,19 @@ impl World {
         self.nodes_per_machine = count;
     }
 
-    /// Closes the connection of a node to its witness without a revocation, so that the witness
+    /// Closes the connection of a node to its custodian without a revocation, so that the custodian
     /// executes the will although the node runs. Tests use it as a fault that checks must find.
     pub fn feign_end(&mut self, node: usize) {
-        let witness = self.hosts.get_mut(node).and_then(|host| host.local.witness.take());
-        if let Some((number, witness)) = witness {
-            self.post_local(witness, number, Local::End);
+        let custodian = self.hosts.get_mut(node).and_then(|host| host.local.custodian.take());
+        if let Some((number, custodian)) = custodian {
+            self.post_local(custodian, number, Local::End);
         }
     }
 
     /// Returns the node that keeps the will of `node`.
     #[must_use]
     pub fn witness_of(&self, node: usize) -> Option<usize> {
-        self.hosts.get(node)?.local.witness.map(|(_, witness)| witness)
+        self.hosts.get(node)?.local.custodian.map(|(_, custodian)| custodian)
     }
 
     /// Lets a new process listen for wills, if machines are shared.
@@ -64,7 +64,7 @@ impl World {
         host.local.name = host.engine.as_mut().and_then(|engine| engine.enable_wills(&place));
     }
 
-    /// Informs the observer of the election that a process is about to end, if it has a witness.
+    /// Informs the observer of the election that a process is about to end, if it has a custodian.
     pub(crate) fn observe_end(&mut self, node: usize) {
         let engine = self.witness_of(node).and(self.engine(node));
         let view = engine.and_then(|engine| engine.election_view(self.now));
@@ -78,12 +78,12 @@ impl World {
         self.feign_end(node);
         let Some(host) = self.hosts.get_mut(node) else { return };
         for number in std::mem::take(&mut host.local).deposits.into_keys() {
-            self.close_at_witness(number);
+            self.close_at_custodian(number);
         }
     }
 
-    fn close_at_witness(&mut self, number: u64) {
-        let is_owner = |host: &crate::host::Host| host.local.witness.unzip().0 == Some(number);
+    fn close_at_custodian(&mut self, number: u64) {
+        let is_owner = |host: &crate::host::Host| host.local.custodian.unzip().0 == Some(number);
         if let Some(owner) = self.hosts.iter().position(is_owner) {
             self.post_local(owner, number, Local::Closed);
         }
@@ -100,33 +100,33 @@ impl World {
             let Some(action) = host.engine.as_mut().and_then(|it| it.poll_will(now)) else {
                 return;
             };
-            let (frame, witness) = match action {
+            let (frame, custodian) = match action {
                 WillAction::Connect(names) => {
-                    self.connect_to_witness(node, &names);
+                    self.connect_to_custodian(node, &names);
                     continue;
                 }
-                WillAction::Write(frame) => (frame, host.local.witness),
-                WillAction::Revoke => (REVOKE.to_vec(), host.local.witness.take()),
+                WillAction::Write(frame) => (frame, host.local.custodian),
+                WillAction::Revoke => (REVOKE.to_vec(), host.local.custodian.take()),
             };
-            if let Some((number, witness)) = witness {
-                self.post_local(witness, number, Local::Frame(frame));
+            if let Some((number, custodian)) = custodian {
+                self.post_local(custodian, number, Local::Frame(frame));
             }
         }
     }
 
     /// Names depend on the machine, so only a process of the same machine can have one of them.
-    fn connect_to_witness(&mut self, node: usize, names: &[String]) {
+    fn connect_to_custodian(&mut self, node: usize, names: &[String]) {
         let listens = |name| self.hosts.iter().position(|it| it.local.name.as_ref() == Some(name));
         let found =
             names.iter().enumerate().find_map(|(index, name)| Some((index, listens(name)?)));
-        let (index, witness) = found.unzip();
+        let (index, custodian) = found.unzip();
         self.serial += 1;
         let number = self.serial;
-        if let Some(host) = witness.and_then(|witness| self.hosts.get_mut(witness)) {
+        if let Some(host) = custodian.and_then(|custodian| self.hosts.get_mut(custodian)) {
             host.local.deposits.insert(number, Deposit::default());
         }
         let Some(host) = self.hosts.get_mut(node) else { return };
-        host.local.witness = witness.map(|witness| (number, witness));
+        host.local.custodian = custodian.map(|custodian| (number, custodian));
         host.engine.iter_mut().for_each(|engine| engine.handle_witness(index));
     }
 
@@ -142,7 +142,7 @@ impl World {
                 let is_read = engine.read_will(&bytes).map(|frame| deposit.apply(frame)).is_some();
                 if !is_read || deposit.will().is_none() {
                     local.deposits.remove(&number);
-                    self.close_at_witness(number);
+                    self.close_at_custodian(number);
                 }
             }
             Local::End => {
@@ -152,7 +152,7 @@ impl World {
                 }
             }
             Local::Closed => {
-                if local.witness.take_if(|(own, _)| *own == number).is_some() {
+                if local.custodian.take_if(|(own, _)| *own == number).is_some() {
                     engine.handle_witness_closed(now);
                 }
             }

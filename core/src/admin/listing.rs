@@ -29,10 +29,10 @@ const ABOUT_CHECK: Duration = Duration::from_millis(10);
 
 /// Asks the members for missing descriptions of their processes, and waits briefly for them. Unlike
 /// `Cluster::abouts`, it does not copy all descriptions for each client.
-pub(super) async fn collect_abouts(member: &dyn Member) -> Result<()> {
+pub(super) async fn collect_descriptions(member: &dyn Member) -> Result<()> {
     let Ok(cluster) = member.cluster() else { return Ok(()) }; // simulated nodes have no process
     let began = Instant::now();
-    while cluster.request_abouts()? && began.elapsed() < ABOUT_TIME {
+    while cluster.request_descriptions()? && began.elapsed() < ABOUT_TIME {
         sleep(ABOUT_CHECK).await;
     }
     Ok(())

@@ -225,7 +225,7 @@ routes! {
 }
 
 async fn list_members(asked: Asked) -> Outcome {
-    listing::collect_abouts(&*asked.member).await?;
+    listing::collect_descriptions(&*asked.member).await?;
     // A client that selects members, such as a load balancer's script, should not wait for voters.
     if let (Ok(cluster), true) = (asked.member.cluster(), asked.query.is_empty()) {
         voters::survey(cluster).await?;
@@ -234,7 +234,7 @@ async fn list_members(asked: Asked) -> Outcome {
 }
 
 async fn member(asked: Asked) -> Outcome {
-    listing::collect_abouts(&*asked.member).await?;
+    listing::collect_descriptions(&*asked.member).await?;
     let node = find_node(&asked)?;
     let why = asked.member.why(&node.name)?;
     let is_explained = matches!(node.status, NodeStatus::Suspected | NodeStatus::Dead);

@@ -167,7 +167,7 @@ impl<'a> Reader<'a> {
     async fn run(mut self) -> io::Result<()> {
         let mut frames = Vec::new();
         loop {
-            self.pass_on_run()?;
+            self.pass_on_batch()?;
             let needed = self.take_frames(&mut frames)?;
             self.pass_on(&mut frames).await?;
             if needed < LARGE_BYTES {
@@ -225,15 +225,15 @@ impl<'a> Reader<'a> {
 
     /// Passes the messages at the front of the received bytes on to the program, if the engine accepts
     /// them all at once.
-    fn pass_on_run(&mut self) -> io::Result<()> {
-        let Some(run) = GroupRun::find(self.incoming.bytes()) else { return Ok(()) };
+    fn pass_on_batch(&mut self) -> io::Result<()> {
+        let Some(batch) = GroupRun::find(self.incoming.bytes()) else { return Ok(()) };
         let Of { shared, token, .. } = self.of;
         // Under the engine's lock, so that no later event overtakes the messages.
         self.of.feed(|engine, _| {
-            let Some((group, sender)) = engine.handle_group_run(token, run) else { return };
+            let Some((group, sender)) = engine.handle_group_run(token, batch) else { return };
             let events =
-                run.events(sender, self.incoming.take(run.length(), &shared.groups.buffers));
-            shared.inboxes.publish_run(group, Box::new(events), run.payload_bytes());
+                batch.events(sender, self.incoming.take(batch.length(), &shared.groups.buffers));
+            shared.inboxes.publish_run(group, Box::new(events), batch.payload_bytes());
         })
     }
 

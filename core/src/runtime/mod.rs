@@ -4,6 +4,7 @@ mod aes;
 mod arbiter;
 mod channel;
 mod claims;
+mod custodian;
 mod dial;
 mod driver;
 mod files;
@@ -39,7 +40,6 @@ mod udp;
 mod unicast;
 mod watch;
 mod will;
-mod witness;
 mod writes;
 
 pub(crate) use inputs::{Origins, prepare_settings};

@@ -1,6 +1,6 @@
-//! The connection on which this node gives its last will to a witness.
+//! The connection on which this node gives its last will to a custodian.
 //!
-//! The witness executes the will when the connection closes, so a process that lives on must revoke
+//! The custodian executes the will when the connection closes, so a process that lives on must revoke
 //! the will first. This includes `close` and panics: the program may still be working then, and
 //! keeps the rest of its lease to stop. A cluster that closes because its process exits keeps the will.
 
@@ -16,7 +16,7 @@ use crate::api::error::{Error, ErrorCode};
 use crate::log::logged;
 use crate::shared::Shared;
 
-/// Enables wills if the configuration and the system allow them, and makes this node a witness.
+/// Enables wills if the configuration and the system allow them, and makes this node a custodian.
 pub(super) fn start(shared: &Arc<Shared>) -> OwnWill {
     let open = || -> io::Result<_> {
         let name =
@@ -33,7 +33,7 @@ pub(super) fn start(shared: &Arc<Shared>) -> OwnWill {
     });
     let is_enabled = listener.is_some();
     if let Some(listener) = listener {
-        super::spawn(shared, super::witness::listen(Arc::clone(shared), listener));
+        super::spawn(shared, super::custodian::listen(Arc::clone(shared), listener));
     }
     OwnWill { shared: Arc::clone(shared), is_enabled, children, link: None, is_wrong: false }
 }
@@ -44,15 +44,15 @@ pub(super) struct OwnWill {
     is_enabled: bool,
     children: Option<Children>,
     link: Option<Link>,
-    /// Whether a witness has a will that could neither be corrected nor revoked.
+    /// Whether a custodian has a will that could neither be corrected nor revoked.
     is_wrong: bool,
 }
 
 struct Link {
     sender: Sender,
-    /// Whether the witness has received a will.
+    /// Whether the custodian has received a will.
     has_will: bool,
-    /// The latest frame, while the buffer has no room for it. The witness has no note meanwhile.
+    /// The latest frame, while the buffer has no room for it. The custodian has no note meanwhile.
     waiting: Option<Vec<u8>>,
 }
 
@@ -95,7 +95,7 @@ impl OwnWill {
         self.is_wrong
     }
 
-    /// Returns `Ready` after the witness has closed the connection or made room for a frame.
+    /// Returns `Ready` after the custodian has closed the connection or made room for a frame.
     pub(super) fn poll(&mut self, shared: &Shared, context: &mut Context<'_>) -> Poll<()> {
         let Some(link) = &self.link else { return Poll::Pending };
         if link.sender.poll_closed(context).is_ready() {
@@ -115,7 +115,7 @@ impl OwnWill {
         }
     }
 
-    /// Gives a connection up that does not work, and lets the engine choose another witness.
+    /// Gives a connection up that does not work, and lets the engine choose another custodian.
     fn lose(&mut self, shared: &Shared) {
         self.revoke(shared);
         shared.feed(|engine, now| engine.handle_witness_closed(now));
@@ -133,10 +133,10 @@ impl OwnWill {
     /// until the process ends.
     fn close(&mut self) -> io::Result<()> {
         use io::ErrorKind::{BrokenPipe, ConnectionRefused, ConnectionReset, NotConnected};
-        let witness_has_closed = [BrokenPipe, ConnectionRefused, ConnectionReset, NotConnected];
+        let custodian_has_closed = [BrokenPipe, ConnectionRefused, ConnectionReset, NotConnected];
         let Some(link) = self.link.take().filter(|link| link.has_will) else { return Ok(()) };
         match link.sender.send_from_reserve(REVOKE) {
-            Err(error) if !witness_has_closed.contains(&error.kind()) => {
+            Err(error) if !custodian_has_closed.contains(&error.kind()) => {
                 std::mem::forget((link, self.children.take()));
                 Err(error)
             }

@@ -1,4 +1,4 @@
-//! What the election does when a witness reports that a process has ended.
+//! What the election does when a custodian reports that a process has ended.
 
 use std::collections::VecDeque;
 
@@ -88,7 +88,7 @@ impl Election {
         first
     }
 
-    /// Returns whether a witness has reported the end of this member.
+    /// Returns whether a custodian has reported the end of this member.
     pub(super) fn has_ended(&self, ctx: &Context, id: MemberId) -> bool {
         ctx.members.get(id).is_some_and(|member| self.ended.contains(member.short_id))
     }

@@ -86,10 +86,10 @@ impl Succession {
     pub(super) fn inherit(&mut self, now: Time, term: u64, quorum: usize) -> Inheritance {
         let note = std::mem::take(&mut self.legacy.note);
         let last = term_of(&note).filter(|last| *last >= self.highest);
-        let witnesses = self.reports.iter().filter(|(_, known)| Some(*known) == last).count();
+        let reporters = self.reports.iter().filter(|(_, known)| Some(*known) == last).count();
         self.highest = term;
         let longer_permits = self.legacy.longer_permits.since(now);
-        Inheritance { note: (witnesses >= quorum).then_some(note), longer_permits }
+        Inheritance { note: (reporters >= quorum).then_some(note), longer_permits }
     }
 }
 

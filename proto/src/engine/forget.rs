@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Engine;
-use super::merge::{UpdateSource, run_of};
+use super::merge::{UpdateSource, instance_rank};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::node::Node;
 use crate::invariant::Invariant;
@@ -53,7 +53,8 @@ pub(super) struct Forgotten {
 }
 
 fn overrides(tombstone: &Tombstone, identity: &Identity, incarnation: u32) -> bool {
-    (run_of(identity), incarnation) <= (run_of(&tombstone.identity), tombstone.incarnation)
+    (instance_rank(identity), incarnation)
+        <= (instance_rank(&tombstone.identity), tombstone.incarnation)
 }
 
 impl Forgotten {

@@ -208,7 +208,7 @@ impl Engine {
             return Applied::Silently;
         }
         if record.status == Status::Left {
-            self.refute(now, u32::MAX); // nothing goes before LEFT but a new run
+            self.refute(now, u32::MAX); // only a new instance overrides LEFT
             return self.send_correction(now, source, SELF);
         }
         if record.incarnation < me.incarnation {

@@ -51,7 +51,8 @@ pub(super) enum Applied {
     WithCorrection,
 }
 
-pub(super) fn run_of(identity: &Identity) -> (u64, u64) {
+/// Orders the instances of one name: the higher one replaces the lower one.
+pub(super) fn instance_rank(identity: &Identity) -> (u64, u64) {
     (identity.generation, identity.instance)
 }
 
@@ -88,7 +89,7 @@ impl Engine {
         let Some(member) = self.ctx.members.existing(id) else {
             return Applied::Silently;
         };
-        match run_of(&record.identity).cmp(&run_of(&member.identity)) {
+        match instance_rank(&record.identity).cmp(&instance_rank(&member.identity)) {
             std::cmp::Ordering::Less => {
                 // A process whose clock was set back must learn which generation it has to exceed.
                 // For a member that was lost with its datacenter, this node would send nothing.

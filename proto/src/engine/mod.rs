@@ -471,7 +471,7 @@ impl Engine {
             broadcast_queue: self.broadcasts.waiting() as u64,
             probes_waiting: self.probing.waiting.len() as u64,
             links_one_way: self.links.one_way(),
-            will_deposited: u64::from(self.has_witness()),
+            will_deposited: u64::from(self.has_custodian()),
             group_members_stuck: self.groups.stuck().count() as u64,
             health: u64::from(self.awareness.score()),
             ..self.ctx.stats

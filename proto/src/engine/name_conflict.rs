@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Engine;
-use super::merge::{Applied, UpdateSource, is_usable, run_of};
+use super::merge::{Applied, UpdateSource, instance_rank, is_usable};
 use super::probe::ProbeKind;
 use super::shared_address::WARNING_PAUSE;
 use crate::api::config::AllSettings;
@@ -105,7 +105,7 @@ impl Engine {
         source: UpdateSource,
     ) -> Applied {
         let me = self.ctx.me();
-        let order = run_of(&record.identity).cmp(&run_of(&me.identity));
+        let order = instance_rank(&record.identity).cmp(&instance_rank(&me.identity));
         if order.is_eq() {
             return self.apply_to_own_instance(now, &me, record, source);
         }
@@ -131,10 +131,10 @@ impl Engine {
             return Applied::Silently;
         }
         if order.is_gt() {
-            self.top_earlier_run(now, record);
+            self.outrank_earlier_instance(now, record);
             return Applied::Silently;
         }
-        self.send_correction(now, source, SELF) // the sender lists an earlier run
+        self.send_correction(now, source, SELF) // the sender lists an earlier instance
     }
 
     /// Restarts the silence of this voter when it learns of a process with its name at another address.
@@ -250,7 +250,7 @@ impl Engine {
     // Earlier instances of this node, which have ended.
 
     /// Exceeds the generation of an earlier instance, whose clock was ahead of today's.
-    fn top_earlier_run(&mut self, now: Time, record: &MemberRecord) {
+    fn outrank_earlier_instance(&mut self, now: Time, record: &MemberRecord) {
         if self.leaving.is_some() || self.name_taken {
             return; // its successor, most likely
         }
@@ -388,7 +388,7 @@ impl Engine {
         if !was_newcomer {
             return; // the others find out, and say so
         }
-        if run_of(&identity) > run_of(&self.ctx.me().identity) {
+        if instance_rank(&identity) > instance_rank(&self.ctx.me().identity) {
             self.rise_above(identity.generation);
             self.enqueue_update(now, SELF);
         }
@@ -408,7 +408,7 @@ impl Engine {
     /// Resolves a conflict with another running process of the same name. One of the two gives it
     /// up.
     fn settle_name(&mut self, now: Time, rival: &Identity, address: SocketAddr, flags: u8) {
-        let is_above = run_of(rival) > run_of(&self.ctx.me().identity);
+        let is_above = instance_rank(rival) > instance_rank(&self.ctx.me().identity);
         if self.is_newcomer(now) || is_above && flags & KEEPS_NAME != 0 {
             return self.yield_name(now, address);
         }

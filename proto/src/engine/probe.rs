@@ -928,9 +928,9 @@ impl Engine {
     /// meanwhile, or the target's own host answered; otherwise this node may be isolated.
     pub(super) fn end_detection(&mut self, now: Time, sequence: u32, probe: &Probe) {
         let Some(id) = probe.target else { return };
-        let same_run =
+        let is_same_instance =
             self.ctx.members.get(id).is_some_and(|member| member.short_id == probe.short_id);
-        if !same_run {
+        if !is_same_instance {
             return;
         }
         self.ctx.stats.probes_failed += 1;

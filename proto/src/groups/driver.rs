@@ -161,19 +161,19 @@ impl Groups {
         })
     }
 
-    /// Counts a run as delivered, and returns its group and its sender. Returns `None` and changes nothing
+    /// Counts a batch as delivered, and returns its group and its sender. Returns `None` and changes nothing
     /// if its frames must be handled one by one.
-    pub(crate) fn on_run(
+    pub(crate) fn on_batch(
         &mut self,
         ctx: &mut Context,
         id: ConnectionId,
-        run: GroupRun,
+        batch: GroupRun,
     ) -> Option<(GroupId, Arc<Node>)> {
         let transport = &mut self.shared.transport;
         let at = transport.connections.get(id).filter(|it| it.is_incoming())?.peer();
         Some((
             at.group,
-            group_of(&mut self.joined, at)?.on_run(ctx, transport, id, at.member, run)?,
+            group_of(&mut self.joined, at)?.on_batch(ctx, transport, id, at.member, batch)?,
         ))
     }
 

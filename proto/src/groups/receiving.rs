@@ -1,4 +1,4 @@
-//! Received frames, from a connection, as a run or in a datagram, become events of the application.
+//! Received frames, from a connection, as a batch or in a datagram, become events of the application.
 
 use std::sync::Arc;
 
@@ -43,25 +43,25 @@ impl Group {
         Some(GroupFlow::Continue)
     }
 
-    /// Accepts a run if [`deliver`](Self::deliver) would only pass each of its messages on, and returns its
+    /// Accepts a batch if [`deliver`](Self::deliver) would only pass each of its messages on, and returns its
     /// sender. The caller then makes the events. Otherwise nothing changes.
-    pub(super) fn on_run(
+    pub(super) fn on_batch(
         &mut self,
         ctx: &mut Context,
         transport: &mut Transport,
         connection: ConnectionId,
         member: MemberId,
-        run: GroupRun,
+        batch: GroupRun,
     ) -> Option<Arc<Node>> {
-        let fits = self.inbox.unread + run.cost() <= limits::SUBSCRIPTION_BYTES;
+        let fits = self.inbox.unread + batch.cost() <= limits::SUBSCRIPTION_BYTES;
         let has_room = fits && !self.only_sends && self.leaving.is_none();
         let channel = &mut self.known_peer(member)?.channel;
-        if channel.arrival(run.first(), has_room) != Arrival::Next {
+        if channel.arrival(batch.first(), has_room) != Arrival::Next {
             return None;
         }
         channel.acknowledge_on(transport, connection);
-        channel.mark_delivered(run.first(), run.count());
-        self.count_unread(ctx, member, run.count(), run.cost())
+        channel.mark_delivered(batch.first(), batch.count());
+        self.count_unread(ctx, member, batch.count(), batch.cost())
     }
 
     /// Handles a datagram with copies of what a member sends. Delivers those that are next, and retransmits

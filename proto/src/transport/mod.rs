@@ -9,6 +9,7 @@
 //! if their acknowledgement is late. Their responses return on both paths.
 
 mod absent;
+mod batch;
 mod channel;
 mod connections;
 mod copies;
@@ -18,7 +19,6 @@ mod kept_answers;
 mod link;
 mod opening;
 mod receiving;
-mod run;
 mod sending;
 mod stall;
 
@@ -34,6 +34,7 @@ use absent::AbsentMembers;
 use connections::Connections;
 use kept_answers::KeptAnswers;
 
+pub use batch::GroupRun;
 pub(crate) use channel::Channel;
 pub use connections::{GroupAction, GroupFlow};
 pub(crate) use copies::CopyReply;
@@ -41,7 +42,6 @@ pub(crate) use datagram::{Copied, Copies};
 pub use frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
 pub(crate) use opening::{Opening, is_opening, offers_aes, read as read_opening};
 pub(crate) use receiving::Arrival;
-pub use run::GroupRun;
 pub(crate) use sending::{cost, read_missed};
 
 /// Takes the encoded head and the payload of a frame, and returns whether it has room for another one.

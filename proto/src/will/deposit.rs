@@ -1,4 +1,4 @@
-//! A will, and what a witness keeps of one connection. The model checker runs these rules.
+//! A will, and what a custodian keeps of one connection. The model checker runs these rules.
 
 use crate::election::rules::Owner;
 
@@ -14,7 +14,7 @@ pub struct Will {
     pub note: Vec<u8>,
 }
 
-/// A message of a node to the witness of its will.
+/// A message of a node to the custodian of its will.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum WillFrame {
     /// Replaces the will.
@@ -25,7 +25,7 @@ pub enum WillFrame {
     Revoke,
 }
 
-/// The will that a witness keeps for one connection.
+/// The will that a custodian keeps for one connection.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Deposit(Option<Will>);
 

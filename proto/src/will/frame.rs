@@ -5,12 +5,12 @@
 //! | 50 | ENDED | from u32, short id u32 of a process that has ended, its owner 24 bytes; its handover note may follow as a piece |
 //! | 51 | ENDED_ACK | from u32, short id u32 of that process |
 //!
-//! A node gives its will to a witness on an abstract Unix socket of type `SOCK_SEQPACKET`. The
-//! witness never writes. It closes the connection at a frame that it cannot read, and then executes
+//! A node gives its will to a custodian on an abstract Unix socket of type `SOCK_SEQPACKET`. The
+//! custodian never writes. It closes the connection at a frame that it cannot read, and then executes
 //! nothing.
 //!
 //! The *place* of a process is its kernel's boot id, a space, and the inode number of its network
-//! namespace in decimal. A witness listens on `seafoam-will-` and 32 hexadecimal digits: the first
+//! namespace in decimal. A custodian listens on `seafoam-will-` and 32 hexadecimal digits: the first
 //! 16 bytes of the SHA-256 of cluster tag u32, its instance id u64, and its place.
 //!
 //! | first byte | frame |
@@ -20,8 +20,8 @@
 //! | 3 | Revokes the will. |
 //!
 //! With keys, the whole ENDED packet is the content of a long datagram with a random nonce. Its
-//! `to` is the witness's instance id, and a zero byte and the place follow the cluster name in the
-//! associated data. The first frame can carry the reading end of a pipe (`SCM_RIGHTS`). The witness
+//! `to` is the custodian's instance id, and a zero byte and the place follow the cluster name in the
+//! associated data. The first frame can carry the reading end of a pipe (`SCM_RIGHTS`). The custodian
 //! then also waits until the pipe has no writer.
 
 use std::fmt::Write;
@@ -66,8 +66,8 @@ impl Will {
 
 /// Identifies the set of processes that can connect to each other's local sockets.
 ///
-/// Names of sockets and encrypted wills depend on it. A stranger who poses as the witness on one
-/// host therefore cannot pass the will on to the real witness on another one.
+/// Names of sockets and encrypted wills depend on it. A stranger who poses as the custodian on one
+/// host therefore cannot pass the will on to the real custodian on another one.
 pub(crate) struct Place(pub(crate) String);
 
 impl Place {
@@ -85,18 +85,18 @@ impl Place {
         })
     }
 
-    /// Returns the frame that gives a will to the instance `witness`, or `None` if it cannot be
+    /// Returns the frame that gives a will to the instance `custodian`, or `None` if it cannot be
     /// encrypted.
     pub(crate) fn write(
         &self,
         ctx: &Context,
         channel: Option<&mut SecureChannel>,
         will: &Will,
-        witness: u64,
+        custodian: u64,
     ) -> Option<Vec<u8>> {
         let packet = will.packet(ctx);
         let packet = match channel {
-            Some(channel) => channel.seal_local(&self.0, witness, &packet)?,
+            Some(channel) => channel.seal_local(&self.0, custodian, &packet)?,
             None => packet,
         };
         Some([&[WILL], &packet[..]].concat())

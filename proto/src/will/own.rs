@@ -1,4 +1,4 @@
-//! The will of this node: the choice of a witness, and when the will must be written again.
+//! The will of this node: the choice of a custodian, and when the will must be written again.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -12,12 +12,12 @@ use crate::timers::Timer;
 use crate::will::Place;
 use crate::wire::Status;
 
-/// Interval between two checks of the witness.
+/// Interval between two checks of the custodian.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// Interval between two searches for a witness while the member table does not change.
+/// Interval between two searches for a custodian while the member table does not change.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(30);
 
-/// Work for the driver on the connection to this node's witness. Returned by
+/// Work for the driver on the connection to this node's custodian. Returned by
 /// [`Engine::poll_will`](crate::Engine::poll_will).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WillAction {
@@ -32,7 +32,7 @@ pub enum WillAction {
 }
 
 /// A member, and its instance id.
-type Witness = (MemberId, u64);
+type Custodian = (MemberId, u64);
 
 #[derive(Default)]
 enum Link {
@@ -40,9 +40,9 @@ enum Link {
     #[default]
     Unneeded,
     Missing,
-    Connecting(Vec<Witness>),
+    Connecting(Vec<Custodian>),
     Open {
-        witness: Witness,
+        custodian: Custodian,
         /// The revision of the handover note in the last will that was written.
         written: Option<u64>,
     },
@@ -61,7 +61,7 @@ pub(crate) struct OwnWill {
 }
 
 impl OwnWill {
-    /// Starts to look for a witness. From then on, this node keeps a will until it closes.
+    /// Starts to look for a custodian. From then on, this node keeps a will until it closes.
     pub(crate) fn require(&mut self, ctx: &mut Context, now: Time) {
         if matches!(self.link, Link::Unneeded) {
             self.link = Link::Missing;
@@ -69,10 +69,10 @@ impl OwnWill {
         }
     }
 
-    /// Replaces a witness that is not ALIVE, and looks for one if there is none.
+    /// Replaces a custodian that is not ALIVE, and looks for one if there is none.
     pub(crate) fn on_timer(&mut self, ctx: &mut Context, now: Time, place: &Place) {
         ctx.timers.arm(now + CHECK_INTERVAL, Timer::Will);
-        if let Link::Open { witness: (id, instance), .. } = &self.link {
+        if let Link::Open { custodian: (id, instance), .. } = &self.link {
             let is_same = |member: &Member| member.identity.instance == *instance;
             if !ctx.members.get(*id).is_some_and(|it| is_same(it) && it.status == Status::Alive) {
                 self.revoke();
@@ -104,7 +104,7 @@ impl OwnWill {
             .collect();
         others.sort_unstable();
         let tried = others.into_iter().take(limits::WITNESSES_TRIED);
-        let tried: Vec<_> = tried.map(|(.., witness)| witness).collect();
+        let tried: Vec<_> = tried.map(|(.., custodian)| custodian).collect();
         if !tried.is_empty() {
             let names = tried.iter().map(|(_, instance)| place.socket_of(ctx, *instance));
             self.actions.push_back(WillAction::Connect(names.collect()));
@@ -115,20 +115,20 @@ impl OwnWill {
     /// Handles the result of [`WillAction::Connect`].
     pub(crate) fn on_connected(&mut self, ctx: &mut Context, index: Option<usize>) {
         let Link::Connecting(tried) = &self.link else { return };
-        let Some(witness) = index.and_then(|index| tried.get(index)).copied() else {
+        let Some(custodian) = index.and_then(|index| tried.get(index)).copied() else {
             self.link = Link::Missing;
             return;
         };
-        self.link = Link::Open { witness, written: None };
-        if let Some(member) = ctx.members.get(witness.0) {
+        self.link = Link::Open { custodian, written: None };
+        if let Some(member) = ctx.members.get(custodian.0) {
             let (own, name) = (ctx.me().identity.name, &member.identity.name);
             ctx.log(LogLevel::Debug, format!("{own}: gives its last will to {name}"));
         }
     }
 
-    /// Handles a connection that the witness has closed.
+    /// Handles a connection that the custodian has closed.
     pub(crate) fn on_closed(&mut self, ctx: &mut Context, now: Time) {
-        let Link::Open { witness: (_, instance), .. } = self.link else { return };
+        let Link::Open { custodian: (_, instance), .. } = self.link else { return };
         (self.link, self.searched) = (Link::Missing, None);
         if self.refused.len() < limits::WITNESSES_TRIED {
             self.refused.push(instance);
@@ -136,14 +136,14 @@ impl OwnWill {
         }
     }
 
-    /// Gives the witness up. The next check looks for another one.
+    /// Gives the custodian up. The next check looks for another one.
     pub(crate) fn revoke(&mut self) {
         self.actions.push_back(WillAction::Revoke);
         (self.link, self.searched) = (Link::Missing, None);
     }
 
-    /// Returns whether a will was written to a witness.
-    pub(crate) const fn has_witness(&self) -> bool {
+    /// Returns whether a will was written to a custodian.
+    pub(crate) const fn has_custodian(&self) -> bool {
         matches!(self.link, Link::Open { written: Some(_), .. })
     }
 
@@ -151,10 +151,10 @@ impl OwnWill {
         self.actions.pop_front()
     }
 
-    /// Returns the instance id of the witness if it needs a will with this revision of the handover
+    /// Returns the instance id of the custodian if it needs a will with this revision of the handover
     /// note. The caller writes that will.
     pub(crate) fn update(&mut self, revision: u64) -> Option<u64> {
-        let Link::Open { witness, written } = &mut self.link else { return None };
-        (written.replace(revision) != Some(revision)).then_some(witness.1)
+        let Link::Open { custodian, written } = &mut self.link else { return None };
+        (written.replace(revision) != Some(revision)).then_some(custodian.1)
     }
 }

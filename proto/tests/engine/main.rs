@@ -6,24 +6,24 @@
 mod support;
 mod wire_support;
 
-mod abouts;
 mod config;
+mod descriptions;
 mod farewell;
 mod forget;
+mod group_batches;
 mod group_copies;
-mod group_runs;
 mod group_slow;
 mod group_stalls;
 mod groups;
 mod heartbeats;
 mod hostile;
+mod instances;
 mod joining;
 mod keys;
 mod links;
 mod log_lines;
 mod machine;
 mod rules;
-mod runs;
 mod seal_aes;
 mod seal_hostile;
 mod seal_vectors;

@@ -1,4 +1,4 @@
-//! Measures how soon a successor follows a killed leader or worker, with and without a witness.
+//! Measures how soon a successor follows a killed leader or worker, with and without a custodian.
 
 use std::sync::Arc;
 use std::time::Duration;

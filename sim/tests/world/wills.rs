@@ -58,7 +58,7 @@ fn share(world: &mut World) -> impl Fn(&World, usize) -> Vec<Arc<str>> + use<> {
 }
 
 #[test]
-fn a_killed_leader_is_succeeded_at_once_if_it_has_a_witness() {
+fn a_killed_leader_is_succeeded_at_once_if_it_has_a_custodian() {
     for seed in 0..4 {
         let (mut world, leader) = led(seed, config(), 2);
         let with_will: Vec<_> = (0..NODES).filter(|it| world.witness_of(*it).is_some()).collect();
@@ -101,7 +101,7 @@ fn the_checks_find_a_will_that_is_executed_too_early() {
 }
 
 #[test]
-fn a_witness_that_ends_or_hangs_is_replaced() {
+fn a_custodian_that_ends_or_hangs_is_replaced() {
     for hangs in [false, true] {
         let (mut world, leader) = led(2, config(), NODES);
         let first = world.witness_of(leader).unwrap();
@@ -119,7 +119,7 @@ fn a_witness_that_ends_or_hangs_is_replaced() {
         }
         world.crash(leader);
         assert!(is_succeeded_within(&mut world, leader, SOON));
-        assert_eq!(executed(&world), 1, "the first witness has no will any more");
+        assert_eq!(executed(&world), 1, "the first custodian has no will any more");
     }
 }
 
@@ -136,8 +136,8 @@ fn a_will_is_repeated_until_it_arrives() {
 #[test]
 fn a_late_will_leaves_the_lease_of_a_restarted_process_alone() {
     let (mut world, leader) = led(1, config(), 2);
-    let witness = world.witness_of(leader).unwrap();
-    world.pause(witness, LONG);
+    let custodian = world.witness_of(leader).unwrap();
+    world.pause(custodian, LONG);
     world.configure(config().leader_priority(9_u8));
     world.restart(leader, &[(leader + 2) % NODES]);
     assert!(world.run_until(LONG, |world| world.leads(leader).is_some()));
@@ -161,10 +161,10 @@ fn the_keys_of_a_killed_worker_or_leader_move_at_once() {
 }
 
 /// Returns an engine that has this key and instance id, and keeps wills at this place.
-fn witness(key: u8, instance: u64, place: &str) -> Engine {
+fn custodian(key: u8, instance: u64, place: &str) -> Engine {
     let settings = sealed(key).without_env().resolve().unwrap();
     let address = World::address(9);
-    let me = LocalNode { name: "witness".into(), address, generation: 1, instance, seed: 1 };
+    let me = LocalNode { name: "custodian".into(), address, generation: 1, instance, seed: 1 };
     let mut engine = Engine::new(Time::ZERO, 0, &settings, me);
     engine.enable_wills(place).unwrap();
     engine
@@ -175,7 +175,7 @@ fn sealed(key: u8) -> Config {
 }
 
 #[test]
-fn with_keys_only_the_intended_witness_accepts_a_will() {
+fn with_keys_only_the_intended_custodian_accepts_a_will() {
     let (mut world, leader) = led(1, sealed(1), 0);
     let given = world.command(leader, |engine, now| {
         engine.enable_wills("here").unwrap();
@@ -192,16 +192,16 @@ fn with_keys_only_the_intended_witness_accepts_a_will() {
     let engine = world.engine(leader).unwrap();
     let instances = (0..NODES).map(|node| engine.record_of(&World::address(node).to_string()));
     let mut instances = instances.map(|record| record.unwrap().identity.instance);
-    let is_first = |it: &u64| witness(1, *it, "").enable_wills("here").as_ref() == names.first();
+    let is_first = |it: &u64| custodian(1, *it, "").enable_wills("here").as_ref() == names.first();
     let instance = instances.find(is_first).unwrap();
 
-    let mut right = witness(1, instance, "here");
+    let mut right = custodian(1, instance, "here");
     assert!(matches!(right.read_will(&frame), Some(WillFrame::Will(_))));
     assert_eq!(right.read_will(REVOKE), Some(WillFrame::Revoke));
     for mut wrong in [
-        witness(2, instance, "here"),
-        witness(1, instance ^ 1, "here"),
-        witness(1, instance, "far"),
+        custodian(2, instance, "here"),
+        custodian(1, instance ^ 1, "here"),
+        custodian(1, instance, "far"),
     ] {
         assert_eq!((wrong.read_will(&frame), wrong.stats().wills_refused), (None, 1));
     }
@@ -213,7 +213,7 @@ fn with_keys_only_the_intended_witness_accepts_a_will() {
 }
 
 #[test]
-fn a_witness_repeats_a_limited_number_of_wills() {
+fn a_custodian_repeats_a_limited_number_of_wills() {
     let (mut world, _) = led(1, config(), 2);
     world.network.loss_permille = 1000;
     for short_id in 1..=2 * limits::WILLS as u32 {

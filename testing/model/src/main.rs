@@ -33,7 +33,7 @@ fn main() -> ExitCode {
         failed += u32::from(!violated.is_empty());
         println!("model: {name}: {violated:?} of the properties fail in {states} states");
     }
-    let wills = Wills { ticks: 4, permits: 2, witnesses: 2, broken: None };
+    let wills = Wills { ticks: 4, permits: 2, custodians: 2, broken: None };
     if only.is_empty() || only.iter().any(|word| "last wills".contains(word.as_str())) {
         println!("model: last wills ...");
         let (states, violated) = wills.explore(None);

@@ -1,8 +1,8 @@
-//! A model of last wills: a leader with a child process, two witnesses in turn, one voter, and two
-//! successors. The voter, the candidates and the witnesses run the rules that the engine uses.
+//! A model of last wills: a leader with a child process, two custodians in turn, one voter, and two
+//! successors. The voter, the candidates and the custodians run the rules that the engine uses.
 //!
-//! The leader can renew its lease, grant permits, pause, fork, change its witness, close its cluster
-//! or its socket, and end, in any order. A witness reads late, or dies. The will can arrive at any
+//! The leader can renew its lease, grant permits, pause, fork, change its custodian, close its cluster
+//! or its socket, and end, in any order. A custodian reads late, or dies. The will can arrive at any
 //! later time, or never. The election model covers majorities of several voters.
 
 use std::collections::{BTreeSet, VecDeque};
@@ -36,17 +36,17 @@ pub const COMPLETE_NOTE: &str = "the voter's note lists every permit";
 /// A rule of last wills that the model breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BrokenWillRule {
-    /// A cluster closes, or changes its witness, without revoking the will.
+    /// A cluster closes, or changes its custodian, without revoking the will.
     NoRevocation,
     /// The revocation is lost if the buffer is full.
     NoReserve,
-    /// The witness executes the will of a paused process.
+    /// The custodian executes the will of a paused process.
     PauseCounts,
-    /// The witness takes the end of the connection for the end of the process.
+    /// The custodian takes the end of the connection for the end of the process.
     ProcessNotWatched,
-    /// The witness does not wait for a child that works.
+    /// The custodian does not wait for a child that works.
     ChildNotWatched,
-    /// The witness executes the will before it has read all frames.
+    /// The custodian executes the will before it has read all frames.
     UnreadFrames,
     /// A permit leaves the process before the note that lists it.
     PermitBeforeNote,
@@ -54,8 +54,8 @@ pub enum BrokenWillRule {
     StaleNote,
     /// The will releases the lease of any process with the leader's name.
     ByName,
-    /// The witness executes the will without a reason.
-    LyingWitness,
+    /// The custodian executes the will without a reason.
+    LyingCustodian,
 }
 
 /// The limits of one exploration.
@@ -65,8 +65,8 @@ pub struct Wills {
     pub ticks: u64,
     /// Number of permits that the leader grants.
     pub permits: u8,
-    /// Number of witnesses that the leader has in turn.
-    pub witnesses: usize,
+    /// Number of custodians that the leader has in turn.
+    pub custodians: usize,
     /// The rule that is broken, if any.
     pub broken: Option<BrokenWillRule>,
 }
@@ -91,14 +91,14 @@ enum Child {
     Ended,
 }
 
-/// A connection to a witness.
+/// A connection to a custodian.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 struct Link {
     unread: VecDeque<WillFrame>,
     /// Whether the leader has closed its end.
     is_closed: bool,
     deposit: Deposit,
-    /// Whether the witness has died, or has executed the will.
+    /// Whether the custodian has died, or has executed the will.
     is_over: bool,
 }
 
@@ -141,8 +141,8 @@ pub enum WillStep {
     Write,
     /// The granted permits leave the process.
     Send,
-    /// The leader gives its witness up, and connects to another one.
-    ChangeWitness,
+    /// The leader gives its custodian up, and connects to another one.
+    ChangeCustodian,
     /// The leader's process is paused, or resumes.
     Pause,
     /// The leader's program starts a child.
@@ -155,11 +155,11 @@ pub enum WillStep {
     CloseDescriptor,
     /// The leader's process ends.
     End,
-    /// A witness reads a frame.
+    /// A custodian reads a frame.
     Read(usize),
-    /// A witness dies.
-    WitnessDies(usize),
-    /// A witness executes the will.
+    /// A custodian dies.
+    CustodianDies(usize),
+    /// A custodian executes the will.
     Execute(usize),
     /// One of the executed wills arrives at the voter, perhaps again.
     Arrive(usize),
@@ -231,11 +231,11 @@ impl Model for Wills {
         use WillStep::*;
         steps.extend([Tick, Accept, Pause, ChildEnds, End, Campaign(1), Campaign(2)]);
         if state.process == Process::Running && state.has_lease(0) {
-            steps.extend([Renew, Grant, Write, Send, ChangeWitness, Close, CloseDescriptor]);
+            steps.extend([Renew, Grant, Write, Send, ChangeCustodian, Close, CloseDescriptor]);
             steps.extend([Fork(false), Fork(true)]);
         }
         for (index, _) in state.links.iter().enumerate().filter(|(_, link)| !link.is_over) {
-            steps.extend([Read(index), WitnessDies(index), Execute(index)]);
+            steps.extend([Read(index), CustodianDies(index), Execute(index)]);
         }
         steps.extend((0..state.executed.len()).map(Arrive));
     }
@@ -293,7 +293,7 @@ impl Wills {
                 (is_covered || self.breaks(BrokenWillRule::PermitBeforeNote)).then_some(())?;
                 state.sent = state.granted;
             }
-            (WillStep::ChangeWitness, ..) if state.links.len() < self.witnesses => {
+            (WillStep::ChangeCustodian, ..) if state.links.len() < self.custodians => {
                 self.revoke(state)?;
                 state.links.push(Link::default());
                 state.covered = None;
@@ -317,7 +317,7 @@ impl Wills {
                 let link = &mut state.links[index];
                 link.deposit.apply(link.unread.pop_front()?);
             }
-            (WillStep::WitnessDies(index), ..) => state.links[index] = Self::over(state, index),
+            (WillStep::CustodianDies(index), ..) => state.links[index] = Self::over(state, index),
             (WillStep::Execute(index), ..) if self.may_execute(state, index) => {
                 state.executed.insert(state.links[index].deposit.will()?.clone());
                 state.links[index] = Self::over(state, index);
@@ -333,7 +333,7 @@ impl Wills {
         Some(())
     }
 
-    /// Returns a connection whose witness does nothing any more.
+    /// Returns a connection whose custodian does nothing any more.
     fn over(state: &WillState, index: usize) -> Link {
         Link { is_over: true, is_closed: state.links[index].is_closed, ..Link::default() }
     }
@@ -378,7 +378,7 @@ impl Wills {
             && (!works || self.breaks(ChildNotWatched));
         has_ended
             || (state.process == Process::Paused && self.breaks(PauseCounts))
-            || self.breaks(LyingWitness)
+            || self.breaks(LyingCustodian)
     }
 
     fn arrive(&self, state: &mut WillState, index: usize) -> Option<()> {

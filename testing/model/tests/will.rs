@@ -2,7 +2,7 @@
 
 use seafoam_model::{BrokenWillRule, COMPLETE_NOTE, ONE_LEADER, Wills};
 
-const SMALL: Wills = Wills { ticks: 3, permits: 1, witnesses: 2, broken: None };
+const SMALL: Wills = Wills { ticks: 3, permits: 1, custodians: 2, broken: None };
 
 #[test]
 fn a_will_never_causes_two_leaders_or_an_incomplete_note() {
@@ -24,7 +24,7 @@ fn each_broken_rule_of_wills_does_harm() {
         (PermitBeforeNote, COMPLETE_NOTE),
         (StaleNote, COMPLETE_NOTE),
         (ByName, ONE_LEADER),
-        (LyingWitness, ONE_LEADER),
+        (LyingCustodian, ONE_LEADER),
     ] {
         let (states, violated) = Wills { broken: Some(broken), ..SMALL }.explore(Some(harm));
         println!("{broken:?}: {states} states");

@@ -431,11 +431,11 @@ impl Engine {
     ///
     /// Returns `None` and changes nothing if the frames must be passed to
     /// [`handle_group_frame`](Self::handle_group_frame) instead.
-    pub fn handle_group_run(&mut self, token: u64, run: GroupRun) -> Option<(u64, Arc<Node>)> {
+    pub fn handle_group_run(&mut self, token: u64, batch: GroupRun) -> Option<(u64, Arc<Node>)> {
         if !self.ctx.notices.is_empty() {
             return None; // the messages would overtake these
         }
-        let (group, sender) = self.groups.on_run(&mut self.ctx, ConnectionId(token), run)?;
+        let (group, sender) = self.groups.on_batch(&mut self.ctx, ConnectionId(token), batch)?;
         Some((group.0, sender))
     }
 }

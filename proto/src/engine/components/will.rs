@@ -1,4 +1,4 @@
-//! Last wills: the calls of the driver for its local sockets, and the messages of witnesses.
+//! Last wills: the calls of the driver for its local sockets, and the messages of custodians.
 
 use std::net::SocketAddr;
 
@@ -10,7 +10,7 @@ use crate::time::Time;
 use crate::will::{Executions, OwnWill, Place, Will, WillAction, WillFrame, Wills};
 use crate::wire::Message;
 
-/// Number of leases for which a witness sends a will. All permits have expired by then.
+/// Number of leases for which a custodian sends a will. All permits have expired by then.
 const LEASES_SENT: u32 = 3;
 
 /// **Last wills**
@@ -31,7 +31,7 @@ impl Engine {
         Some(name)
     }
 
-    /// Returns the next output for the connection to this node's witness.
+    /// Returns the next output for the connection to this node's custodian.
     ///
     /// Take and complete all of these before the outputs of [`poll_transmit`](Self::poll_transmit):
     /// a permit must be in the will before it leaves the process.
@@ -41,11 +41,11 @@ impl Engine {
         if let Some(action) = own.poll_action() {
             return Some(action);
         }
-        let witness = own.update(revision)?;
+        let custodian = own.update(revision)?;
         let note = self.handover_note(now).unwrap_or_default();
         let will = Will { owner: own_owner(&self.ctx), short_id: self.ctx.short_id(), note };
         let Wills { place, own, .. } = self.wills.as_deref_mut()?;
-        match place.write(&self.ctx, self.channel.as_deref_mut(), &will, witness) {
+        match place.write(&self.ctx, self.channel.as_deref_mut(), &will, custodian) {
             Some(frame) => Some(WillAction::Write(frame)),
             None => {
                 own.revoke();
@@ -62,7 +62,7 @@ impl Engine {
         }
     }
 
-    /// Reports that the witness has closed the connection.
+    /// Reports that the custodian has closed the connection.
     pub fn handle_witness_closed(&mut self, now: Time) {
         if let Some(wills) = &mut self.wills {
             wills.own.on_closed(&mut self.ctx, now);
@@ -97,9 +97,9 @@ impl Engine {
         }
     }
 
-    /// Returns whether a witness keeps the will of this node.
-    pub(in crate::engine) fn has_witness(&self) -> bool {
-        self.wills.as_ref().is_some_and(|wills| wills.own.has_witness())
+    /// Returns whether a custodian keeps the will of this node.
+    pub(in crate::engine) fn has_custodian(&self) -> bool {
+        self.wills.as_ref().is_some_and(|wills| wills.own.has_custodian())
     }
 
     pub(in crate::engine) fn will_timer(&mut self, now: Time) {

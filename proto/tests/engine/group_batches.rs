@@ -1,4 +1,4 @@
-//! A run of messages has the same effects as its frames, one by one.
+//! A batch of messages has the same effects as its frames, one by one.
 
 use crate::groups::{chat, ids, open};
 use crate::support::Bench;
@@ -12,7 +12,7 @@ fn encode(frames: &[GroupFrame]) -> Vec<u8> {
     frames.iter().flat_map(|frame| [&frame.head()[..], &frame.payload].concat()).collect()
 }
 
-fn run_of(frames: &[GroupFrame]) -> GroupRun {
+fn batch_of(frames: &[GroupFrame]) -> GroupRun {
     GroupRun::find(&encode(frames)).unwrap()
 }
 
@@ -35,41 +35,41 @@ fn events(bench: &mut Bench) -> Vec<GroupEvent> {
 }
 
 #[test]
-fn a_run_ends_before_the_first_frame_that_is_not_the_next_complete_message() {
+fn a_batch_ends_before_the_first_frame_that_is_not_the_next_complete_message() {
     let front = encode(&[message(7, 3), message(8, 0)]);
     let request = GroupFrame { kind: GroupFrameKind::Request, ..message(9, 1) };
     let others = [message(8, 1), message(10, 1), message(9, 1 << 20), request];
     let cut = encode(&[message(9, 5)])[..17].to_vec();
     for rest in others.map(|frame| encode(&[frame])).into_iter().chain([cut, vec![0xff; 20]]) {
-        let run = GroupRun::find(&[&front[..], &rest].concat()).unwrap();
-        assert_eq!((run.length(), run.payload_bytes()), (front.len(), 3));
+        let batch = GroupRun::find(&[&front[..], &rest].concat()).unwrap();
+        assert_eq!((batch.length(), batch.payload_bytes()), (front.len(), 3));
     }
     assert_eq!(GroupRun::find(&front[..15]), None);
-    assert_eq!(run_of(&[message(u64::MAX, 1), message(0, 1)]).payload_bytes(), 1);
+    assert_eq!(batch_of(&[message(u64::MAX, 1), message(0, 1)]).payload_bytes(), 1);
 }
 
 #[test]
-fn a_run_gives_the_events_and_the_acknowledgement_of_its_frames() {
+fn a_batch_gives_the_events_and_the_acknowledgement_of_its_frames() {
     let frames = [message(1, 100), message(2, 0), message(3, 70_000)];
     let ((mut single, _, token), (mut together, group, _)) = (receiver(), receiver());
     for frame in frames.clone() {
         let flow = single.engine.handle_group_frame(single.now, token, frame);
         assert_eq!(flow, GroupFlow::Continue);
     }
-    let run = run_of(&frames);
-    let (of_group, sender) = together.engine.handle_group_run(token, run).unwrap();
+    let batch = batch_of(&frames);
+    let (of_group, sender) = together.engine.handle_group_run(token, batch).unwrap();
     assert_eq!(of_group, group);
-    assert!(run.events(sender, encode(&frames)).eq(events(&mut single)));
+    assert!(batch.events(sender, encode(&frames)).eq(events(&mut single)));
     assert_eq!(together.engine.stats(), single.engine.stats());
     let ack = together.engine.next_group_frame(token).unwrap();
     assert_eq!((ack.kind, ack.number), (GroupFrameKind::Ack, 3));
 }
 
 #[test]
-fn a_run_is_refused_if_it_is_not_next_or_would_overtake_an_event() {
+fn a_batch_is_refused_if_it_is_not_next_or_would_overtake_an_event() {
     let (mut bench, group, token) = receiver();
     let accepts = |bench: &mut Bench, token, number| {
-        bench.engine.handle_group_run(token, run_of(&[message(number, 1)])).is_some()
+        bench.engine.handle_group_run(token, batch_of(&[message(number, 1)])).is_some()
     };
     assert!(!accepts(&mut bench, token, 0) && !accepts(&mut bench, token, 2));
     assert!(!accepts(&mut bench, token + 1, 1), "no such connection");
@@ -88,9 +88,10 @@ fn a_run_is_refused_if_it_is_not_next_or_would_overtake_an_event() {
 fn runs_do_not_exceed_the_room_of_the_program() {
     let (mut bench, group, token) = receiver();
     let (length, room) = ((1 << 16) - limits::GROUP_ITEM_BYTES, limits::SUBSCRIPTION_BYTES >> 16);
-    let run = |number: usize| run_of(&[message(number as u64, length)]);
-    let refused = (1..).find(|number| bench.engine.handle_group_run(token, run(*number)).is_none());
+    let batch = |number: usize| batch_of(&[message(number as u64, length)]);
+    let refused =
+        (1..).find(|number| bench.engine.handle_group_run(token, batch(*number)).is_none());
     assert_eq!(refused, Some(room + 1));
     bench.engine.group_read(group, 1 << 16);
-    assert!(bench.engine.handle_group_run(token, run(room + 1)).is_some());
+    assert!(bench.engine.handle_group_run(token, batch(room + 1)).is_some());
 }

@@ -1,4 +1,4 @@
-//! Runs of messages, which the engine counts together and the reader of a group decodes.
+//! Batches of messages, which the engine counts together and the reader of a group decodes.
 //!
 //! The thread that drives the engine serves all connections of the process. With runs it allocates
 //! nothing for a single message, and a reader frees only memory of its own thread.
@@ -10,7 +10,7 @@ use crate::api::node::Node;
 use crate::limits;
 use crate::transport::frame::{GroupFrameHead, GroupFrameKind};
 
-/// Maximum length of a payload in a run. A reader copies it while it has locked its queue.
+/// Maximum length of a payload in a batch. A reader copies it while it has locked its queue.
 const PAYLOAD_BYTES: usize = 128 << 10;
 
 /// Complete frames of messages with consecutive numbers.
@@ -22,7 +22,7 @@ pub struct GroupRun {
 }
 
 impl GroupRun {
-    /// Returns the longest run at the front of `bytes`, or `None` if they begin with none.
+    /// Returns the longest batch at the front of `bytes`, or `None` if they begin with none.
     #[must_use]
     pub fn find(bytes: &[u8]) -> Option<Self> {
         let first = GroupFrameHead::decode(bytes).ok()??.number;
@@ -62,7 +62,7 @@ impl GroupRun {
         self.length - self.count * GroupFrameHead::BYTES
     }
 
-    /// Returns the events of the messages. `frames` has the bytes in which this run was found.
+    /// Returns the events of the messages. `frames` has the bytes in which this batch was found.
     pub fn events(
         self,
         sender: Arc<Node>,

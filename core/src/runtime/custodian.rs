@@ -1,4 +1,4 @@
-//! This node as a witness: it keeps the wills of other members on its host, and executes each when
+//! This node as a custodian: it keeps the wills of other members on its host, and executes each when
 //! its process has ended.
 
 use std::sync::Arc;
@@ -17,7 +17,7 @@ const FIRST_FRAME: Duration = Duration::from_secs(2);
 /// Time from the end of a connection in which its process must end. A process that lives longer has
 /// called exec, or has closed a descriptor that it does not own.
 const PROCESS_END: Duration = Duration::from_secs(2);
-/// Time for which a witness waits for the children of a process.
+/// Time for which a custodian waits for the children of a process.
 const CHILDREN_END: Duration = Duration::from_secs(60);
 /// Pause after a failed `accept`, which would otherwise fail again at once.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);

@@ -8,7 +8,7 @@ use seafoam_proto::{About, Config, ErrorCode, hash};
 use crate::support::{Bench, PEER, identity, member};
 
 /// Removes the sent datagrams and returns their ABOUT records.
-fn take_abouts(bench: &mut Bench) -> Vec<Record> {
+fn take_descriptions(bench: &mut Bench) -> Vec<Record> {
     let decode = |bytes| Packet::decode(bytes, hash::cluster_tag("seafoam"), Carrier::Datagram);
     let sent = std::mem::take(&mut bench.sent);
     let records = sent.iter().flat_map(|(_, bytes)| decode(bytes).unwrap().records.flatten());
@@ -23,20 +23,20 @@ fn a_description_is_requested_only_when_needed_and_sent_only_to_members() {
     bench.engine.set_about(&about);
     bench.meet(&member("peer", Status::Alive, 0));
     bench.wait(Duration::from_millis(100));
-    assert_eq!(take_abouts(&mut bench), []);
+    assert_eq!(take_descriptions(&mut bench), []);
 
     bench.engine.collect_abouts(bench.now);
     bench.drain();
-    let request = take_abouts(&mut bench);
+    let request = take_descriptions(&mut bench);
     bench.hear("127.0.0.1:3000", &gossip, &request);
-    assert_eq!(take_abouts(&mut bench), []);
+    assert_eq!(take_descriptions(&mut bench), []);
     bench.hear(PEER, &gossip, &request);
-    let answer = take_abouts(&mut bench);
+    let answer = take_descriptions(&mut bench);
     bench.hear(PEER, &gossip, &answer);
     assert_eq!(bench.engine.about("peer").unwrap(), Some(about));
 
     bench.wait(Duration::from_secs(1));
-    assert_eq!(take_abouts(&mut bench), []);
+    assert_eq!(take_descriptions(&mut bench), []);
     assert!(!bench.engine.awaits_abouts());
 }
 
@@ -47,7 +47,7 @@ fn a_node_with_an_endpoint_asks_a_silent_member_three_times() {
     bench.wait(Duration::from_secs(1));
     bench.engine.collect_abouts(bench.now);
     assert!(!bench.engine.awaits_abouts());
-    assert_eq!(take_abouts(&mut bench).len(), 3);
+    assert_eq!(take_descriptions(&mut bench).len(), 3);
     assert_eq!(bench.engine.about("peer").unwrap(), None);
 }
 
