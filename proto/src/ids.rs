@@ -1,4 +1,4 @@
-//! The identifiers of groups and what belongs to them. The engine's public calls use their numbers.
+//! The identifiers of groups, connections and waiting calls. The engine's public calls use their numbers.
 
 use crate::context::Context;
 use crate::members::MemberId;

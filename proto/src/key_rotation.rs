@@ -10,6 +10,7 @@ use std::time::Duration;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::keys::MemberKeys;
 use crate::context::Context;
+use crate::ids::Ticket;
 use crate::limits;
 use crate::members::{Member, MemberId, SELF};
 use crate::output::Notice;
@@ -42,7 +43,7 @@ pub enum Goal {
 #[derive(Default)]
 pub(crate) struct KeyRotation {
     /// By the ticket that the host program chose.
-    surveys: SortedMap<u64, Survey>,
+    surveys: SortedMap<Ticket, Survey>,
     last_sequence: u32,
 }
 
@@ -76,7 +77,7 @@ impl KeyRotation {
     pub(crate) fn start(
         &mut self,
         now: Time,
-        ticket: u64,
+        ticket: Ticket,
         goal: Goal,
         timeout: Duration,
     ) -> Result<()> {
@@ -109,7 +110,7 @@ impl KeyRotation {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        ticket: u64,
+        ticket: Ticket,
         ring: &KeyRing,
     ) -> Option<KeyId> {
         let survey = self.surveys.get_mut(&ticket)?;
@@ -133,7 +134,7 @@ impl KeyRotation {
 
     /// Continues a rotation after this node changed its key. An error ends the rotation: the key
     /// was removed from this node in the meantime.
-    pub(crate) fn on_key_used(&mut self, ctx: &mut Context, ticket: u64, outcome: Result<()>) {
+    pub(crate) fn on_key_used(&mut self, ctx: &mut Context, ticket: Ticket, outcome: Result<()>) {
         if let Err(error) = outcome {
             self.finish(ctx, ticket, Err(error));
             return;
@@ -154,7 +155,7 @@ impl KeyRotation {
         sequence: u32,
         member: Option<MemberId>,
         ids: KeyIds,
-    ) -> Option<u64> {
+    ) -> Option<Ticket> {
         let short_id = member.and_then(|id| ctx.members.get(id))?.short_id;
         let mut surveys = self.surveys.iter_mut();
         let (ticket, survey) = surveys.find(|(_, survey)| survey.sequence == sequence)?;
@@ -162,9 +163,9 @@ impl KeyRotation {
         survey.missing(ctx).is_empty().then_some(*ticket)
     }
 
-    fn finish(&mut self, ctx: &mut Context, ticket: u64, outcome: Result<Vec<MemberKeys>>) {
+    fn finish(&mut self, ctx: &mut Context, ticket: Ticket, outcome: Result<Vec<MemberKeys>>) {
         self.surveys.remove(&ticket);
-        ctx.notices.push_back(Notice::Keys { ticket, outcome });
+        ctx.notices.push_back(Notice::Keys { ticket: ticket.0, outcome });
     }
 }
 
@@ -286,7 +287,7 @@ mod tests {
     use super::*;
     use crate::secure::{Key, KeyList, Seeded};
 
-    const TICKET: u64 = 7;
+    const TICKET: Ticket = Ticket(7);
 
     fn key(seed: u64) -> Key {
         Key::generate(&mut Seeded::new(seed)).expect("a seeded source always has bytes")

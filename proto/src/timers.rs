@@ -69,7 +69,7 @@ pub(crate) enum Timer {
     /// Repeats the wills of processes that have ended.
     Ended,
     /// Asks members for their keys again.
-    KeySurvey(u64),
+    KeySurvey(Ticket),
     /// Reports a leave whose last broadcasts have not arrived in time.
     PendingLeave,
     /// Publishes what has changed about this node's groups.

@@ -18,6 +18,7 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::claims::{check_call, has_exited, not_decided, not_decided_before_leave};
 use crate::context::Context;
 use crate::hash;
+use crate::ids::Ticket;
 use crate::invariant::Invariant;
 use crate::tasks::registers::Finding;
 use crate::time::Time;
@@ -29,7 +30,7 @@ const FIRST_PAUSE: Duration = Duration::from_millis(10);
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
 struct Call {
-    ticket: u64,
+    ticket: Ticket,
     name: Arc<str>,
     key: ClaimKey,
     remember: Duration,
@@ -60,7 +61,7 @@ struct Settlement {
 
 /// A request of an operator to look up a claim.
 struct Lookup {
-    ticket: u64,
+    ticket: Ticket,
     key: ClaimKey,
     releases: bool,
     /// The row that it releases, and the time that this had left. A later winner keeps its own.
@@ -90,8 +91,8 @@ pub(super) struct StoreClaims {
     /// Only records with calls or settlements have a queue.
     queues: BTreeMap<u8, Queue>,
     operation: Option<Operation>,
-    results: VecDeque<(u64, Result<bool>)>,
-    pub(super) findings: VecDeque<(u64, Result<Finding>)>,
+    results: VecDeque<(Ticket, Result<bool>)>,
+    pub(super) findings: VecDeque<(Ticket, Result<Finding>)>,
     /// The number of claims in the record that was read last.
     pub(super) last_rows: usize,
 }
@@ -101,7 +102,7 @@ impl StoreClaims {
         self.queues.is_empty()
     }
 
-    pub(super) fn poll_result(&mut self) -> Option<(u64, Result<bool>)> {
+    pub(super) fn poll_result(&mut self) -> Option<(Ticket, Result<bool>)> {
         self.results.pop_front()
     }
 
@@ -110,7 +111,7 @@ impl StoreClaims {
         ctx: &mut Context,
         now: Time,
         name: &str,
-        ticket: u64,
+        ticket: Ticket,
         remember: Duration,
         timeout: Duration,
     ) -> Result<()> {
@@ -130,7 +131,7 @@ impl StoreClaims {
         Ok(())
     }
 
-    pub(super) fn inspect(&mut self, ticket: u64, key: ClaimKey, releases: bool) {
+    pub(super) fn inspect(&mut self, ticket: Ticket, key: ClaimKey, releases: bool) {
         let queue = self.queues.entry(bucket::index_of(&key)).or_default();
         queue.lookups.push(Lookup { ticket, key, releases, found: None });
     }

@@ -12,6 +12,7 @@ use crate::api::level::LogLevel;
 use crate::api::validity::TermQuality;
 use crate::context::Context;
 use crate::election::not_leader;
+use crate::ids::Ticket;
 use crate::members::SELF;
 use crate::output::Notice;
 use crate::time::Time;
@@ -42,7 +43,7 @@ pub(super) struct Holder {
 
 /// A call of the application that waits for the release, or for the successor.
 struct Resignation {
-    ticket: u64,
+    ticket: Ticket,
     successor: Option<u32>,
     deadline: Time,
 }
@@ -69,7 +70,7 @@ impl Holder {
     pub(super) fn on_leader(&mut self, ctx: &mut Context, leader: u32) {
         if let Some(Resignation { ticket, successor, .. }) = self.resignation.take() {
             let done = successor.is_none_or(|short_id| short_id == leader);
-            ctx.notices.push_back(Notice::Resigned { ticket, done });
+            ctx.notices.push_back(Notice::Resigned { ticket: ticket.0, done });
         }
     }
 }
@@ -215,12 +216,12 @@ impl Arbiter {
         ctx: &mut Context,
         now: Time,
         node: Option<&str>,
-        ticket: u64,
+        ticket: Ticket,
     ) -> Result<()> {
         let until = self.holder.tenure.filter(|_| self.leads()).ok_or_else(not_leader)?.until;
         let successor = node.map(|node| self.successor(ctx, node)).transpose()?;
         if successor == Some(ctx.short_id()) {
-            ctx.notices.push_back(Notice::Resigned { ticket, done: true });
+            ctx.notices.push_back(Notice::Resigned { ticket: ticket.0, done: true });
             return Ok(());
         }
         let deadline = if successor.is_some() { now + SUCCESSOR_TIMEOUT } else { until };

@@ -24,6 +24,7 @@ use crate::announcements::LeaderAnnouncements;
 use crate::api::error::Result;
 use crate::api::event::Event;
 use crate::context::Context;
+use crate::ids::Ticket;
 use crate::limits::{self, TERMS_PER_MILLI};
 use crate::members::{MemberId, SELF};
 use crate::tasks::registers::{Finding, Inspection, Registers, Request, Response};
@@ -177,7 +178,7 @@ impl Arbiter {
         ctx: &mut Context,
         now: Time,
         name: &str,
-        ticket: u64,
+        ticket: Ticket,
         remember: Duration,
         timeout: Duration,
     ) -> Result<()> {
@@ -192,7 +193,7 @@ impl Arbiter {
         self.claims.abandon_calls(ctx);
     }
 
-    pub(crate) fn poll_claim(&mut self) -> Option<(u64, Result<bool>)> {
+    pub(crate) fn poll_claim(&mut self) -> Option<(Ticket, Result<bool>)> {
         self.claims.poll_result()
     }
 
@@ -402,7 +403,7 @@ impl Registers for Arbiter {
         response
     }
 
-    fn inspect(&mut self, ctx: &mut Context, now: Time, ticket: u64, inspection: Inspection) {
+    fn inspect(&mut self, ctx: &mut Context, now: Time, ticket: Ticket, inspection: Inspection) {
         match inspection {
             Inspection::Tasks => self.registers.list(ticket),
             Inspection::Claim { key, releases } => {
@@ -412,7 +413,7 @@ impl Registers for Arbiter {
         }
     }
 
-    fn poll_finding(&mut self) -> Option<(u64, Result<Finding>)> {
+    fn poll_finding(&mut self) -> Option<(Ticket, Result<Finding>)> {
         self.registers.findings.pop_front().or_else(|| self.claims.findings.pop_front())
     }
 

@@ -14,6 +14,7 @@ use super::store::{Lane, RecordWrite, Snapshot, StoreResponse};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::task::TaskRecord;
 use crate::context::Context;
+use crate::ids::Ticket;
 use crate::invariant::Invariant;
 use crate::register::Content;
 use crate::tasks::operation::{Found, Verdict, task_record};
@@ -66,7 +67,7 @@ enum InFlight {
 /// The reads of all records for the list of tasks.
 #[derive(Default)]
 struct Listing {
-    tickets: Vec<u64>,
+    tickets: Vec<Ticket>,
     next: u8,
     tasks: Vec<TaskRecord>,
 }
@@ -79,7 +80,7 @@ pub(super) struct StoreRegisters {
     in_flight: Option<InFlight>,
     listing: Listing,
     pub(super) responses: VecDeque<Response>,
-    pub(super) findings: VecDeque<(u64, Result<Finding>)>,
+    pub(super) findings: VecDeque<(Ticket, Result<Finding>)>,
 }
 
 impl StoreRegisters {
@@ -100,7 +101,7 @@ impl StoreRegisters {
         removed.next().is_some_and(|(_, request)| request.has_written)
     }
 
-    pub(super) fn list(&mut self, ticket: u64) {
+    pub(super) fn list(&mut self, ticket: Ticket) {
         self.listing.tickets.push(ticket);
     }
 

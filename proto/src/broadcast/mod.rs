@@ -23,6 +23,7 @@ use crate::api::event::Event;
 use crate::api::label::Label;
 use crate::api::node::Node;
 use crate::context::Context;
+use crate::ids::Ticket;
 use crate::limits;
 use crate::members::{Member, MemberId, SELF, snapshot_of};
 use crate::time::Time;
@@ -108,7 +109,7 @@ impl Broadcasts {
         now: Time,
         bytes: &[u8],
         fanout: Fanout,
-        ticket: u64,
+        ticket: Ticket,
         timeout: Duration,
     ) -> Result<Started> {
         self.receipts.check_limit()?;
@@ -441,8 +442,14 @@ mod tests {
     fn a_broadcast_is_repeated_to_members_without_a_receipt() {
         let (mut broadcasts, mut ctx) = (Broadcasts::default(), Context::for_test(&["a", "b"]));
         let timeout = Duration::from_secs(1);
-        let started =
-            broadcasts.broadcast_with_receipt(&mut ctx, Time::ZERO, &[7], FANOUT, 5, timeout);
+        let started = broadcasts.broadcast_with_receipt(
+            &mut ctx,
+            Time::ZERO,
+            &[7],
+            FANOUT,
+            Ticket(5),
+            timeout,
+        );
         let index = started.unwrap().index;
         let (a, b) = (first_of(&ctx, "a", true), first_of(&ctx, "b", true));
         let origin = ctx.short_id();

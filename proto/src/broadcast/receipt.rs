@@ -10,6 +10,7 @@ use std::time::Duration;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::node::Node;
 use crate::context::Context;
+use crate::ids::Ticket;
 use crate::limits;
 use crate::members::{Member, SELF};
 use crate::output::Notice;
@@ -30,7 +31,7 @@ pub(super) struct Receipts {
 }
 
 struct PendingReceipts {
-    ticket: u64,
+    ticket: Ticket,
     until: Time,
     record: BroadcastRecord,
     /// Members that have not confirmed the broadcast. The key is the short id, which differs
@@ -59,7 +60,7 @@ impl Receipts {
         ctx: &mut Context,
         now: Time,
         record: BroadcastRecord,
-        ticket: u64,
+        ticket: Ticket,
         timeout: Duration,
     ) {
         let others = ctx.members.healthy_others();
@@ -119,7 +120,7 @@ impl Receipts {
             nodes
         };
         let (confirmed, missing) = (by_name(&done.confirmed), by_name(&done.missing));
-        ctx.notices.push_back(Notice::Receipt { ticket: done.ticket, index, confirmed, missing });
+        ctx.notices.push_back(Notice::Receipt { ticket: done.ticket.0, index, confirmed, missing });
     }
 }
 

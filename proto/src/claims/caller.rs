@@ -23,6 +23,7 @@ use super::{Attempt, Claims, VOTE_RESEND, VOTE_VALID};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
 use crate::hash;
+use crate::ids::Ticket;
 use crate::invariant::Invariant;
 use crate::limits;
 use crate::members::{Member, MemberId};
@@ -56,7 +57,7 @@ pub(super) const SEARCH_INTERVALS: u32 = 2;
 const SEED_SEARCH_INTERVALS: u32 = 8;
 
 struct Call {
-    ticket: u64,
+    ticket: Ticket,
     name: Arc<str>,
     key: ClaimKey,
     remember: Duration,
@@ -83,7 +84,7 @@ pub(super) struct Calls {
     calls: BTreeMap<u64, Call>,
     queued: VecDeque<u64>,
     active: usize,
-    results: VecDeque<(u64, Result<bool>)>,
+    results: VecDeque<(Ticket, Result<bool>)>,
 }
 
 /// The recent answers of the keepers of a call.
@@ -116,7 +117,7 @@ impl Claims {
         ctx: &mut Context,
         now: Time,
         name: &str,
-        ticket: u64,
+        ticket: Ticket,
         remember: Duration,
         timeout: Duration,
     ) -> Result<()> {
@@ -165,7 +166,7 @@ impl Claims {
         }
     }
 
-    pub(crate) fn poll_result(&mut self) -> Option<(u64, Result<bool>)> {
+    pub(crate) fn poll_result(&mut self) -> Option<(Ticket, Result<bool>)> {
         self.calls.results.pop_front()
     }
 

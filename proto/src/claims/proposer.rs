@@ -11,6 +11,7 @@ use super::keepers::{best, candidates};
 use super::{Claims, Outgoing, RESEND, VOTE_RESEND, VOTE_VALID};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
+use crate::ids::Ticket;
 use crate::invariant::Invariant;
 use crate::limits;
 use crate::members::{Member, MemberId, SELF};
@@ -158,11 +159,11 @@ impl Registers for Claims {
         }
     }
 
-    fn inspect(&mut self, ctx: &mut Context, now: Time, ticket: u64, inspection: Inspection) {
+    fn inspect(&mut self, ctx: &mut Context, now: Time, ticket: Ticket, inspection: Inspection) {
         self.begin_survey(ctx, now, ticket, inspection);
     }
 
-    fn poll_finding(&mut self) -> Option<(u64, Result<Finding>)> {
+    fn poll_finding(&mut self) -> Option<(Ticket, Result<Finding>)> {
         self.surveys.findings.pop_front()
     }
 

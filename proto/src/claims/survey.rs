@@ -9,6 +9,7 @@ use super::registers::next_page;
 use super::{Claims, request};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
+use crate::ids::Ticket;
 use crate::invariant::Invariant;
 use crate::limits;
 use crate::register::Register;
@@ -41,8 +42,8 @@ struct Survey {
 #[derive(Default)]
 pub(super) struct Surveys {
     /// By ticket.
-    open: SortedMap<u64, Survey>,
-    pub(super) findings: VecDeque<(u64, Result<Finding>)>,
+    open: SortedMap<Ticket, Survey>,
+    pub(super) findings: VecDeque<(Ticket, Result<Finding>)>,
 }
 
 impl Surveys {
@@ -50,7 +51,7 @@ impl Surveys {
         self.open.len()
     }
 
-    pub(super) fn ticket_of(&self, token: u64) -> Option<u64> {
+    pub(super) fn ticket_of(&self, token: u64) -> Option<Ticket> {
         self.open
             .iter()
             .find(|(_, it)| it.exchanges.contains_key(&token))
@@ -63,7 +64,7 @@ impl Claims {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        ticket: u64,
+        ticket: Ticket,
         inspection: Inspection,
     ) {
         let voters = &self.voters;
@@ -97,7 +98,7 @@ impl Claims {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        ticket: u64,
+        ticket: Ticket,
         token: u64,
         payload: Option<&[u8]>,
     ) {
@@ -111,7 +112,13 @@ impl Claims {
         self.continue_survey(ctx, now, ticket, survey);
     }
 
-    fn continue_survey(&mut self, ctx: &mut Context, now: Time, ticket: u64, mut survey: Survey) {
+    fn continue_survey(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        ticket: Ticket,
+        mut survey: Survey,
+    ) {
         while survey.exchanges.len() < limits::WORK_SURVEY_STREAMS
             && let Some((member, start)) = survey.unasked.pop()
         {

@@ -14,6 +14,7 @@ use crate::context::Context;
 use crate::election::messages::own_owner;
 use crate::election::rules::{Ballot, majority};
 use crate::election::{Effects, Election, LocalState, bit, candidates};
+use crate::ids::Ticket;
 use crate::members::SELF;
 use crate::output::Notice;
 use crate::retransmit::Retransmit;
@@ -39,7 +40,7 @@ pub(super) struct Release {
     resend: Option<Retransmit>,
     successor: Option<Arc<str>>,
     /// The call of the host program that waits for the end.
-    ticket: Option<u64>,
+    ticket: Option<Ticket>,
     /// The handover note, and until when the release carries it.
     note: (Arc<[u8]>, Time),
 }
@@ -100,7 +101,7 @@ impl Election {
         ctx: &mut Context,
         now: Time,
         local: LocalState,
-        ticket: u64,
+        ticket: Ticket,
     ) -> (Result<()>, Effects) {
         self.check_leadership(ctx, now, local);
         let release = Release { ticket: Some(ticket), ..Release::default() };
@@ -115,7 +116,7 @@ impl Election {
         now: Time,
         local: LocalState,
         node: &str,
-        ticket: u64,
+        ticket: Ticket,
     ) -> (Result<()>, Effects) {
         self.check_leadership(ctx, now, local);
         let result = match self.successor(ctx, node) {
@@ -128,7 +129,7 @@ impl Election {
                 self.give_up(ctx, now, local, release)
             }
             Ok(None) => {
-                ctx.notices.push_back(Notice::Resigned { ticket, done: true });
+                ctx.notices.push_back(Notice::Resigned { ticket: ticket.0, done: true });
                 Ok(())
             }
             Err(error) => Err(error),
@@ -273,7 +274,7 @@ impl Election {
     pub(super) fn end_release(&mut self, ctx: &mut Context, done: bool) {
         let release = self.campaign.release.take();
         if let Some(ticket) = release.and_then(|release| release.ticket) {
-            ctx.notices.push_back(Notice::Resigned { ticket, done });
+            ctx.notices.push_back(Notice::Resigned { ticket: ticket.0, done });
         }
     }
 

@@ -106,7 +106,7 @@ impl Engine {
     fn begin_leaving_group(&mut self, now: Time, group: GroupId) {
         self.with_group(now, group, Group::begin_leaving);
         self.publish_groups(now);
-        let members: Vec<MemberId> = self.other_members(group.0).take(TOLD).collect();
+        let members: Vec<MemberId> = self.other_members(group).take(TOLD).collect();
         for id in members {
             let Some(address) = self.ctx.members.get(id).map(|member| member.address()) else {
                 continue;

@@ -11,6 +11,7 @@ use super::gossip::Attachments;
 use super::merge::UpdateSource;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::validity::Hint;
+use crate::ids::Ticket;
 use crate::limits;
 use crate::links::LinkRecord;
 use crate::members::{MemberId, SELF};
@@ -60,7 +61,7 @@ pub(super) enum ProbeKind {
     /// The program called `ping_node`.
     User {
         /// Identifies the call.
-        ticket: u64,
+        ticket: Ticket,
         /// When the call times out.
         until: Time,
     },
@@ -674,7 +675,7 @@ impl Engine {
             ProbeKind::Leave => self.on_leave_acknowledged(now, short_id),
             ProbeKind::User { ticket, .. } => {
                 let millis = Some(round_trip.as_secs_f64() * 1000.0);
-                self.ctx.notices.push_back(Notice::Pong { ticket, millis });
+                self.ctx.notices.push_back(Notice::Pong { ticket: ticket.0, millis });
             }
             ProbeKind::CrossDatacenter
             | ProbeKind::Confirm
@@ -834,7 +835,7 @@ impl Engine {
         timeout: Duration,
     ) -> Result<()> {
         let id = self.ctx.members.by_address(to).filter(|id| *id != SELF);
-        self.begin_ping(now, id, 0, to, ticket, timeout)
+        self.begin_ping(now, id, 0, to, Ticket(ticket), timeout)
     }
 
     /// Pings a member by its name: another process at the member's address does not answer, a new
@@ -854,7 +855,14 @@ impl Engine {
         let member = self.ctx.members.get(id).ok_or_else(|| self.unknown(node))?;
         let is_address = node.parse::<SocketAddr>().is_ok();
         let (short_id, to) = (if is_address { 0 } else { member.short_id }, member.address());
-        self.begin_ping(now, Some(id).filter(|id| *id != SELF), short_id, to, ticket, timeout)
+        self.begin_ping(
+            now,
+            Some(id).filter(|id| *id != SELF),
+            short_id,
+            to,
+            Ticket(ticket),
+            timeout,
+        )
     }
 
     fn begin_ping(
@@ -863,7 +871,7 @@ impl Engine {
         id: Option<MemberId>,
         short_id: u32,
         to: SocketAddr,
-        ticket: u64,
+        ticket: Ticket,
         timeout: Duration,
     ) -> Result<()> {
         if self.probing.waiting.len() >= limits::PROBES_WAITING {
@@ -919,7 +927,7 @@ impl Engine {
                 if let Some(id) = probe.target {
                     self.ctx.members.update(id, |member| member.note_ping(None));
                 }
-                self.ctx.notices.push_back(Notice::Pong { ticket, millis: None });
+                self.ctx.notices.push_back(Notice::Pong { ticket: ticket.0, millis: None });
             }
         }
     }

@@ -12,6 +12,7 @@ use crate::api::level::LogLevel;
 use crate::api::validity::TermQuality;
 use crate::context::Context;
 use crate::election::not_leader;
+use crate::ids::Ticket;
 use crate::invariant::Invariant;
 use crate::members::SELF;
 use crate::output::Notice;
@@ -56,7 +57,7 @@ pub(super) struct Holding {
 
 /// A call of the program that waits for the release of the lock, or for the successor.
 pub(super) struct Resignation {
-    ticket: u64,
+    ticket: Ticket,
     /// Short id of the successor, and its deadline.
     successor: Option<(u32, Time)>,
 }
@@ -237,7 +238,7 @@ impl MachineLock {
         if let Some(Resignation { ticket, .. }) =
             self.resignation.take_if(|it| it.successor.is_none())
         {
-            ctx.notices.push_back(Notice::Resigned { ticket, done: true });
+            ctx.notices.push_back(Notice::Resigned { ticket: ticket.0, done: true });
         }
     }
 
@@ -245,7 +246,7 @@ impl MachineLock {
     pub(super) fn on_leader(&mut self, ctx: &mut Context, leader: u32) {
         if let Some(Resignation { ticket, successor }) = self.resignation.take() {
             let done = successor.is_none_or(|(short_id, _)| short_id == leader);
-            ctx.notices.push_back(Notice::Resigned { ticket, done });
+            ctx.notices.push_back(Notice::Resigned { ticket: ticket.0, done });
         }
     }
 
@@ -397,13 +398,13 @@ impl MachineLock {
         ctx: &mut Context,
         now: Time,
         node: Option<&str>,
-        ticket: u64,
+        ticket: Ticket,
     ) -> Result<()> {
         let holding = self.holding.as_ref().filter(|it| it.lease_term().is_some());
         let holding = holding.ok_or_else(not_leader)?;
         let successor = node.map(|node| successor(ctx, holding, node)).transpose()?;
         if successor == Some(ctx.short_id()) {
-            ctx.notices.push_back(Notice::Resigned { ticket, done: true });
+            ctx.notices.push_back(Notice::Resigned { ticket: ticket.0, done: true });
             return Ok(());
         }
         self.release(ctx, successor.unwrap_or(0), None);

@@ -1,5 +1,6 @@
 use super::*;
 use crate::api::error::ErrorCode;
+use crate::ids::Ticket;
 use crate::members::Member;
 use crate::output::Notice;
 use crate::wire::{Identity, MemberRecord};
@@ -222,7 +223,7 @@ fn a_pause_of_one_lease_ends_the_tenure() {
 fn a_transfer_needs_a_successor_that_takes_part_and_ends_when_it_leads() {
     let mut node = Node::leading();
     let transfer = |node: &mut Node, to| {
-        node.lock.resign(&mut node.ctx, node.now, Some(to), 9).map_err(|error| error.code())
+        node.lock.resign(&mut node.ctx, node.now, Some(to), Ticket(9)).map_err(|error| error.code())
     };
     assert_eq!(transfer(&mut node, "x"), Err(ErrorCode::UnknownNode));
     assert_eq!(transfer(&mut node, "b"), Err(ErrorCode::InvalidConfig));
@@ -332,5 +333,5 @@ fn a_transfer_to_a_waiting_member_need_not_wait_for_its_slot() {
     let id = node.ctx.members.by_name("b").expect("a member");
     let candidacy = Candidacy { eligible: true, priority: 0, seeks: true };
     node.ctx.members.update(id, |member| member.candidacy = candidacy);
-    assert_eq!(node.lock.resign(&mut node.ctx, node.now, Some("b"), 9), Ok(()));
+    assert_eq!(node.lock.resign(&mut node.ctx, node.now, Some("b"), Ticket(9)), Ok(()));
 }

@@ -6,6 +6,7 @@ use super::operation::{Operation, Verdict};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::task::TaskRecord;
 use crate::context::Context;
+use crate::ids::Ticket;
 use crate::limits;
 use crate::time::Time;
 use crate::wire::ClaimKey;
@@ -45,8 +46,8 @@ pub(crate) trait Registers {
     /// Does what is due, and returns the next result.
     fn poll_response(&mut self, ctx: &mut Context, now: Time) -> Option<Response>;
     /// Starts an operator's request. [`poll_finding`](Self::poll_finding) returns its result.
-    fn inspect(&mut self, ctx: &mut Context, now: Time, ticket: u64, inspection: Inspection);
-    fn poll_finding(&mut self) -> Option<(u64, Result<Finding>)>;
+    fn inspect(&mut self, ctx: &mut Context, now: Time, ticket: Ticket, inspection: Inspection);
+    fn poll_finding(&mut self) -> Option<(Ticket, Result<Finding>)>;
     /// Returns the number of such requests without a result.
     fn inspections(&self) -> usize;
 }

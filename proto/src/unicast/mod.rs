@@ -15,6 +15,7 @@ use std::time::Duration;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::event::Event;
 use crate::context::Context;
+use crate::ids::Ticket;
 use crate::invariant::Invariant;
 use crate::limits;
 use crate::members::{MemberId, SELF};
@@ -50,7 +51,7 @@ pub(crate) struct SendRequest<'a> {
     pub(crate) member: Option<MemberId>,
     pub(crate) payload: &'a [u8],
     /// Identifies the message in [`Notice::Sent`].
-    pub(crate) ticket: u64,
+    pub(crate) ticket: Ticket,
     /// The time within which the receiver answers a ping: the first interval between transmissions.
     pub(crate) ping_timeout: Duration,
 }
@@ -127,13 +128,13 @@ impl Unicast {
         ctx.stats.messages_sent += 1;
         if id == Some(SELF) || id.is_none() && to == ctx.me().address {
             deliver(ctx, SELF, payload);
-            ctx.notices.push_back(Notice::Sent { ticket, acknowledged: true });
+            ctx.notices.push_back(Notice::Sent { ticket: ticket.0, acknowledged: true });
             return Ok(());
         }
         let member = id.and_then(|id| ctx.members.get(id));
         if member.is_some_and(|member| !member.is_healthy()) {
             ctx.stats.messages_failed += 1;
-            ctx.notices.push_back(Notice::Sent { ticket, acknowledged: false });
+            ctx.notices.push_back(Notice::Sent { ticket: ticket.0, acknowledged: false });
             return Ok(());
         }
         let deadline = now + limits::MESSAGE_TIME;
@@ -258,7 +259,7 @@ impl Unicast {
         let message = self.queues.remove(sequence)?;
         ctx.timers.disarm(Timer::Message(sequence));
         ctx.stats.messages_failed += u64::from(!acknowledged);
-        ctx.notices.push_back(Notice::Sent { ticket: message.ticket, acknowledged });
+        ctx.notices.push_back(Notice::Sent { ticket: message.ticket.0, acknowledged });
         Some(message.to)
     }
 
@@ -383,7 +384,7 @@ mod tests {
 
     const PING_TIMEOUT: Duration = Duration::from_millis(50);
 
-    fn request(ctx: &Context, name: &str, ticket: u64) -> SendRequest<'static> {
+    fn request(ctx: &Context, name: &str, ticket: Ticket) -> SendRequest<'static> {
         let id = ctx.members.by_name(name).expect("a member");
         let to = ctx.members.get(id).expect("a member").address();
         SendRequest { to, member: Some(id), payload: b"hi", ticket, ping_timeout: PING_TIMEOUT }
@@ -402,7 +403,7 @@ mod tests {
     fn a_message_is_repeated_until_it_is_acknowledged() {
         let mut ctx = Context::for_test(&["peer", "other"]);
         let mut unicast = Unicast::new(0);
-        let (peer, other) = (request(&ctx, "peer", 7), request(&ctx, "other", 8));
+        let (peer, other) = (request(&ctx, "peer", Ticket(7)), request(&ctx, "other", Ticket(8)));
         unicast.send(&mut ctx, Time::ZERO, &peer).expect("there is room");
         assert_eq!(ctx.transmits.len(), 1);
         let repeat = Time::ZERO + PING_TIMEOUT;
@@ -421,7 +422,7 @@ mod tests {
         let mut ctx = Context::for_test(&["peer", "other"]);
         let mut unicast = Unicast::new(0);
         for (name, ticket) in [("peer", 1), ("other", 2)] {
-            let request = request(&ctx, name, ticket);
+            let request = request(&ctx, name, Ticket(ticket));
             unicast.send(&mut ctx, Time::ZERO, &request).expect("there is room");
         }
         let other = ctx.members.by_name("other").expect("a member");

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use crate::ids::Ticket;
 use crate::limits;
 use crate::members::MemberId;
 use crate::retransmit::Retransmit;
@@ -20,7 +21,7 @@ pub(super) struct PendingMessage {
     /// The process that must receive the message. `None` until a member is known at the address.
     pub(super) receiver: Option<Receiver>,
     pub(super) payload: Arc<[u8]>,
-    pub(super) ticket: u64,
+    pub(super) ticket: Ticket,
     pub(super) deadline: Time,
     pub(super) resend: Retransmit,
     /// Whether the message is too long for a datagram.
@@ -160,7 +161,7 @@ mod tests {
             to: SocketAddr::from(([10, 0, 0, 1], port)),
             receiver: None,
             payload: Arc::from([0_u8; 10]),
-            ticket: 0,
+            ticket: Ticket(0),
             deadline: Time::NEVER,
             resend: Retransmit::every(std::time::Duration::ZERO),
             by_stream,

@@ -12,6 +12,8 @@ mod watch;
 
 use std::sync::Arc;
 
+use crate::ids::Ticket;
+
 pub(crate) use survey::{Peer, Survey};
 pub(crate) use watch::{Coverage, Subject, Watch};
 
@@ -56,6 +58,6 @@ pub struct WorkGauges {
 #[derive(Default)]
 pub(crate) struct WorkReports {
     /// Each survey with the ticket of its caller, or with `None` if the watch began it.
-    pub(crate) surveys: Vec<(Option<u64>, Survey)>,
+    pub(crate) surveys: Vec<(Option<Ticket>, Survey)>,
     pub(crate) watch: Watch,
 }

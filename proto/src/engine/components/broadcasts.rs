@@ -7,6 +7,7 @@ use std::time::Duration;
 use crate::api::error::Result;
 use crate::broadcast::{Fanout, Started};
 use crate::engine::Engine;
+use crate::ids::Ticket;
 use crate::time::Time;
 use crate::wire::BroadcastRecord;
 
@@ -43,7 +44,7 @@ impl Engine {
             now,
             bytes,
             fanout,
-            ticket,
+            Ticket(ticket),
             timeout,
         )?;
         Ok(self.on_started(now, &started))

@@ -7,6 +7,7 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::claims::{ClaimWrite, Claims, StoredClaims};
 use crate::context::Context;
 use crate::engine::Engine;
+use crate::ids::Ticket;
 use crate::members::MemberId;
 use crate::tasks::Io;
 use crate::time::Time;
@@ -54,11 +55,11 @@ impl Engine {
         }
         let Some(arbiter) = &mut self.arbiter else {
             return self.with_claims(now, |claims, ctx| {
-                claims.call(ctx, now, name, ticket, remember, timeout)
+                claims.call(ctx, now, name, Ticket(ticket), remember, timeout)
             });
         };
         arbiter
-            .claim(&mut self.ctx, now, name, ticket, remember, timeout)
+            .claim(&mut self.ctx, now, name, Ticket(ticket), remember, timeout)
             .map(|()| self.update_arbiter(now))
     }
 
@@ -71,7 +72,9 @@ impl Engine {
 
     /// Returns the ticket and the result of the next call of [`claim`](Self::claim) that has ended.
     pub fn poll_claim(&mut self) -> Option<(u64, Result<bool>)> {
-        self.claims.poll_result().or_else(|| self.arbiter.as_mut()?.poll_claim())
+        let (ticket, result) =
+            self.claims.poll_result().or_else(|| self.arbiter.as_mut()?.poll_claim())?;
+        Some((ticket.0, result))
     }
 
     /// Returns whether this node is a voter that has copied the claims that it needs to vote.

@@ -15,6 +15,7 @@ use crate::election::{
     VoterReport, not_leader, refused,
 };
 use crate::engine::Engine;
+use crate::ids::Ticket;
 use crate::members::MemberId;
 use crate::time::Time;
 use crate::wire::{Candidacy, ElectionMessage, LeaderAnnouncement, PacketWriter};
@@ -234,10 +235,10 @@ impl Engine {
     /// `not_leader`.
     pub fn resign(&mut self, now: Time, ticket: u64) -> Result<()> {
         let call = |election: &mut Election, ctx: &mut Context, local| {
-            election.resign(ctx, now, local, ticket)
+            election.resign(ctx, now, local, Ticket(ticket))
         };
         self.ask_election(now, call)
-            .unwrap_or_else(|| self.resign_without_voters(now, None, ticket))
+            .unwrap_or_else(|| self.resign_without_voters(now, None, Ticket(ticket)))
     }
 
     /// Gives the leadership up in favour of a member. [`Notice::Resigned`](crate::Notice::Resigned)
@@ -247,13 +248,18 @@ impl Engine {
     /// `not_leader`, `unknown_node`; `invalid_config` for a node that may not lead.
     pub fn transfer_leadership(&mut self, now: Time, node: &str, ticket: u64) -> Result<()> {
         let call = |election: &mut Election, ctx: &mut Context, local| {
-            election.transfer_leadership(ctx, now, local, node, ticket)
+            election.transfer_leadership(ctx, now, local, node, Ticket(ticket))
         };
         self.ask_election(now, call)
-            .unwrap_or_else(|| self.resign_without_voters(now, Some(node), ticket))
+            .unwrap_or_else(|| self.resign_without_voters(now, Some(node), Ticket(ticket)))
     }
 
-    fn resign_without_voters(&mut self, now: Time, node: Option<&str>, ticket: u64) -> Result<()> {
+    fn resign_without_voters(
+        &mut self,
+        now: Time,
+        node: Option<&str>,
+        ticket: Ticket,
+    ) -> Result<()> {
         self.update_arbiter(now);
         let Some(arbiter) = &mut self.arbiter else {
             return self.resign_machine(now, node, ticket);

@@ -120,7 +120,7 @@ impl Engine {
     /// Returns the members of a group, sorted by name, with this node.
     #[must_use]
     pub fn group_members(&self, group: u64) -> Vec<Arc<Node>> {
-        let ids = std::iter::once(SELF).chain(self.other_members(group));
+        let ids = std::iter::once(SELF).chain(self.other_members(GroupId(group)));
         let mut members: Vec<_> = ids.filter_map(|id| self.ctx.node(id)).collect();
         members.sort_by(|one, other| one.name.cmp(&other.name));
         members
@@ -138,11 +138,14 @@ impl Engine {
     /// Returns the number of members of a group, without this node.
     #[must_use]
     pub fn group_others(&self, group: u64) -> usize {
-        self.other_members(group).count()
+        self.other_members(GroupId(group)).count()
     }
 
-    pub(in crate::engine) fn other_members(&self, group: u64) -> impl Iterator<Item = MemberId> {
-        self.groups.get(GroupId(group)).into_iter().flat_map(Group::members)
+    pub(in crate::engine) fn other_members(
+        &self,
+        group: GroupId,
+    ) -> impl Iterator<Item = MemberId> {
+        self.groups.get(group).into_iter().flat_map(Group::members)
     }
 
     /// Returns all groups of the cluster, with the names of their healthy members, both sorted.
@@ -209,17 +212,17 @@ impl Engine {
     ) -> Result<()> {
         let to = self.audience(to)?;
         let call = Some(Call { ticket: Ticket(ticket), timeout });
-        self.send_in_group(now, group, |group, io| group.send(io, to, payloads, call))
+        self.send_in_group(now, GroupId(group), |group, io| group.send(io, to, payloads, call))
     }
 
     fn send_in_group(
         &mut self,
         now: Time,
-        group: u64,
+        group: GroupId,
         send: impl FnOnce(&mut Group, &mut Io<'_>) -> Result<()>,
     ) -> Result<()> {
         self.discovery.has_sent = true;
-        self.with_group(now, GroupId(group), send).unwrap_or_else(|| Err(left()))
+        self.with_group(now, group, send).unwrap_or_else(|| Err(left()))
     }
 
     /// Sends messages to all other members of a group, without a report of the outcome.
@@ -227,7 +230,9 @@ impl Engine {
     /// # Errors
     /// Those of [`send_to_group`](Self::send_to_group).
     pub fn post_to_group(&mut self, now: Time, group: u64, payloads: &[Arc<[u8]>]) -> Result<()> {
-        self.send_in_group(now, group, |group, io| group.send(io, Audience::All, payloads, None))
+        self.send_in_group(now, GroupId(group), |group, io| {
+            group.send(io, Audience::All, payloads, None)
+        })
     }
 
     /// Sends messages to those members of a group that have one of these names or addresses. With a
@@ -247,7 +252,7 @@ impl Engine {
             names.iter().filter_map(|name| self.ctx.members.find(name)).collect();
         part.sort_unstable();
         let call = call.map(|(ticket, timeout)| Call { ticket: Ticket(ticket), timeout });
-        self.send_in_group(now, group, |group, io| {
+        self.send_in_group(now, GroupId(group), |group, io| {
             group.send(io, Audience::Part(&part), payloads, call)
         })
     }
@@ -275,7 +280,7 @@ impl Engine {
         (ticket, timeout): (u64, Duration),
     ) -> Result<()> {
         let to = self.audience(to)?;
-        self.send_in_group(now, group, |group, io| {
+        self.send_in_group(now, GroupId(group), |group, io| {
             group.ask(io, to, payload, Ticket(ticket), timeout)
         })
     }

@@ -7,6 +7,7 @@ use super::encryption::ring_of;
 use crate::api::error::Result;
 use crate::api::level::LogLevel;
 use crate::engine::Engine;
+use crate::ids::Ticket;
 use crate::key_rotation::Goal;
 use crate::members::MemberId;
 use crate::secure::{Key, KeyId};
@@ -33,12 +34,12 @@ impl Engine {
         {
             return self.use_key(id); // fails, with the reason
         }
-        self.key_rotation.start(now, ticket, goal, timeout)?;
-        self.advance_key_survey(now, ticket);
+        self.key_rotation.start(now, Ticket(ticket), goal, timeout)?;
+        self.advance_key_survey(now, Ticket(ticket));
         Ok(())
     }
 
-    pub(in crate::engine) fn advance_key_survey(&mut self, now: Time, ticket: u64) {
+    pub(in crate::engine) fn advance_key_survey(&mut self, now: Time, ticket: Ticket) {
         while let Some(key) =
             self.key_rotation.advance(&mut self.ctx, now, ticket, ring_of(self.channel.as_deref()))
         {

@@ -9,6 +9,7 @@ use crate::api::error::Result;
 use crate::api::value::LeaderScope;
 use crate::election::not_leader;
 use crate::engine::Engine;
+use crate::ids::Ticket;
 use crate::machine::{Input, MachineInput, MachineLock, MachinePlan, Plan, WorkTenure};
 use crate::time::Time;
 use crate::work::note_of;
@@ -181,7 +182,7 @@ impl Engine {
         &mut self,
         now: Time,
         node: Option<&str>,
-        ticket: u64,
+        ticket: Ticket,
     ) -> Result<()> {
         self.update_machine(now);
         self.machine.as_mut().ok_or_else(not_leader)?.resign(&mut self.ctx, now, node, ticket)?;

@@ -7,6 +7,7 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::task::{LockOptions, TaskOptions, TaskRecord};
 use crate::engine::Engine;
 use crate::hash;
+use crate::ids::Ticket;
 use crate::limits;
 use crate::members::SELF;
 use crate::tasks::registers::{Finding, Inspection, Registers};
@@ -120,7 +121,7 @@ impl Engine {
     /// # Errors
     /// `busy` if too many such requests are open.
     pub(crate) fn list_tasks(&mut self, now: Time, ticket: u64) -> Result<()> {
-        self.inspect(now, ticket, Inspection::Tasks)
+        self.inspect(now, Ticket(ticket), Inspection::Tasks)
     }
 
     /// Looks up a claim, and frees its name if `releases` is set, as [`list_tasks`](Self::list_tasks) does.
@@ -132,10 +133,10 @@ impl Engine {
         ticket: u64,
     ) -> Result<()> {
         crate::claims::check_call(name, limits::CLAIM_REMEMBER, limits::CLAIM_TIMEOUT, 0)?;
-        self.inspect(now, ticket, Inspection::Claim { key: hash::claim(name), releases })
+        self.inspect(now, Ticket(ticket), Inspection::Claim { key: hash::claim(name), releases })
     }
 
-    fn inspect(&mut self, now: Time, ticket: u64, inspection: Inspection) -> Result<()> {
+    fn inspect(&mut self, now: Time, ticket: Ticket, inspection: Inspection) -> Result<()> {
         self.with_tasks(now, |_, io| {
             if io.registers.inspections() >= limits::SURVEYS {
                 let text = format!("{} requests about tasks and claims are open", limits::SURVEYS);
@@ -147,7 +148,9 @@ impl Engine {
     }
 
     pub(crate) fn poll_finding(&mut self) -> Option<(u64, Result<Finding>)> {
-        self.claims.poll_finding().or_else(|| self.arbiter.as_mut()?.poll_finding())
+        let (ticket, result) =
+            self.claims.poll_finding().or_else(|| self.arbiter.as_mut()?.poll_finding())?;
+        Some((ticket.0, result))
     }
 
     /// Returns the tasks that this node stores, without asking any other. It stores none with an arbiter.

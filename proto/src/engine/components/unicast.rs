@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use crate::api::error::Result;
 use crate::engine::Engine;
 use crate::engine::merge::UpdateSource;
+use crate::ids::Ticket;
 use crate::members::{MemberId, SELF};
 use crate::time::Time;
 use crate::unicast::{Header, Received, SendRequest, StreamMessage, StreamReader, acknowledgement};
@@ -19,7 +20,7 @@ impl Engine {
     /// `payload_too_large`; `busy` if too many messages are not acknowledged.
     pub fn send(&mut self, now: Time, to: SocketAddr, bytes: &[u8], ticket: u64) -> Result<()> {
         let member = self.ctx.members.by_address(to);
-        self.send_unicast(now, to, member, bytes, ticket)
+        self.send_unicast(now, to, member, bytes, Ticket(ticket))
     }
 
     /// Sends a payload to a member, by name or address. Only the process that has this name at the
@@ -32,7 +33,7 @@ impl Engine {
     pub fn send_to(&mut self, now: Time, node: &str, bytes: &[u8], ticket: u64) -> Result<()> {
         let id = self.find(node)?;
         let to = self.ctx.members.get(id).ok_or_else(|| self.unknown(node))?.address();
-        self.send_unicast(now, to, Some(id), bytes, ticket)
+        self.send_unicast(now, to, Some(id), bytes, Ticket(ticket))
     }
 
     fn send_unicast(
@@ -41,7 +42,7 @@ impl Engine {
         to: SocketAddr,
         member: Option<MemberId>,
         payload: &[u8],
-        ticket: u64,
+        ticket: Ticket,
     ) -> Result<()> {
         let ping_timeout = self.timeout_of(member);
         let request = SendRequest { to, member, payload, ticket, ping_timeout };

@@ -8,6 +8,7 @@ use std::time::Duration;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::work::WorkReport;
 use crate::engine::Engine;
+use crate::ids::Ticket;
 use crate::limits;
 use crate::members::{MemberId, SELF};
 use crate::output::{StreamFailure, StreamKind, Transmit, WorkNotice};
@@ -51,7 +52,7 @@ impl Engine {
             let text = format!("{most} surveys of the work wait for members, which is the limit");
             return Err(Error::new(ErrorCode::Busy, text));
         }
-        self.begin_work_survey(now, Some(ticket), query, timeout.min(limits::WAIT));
+        self.begin_work_survey(now, Some(Ticket(ticket)), query, timeout.min(limits::WAIT));
         Ok(())
     }
 
@@ -108,7 +109,7 @@ impl Engine {
     fn begin_work_survey(
         &mut self,
         now: Time,
-        ticket: Option<u64>,
+        ticket: Option<Ticket>,
         query: WorkQuery,
         timeout: Duration,
     ) {
@@ -122,7 +123,7 @@ impl Engine {
     }
 
     /// Sends the questions that a survey has, and then keeps the survey or delivers its report.
-    fn advance_work_survey(&mut self, now: Time, ticket: Option<u64>, mut survey: Survey) {
+    fn advance_work_survey(&mut self, now: Time, ticket: Option<Ticket>, mut survey: Survey) {
         loop {
             let token = self.ctx.next_token();
             let Some(request) = survey.next_request(now, token) else { break };
@@ -146,7 +147,7 @@ impl Engine {
             (Some(report), Some(ticket)) => {
                 self.ctx
                     .work_notices
-                    .push_back(WorkNotice::Report { ticket, report: Box::new(report) });
+                    .push_back(WorkNotice::Report { ticket: ticket.0, report: Box::new(report) });
             }
         }
     }
