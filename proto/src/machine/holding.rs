@@ -328,12 +328,12 @@ impl MachineLock {
             return Time::NEVER;
         }
         debug_assert!(now < until, "an expired lease is never renewed");
-        let mut remaining = until.since(now);
-        if remaining <= lease - lease / 3 {
+        // Compare times, not durations: a rest below a microsecond would arm the timer for `now` for ever.
+        let mut renew_at = until - (lease - lease / 3);
+        if renew_at <= now {
             holding.renew(ctx, now, term);
-            remaining = lease;
+            renew_at = now + lease / 3;
         }
-        let renew_at = now + remaining.saturating_sub(lease - lease / 3);
         renew_at.min(self.begin_assigning(ctx, now, term))
     }
 

@@ -440,6 +440,7 @@ impl MachineLock {
         let plan = Some(Plan { wants_lock, status, keys: self.keys(), deputy, unsaved_term });
         self.is_plan_new |= self.plan != plan;
         self.plan = plan;
+        debug_assert!(next > now, "everything that was due is done");
         ctx.timers.arm(next, Timer::MachineLock);
         std::mem::take(&mut self.effects)
     }
