@@ -17,17 +17,17 @@ def test_the_will_of_a_killed_member_waits_for_all_of_its_command(tmp_path: Path
     # These processes ignore SIGTERM and outlive the member. `hosts` fails if two commands overlap.
     with hosts(tmp_path, "--stubborn", "--scatter") as made:
         first = made.after(0)
-        until("the leader has a witness", lambda: has_witness(made.endpoint(first.host)))
+        until("the leader has a custodian", lambda: has_custodian(made.endpoint(first.host)))
         made.processes[first.host].kill()
         made.after(first.term)
 
         def logs() -> str:
             return "".join(log.read_text() for log in tmp_path.glob("*.log"))
 
-        until("a witness reports it", lambda: f"the process of {first.host} has ended" in logs())
+        until("a custodian reports it", lambda: f"the process of {first.host} has ended" in logs())
 
 
-def has_witness(endpoint: str) -> bool:
+def has_custodian(endpoint: str) -> bool:
     """Return whether the member at a Unix socket has given its will to another one."""
     with socket.socket(socket.AF_UNIX) as admin:
         admin.connect(endpoint.removeprefix("unix:"))

@@ -8,15 +8,12 @@ use std::time::{Duration, Instant};
 
 use crate::api::error::Result;
 use crate::api::event::{Event, EventKinds};
+pub use crate::hook::Wake;
 use crate::hub::{Hub, is_recyclable};
 use crate::limits;
 use crate::pending::{Pending, Promise, pending};
 use crate::queue::{EventType, Inner, Queue};
 use crate::sync::{Mutex, MutexGuard};
-
-/// Function that is called when an event arrives in an empty subscription. It runs on the engine's
-/// thread, so it must only set a flag, write to an eventfd or wake an event loop.
-pub type Wake = Box<dyn Fn() + Send>;
 
 /// Options of a subscription.
 #[derive(Clone, Copy, Debug, Default)]

@@ -137,8 +137,6 @@ mod process_cluster;
 #[cfg(feature = "runtime")]
 mod queue;
 #[cfg(feature = "runtime")]
-mod runs;
-#[cfg(feature = "runtime")]
 mod runtime;
 #[cfg(feature = "runtime")]
 mod serve;

@@ -313,11 +313,11 @@ pub const TENURE_WAITERS: usize = 1024;
 pub const MACHINE_SLOTS: u16 = 256;
 /// Maximum number of pairs of leadership callbacks. Each pair has a thread.
 pub const LEADERSHIP_CALLBACKS: usize = 64;
-/// Maximum number of wills that a witness keeps, and that it sends at a time.
+/// Maximum number of wills that a custodian keeps, and that it sends at a time.
 pub const WILLS: usize = 32;
 /// Maximum number of members whose acknowledgement of a will is remembered.
 pub const WILL_RECEIVERS: usize = 64;
-/// Maximum number of members that one search for a witness tries.
+/// Maximum number of members that one search for a custodian tries.
 pub const WITNESSES_TRIED: usize = 32;
 /// Maximum number of log lines that wait for the logger.
 pub const LOG_LINES: usize = 1024;

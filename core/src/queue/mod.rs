@@ -1,5 +1,6 @@
 //! The queue of one subscription: a bounded ring of payloads, and the latest value of each state.
 
+mod encoded;
 mod requests;
 
 use std::collections::{HashMap, VecDeque};
@@ -10,12 +11,12 @@ use std::task::Waker;
 use crate::api::error::{Error, Result};
 use crate::api::event::{Event, EventKind, EventKinds, GroupEvent, StateKey};
 use crate::api::node::NodeStatus;
-use crate::events::Wake;
 use crate::fork::Home;
-use crate::hook::call_hook;
+use crate::hook::{Wake, call_hook};
 use crate::limits;
-use crate::runs::{Run, Runs};
 use crate::sync::{Condvar, Mutex, MutexGuard};
+pub(crate) use encoded::Batch;
+use encoded::Batches;
 pub(crate) use requests::Scheduler;
 
 /// A type of events that a queue can hold.
@@ -157,8 +158,8 @@ pub(crate) struct Inner<E = Event> {
     /// Set if the application serves the group.
     pub(crate) scheduler: Option<Arc<dyn Scheduler<E>>>,
     /// Messages of a group that are still encoded. They are newer than `ring` and `states`.
-    runs: Runs<E>,
-    /// Cost of the events that were added to `ring` or `runs` and not yet reported to `on_read` as read.
+    batches: Batches<E>,
+    /// Cost of the events that were added to `ring` or `batches` and not yet reported to `on_read` as read.
     unreported: usize,
     /// Events that describe states. The newest one of each key is kept.
     states: VecDeque<(u64, StateKey, Arc<E>)>,
@@ -191,7 +192,7 @@ impl<E> Inner<E> {
             ring_bytes: 0,
             last_request: None,
             scheduler: None,
-            runs: Runs::new(),
+            batches: Batches::new(),
             unreported: 0,
             states: VecDeque::new(),
             compact_at: capacity,
@@ -209,7 +210,7 @@ impl<E> Inner<E> {
 
     /// Returns the number of queued events, without `Lagged` and `Closed`.
     pub(crate) fn len(&self) -> usize {
-        self.returned.len() + self.ring.len() + self.states.len() + self.runs.len()
+        self.returned.len() + self.ring.len() + self.states.len() + self.batches.len()
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -239,10 +240,10 @@ impl<E> Inner<E> {
         true
     }
 
-    /// Returns the cost of the events in `ring` and `runs`, as the engine counts it.
+    /// Returns the cost of the events in `ring` and `batches`, as the engine counts it.
     pub(crate) fn cost(&self) -> usize {
-        let count = self.ring.len() + self.runs.len();
-        self.ring_bytes + self.runs.payload_bytes() + count * limits::GROUP_ITEM_BYTES
+        let count = self.ring.len() + self.batches.len();
+        self.ring_bytes + self.batches.payload_bytes() + count * limits::GROUP_ITEM_BYTES
     }
 
     /// Returns the cost of the events that were read since the last report, or 0 while it is too
@@ -278,7 +279,7 @@ impl<E: EventType> Inner<E> {
                 self.ring_bytes -= queued.bytes;
                 Some(queued.event)
             }
-            (None, None) if self.runs.len() > 0 => self.runs.pop(E::payload_bytes),
+            (None, None) if self.batches.len() > 0 => self.batches.pop(E::payload_bytes),
             (None, None) if self.missed > 0 => self.pop_lagged(),
             (None, None) => {
                 let closed = self.closed.take()?;
@@ -346,10 +347,10 @@ impl<E: EventType> Inner<E> {
         }
     }
 
-    /// Moves the messages of `runs` to the ring, so that another event can follow them.
+    /// Moves the messages of `batches` to the ring, so that another event can follow them.
     #[cold]
-    fn decode_runs(&mut self) {
-        while let Some(event) = self.runs.pop(E::payload_bytes) {
+    fn decode_batches(&mut self) {
+        while let Some(event) = self.batches.pop(E::payload_bytes) {
             let bytes = event.payload_bytes();
             self.ring.push_back(Queued { number: self.next, bytes, event });
             self.ring_bytes += bytes;
@@ -471,18 +472,18 @@ impl<E: EventType> Queue<E> {
     }
 
     /// Puts messages into the queue of a group. The reader's thread decodes them.
-    pub(crate) fn push_run(&self, run: Run<E>, payload_bytes: usize) {
+    pub(crate) fn push_batch(&self, batch: Batch<E>, payload_bytes: usize) {
         let mut inner = self.inner.lock();
         if inner.closed.is_none() && !inner.ended {
-            inner.unreported += payload_bytes + run.len() * limits::GROUP_ITEM_BYTES;
-            inner.runs.push(run, payload_bytes);
+            inner.unreported += payload_bytes + batch.len() * limits::GROUP_ITEM_BYTES;
+            inner.batches.push(batch, payload_bytes);
             self.unlock_and_wake(inner);
         }
     }
 
     fn put(&self, inner: &mut Inner<E>, event: Arc<E>) {
-        if inner.runs.len() > 0 && !event.is_closed() {
-            inner.decode_runs();
+        if inner.batches.len() > 0 && !event.is_closed() {
+            inner.decode_batches();
         }
         let number = inner.next;
         inner.next += 1;
@@ -563,19 +564,19 @@ mod tests {
     use crate::api::validity::Validity;
 
     #[test]
-    fn runs_keep_their_place_among_other_events_and_are_reported_as_read() {
+    fn batches_keep_their_place_among_other_events_and_are_reported_as_read() {
         let freed = Arc::new(AtomicU64::new(0));
         let sum = Arc::clone(&freed);
         let queue = Queue::lossless(Some(Box::new(move |cost, _| {
             sum.fetch_add(cost as u64, Ordering::Relaxed);
         })));
         let event = |missed: u8| GroupEvent::Lagged { missed: missed.into() };
-        queue.push_run(Box::new((0..3).map(event)), 0);
+        queue.push_batch(Box::new((0..3).map(event)), 0);
         queue.push([Arc::new(event(3))]);
-        queue.push_run(Box::new((4..6).map(event)), 0);
-        queue.push_run(Box::new((6..7).map(event)), 0);
+        queue.push_batch(Box::new((4..6).map(event)), 0);
+        queue.push_batch(Box::new((6..7).map(event)), 0);
         queue.push([Arc::new(GroupEvent::closed(None))]);
-        queue.push_run(Box::new((7..9).map(event)), 0);
+        queue.push_batch(Box::new((7..9).map(event)), 0);
 
         let (mut inner, mut read) = (queue.inner.lock(), Vec::<Arc<GroupEvent>>::new());
         assert_eq!(inner.drain(&mut read, 99), Ok(8));

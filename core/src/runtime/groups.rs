@@ -233,7 +233,7 @@ impl<'a> Reader<'a> {
             let Some((group, sender)) = engine.handle_group_run(token, batch) else { return };
             let events =
                 batch.events(sender, self.incoming.take(batch.length(), &shared.groups.buffers));
-            shared.inboxes.publish_run(group, Box::new(events), batch.payload_bytes());
+            shared.inboxes.publish_batch(group, Box::new(events), batch.payload_bytes());
         })
     }
 

@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use crate::api::error::Error;
 use crate::api::event::GroupEvent;
-use crate::queue::Queue;
-use crate::runs::Run;
+use crate::queue::{Batch, Queue};
 use crate::sync::Mutex;
 use seafoam_proto::SortedMap;
 
@@ -49,9 +48,9 @@ impl Inboxes {
     }
 
     /// Puts messages that the engine has accepted into the queue of their group.
-    pub(crate) fn publish_run(&self, group: u64, run: Run<GroupEvent>, payload_bytes: usize) {
+    pub(crate) fn publish_batch(&self, group: u64, batch: Batch<GroupEvent>, payload_bytes: usize) {
         if let Some(inbox) = self.0.lock().get(&group) {
-            inbox.queue.push_run(run, payload_bytes);
+            inbox.queue.push_batch(batch, payload_bytes);
         }
     }
 

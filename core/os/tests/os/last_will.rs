@@ -1,5 +1,5 @@
 //! Last wills of real processes: only the end of a process executes its will. This process is the
-//! only voter and the witness, and the leader is a second run of this program.
+//! only voter and the custodian, and the leader is a second run of this program.
 
 use std::io::{BufRead, BufReader, Lines, Write};
 use std::os::fd::AsRawFd;
@@ -44,9 +44,9 @@ fn rerun(test: &str) -> Command {
     command
 }
 
-/// A leader in another process, and its witness in this one.
+/// A leader in another process, and its custodian in this one.
 struct Pair {
-    witness: Cluster,
+    custodian: Cluster,
     leader: Child,
     orders: ChildStdin,
     answers: Lines<BufReader<ChildStdout>>,
@@ -61,13 +61,13 @@ impl Pair {
         let (name, port) = (cluster_name(), free_ports(1)[0]);
         let own =
             member(&name, &port.to_string(), lease_millis).listen_port(port).leader_eligible(false);
-        let witness = start(own);
+        let custodian = start(own);
         let mut command = rerun("leader");
         command.env(CLUSTER, format!("{name} {port} {lease_millis}"));
         let mut leader = command.env(AWAITS_CHILDREN, awaits_children.to_string()).spawn().unwrap();
         let orders = leader.stdin.take().unwrap();
         let answers = BufReader::new(leader.stdout.take().unwrap()).lines();
-        let mut pair = Self { witness, leader, orders, answers };
+        let mut pair = Self { custodian, leader, orders, answers };
         pair.order("lead");
         pair
     }
@@ -85,13 +85,13 @@ impl Pair {
     }
 
     fn executed(&self) -> u64 {
-        self.witness.stats().unwrap().wills_executed
+        self.custodian.stats().unwrap().wills_executed
     }
 
-    /// Makes the witness a candidate, and waits until it leads.
+    /// Makes the custodian a candidate, and waits until it leads.
     fn succeed(&self) {
-        self.witness.set("leader_eligible", "true").unwrap();
-        eventually("the witness leads", || self.witness.is_leader());
+        self.custodian.set("leader_eligible", "true").unwrap();
+        eventually("the custodian leads", || self.custodian.is_leader());
     }
 }
 
@@ -219,17 +219,17 @@ fn a_process_that_closes_the_socket_does_not_count_as_ended() {
 /// Kills a process, and returns the time until its successor leads, or works on its key.
 fn failover(lease_millis: u32, leads: bool, works: bool) -> Duration {
     let mut pair = Pair::with_lease(lease_millis, false);
-    pair.witness.set("leader_eligible", "true").unwrap();
+    pair.custodian.set("leader_eligible", "true").unwrap();
     if !leads {
         pair.order("resign");
     }
     if works {
         pair.order("work");
     }
-    let (group, began) = (works.then(|| work(&pair.witness)), Instant::now());
+    let (group, began) = (works.then(|| work(&pair.custodian)), Instant::now());
     pair.kill();
     let has_key = |group: &Arc<Group>| group.fence(KEY).unwrap().is_some();
-    eventually("a successor", || pair.witness.is_leader() && group.as_ref().is_none_or(has_key));
+    eventually("a successor", || pair.custodian.is_leader() && group.as_ref().is_none_or(has_key));
     began.elapsed()
 }
 
@@ -279,7 +279,7 @@ fn a_full_buffer_still_takes_the_last_frames() {
             frames.push(buffer[0]);
         }
         receiver.process_ended().await.unwrap();
-        assert!(Sender::connect(&name).is_err(), "a process is not its own witness");
+        assert!(Sender::connect(&name).is_err(), "a process is not its own custodian");
         frames
     });
     assert!(frames.ends_with(&[1, 1, 2, 3]), "{frames:?}");

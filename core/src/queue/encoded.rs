@@ -4,18 +4,18 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 /// Events that are made as they are read. There is at least one.
-pub(crate) type Run<E> = Box<dyn ExactSizeIterator<Item = E> + Send>;
+pub(crate) type Batch<E> = Box<dyn ExactSizeIterator<Item = E> + Send>;
 
-/// Runs in the order of their arrival.
-pub(crate) struct Runs<E> {
-    runs: VecDeque<Run<E>>,
+/// Batches in the order of their arrival.
+pub(crate) struct Batches<E> {
+    batches: VecDeque<Batch<E>>,
     events: usize,
     payload_bytes: usize,
 }
 
-impl<E> Runs<E> {
+impl<E> Batches<E> {
     pub(crate) const fn new() -> Self {
-        Self { runs: VecDeque::new(), events: 0, payload_bytes: 0 }
+        Self { batches: VecDeque::new(), events: 0, payload_bytes: 0 }
     }
 
     /// Returns the number of events.
@@ -27,18 +27,18 @@ impl<E> Runs<E> {
         self.payload_bytes
     }
 
-    pub(crate) fn push(&mut self, run: Run<E>, payload_bytes: usize) {
-        self.events += run.len();
+    pub(crate) fn push(&mut self, batch: Batch<E>, payload_bytes: usize) {
+        self.events += batch.len();
         self.payload_bytes += payload_bytes;
-        self.runs.push_back(run);
+        self.batches.push_back(batch);
     }
 
     /// Returns the oldest event. `payload_bytes` gives the length of its payload.
     pub(crate) fn pop(&mut self, payload_bytes: impl Fn(&E) -> usize) -> Option<Arc<E>> {
-        let run = self.runs.front_mut()?;
-        let event = run.next()?;
-        if run.len() == 0 {
-            self.runs.pop_front();
+        let batch = self.batches.front_mut()?;
+        let event = batch.next()?;
+        if batch.len() == 0 {
+            self.batches.pop_front();
         }
         self.events -= 1;
         self.payload_bytes -= payload_bytes(&event);
