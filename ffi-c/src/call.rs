@@ -42,7 +42,6 @@ pub(crate) trait Operation: Send {
     fn result(&self) -> &dyn Any;
 }
 
-#[derive(PartialEq, Eq)]
 pub(crate) enum Progress {
     Done,
     Waiting,
@@ -108,7 +107,8 @@ impl State {
         while let Some(operation) = &mut self.operation {
             match operation.poll(timeout.saturating_sub(begun.elapsed())) {
                 Progress::Restarted => drop(self.arm()), // fails only after a fork
-                progress => return progress == Progress::Done,
+                Progress::Waiting => return false,
+                Progress::Done => break,
             }
         }
         true

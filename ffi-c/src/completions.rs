@@ -178,7 +178,7 @@ pub unsafe extern "C" fn seafoam_completions_fd(
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_completions_close(completions: *const seafoam_completions) {
     plain!({
-        drop(maybe_handle!(completions).map(|queue| queue.0.change(|it| it.is_closed = true)))
+        drop(maybe_handle!(completions).map(|queue| queue.0.change(|it| it.is_closed = true)));
     });
 }
 

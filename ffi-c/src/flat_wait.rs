@@ -11,6 +11,8 @@ use crate::events::seafoam_events;
 /// Waits until events are waiting in a subscription, without reading them, or for `timeout_millis`
 /// (a negative value waits without limit). Returns at once for NULL.
 ///
+/// It remains for the packages of version 0.1.0, which can load a newer library.
+///
 /// Only one thread can wait for a subscription, and `seafoam_events_fd` must not be used for it.
 ///
 /// cbindgen:ignore

@@ -93,9 +93,9 @@ pub unsafe extern "C" fn seafoam_outcome_fail(
     reason: *const c_char,
 ) {
     plain!({
+        let reason = if reason.is_null() { c"no reason".as_ptr() } else { reason };
         // SAFETY: the caller guarantees NULL, or bytes that end in NUL.
-        let reason =
-            if reason.is_null() { c"no reason" } else { unsafe { CStr::from_ptr(reason) } };
+        let reason = unsafe { CStr::from_ptr(reason) };
         if let Some(outcome) = maybe_handle!(outcome) {
             *lock(&outcome.0) = Err(reason.to_string_lossy().into_owned());
         }

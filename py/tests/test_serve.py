@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import threading
+import time
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, ExitStack, asynccontextmanager
 
@@ -181,6 +182,27 @@ def test_a_request_sees_what_an_earlier_message_did_and_messages_keep_their_orde
             await sender.publish(b"last")
             await until_true(lambda: len(seen) == 8)
             assert seen == [b"1", b"2", b"3", b"0", b"1", b"2", b"3", b"last"]
+            serving.cancel()
+
+    run(main())
+
+
+def test_a_blocked_event_loop_lets_no_request_overtake() -> None:
+    async def main() -> None:
+        async with groups(2, "blocked") as (sender, receiver):
+            seen: list[bytes] = []
+
+            def message(_sender: seafoam.Node, payload: bytes) -> None:
+                if payload == b"blocks":
+                    time.sleep(0.2)  # ten times as long as a request waits for a handler
+                seen.append(payload)
+
+            serving = asyncio.create_task(
+                receiver.serve(message=message, request=lambda *_: str(len(seen)))
+            )
+            for payload in [b"blocks", *[b""] * 10_000]:
+                sender.post(payload)
+            assert await sender.request("n1", b"", SECONDS) == b"10001"
             serving.cancel()
 
     run(main())

@@ -200,7 +200,8 @@ def _java_waiting(call: Call) -> str:
     copies = (f"{it}.clone()" if shapes[it] == "bytes or text" else it for it in names)
     made = f"{name}Call({', '.join(copies)})"
     start = f"C.{camel(f'cluster_{call.name}_async')}({', '.join(['handle()', *names])})"
-    member = "".join(f".to({it})" for it in names if shapes[it] == "node argument")
+    members = [it for it in names if shapes[it] == "node argument"]
+    window = "".join(f'.inWindow(List.of("{name}", {it}), 1)' for it in members)
     return (
         f"  public {result.declared} {name}({declared}) throws InterruptedException {{\n"
         f"    {'return ' * (call.returns != 'nothing')}{made}.get();\n  }}\n\n"
@@ -208,7 +209,7 @@ def _java_waiting(call: Call) -> str:
         f"  public CompletableFuture<{boxed}> {name}Async({declared}) {{\n"
         f"    return {made}.async();\n  }}\n\n"
         f"  private Call<{boxed}> {name}Call({declared}) {{\n"
-        + listed("    return Call.of(", [f"() -> {start}", result.converted], f"){member};")
+        + listed("    return Call.of(", [f"() -> {start}", result.converted], f"){window};")
         + "  }\n"
     )
 
@@ -264,8 +265,10 @@ def _pyo3(call: Call) -> str:
 
 def _pyi(call: Call) -> str:
     parameters, _, _, result = _parts(call, "pyi")
-    name, returned = (f"_{call.name}", "Pending") if call.waits else (call.name, result.declared)
-    return f"    def {name}({', '.join(['self', *parameters])}) -> {returned}: ...\n"
+    signature = f"{call.name}({', '.join(['self', *parameters])})"
+    if call.waits:
+        return f'    def _{signature} -> Pending:\n        """Start `{call.name}`."""\n'
+    return f"    def {signature} -> {result.declared}: ...\n"
 
 
 def _python(keyword: str, wait: str, call: Call) -> str:

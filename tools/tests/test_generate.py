@@ -68,7 +68,7 @@ def test_edits_of_generated_text_are_undone() -> None:
 
 
 def test_a_note_is_kept() -> None:
-    old = "        Raises `not_leader`.\n"
+    old = "        Raises `invalid_address` if a text"
     path = "py/python/seafoam/blocking.py"
     sources = edited(path, old, f"        Note: One.\n\n            two()\n\n{old}")
     written = sources.read(path)
@@ -94,5 +94,28 @@ def test_a_mistake_in_the_table_is_named(old: str, new: str, message: str) -> No
 
 
 def test_a_call_that_one_language_lacks_is_named() -> None:
-    with pytest.raises(SourceError, match="Go has no function PingNode"):
-        generate(edited("go/members.go", ") PingNode(", ") Ping("))
+    with pytest.raises(SourceError, match="Go has no function LocalNode"):
+        generate(edited("go/members.go", ") LocalNode(", ") Local("))
+
+
+def test_a_new_call_that_waits_takes_three_files() -> None:
+    heading = "### drain(node: node argument) -> nothing; waits; generated"
+    sources = edited(TABLE, "### validity()", f"{heading}\n\nDrains a node.\n\n### validity()")
+    core, library = "core/src/claims.rs", "ffi-c/src/leadership.rs"
+    method = "impl Cluster {\n    pub fn drain(&self, node: &str) -> Pending<()> {}\n}\n"
+    sources.write(core, sources.read(core) + method)
+    (model,) = re.findall(r"pub [^\n]*_transfer_leadership\(.*?\n}\n", sources.read(library), re.S)
+    sources.write(library, sources.read(library) + model.replace("transfer_leadership", "drain"))
+    # cargo would write this declaration.
+    (line,) = re.findall(r"\w+ \w+_transfer_leadership_async\([^;]*;\n", sources.read(HEADER))
+    sources.write(HEADER, sources.read(HEADER) + line.replace("transfer_leadership", "drain"))
+    generate(sources)
+    for path, text in {
+        "ffi-c/src/async_calls.rs": "fn seafoam_cluster_drain_async(",
+        "go/calls_gen.go": "Drain(ctx context.Context, node string) error",
+        "include/seafoam/cluster.hpp": "void drain(",
+        "java/src/generated/java/seafoam/ClusterCalls.java": "<Void> drainAsync(String node)",
+        "node/lib/cluster.js": "async drain(node, options)",
+        "py/python/seafoam/_cluster.py": "async def drain(",
+    }.items():
+        assert text in sources.read(path), path

@@ -728,8 +728,6 @@ super::define_methods! {
         => crate::flat_nodes::seafoam_flat_read_node(node.get(), buffer.get(), buffer.len());
     c"flatReadNodes" c"(JLjava/nio/ByteBuffer;[J)J" (nodes: Long, buffer: Buffer) []
         => crate::flat_nodes::seafoam_flat_read_nodes(nodes.get(), buffer.get(), buffer.len());
-    c"flatWait" c"(JJ[J)J" (events: Long, timeout_millis: Long) []
-        => crate::flat_wait::seafoam_flat_wait(events.get(), timeout_millis.get());
     c"flatLogOfCluster" c"(J[J)J" (cluster: Long) [log, error]
         => crate::flat_log::seafoam_flat_log_of_cluster(
             cluster.get(),

@@ -536,7 +536,8 @@ class ClusterBase:
         Raises `unknown_node`; `invalid_config` if the member is alive or suspected.
         """
 
-    def _ping_node(self, node: Node | str) -> Pending: ...
+    def _ping_node(self, node: Node | str) -> Pending:
+        """Start `ping_node`."""
 
     def touch_node(self, node: Node | str) -> None:
         """Set the local timestamp of a node to the current time.
@@ -546,9 +547,11 @@ class ClusterBase:
         Raises `unknown_node`.
         """
 
-    def _resign(self) -> Pending: ...
+    def _resign(self) -> Pending:
+        """Start `resign`."""
 
-    def _transfer_leadership(self, node: Node | str) -> Pending: ...
+    def _transfer_leadership(self, node: Node | str) -> Pending:
+        """Start `transfer_leadership`."""
 
     def set_tag(self, name: str, value: str) -> None:
         """Set one tag of this node and leave the others as they are.
@@ -580,7 +583,8 @@ class ClusterBase:
         Raises `payload_too_large`. The metadata is unchanged.
         """
 
-    def _send(self, node: Node | str, bytes: Payload) -> Pending: ...
+    def _send(self, node: Node | str, bytes: Payload) -> Pending:
+        """Start `send`."""
 
     # End of wrappers.
 

@@ -22,7 +22,6 @@ from codegen.tree import SourceError
 _UNLISTED = """
 size_t seafoam_flat_read_node(const seafoam_node *node, void *buffer, size_t capacity);
 size_t seafoam_flat_read_nodes(const seafoam_nodes *nodes, void *buffer, size_t capacity);
-void seafoam_flat_wait(const seafoam_events *events, int64_t timeout_millis);
 seafoam_code seafoam_flat_log_of_cluster(const seafoam_cluster *cluster, seafoam_flat_log **log,
   seafoam_error **error);
 bool seafoam_flat_log_next_of_cluster(const seafoam_flat_log *log, seafoam_level *level,

@@ -1725,15 +1725,6 @@ final class C {
     return result;
   }
 
-  static void flatWait(Handle events, long timeoutMillis) {
-    var raw = events.acquire();
-    try {
-      Jni.flatWait(raw, timeoutMillis, null);
-    } finally {
-      events.release();
-    }
-  }
-
   static long flatLogOfCluster(Handle cluster) {
     var raw = cluster.acquire();
     try {

@@ -90,7 +90,9 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
   }
 
   private Call<Duration> pingNodeCall(String node) {
-    return Call.of(() -> C.clusterPingNodeAsync(handle(), node), Results::duration).to(node);
+    return Call.of(
+        () -> C.clusterPingNodeAsync(handle(), node),
+        Results::duration).inWindow(List.of("pingNode", node), 1);
   }
 
   /**
@@ -148,7 +150,7 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
   private Call<Void> transferLeadershipCall(String node) {
     return Call.of(
         () -> C.clusterTransferLeadershipAsync(handle(), node),
-        Results::nothing).to(node);
+        Results::nothing).inWindow(List.of("transferLeadership", node), 1);
   }
 
   /**
@@ -216,6 +218,8 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
   }
 
   private Call<Void> sendCall(String node, byte[] bytes) {
-    return Call.of(() -> C.clusterSendAsync(handle(), node, bytes), Results::nothing).to(node);
+    return Call.of(
+        () -> C.clusterSendAsync(handle(), node, bytes),
+        Results::nothing).inWindow(List.of("send", node), 1);
   }
 }

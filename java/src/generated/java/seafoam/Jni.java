@@ -500,8 +500,6 @@ final class Jni {
 
   static native long flatReadNodes(long nodes, ByteBuffer buffer, long[] stored);
 
-  static native long flatWait(long events, long timeoutMillis, long[] stored);
-
   static native long flatLogOfCluster(long cluster, long[] stored);
 
   static native long flatLogNextOfCluster(long log, long[] stored);
