@@ -8,14 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from seafoam._errors import SeafoamError
 from seafoam._log import records
-from seafoam._native import (
-    ClosedEvent,
-    LaggedEvent,
-    MemberEvent,
-    RequestEvent,
-    StateEvent,
-    WorkEvent,
-)
+from seafoam._native import ClosedEvent, LaggedEvent, MemberEvent, StateEvent, WorkEvent
 from seafoam._words import ErrorCode
 
 if TYPE_CHECKING:
@@ -41,16 +34,12 @@ class Handlers:
 
 
 def steps(group: NativeGroup, handlers: Handlers, event: Event) -> Generator[Any, Any, None]:
-    """Call the handlers for an event that is no message, and pass their result to the dispatcher.
+    """Call the handlers for an event that is no message or request, and pass their result on.
 
     Yields what each handler has returned. The caller sends back the result, which it awaits first
     if necessary.
     """
-    if isinstance(event, RequestEvent) and handlers.request is not None:
-        group.respond(event.id, (yield handlers.request(event.sender, event.bytes)))
-    elif isinstance(event, RequestEvent):
-        group.reject(event.id, None)
-    elif isinstance(event, StateEvent):
+    if isinstance(event, StateEvent):
         if event.node is not None and handlers.merge is not None:
             yield handlers.merge(event.node, event.bytes)
         state = (yield handlers.state()) if event.wanted and handlers.state is not None else b""
@@ -70,11 +59,11 @@ def steps(group: NativeGroup, handlers: Handlers, event: Event) -> Generator[Any
 
 
 def fail(group: NativeGroup, handlers: Handlers, event: Event, error: BaseException) -> None:
-    """Report an exception of `steps`, and raise it again if it ends `serve`."""
+    """Report the exception of a handler that runs in order, and raise it if it ends `serve`."""
     if isinstance(event, ClosedEvent):
         raise error
     report(group, event, error)
-    if handlers.stop_on_error and not isinstance(event, RequestEvent):
+    if handlers.stop_on_error:
         raise error
 
 

@@ -70,7 +70,7 @@ class Server:
                     if isinstance(error, asyncio.CancelledError) and self._is_cancelled():
                         raise
                     fail(self._group, self._handlers, event, error)
-            has_events = await reader.fill(has_small_batches=True)
+            has_events = await reader.fill(has_small_batches=reader.subscription.has_events())
 
     async def _handle(self, event: Event) -> None:
         calls = steps(self._group, self._handlers, event)
@@ -94,7 +94,11 @@ class Server:
 
     async def _respond(self, request: RequestEvent) -> None:
         try:
-            await self._handle(request)
+            if self._handlers.request is None:
+                self._group.reject(request.id, None)
+            else:
+                made = self._handlers.request(request.sender, request.bytes)
+                self._group.respond(request.id, await made if inspect.isawaitable(made) else made)
         except asyncio.CancelledError:
             self._group.reject(request.id, "the function was cancelled")
             raise

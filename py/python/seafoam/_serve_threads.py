@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+from contextlib import suppress
 from itertools import chain
 from typing import TYPE_CHECKING
 from weakref import WeakSet
@@ -55,25 +56,24 @@ class Server:
         for batch in chain([self._ready], iter(self._events.next_batch, [])):
             self._ready = iter(batch)
             for event in self._ready:
-                if not isinstance(event, MessageEvent):
-                    self._handle(event)
-                elif message is not None:  # the most frequent kind
-                    try:
-                        message(event.sender, event.bytes)
-                    except Exception as error:  # noqa: BLE001 - a handler can raise anything
-                        fail(self._group, self._handlers, event, error)
+                try:
+                    if isinstance(event, MessageEvent):  # the most frequent kind
+                        if message is not None:
+                            message(event.sender, event.bytes)
+                    elif isinstance(event, RequestEvent):
+                        self._respond(event, Exception)
+                    else:
+                        self._handle(event)
+                except Exception as error:  # noqa: BLE001 - a handler can raise anything
+                    fail(self._group, self._handlers, event, error)
             if self._over.is_set():
                 return
 
     def _handle(self, event: Event) -> None:
         calls, made = steps(self._group, self._handlers, event), None
-        try:
+        with suppress(StopIteration):
             while True:
                 made = calls.send(made)
-        except StopIteration:
-            pass
-        except Exception as error:  # noqa: BLE001 - a handler can raise anything
-            fail(self._group, self._handlers, event, error)
 
     def _start_all(self, overdue: Events) -> None:
         for event in overdue:
@@ -86,8 +86,13 @@ class Server:
                     report(self._group, event, error)
         self._over.set()
 
-    def _respond(self, request: RequestEvent) -> None:
+    def _respond(self, request: RequestEvent, caught: type[BaseException] = BaseException) -> None:
+        """Respond to a request. On a thread of its own, even SystemExit must reject it."""
+        handler = self._handlers.request
         try:
-            self._handle(request)
-        except BaseException as error:  # noqa: BLE001 - SystemExit would end only this thread
+            if handler is None:
+                self._group.reject(request.id, None)
+            else:
+                self._group.respond(request.id, handler(request.sender, request.bytes))
+        except caught as error:
             report(self._group, request, error)
