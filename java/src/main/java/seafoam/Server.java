@@ -83,14 +83,20 @@ final class Server {
   }
 
   private void startAll(Events overdue) throws InterruptedException {
-    try {
-      while (overdue.take() instanceof RequestEvent request) {
-        call(request, true);
+    var wasInterrupted = false;
+    for (Event event = null; !(event instanceof ClosedEvent); ) {
+      try {
+        event = overdue.take();
+        if (event instanceof RequestEvent) {
+          call(event, true);
+        }
+      } catch (InterruptedException interrupted) {
+        wasInterrupted = true;
+        C.flatServeCancel(group);
       }
-    } catch (InterruptedException interrupted) {
-      C.flatServeCancel(group);
-      startAll(overdue);
-      throw interrupted;
+    }
+    if (wasInterrupted) {
+      throw new InterruptedException();
     }
   }
 
