@@ -34,16 +34,21 @@ endif
 # -count=1: a result from an earlier library proves nothing about this one. -parallel: the tests mostly wait.
 GO_TEST := go test -v -count=1 -parallel=16 $(if $(ONLY),-run '^($(ONLY))$$')
 
+# Every suite runs even if an earlier one fails, because a retry runs only the failed test.
 ifeq ($(SLOW_TESTS),1)
 test: library door
-	@$(GO_TEST) -race ./...
-	@CGO_ENABLED=0 $(GO_TEST) .
-	@cd $(TOP)/examples/go && CGO_ENABLED=0 $(GO_TEST) ./...
-	@LD_LIBRARY_PATH=$(DOOR) $(GO_TEST) -tags seafoam_bench -run Sleeps .
+	@status=0; \
+	  $(GO_TEST) -race ./... || status=1; \
+	  CGO_ENABLED=0 $(GO_TEST) . || status=1; \
+	  (cd $(TOP)/examples/go && CGO_ENABLED=0 $(GO_TEST) ./...) || status=1; \
+	  LD_LIBRARY_PATH=$(DOOR) $(GO_TEST) -tags seafoam_bench -run Sleeps . || status=1; \
+	  exit $$status
 else
 test: library
-	@$(GO_TEST) ./...
-	@cd $(TOP)/examples/go && $(GO_TEST) ./...
+	@status=0; \
+	  $(GO_TEST) ./... || status=1; \
+	  (cd $(TOP)/examples/go && $(GO_TEST) ./...) || status=1; \
+	  exit $$status
 endif
 
 fmt:
