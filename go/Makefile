@@ -34,11 +34,15 @@ endif
 # -count=1: a result from an earlier library proves nothing about this one. -parallel: the tests mostly wait.
 GO_TEST := go test -v -count=1 -parallel=16 $(if $(ONLY),-run '^($(ONLY))$$')
 
+# This test measures resident memory, which would include that of the race detector.
+LEAKS := TestSlowCallsLeaveNoMemoryBehind
+
 # Every suite runs even if an earlier one fails, because a retry runs only the failed test.
 ifeq ($(SLOW_TESTS),1)
 test: library door
 	@status=0; \
-	  $(GO_TEST) -race ./... || status=1; \
+	  $(GO_TEST) -race -skip $(LEAKS) ./... || status=1; \
+	  $(GO_TEST) -run $(LEAKS) . || status=1; \
 	  CGO_ENABLED=0 $(GO_TEST) . || status=1; \
 	  (cd $(TOP)/examples/go && CGO_ENABLED=0 $(GO_TEST) ./...) || status=1; \
 	  LD_LIBRARY_PATH=$(DOOR) $(GO_TEST) -tags seafoam_bench -run Sleeps . || status=1; \

@@ -22,8 +22,7 @@ func resident(t *testing.T) int {
 // Each call gives back what it took from C: texts, nodes, lists, errors, statistics, subscriptions.
 func TestSlowCallsLeaveNoMemoryBehind(t *testing.T) {
 	skipUnlessSlow(t)
-	// An error or a list of nodes takes more, a subscription 30 KiB; the race detector keeps some
-	// hundred bytes of its own for each subscription that there was.
+	// An error or a list of nodes takes more, a subscription 30 KiB.
 	const bytes = 500
 	cluster := startAll(t, "a", "b")[0]
 	tags := map[string]string{strings.Repeat("x", 100): strings.Repeat("y", 100)}
