@@ -464,7 +464,8 @@ RELEASES = (
             "proto/tests/engine/wire_support/json.rs": _with_last_arm("    }\n}\n\nfn elect("),
         },
         replaced={
-            "core/tests/net/ciphers.rs": "it imports a cipher library that was a private dependency"
+            "core/tests/net/ciphers.rs": "it imports a cipher library, a private dependency",
+            "node/test/callbacks.test.mjs": "it makes every call of today's manifest",
         },
     ),
 )
