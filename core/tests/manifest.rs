@@ -269,7 +269,7 @@ fn the_tables_list_every_public_method() {
     // Other languages have optional arguments instead of these.
     let within = ["publish_within", "send_within", "publish_to", "post_to", "settled"];
     let beside = ["name", "events", "any_events", "ask_some", "publish_all"];
-    let for_bindings = ["leave_unconfirmed", "is_read_elsewhere"];
+    let for_bindings = ["leave_unconfirmed", "is_read_elsewhere", "request_event"];
     compare(GROUP_CALLS, &[of_group], &[&beside[..], &within[..], &for_bindings[..]].concat());
 }
 
