@@ -34,8 +34,8 @@ endif
 # -count=1: a result from an earlier library proves nothing about this one. -parallel: the tests mostly wait.
 GO_TEST := go test -v -count=1 -parallel=16 $(if $(ONLY),-run '^($(ONLY))$$')
 
-# This test measures resident memory, which would include that of the race detector.
-LEAKS := TestSlowCallsLeaveNoMemoryBehind
+# These tests measure resident memory, which would include that of the race detector.
+LEAKS := 'TestSlowCallsLeaveNoMemoryBehind|TestSlowStartAndCloseLeaveNothingBehind'
 
 # Every suite runs even if an earlier one fails, because a retry runs only the failed test.
 ifeq ($(SLOW_TESTS),1)
