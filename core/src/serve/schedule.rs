@@ -159,7 +159,7 @@ impl Schedule {
 pub(super) enum Pace {
     Quick,
     Slow,
-    /// Slow for so long that requests no longer wait.
+    /// The handlers have been slow for so long that queued requests run before earlier events.
     Overtaken,
 }
 
