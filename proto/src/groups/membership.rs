@@ -48,6 +48,7 @@ impl Group {
                 Some(role) if is_same && peer.left.is_none() => {
                     (peer.node, peer.admitted) = (None, None);
                     peer.channel.has_newer_frames = has_newer_frames;
+                    peer.channel.has_revision_2 |= news.roles.has_revision_2;
                     let before = std::mem::replace(&mut peer.role, role);
                     self.on_role_changed(io, id, before, role);
                     return self.known_peer(id).into_iter().for_each(|it| it.note_suspicion(io));

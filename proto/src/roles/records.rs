@@ -31,6 +31,7 @@ pub(crate) struct MemberRoles {
     /// The roles in the tag, unless the record is as new.
     tagged: Option<Arc<Roles>>,
     pub(crate) has_newer_frames: bool,
+    pub(crate) has_revision_2: bool,
     /// Whether a newer record is being fetched. A group that is missing here proves nothing then.
     pub(crate) is_outdated: bool,
 }
@@ -96,6 +97,7 @@ impl Context {
             record: (id == SELF).then_some(&self.roles.own).or(record).cloned(),
             tagged: (!is_current).then(|| Arc::clone(&tag.roles)),
             has_newer_frames: tag.has_newer_frames,
+            has_revision_2: tag.has_revision_2,
             is_outdated: tag.is_incomplete && !is_current,
         }
     }

@@ -10,8 +10,8 @@
 //! | `*` or `^`, and a weight from 1 to 100 | The member shares work. With `^`, it has not begun yet. |
 //!
 //! Readers ignore other characters there. The entry `~` ([`NEWER_FRAMES`]) says that the member
-//! understands the frames from 8 on. The entry `#` ([`INCOMPLETE`]) says that too, and that groups or marks
-//! are missing, because the value can have only 200 bytes.
+//! understands the frames 8 to 10, and `&` ([`REVISION_2`]) that it understands all of version 0.2.0. The entry
+//! `#` ([`INCOMPLETE`]) says both, and that groups or marks are missing, because the value can have only 200 bytes.
 //!
 //! The digest is the sum of the scores of the keys with the empty name, modulo 2^24. The answer to
 //! a frame of kind 10 contains these scores, each as u64.
@@ -25,6 +25,9 @@ use crate::roles::{Role, Roles, SharedState, is_allowed, is_valid_group_name};
 /// kinds after it. No group has this name. Earlier versions ignore the entry.
 const NEWER_FRAMES: &str = "~";
 
+/// An entry of a member of version 0.2.0 or later.
+const REVISION_2: &str = "&";
+
 /// An entry of a member whose roles must be fetched. Earlier versions ignore it too.
 const INCOMPLETE: &str = "#";
 
@@ -34,6 +37,7 @@ pub(crate) struct Tag {
     pub(crate) text: Arc<str>,
     pub(super) roles: Arc<Roles>,
     pub(super) has_newer_frames: bool,
+    pub(crate) has_revision_2: bool,
     pub(super) is_incomplete: bool,
 }
 
@@ -46,16 +50,17 @@ impl Tag {
             text: text.into(),
             roles,
             has_newer_frames: is_incomplete || has(NEWER_FRAMES),
+            has_revision_2: is_incomplete || has(REVISION_2),
             is_incomplete,
         }
     }
 
     /// Returns the tag for these roles. If not all groups fit, it has the first ones.
     pub(super) fn of(roles: &[(Arc<str>, Role)]) -> Self {
-        let complete =
-            entries(roles.iter().map(|(name, role)| render_entry(name, *role)), NEWER_FRAMES);
+        let marks = format!("{REVISION_2} {NEWER_FRAMES}");
+        let complete = entries(roles.iter().map(|(name, role)| render_entry(name, *role)), &marks);
         if complete.len() == roles.len() {
-            return Self::parse(&join(complete, &[NEWER_FRAMES][..roles.len().min(1)]));
+            return Self::parse(&join(complete, &[&*marks][..roles.len().min(1)]));
         }
         let short = roles.iter().map(|(name, role)| {
             let state = if role.shares_state() { SharedState::Present } else { role.state };
@@ -150,9 +155,9 @@ mod tests {
         let names = ["a", "a.b", "jobs", "job", "new", "one"];
         let roles: Vec<_> = names.map(Arc::from).into_iter().zip(entries).collect();
         let tag = Tag::of(&roles);
-        assert_eq!(&*tag.text, "a a.b+ job+*100 jobs=000abc*7 new+?=000000^3 one+!=000007 ~");
+        assert_eq!(&*tag.text, "a a.b+ job+*100 jobs=000abc*7 new+?=000000^3 one+!=000007 & ~");
         assert_eq!(*tag.roles, roles.into_iter().collect());
-        assert!(tag.has_newer_frames && !tag.is_incomplete);
+        assert!(tag.has_newer_frames && tag.has_revision_2 && !tag.is_incomplete);
         assert_eq!(Tag::parse("a!+*9999").roles.get("a").map(|role| role.weight), Some(0));
         assert!(Tag::of(&[]).text.is_empty() && Tag::parse("").roles.is_empty());
     }
@@ -161,7 +166,7 @@ mod tests {
     fn a_member_that_only_sends_has_one_mark() {
         let roles = named(["a".into()], Role { only_sends: true, ..Role::default() });
         let tag = Tag::of(&roles);
-        assert_eq!((&*tag.text, tag.roles.get("a")), ("a> ~", Some(&roles[0].1)));
+        assert_eq!((&*tag.text, tag.roles.get("a")), ("a> & ~", Some(&roles[0].1)));
     }
 
     #[test]

@@ -21,6 +21,8 @@ pub(crate) struct Channel {
     pub(super) instance: u64,
     /// Whether the member understands the frames from [`GroupFrameKind::Full`] on.
     pub(crate) has_newer_frames: bool,
+    /// Whether the member is known to have version 0.2.0 or later.
+    pub(crate) has_revision_2: bool,
     pub(crate) sending: Sending,
     pub(super) receiving: Receiving,
 }
@@ -44,7 +46,19 @@ impl Channel {
             None => (Sending::new(epoch), 0),
         };
         let (group_name, receiving) = (Arc::clone(group_name), Receiving::default());
-        (Self { peer, group_name, instance, has_newer_frames: true, sending, receiving }, missed)
+        let has_revision_2 = ctx.roles_of(peer.member).has_revision_2;
+        (
+            Self {
+                peer,
+                group_name,
+                instance,
+                has_newer_frames: true,
+                has_revision_2,
+                sending,
+                receiving,
+            },
+            missed,
+        )
     }
 
     /// Sends to a member that has returned what it has missed, or how much that was.
