@@ -201,6 +201,7 @@ fn text_bytes(flat: &FlatEvent<'_>) -> usize {
     let length = |text| match text {
         FlatText::Bytes(bytes) => bytes.len(),
         FlatText::Label(label) => own_label(label, flat).len(),
+        FlatText::Pair(first, second) => first.len() + 1 + second.len(),
         FlatText::Names(names) => names.iter().map(|name| name.len() + 1).sum(),
     };
     flat.text.map_or(0, length) + flat.bytes.map_or(0, length)
@@ -321,20 +322,23 @@ impl Writer<'_> {
         let bytes = match text {
             Some(FlatText::Bytes(bytes)) => bytes,
             Some(FlatText::Label(label)) => own_label(label, flat).as_bytes(),
-            Some(FlatText::Names(names)) => return self.lines(names),
+            Some(FlatText::Names(names)) => {
+                return self.lines(names.iter().map(|it| it.as_bytes()));
+            }
+            Some(FlatText::Pair(first, second)) => return self.lines([first, second].into_iter()),
             None => &[],
         };
         self.append(bytes)
     }
 
     /// Writes names with `\n` between them.
-    fn lines(&mut self, names: &[Arc<str>]) -> Span {
+    fn lines<'a>(&mut self, names: impl Iterator<Item = &'a [u8]>) -> Span {
         let at = self.at;
-        for (index, name) in names.iter().enumerate() {
+        for (index, name) in names.enumerate() {
             if index > 0 {
                 self.append(b"\n");
             }
-            self.append(name.as_bytes());
+            self.append(name);
         }
         self.since(at)
     }

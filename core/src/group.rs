@@ -20,6 +20,7 @@ use crate::shared::Shared;
 use crate::shared::calls::{Call, Reply};
 use crate::shared::waiters::Wanted;
 use seafoam_proto::unstable::EngineExt;
+use seafoam_proto::{Engine, Time};
 
 /// This program's membership in a group: processes that run the same service, for example.
 ///
@@ -382,7 +383,8 @@ impl Group {
 
     /// Replies to a request or to an exchange of state.
     ///
-    /// The `id` is that of the [`Request`](crate::GroupEvent::Request) event or the
+    /// The `id` is that of the [`Request`](crate::GroupEvent::Request) event, the
+    /// [`SubjectRequest`](crate::GroupEvent::SubjectRequest) event or the
     /// [`State`](crate::GroupEvent::State) event. The call does nothing if the application has
     /// replied already, or if the other member is gone.
     ///
@@ -579,12 +581,22 @@ pub(crate) fn ask(
     bytes: &[u8],
     timeout: Duration,
 ) -> Result<Events<GroupEvent>> {
+    let (bytes, timeout) = (bytes.into(), timeout.min(limits::WAIT));
+    results_as_events(shared, |engine, now, ticket| {
+        engine.ask_group(now, (group, node), &bytes, (ticket, timeout))
+    })
+}
+
+/// Runs a command whose results the engine reports one by one, with the ticket that `command` gets.
+pub(crate) fn results_as_events(
+    shared: &Handle,
+    command: impl FnOnce(&mut Engine, Time, u64) -> Result<()>,
+) -> Result<Events<GroupEvent>> {
     shared.check()?;
-    let (queue, bytes) = (Arc::new(Queue::lossless(None)), bytes.into());
+    let queue = Arc::new(Queue::lossless(None));
     let ticket = shared.calls.add(Call::Ask(Arc::clone(&queue)));
-    let until = (ticket, timeout.min(limits::WAIT));
     shared
-        .with_engine(|engine, now| engine.ask_group(now, (group, node), &bytes, until))
+        .with_engine(|engine, now| command(engine, now, ticket))
         .inspect_err(|error| shared.calls.complete(ticket, Reply::Failed(error.clone())))?;
     Ok(Events { queue, hub: Arc::clone(&shared.hub) })
 }

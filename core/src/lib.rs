@@ -133,6 +133,8 @@ mod pending;
 #[cfg(feature = "runtime")]
 mod prepared;
 #[cfg(feature = "runtime")]
+mod presence;
+#[cfg(feature = "runtime")]
 mod process_cluster;
 #[cfg(feature = "runtime")]
 mod queue;
@@ -144,6 +146,8 @@ mod serve;
 mod shared;
 #[cfg(feature = "runtime")]
 mod start;
+#[cfg(feature = "runtime")]
+mod subjects;
 #[cfg(feature = "runtime")]
 mod sync;
 #[cfg(feature = "runtime")]
@@ -227,6 +231,8 @@ pub use log::{
 pub use pending::{Pending, WakeOnce};
 #[cfg(feature = "runtime")]
 pub use prepared::Prepared;
+#[cfg(feature = "runtime")]
+pub use presence::PresenceEntry;
 #[cfg(feature = "runtime")]
 pub use process_cluster::shared;
 #[cfg(feature = "runtime")]

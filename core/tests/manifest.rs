@@ -270,7 +270,15 @@ fn the_tables_list_every_public_method() {
     let within = ["publish_within", "send_within", "publish_to", "post_to", "settled"];
     let beside = ["name", "events", "any_events", "ask_some", "publish_all"];
     let for_bindings = ["leave_unconfirmed", "is_read_elsewhere", "request_event"];
-    compare(GROUP_CALLS, &[of_group], &[&beside[..], &within[..], &for_bindings[..]].concat());
+    let of_subjects = [
+        "publish_subject",
+        "post_subject",
+        "request_subject_event",
+        "presence_events",
+        "include_older_members",
+    ];
+    let sources = [of_group, include_str!("../src/subjects.rs")];
+    compare(GROUP_CALLS, &sources, &[&beside[..], &within, &for_bindings, &of_subjects].concat());
 }
 
 fn compare(table: &[Call], sources: &[&str], beside: &[&str]) {

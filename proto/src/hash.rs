@@ -20,6 +20,7 @@ const RING_KEY: &[u8; 16] = b"seafoam ringpos1";
 const OWNER_KEY: &[u8; 16] = b"seafoam owners 1";
 const BRIDGE_KEY: &[u8; 16] = b"seafoam bridges1";
 const ELECTOR_KEY: &[u8; 16] = b"seafoam elector1";
+const SUBJECT_KEY: &[u8; 16] = b"seafoam subject1";
 
 /// Appends `lp(bytes)`. All inputs are far shorter than 4 GiB.
 fn push_prefixed(input: &mut Vec<u8>, bytes: &[u8]) {
@@ -53,6 +54,11 @@ fn low_32_bits(hash: u64) -> u32 {
 pub fn short_id(identity: &Identity) -> u32 {
     let hash = Sip64::new_with_key(HANDLE_KEY).hash(&identity_input(identity));
     low_32_bits(hash).max(1)
+}
+
+/// The hash of a subscription's pattern: SipHash-2-4 over its text, key `seafoam subject1`.
+pub(crate) fn subject_pattern(pattern: &str) -> u64 {
+    Sip64::new_with_key(SUBJECT_KEY).hash(pattern.as_bytes())
 }
 
 /// The cluster tag of the packet header: the low 32 bits of SipHash-2-4 over `lp(name)`, key

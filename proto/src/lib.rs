@@ -41,6 +41,7 @@ mod rtt;
 pub mod secure;
 mod seed_evidence;
 mod sorted;
+mod subjects;
 mod tasks;
 pub mod time;
 mod timers;

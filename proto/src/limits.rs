@@ -94,6 +94,25 @@ pub(crate) const GROUPS: usize = 1024;
 pub const GROUP_NAMES_BYTES: usize = 200;
 /// Maximum weight of a member that shares work.
 pub const GROUP_WEIGHT: u8 = 100;
+/// Maximum length of a subject or pattern, in bytes.
+pub(crate) const SUBJECT_BYTES: usize = 255;
+/// Maximum number of its tokens.
+pub(crate) const SUBJECT_TOKENS: u32 = 16;
+/// Maximum number of subscriptions of a node in one group. It can watch as many patterns.
+pub(crate) const SUBJECT_PATTERNS: usize = 1_000_000;
+/// Maximum number of arrangements of wildcards among them. Each costs every sender a lookup per message.
+pub(crate) const SUBJECT_SHAPES: usize = 64;
+/// Number of removed subscriptions and presence entries that a node remembers. A member that is further behind
+/// gets a snapshot.
+pub(crate) const SUBJECT_REMOVALS: usize = 8192;
+/// Maximum number of presence entries of a node in one group.
+pub(crate) const PRESENCE_ENTRIES: usize = 100_000;
+/// Maximum length of the key of a presence entry, in bytes.
+pub(crate) const PRESENCE_KEY_BYTES: usize = 255;
+/// Maximum length of its value, in bytes.
+pub(crate) const PRESENCE_VALUE_BYTES: usize = 1024;
+/// Size of the unread events of a group from which calls fail that can add presence events.
+pub(crate) const PRESENCE_UNREAD_BYTES: usize = 128 << 20;
 /// Maximum number of jobs that one node waits for or holds.
 pub const JOBS: usize = 256;
 /// Number of jobs for which a voter stores leases. The leader assigns as many.

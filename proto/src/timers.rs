@@ -80,6 +80,8 @@ pub(crate) enum Timer {
     GroupConnect,
     /// Exchanges the state of a group with one of its members.
     GroupState(GroupId),
+    /// Continues the calls about the subjects of a group that wait for members.
+    GroupSubjects(GroupId),
     /// Divides the work of a group among its members.
     GroupWork(GroupId),
     /// Lets the program take part in the work of a group again, after it has failed.
@@ -96,6 +98,8 @@ pub(crate) enum Timer {
     GroupLeft(MemberId),
     /// Sends messages of a group to one of its members again, as datagrams.
     GroupCopies(PeerRef),
+    /// Sends a delayed acknowledgement to a member of a group.
+    GroupAck(PeerRef),
     /// Removes old answers to members of groups.
     GroupAnswers,
     /// Continues to leave groups: checks what they still wait for.

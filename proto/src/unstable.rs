@@ -13,13 +13,14 @@ pub use crate::arbiter::store::{Record, RecordWrite, Snapshot, StoreRequest, Sto
 pub use crate::arbiter::trouble::ArbiterTrouble;
 pub use crate::election::report::{Obstacle, OtherList, VoterReport, VoterStatus};
 pub use crate::election::vote_state::VoteState;
+pub use crate::groups::{SubjectCall, SubjectMessage};
 pub use crate::machine::{LockHost, LockSockets};
 pub use crate::seed_evidence::SeedEvidence;
 pub use crate::tasks::registers::Finding;
 pub use crate::tasks::{Grant, RunId, RunStatus};
 pub use crate::wire::registers::RegisterRow;
 pub use crate::wire::voter_change::{VoterChange, VoterProgress};
-use crate::{AllSettings, AllStats, Engine, Result, Time};
+use crate::{AllSettings, AllStats, Engine, GroupRun, Node, Result, Time};
 
 /// The rules of the arbiter, for the model checker.
 pub mod arbiter_rules {
@@ -100,6 +101,9 @@ engine_ext! {
         fn group_frame_arriving(token: u64);
         fn leave_all_groups(now: Time);
         fn end_work_wait(now: Time, group: u64, has_stopped: bool);
+        fn subject_call(now: Time, group: u64, call: SubjectCall<'_>) -> Result<()>;
+        fn send_to_subject(now: Time, group: u64, message: &SubjectMessage<'_>, ticket: Option<u64>, timeout: Option<Duration>) -> Result<()>;
+        fn handle_group_batch(now: Time, token: u64, batch: GroupRun, frames: &[u8]) -> Option<(u64, Arc<Node>)>;
         fn confirm_lost_jobs();
         fn use_arbiter(now: Time);
         fn poll_store() -> Option<StoreRequest>;

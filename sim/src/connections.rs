@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{
     GroupAction, GroupFlow, GroupFrame, GroupFrameHead, GroupFrameKind, GroupRun, Notice,
     StreamFailure, Time,
@@ -317,15 +318,19 @@ impl World {
     /// Passes the messages at the front of the received frames to the engine as a batch, if it accepts them.
     fn read_batch(&mut self, node: usize, number: u64, end: usize) -> Option<()> {
         let own = self.connections.end((number, end))?;
-        let is_short_message =
-            |it: &&GroupFrame| it.kind == GroupFrameKind::Message && it.payload.len() <= RUN_BYTES;
+        let is_short_message = |it: &&GroupFrame| {
+            matches!(it.kind, GroupFrameKind::Message | GroupFrameKind::Keys)
+                && it.payload.len() <= RUN_BYTES
+        };
         let mut bytes = Vec::new();
         for frame in own.held.iter().take_while(is_short_message).take(RUN_FRAMES) {
             bytes.extend_from_slice(&frame.head());
             bytes.extend_from_slice(&frame.payload);
         }
         let (batch, host) = (GroupRun::find(&bytes)?, self.hosts.get_mut(node)?);
-        let (group, sender) = host.engine.as_mut()?.handle_group_run(own.token?, batch)?;
+        let now = host.clock.at(self.now);
+        let (group, sender) =
+            host.engine.as_mut()?.handle_group_batch(now, own.token?, batch, &bytes)?;
         let events = batch.events(sender, bytes);
         own.held.drain(..events.len());
         host.run_events.extend(events.map(|event| Notice::Group { group, event }));

@@ -19,7 +19,12 @@ from checks.imports import MOST_FILES, Name, code_of, cycles, read  # by the pat
 
 SOURCE = Path(__file__).resolve().parents[2] / "proto" / "src"
 # Each layer, and those that it must not name.
-LAYERS = {"transport": ("groups", "work"), "work": ("groups", "transport"), "groups": ()}
+LAYERS = {
+    "transport": ("groups", "subjects", "work"),
+    "subjects": ("groups", "transport", "work"),
+    "work": ("groups", "subjects", "transport"),
+    "groups": (),
+}
 MOST_METHODS = 50
 # The controls: each of these additions to a file must be reported.
 CONTROLS = (

@@ -14,7 +14,7 @@ from pathlib import Path
 TREE = Path(__file__).resolve().parents[2]
 SIMULATIONS = ("sim/src", "sim/tests", "proto/tests/engine/machine", "testing/fuzz/src")
 # The controls: a stable and an unstable input, which must be reported if their calls are removed.
-CONTROLS = ("handle_group_run", "handle_lock_term")
+CONTROLS = ("handle_group_batch", "handle_lock_term")
 
 
 def code(*directories: str) -> str:

@@ -108,7 +108,7 @@ impl EventType for GroupEvent {
     }
 
     fn is_request(&self) -> bool {
-        matches!(self, Self::Request { .. })
+        matches!(self, Self::Request { .. } | Self::SubjectRequest { .. })
     }
 
     fn state_key(&self) -> Option<StateKey> {

@@ -229,8 +229,9 @@ impl<'a> Reader<'a> {
         let Some(batch) = GroupRun::find(self.incoming.bytes()) else { return Ok(()) };
         let Of { shared, token, .. } = self.of;
         // Under the engine's lock, so that no later event overtakes the messages.
-        self.of.feed(|engine, _| {
-            let Some((group, sender)) = engine.handle_group_run(token, batch) else { return };
+        self.of.feed(|engine, now| {
+            let accepted = engine.handle_group_batch(now, token, batch, self.incoming.bytes());
+            let Some((group, sender)) = accepted else { return };
             let events =
                 batch.events(sender, self.incoming.take(batch.length(), &shared.groups.buffers));
             shared.inboxes.publish_batch(group, Box::new(events), batch.payload_bytes());

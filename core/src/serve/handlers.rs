@@ -8,6 +8,7 @@ use crate::api::error::Result;
 use crate::api::event::GroupEvent;
 use crate::api::node::Node;
 use crate::group::Group;
+use crate::presence::PresenceEntry;
 
 /// The result of a handler, in which `?` works with any error.
 pub type HandlerResult<T = ()> = Result<T, Box<dyn std::error::Error>>;
@@ -15,6 +16,7 @@ pub type HandlerResult<T = ()> = Result<T, Box<dyn std::error::Error>>;
 /// Returns `None` for the kinds of events that it does not handle.
 type Ordered<'a> = Box<dyn FnMut(&GroupEvent) -> HandlerResult<Option<Vec<u8>>> + 'a>;
 type Responder<'a> = Box<dyn Fn(&Node, &[u8]) -> HandlerResult<Vec<u8>> + Sync + 'a>;
+type SubjectResponder<'a> = Box<dyn Fn(&Node, &str, &[u8]) -> HandlerResult<Vec<u8>> + Sync + 'a>;
 
 /// The functions that [`Group::serve`] calls. Each is optional, and can borrow from the caller.
 #[derive(Default)]
@@ -22,6 +24,7 @@ type Responder<'a> = Box<dyn Fn(&Node, &[u8]) -> HandlerResult<Vec<u8>> + Sync +
 pub struct Handlers<'a> {
     ordered: Vec<Ordered<'a>>,
     request: Option<Responder<'a>>,
+    subject_request: Option<SubjectResponder<'a>>,
     stop_on_error: bool,
 }
 
@@ -45,6 +48,36 @@ impl<'a> Handlers<'a> {
         handler: impl Fn(&Node, &[u8]) -> HandlerResult<Vec<u8>> + Sync + 'a,
     ) -> Self {
         Self { request: Some(Box::new(handler)), ..self }
+    }
+
+    /// Handles each message to a [subscribed](Group::subscribe) subject, with its sender and the subject.
+    pub fn on_subject_message(
+        self,
+        mut handler: impl FnMut(&Node, &str, &[u8]) -> HandlerResult + 'a,
+    ) -> Self {
+        self.with(move |event| {
+            let GroupEvent::SubjectMessage { sender, subject, bytes } = event else { return None };
+            Some(handler(sender, subject, bytes))
+        })
+    }
+
+    /// Computes the response to each request to such a subject. The sender gets the text of an error.
+    pub fn on_subject_request(
+        self,
+        handler: impl Fn(&Node, &str, &[u8]) -> HandlerResult<Vec<u8>> + Sync + 'a,
+    ) -> Self {
+        Self { subject_request: Some(Box::new(handler)), ..self }
+    }
+
+    /// Handles each [watched](Group::watch_presence) entry that is new or changed (true), or gone (false).
+    pub fn on_presence(
+        self,
+        mut handler: impl FnMut(&PresenceEntry, bool) -> HandlerResult + 'a,
+    ) -> Self {
+        self.with(move |event| {
+            let GroupEvent::Presence { joined, .. } = event else { return None };
+            Some(handler(&PresenceEntry::of(event.clone())?, *joined))
+        })
     }
 
     /// Exchanges state: `own` returns that of this application, and `merge` gets that of another member.
@@ -130,10 +163,13 @@ impl Group {
     /// `not_available` with the handler's error after [`Handlers::stop_on_error`]; the reason if the cluster
     /// closes itself; `busy` if the system provides no thread; `forked`.
     pub fn serve(&self, handlers: Handlers<'_>) -> Result<()> {
-        let Handlers { mut ordered, request, stop_on_error } = handlers;
-        let respond = |event: &Arc<GroupEvent>| match (&**event, &request) {
-            (GroupEvent::Request { sender, bytes, .. }, Some(request)) => {
+        let Handlers { mut ordered, request, subject_request, stop_on_error } = handlers;
+        let respond = |event: &Arc<GroupEvent>| match (&**event, &request, &subject_request) {
+            (GroupEvent::Request { sender, bytes, .. }, Some(request), _) => {
                 request(sender, bytes).map(Some).map_err(|error| error.to_string())
+            }
+            (GroupEvent::SubjectRequest { sender, subject, bytes, .. }, _, Some(request)) => {
+                request(sender, subject, bytes).map(Some).map_err(|error| error.to_string())
             }
             _ => Ok(None),
         };

@@ -111,7 +111,9 @@ impl Schedule {
     fn start(&mut self, request: &GroupEvent) -> bool {
         let Concurrency { requests, bytes, .. } = self.concurrency;
         let fits = self.running.len() < requests && self.running_bytes < bytes;
-        if let (true, GroupEvent::Request { id, .. }) = (fits, request) {
+        if let (true, GroupEvent::Request { id, .. } | GroupEvent::SubjectRequest { id, .. }) =
+            (fits, request)
+        {
             self.running.insert(*id, request.payload_bytes());
             self.running_bytes += request.payload_bytes();
         }

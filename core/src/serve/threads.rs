@@ -10,6 +10,7 @@ use crate::api::event::GroupEvent;
 use crate::group::Group;
 use crate::limits;
 use crate::log::logged;
+use crate::queue::EventType;
 
 const BATCH: usize = 512;
 
@@ -33,7 +34,8 @@ pub fn serve_on_threads(
     std::thread::scope(|scope| {
         let start_overdue = move || {
             while let Ok(Some(event)) = requests.next_timeout(limits::WAIT)
-                && let GroupEvent::Request { id, .. } = *event
+                && let GroupEvent::Request { id, .. } | GroupEvent::SubjectRequest { id, .. } =
+                    *event
             {
                 let respond = move || drop(handle(group, &event, &mut |it| overdue(it)));
                 let thread = Builder::new().name("seafoam-answer".to_owned());
@@ -62,7 +64,7 @@ fn handle_all(group: &Group, stop_on_error: bool, handler: Ordered<'_>) -> Resul
                 return error.as_deref().cloned().map_or(Ok(()), Err);
             }
             let result = handle(group, &event, handler);
-            if stop_on_error && !matches!(*event, GroupEvent::Request { .. }) {
+            if stop_on_error && !event.is_request() {
                 result?;
             }
         }
@@ -71,18 +73,20 @@ fn handle_all(group: &Group, stop_on_error: bool, handler: Ordered<'_>) -> Resul
 }
 
 fn handle(group: &Group, event: &Arc<GroupEvent>, handler: Ordered<'_>) -> Result<()> {
-    use GroupEvent::{Answer, Closed, Lagged, Member, Message, Request, State, Work};
-    let (origin, id) = match &**event {
-        Message { sender: node, .. } | Member { node, .. } => (Some(node), 0),
-        Request { sender, id, .. } => (Some(sender), *id),
-        State { node, id, .. } => (node.as_ref(), *id),
-        Work { id, .. } => (None, *id),
-        Lagged { .. } | Answer { .. } | Closed { .. } | _ => (None, 0),
+    use GroupEvent::{Lagged, Request, State, SubjectRequest, Work};
+    let id = if let Request { id, .. }
+    | SubjectRequest { id, .. }
+    | State { id, .. }
+    | Work { id, .. } = **event
+    {
+        id
+    } else {
+        0
     };
     let dispatcher = group.dispatcher();
     let complete = |response: Option<Vec<u8>>| {
         match (&**event, response) {
-            (Request { .. }, None) => dispatcher.reject(id, None),
+            (_, None) if event.is_request() => dispatcher.reject(id, None),
             (Lagged { missed }, None) => dispatcher.warn_of_lag(*missed),
             (_, response) if id != 0 => dispatcher.respond(id, &response.unwrap_or_default())?,
             _ => {}
@@ -93,7 +97,7 @@ fn handle(group: &Group, event: &Arc<GroupEvent>, handler: Ordered<'_>) -> Resul
         .unwrap_or_else(|_| Err("the handler has panicked".to_owned()))
         .and_then(|response| complete(response).map_err(|error: Error| error.to_string()))
         .map_err(|reason| {
-            let origin = origin.map_or("", |node| &node.name);
+            let origin = event.node().map_or("", |node| &node.name);
             let line = dispatcher.fail(event.kind().word(), origin, id, &reason);
             group.shared.log.mark(|| logged!(Error, "{line}: {reason}"));
             Error::new(ErrorCode::NotAvailable, format!("{line}: {reason}"))

@@ -16,6 +16,7 @@ use crate::api::task::TaskRecord;
 use crate::api::work::WorkReport;
 use crate::limits;
 use crate::pending::Promise;
+use crate::presence::PresenceEntry;
 use crate::queue::Queue;
 use crate::sync::Mutex;
 use seafoam_proto::Ordered;
@@ -36,6 +37,10 @@ pub(crate) enum Call {
     RequestEvent(Promise<GroupEvent>),
     /// A request whose answers arrive as events.
     Ask(Arc<Queue<GroupEvent>>),
+    /// A new subscription or presence entry.
+    Change(Promise<()>),
+    /// A list of presence entries, with those that have arrived.
+    Presence(Promise<Vec<PresenceEntry>>, Vec<PresenceEntry>),
     Claim(Promise<bool>),
     /// The lookup or release of a claim.
     Lookup(Promise<Option<Duration>>),
@@ -105,6 +110,12 @@ impl Call {
                 let end = GroupEvent::Closed { error: None };
                 queue.push(event.into_iter().chain([end]).map(Arc::new));
             }
+            (Self::Change(promise), Reply::Sent { acknowledged }) => {
+                promise.deliver(acknowledged.then_some(()).ok_or_else(left_group));
+            }
+            (Self::Presence(promise, entries), Reply::Answer { event, .. }) => {
+                promise.deliver(event.map_or(Ok(entries), |_closed| Err(left_group())));
+            }
             (Self::Claim(promise), Reply::Claimed(result)) => promise.deliver(result),
             (Self::Lookup(promise), Reply::Found(Finding::Claim(left))) => {
                 promise.deliver(Ok(left));
@@ -129,13 +140,16 @@ impl Call {
         let error = || reason.clone().unwrap_or_else(Error::closed);
         match self {
             Self::Ping(promise, _) => promise.deliver(Err(error())),
-            Self::Send(promise, _) | Self::Resign(promise) => promise.deliver(Err(error())),
+            Self::Send(promise, _) | Self::Resign(promise) | Self::Change(promise) => {
+                promise.deliver(Err(error()));
+            }
             Self::Receipt(promise) => promise.deliver(Err(error())),
             Self::Receipts(promises) => {
                 promises.into_iter().for_each(|it| it.deliver(Err(error())));
             }
             Self::Request(promise) => promise.deliver(Err(error())),
             Self::RequestEvent(promise) => promise.deliver(Err(error())),
+            Self::Presence(promise, _) => promise.deliver(Err(error())),
             Self::Claim(promise) => promise.deliver(Err(error())),
             Self::Lookup(promise) => promise.deliver(Err(error())),
             Self::Tasks(promise) => promise.deliver(Err(error())),
@@ -192,6 +206,11 @@ impl Calls {
             // Under the lock, so that no answer follows the end of the queue.
             queue.push(event.map(Arc::new));
             return;
+        }
+        if let Some(Call::Presence(_, entries)) = state.waiting.get_mut(ticket)
+            && let Reply::Answer { event, is_last: false } = reply
+        {
+            return entries.extend(event.and_then(PresenceEntry::of));
         }
         let call = state.waiting.remove(ticket);
         drop(state);
@@ -259,6 +278,10 @@ fn not_in_group(to: &str) -> Error {
     let text =
         format!("{to} has died or left the group; it may have received the message nevertheless");
     Error::new(ErrorCode::Timeout, text)
+}
+
+fn left_group() -> Error {
+    Error::new(ErrorCode::Closed, "this cluster has left the group")
 }
 
 fn no_successor() -> Error {

@@ -202,6 +202,22 @@ pub const GROUP_CALLS: &[Call] = calls! {
         "Rejects a request, an exchange of state, or work.";
     count_failure() -> "nothing", now,
         "Counts an event that this application could not handle.";
+    subscribe(subject: "text") -> "nothing", waits,
+        "Subscribes to the messages and requests that other members send to a subject.";
+    unsubscribe(subject: "text") -> "nothing", now,
+        "Removes the subscription that was made with exactly this subject, if there is one.";
+    request_subject(subject: "text", bytes: "bytes or text", timeout: "duration") -> "bytes", waits,
+        "Sends a request to one other member that has subscribed to a subject, and returns its response.";
+    announce(subject: "text", key: "text", value: "bytes or text") -> "nothing", waits,
+        "Adds a presence entry of this node under a subject, or replaces its value.";
+    withdraw(subject: "text", key: "text") -> "nothing", now,
+        "Removes a presence entry of this node, if it exists.";
+    presence(subject: "text") -> "list of PresenceEntry", waits,
+        "Returns the presence entries of all members under a subject, which can have wildcards.";
+    watch_presence(subject: "text") -> "nothing", now,
+        "Reports the presence entries under a subject, which can have wildcards, as events.";
+    unwatch_presence(subject: "text") -> "nothing", now,
+        "Removes the watch that was made with exactly this subject, if there is one.";
     share(keys: "list of text", weight: "u8") -> "nothing", now,
         "Divides keys of work among the members that list them.";
     share_exclusively(keys: "list of text", weight: "u8") -> "nothing", now,

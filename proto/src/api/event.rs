@@ -274,6 +274,19 @@ events! {
         /// longer on the `removed` ones. `id` rises with each event.
         Work = 17, "work", "The work of a group was divided again."
             { id: u64, added: Arc<[Arc<str>]>, removed: Arc<[Arc<str>]> };
+
+        /// Another member sent a message to a subject to which this application has subscribed.
+        SubjectMessage = 18, "subject_message", "Another member of a group sent a message to a subject."
+            { sender: Arc<Node>, subject: Arc<str>, bytes: Arc<[u8]> };
+
+        /// Another member sent a request to such a subject. Reply to it with its `id`.
+        SubjectRequest = 19, "subject_request", "Another member of a group sent a request to a subject."
+            { sender: Arc<Node>, id: u64, subject: Arc<str>, bytes: Arc<[u8]> };
+
+        /// A watched presence entry of `node` is new or has a new value (`joined`), or it is gone and `value`
+        /// is its last one.
+        Presence = 20, "presence", "A watched presence entry was added, changed or removed."
+            { node: Arc<Node>, subject: Arc<str>, key: Arc<str>, value: Arc<[u8]>, joined: bool };
     }
 }
 

@@ -22,7 +22,7 @@ pub struct FlatEvent<'event> {
     pub status: Option<i32>,
     /// A second value like `status`.
     pub previous: Option<i32>,
-    /// A text, or a list of names.
+    /// One or two texts, or a list of names.
     pub text: Option<FlatText<'event>>,
     /// A payload, or a second list of names.
     pub bytes: Option<FlatText<'event>>,
@@ -37,6 +37,8 @@ pub enum FlatText<'event> {
     Label(&'event Label),
     /// Names, none of which contains a line end.
     Names(&'event [Arc<str>]),
+    /// Two texts without a line end.
+    Pair(&'event [u8], &'event [u8]),
 }
 
 /// Puts a value into a place that is empty.
@@ -56,7 +58,11 @@ impl<'event> FlatEvent<'event> {
     }
 
     fn text(&mut self, text: &'event str) {
-        put(&mut self.text, FlatText::Bytes(text.as_bytes()));
+        if let Some(FlatText::Bytes(first)) = self.text {
+            self.text = Some(FlatText::Pair(first, text.as_bytes()));
+        } else {
+            put(&mut self.text, FlatText::Bytes(text.as_bytes()));
+        }
     }
 }
 

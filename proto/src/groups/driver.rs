@@ -12,6 +12,7 @@ use crate::invariant::Invariant;
 use crate::members::{MemberId, SELF};
 use crate::output::StreamFailure;
 use crate::sorted::SortedMap;
+use crate::time::Time;
 use crate::transport::{
     Copied, Copies, FrameSink, GroupAction, GroupFlow, GroupFrame, GroupRun, Opening,
 };
@@ -82,7 +83,11 @@ impl Groups {
             self.disconnected(env, id);
             return false;
         };
-        peer.on_acknowledged(&mut self.shared.io(env), done);
+        let (at, io) = (peer.channel.peer(), &mut self.shared.io(env));
+        peer.on_acknowledged(io, done);
+        group_of(&mut self.joined, at)
+            .into_iter()
+            .for_each(|it| it.router().advance(io, Some(at.member)));
         true
     }
 
@@ -166,15 +171,18 @@ impl Groups {
     pub(crate) fn on_batch(
         &mut self,
         ctx: &mut Context,
+        now: Option<Time>,
         id: ConnectionId,
         batch: GroupRun,
+        frames: &[u8],
     ) -> Option<(GroupId, Arc<Node>)> {
         let transport = &mut self.shared.transport;
         let at = transport.connections.get(id).filter(|it| it.is_incoming())?.peer();
-        Some((
-            at.group,
-            group_of(&mut self.joined, at)?.on_batch(ctx, transport, id, at.member, batch)?,
-        ))
+        let group = group_of(&mut self.joined, at)?;
+        if !batch.has_only(frames, |subject| group.routing.subjects.is_subscribed(subject)) {
+            return None;
+        }
+        Some((at.group, group.on_batch(ctx, now, transport, id, at.member, batch)?))
     }
 
     pub(crate) fn on_copies(&mut self, env: Env<'_>, sender: MemberId, copies: Copies<'_>) {

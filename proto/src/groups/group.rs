@@ -10,6 +10,7 @@ use crate::groups::exchange::Exchange;
 use crate::groups::leaving::Leaving;
 use crate::groups::peer::Peer;
 use crate::groups::questions::Questions;
+use crate::groups::routing::Routing;
 use crate::ids::{ConnectionId, GroupId, PeerRef};
 use crate::invariant::Invariant;
 use crate::limits;
@@ -105,6 +106,7 @@ pub(crate) struct Group {
     pub(super) inbox: Inbox,
     pub(super) leaving: Option<Leaving>,
     pub(super) exchange: Exchange,
+    pub(super) routing: Routing,
 }
 
 impl Group {
@@ -118,6 +120,7 @@ impl Group {
             inbox: Inbox::default(),
             leaving: None,
             exchange: Exchange::new(id, how == Participation::StateSharer),
+            routing: Routing::default(),
         }
     }
 

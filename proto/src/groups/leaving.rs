@@ -69,6 +69,7 @@ impl Group {
         let leaving =
             Leaving { since, last_arrival, is_closed, progress, first_reads, is_read, last_state };
         self.leaving.get_or_insert(leaving);
+        self.routing.fail_calls(io.ctx);
     }
 
     /// The application has read its last event.

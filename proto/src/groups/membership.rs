@@ -51,6 +51,7 @@ impl Group {
                     peer.channel.has_revision_2 |= news.roles.has_revision_2;
                     let before = std::mem::replace(&mut peer.role, role);
                     self.on_role_changed(io, id, before, role);
+                    self.router().advance(io, Some(id));
                     return self.known_peer(id).into_iter().for_each(|it| it.note_suspicion(io));
                 }
                 None if is_same && news.roles.is_outdated && peer.left.is_none() => return,
@@ -83,6 +84,7 @@ impl Group {
             peer.note_suspicion(io);
             peer.channel.resume(io.transport, io.ctx, io.now, missed);
         }
+        self.router().advance(io, Some(id));
     }
 
     /// Adds the sender of a message that this node does not know as a member of the group: it has joined
@@ -143,6 +145,8 @@ impl Group {
     fn clear_role(&mut self, io: &mut Io<'_>, id: MemberId) {
         let Some(peer) = self.known_peer(id) else { return };
         let before = std::mem::take(&mut peer.role);
+        self.routing.subjects.remove_member(io.now, id);
+        self.router().advance(io, Some(SELF)); // no update is due, least of all for that member
         self.miss_state(io, id, before.state);
         self.on_role_changed(io, id, before, Role::default());
     }

@@ -16,10 +16,13 @@ mod peer;
 mod questions;
 mod receiving;
 mod replies;
+mod routing;
 mod sending;
 mod slow_members;
 mod state;
+mod subject_calls;
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use crate::api::error::{Error, ErrorCode, Result};
@@ -40,12 +43,16 @@ use peer::Peer;
 
 pub(crate) use group::{Env, Group, Io, Participation};
 pub(crate) use sending::{Audience, Call, check_payload};
+pub use subject_calls::{SubjectCall, SubjectMessage};
 
 /// The groups of this node.
 #[derive(Default)]
 pub(crate) struct Groups {
     joined: SortedMap<GroupId, Group>,
     shared: Shared,
+    /// The last groups with subjects that this node has left. If it joins one again before the members have noticed,
+    /// they still store its subscriptions and presence entries.
+    left_with_subjects: VecDeque<Arc<str>>,
 }
 
 /// The sizes of the tables that depend on other members.
@@ -145,7 +152,8 @@ impl Groups {
             );
             return Err(Error::new(ErrorCode::Busy, text));
         }
-        let group = Group::new(GroupId(ctx.next_token()), name.into(), how);
+        let mut group = Group::new(GroupId(ctx.next_token()), name.into(), how);
+        group.routing.is_active = self.left_with_subjects.contains(&group.name);
         let id = group.id;
         work.add_group(id, Arc::clone(&group.name));
         self.joined.insert(id, group);
@@ -168,6 +176,11 @@ impl Groups {
         let io = &mut self.shared.io(env);
         io.work.remove_group(io.ctx, io.now, id);
         group.repeat_last_answers(io);
+        group.routing.fail_calls(io.ctx);
+        if group.routing.is_active {
+            self.left_with_subjects.truncate(limits::GROUPS - 1);
+            self.left_with_subjects.push_front(Arc::clone(&group.name));
+        }
         if !group.is_closed() {
             group.emit(io.ctx, GroupEvent::Closed { error: None });
         }
@@ -238,6 +251,10 @@ impl Groups {
 
     pub(crate) fn copies_timer(&mut self, env: Env<'_>, at: PeerRef) {
         self.with_peer(env, at, |peer, io| peer.channel.send_copies(io.ctx, io.now));
+    }
+
+    pub(crate) fn ack_timer(&mut self, env: Env<'_>, at: PeerRef) {
+        self.with_peer(env, at, |peer, io| peer.channel.ack_timer(io.transport, io.ctx, io.now));
     }
 
     pub(crate) fn answers_timer(&mut self, ctx: &mut Context, now: Time) {

@@ -51,6 +51,8 @@ pub(super) struct Peer {
     /// While this node leaves: whether the member has nothing more to send, and when to ask it next.
     pub(super) is_drained: bool,
     pub(super) next_poll: Time,
+    /// The number of the last request to a subject that went to the member.
+    pub(super) last_chosen: u64,
 }
 
 /// When a member has left the group, or the cluster after that. It finishes what it has begun.
@@ -76,6 +78,7 @@ impl Peer {
             warned_at: None,
             is_drained: false,
             next_poll: Time::ZERO,
+            last_chosen: 0,
         }
     }
 
@@ -103,7 +106,7 @@ impl Peer {
         payload: &Arc<[u8]>,
         ticket: Ticket,
     ) {
-        debug_assert!(kind.is_request());
+        debug_assert!(kind.is_request(payload));
         let payloads = std::slice::from_ref(payload);
         self.channel.send(io.transport, io.ctx, io.now, kind, payloads, Some(ticket));
     }

@@ -10,9 +10,10 @@ use crate::groups::questions::Purpose;
 use crate::ids::ConnectionId;
 use crate::limits;
 use crate::members::MemberId;
+use crate::time::Time;
 use crate::transport::{
-    Arrival, Copied, Copies, CopyReply, GroupFlow, GroupFrame, GroupFrameKind, GroupRun, Transport,
-    cost, read_missed,
+    Arrival, Copied, Copies, CopyReply, Extension, GroupFlow, GroupFrame, GroupFrameKind, GroupRun,
+    Transport, cost, read_missed,
 };
 
 impl Group {
@@ -25,18 +26,22 @@ impl Group {
         frame: GroupFrame,
     ) -> Option<GroupFlow> {
         let (has_room, is_closed) = (self.inbox.has_room(), self.is_closed());
-        let channel = &mut self.known_peer(member).filter(|_| frame.kind.is_numbered())?.channel;
+        let channel = &mut self.known_peer(member)?.channel;
+        if !frame.kind.is_numbered() {
+            return channel.on_pace(io.transport, &frame).map(|()| GroupFlow::Continue);
+        }
         match channel.arrival(frame.number, has_room) {
             Arrival::Gap => return None,
             _ if is_closed => return Some(GroupFlow::Close),
             Arrival::NoRoom => {
                 channel.report_full(io.transport, connection);
+                self.routing.subjects.stop_filtering(member);
                 self.inbox.held.push(connection);
                 return Some(GroupFlow::Full(frame));
             }
             Arrival::Duplicate => channel.acknowledge_on(io.transport, connection),
             Arrival::Next => {
-                channel.acknowledge_on(io.transport, connection);
+                channel.acknowledge_soon(io.transport, io.ctx, io.now, cost(frame.payload.len()));
                 self.deliver(io, member, frame)?;
             }
         }
@@ -48,6 +53,7 @@ impl Group {
     pub(super) fn on_batch(
         &mut self,
         ctx: &mut Context,
+        now: Option<Time>,
         transport: &mut Transport,
         connection: ConnectionId,
         member: MemberId,
@@ -59,8 +65,11 @@ impl Group {
         if channel.arrival(batch.first(), has_room) != Arrival::Next {
             return None;
         }
-        channel.acknowledge_on(transport, connection);
         channel.mark_delivered(batch.first(), batch.count());
+        match now {
+            Some(now) => channel.acknowledge_soon(transport, ctx, now, batch.cost()),
+            None => channel.acknowledge_on(transport, connection),
+        }
         self.count_unread(ctx, member, batch.count(), batch.cost())
     }
 
@@ -115,8 +124,11 @@ impl Group {
         peer.channel.mark_delivered(number, 1);
         let (at, state) = (peer.channel.peer(), peer.role.state);
         let id = kind
-            .is_request()
+            .is_request(&bytes)
             .then(|| io.questions.add(io.ctx, io.now, at, Purpose::Answer(number)));
+        if kind.is_extension(&bytes) {
+            return self.deliver_extension(io, member, id, Extension::decode(&bytes)?);
+        }
         if kind == GroupFrameKind::Keys {
             let keys = io.work.key_list(self.id);
             return self.reply(io, id?, keys).ok();
@@ -147,6 +159,34 @@ impl Group {
         Some(())
     }
 
+    /// `id` is set if the frame is a request.
+    fn deliver_extension(
+        &mut self,
+        io: &mut Io<'_>,
+        member: MemberId,
+        id: Option<u64>,
+        frame: Extension<'_>,
+    ) -> Option<()> {
+        let (subject, bytes) = match frame {
+            Extension::Update(update) => return self.router().on_update(io, member, update),
+            Extension::Message { subject, bytes } | Extension::Request { subject, bytes } => {
+                (subject, bytes)
+            }
+        };
+        if !self.routing.subjects.is_subscribed(subject) {
+            return id.map_or(Some(()), |id| self.reply(io, id, Err("it has unsubscribed")).ok());
+        }
+        let sender = self.count_unread(io.ctx, member, 1, cost(bytes.len()))?;
+        self.leaving.iter_mut().for_each(|leaving| leaving.last_arrival = io.now);
+        let (subject, bytes) = (subject.into(), bytes.into());
+        let event = match id {
+            Some(id) => GroupEvent::SubjectRequest { sender, id, subject, bytes },
+            None => GroupEvent::SubjectMessage { sender, subject, bytes },
+        };
+        self.emit(io.ctx, event);
+        Some(())
+    }
+
     /// Handles a frame on the connection that this node has opened. Returns `None` if it breaks the rules.
     pub(super) fn on_outgoing(
         &mut self,
@@ -156,7 +196,7 @@ impl Group {
     ) -> Option<()> {
         let peer = self.known_peer(member)?;
         if frame.kind == GroupFrameKind::Full {
-            peer.on_full(io);
+            peer.on_full(io, frame.number);
         } else if frame.kind == GroupFrameKind::Ack {
             let done = peer.channel.sending.acknowledge(frame.number)?;
             peer.on_acknowledged(io, done);
@@ -165,6 +205,7 @@ impl Group {
         } else {
             return None;
         }
+        self.router().advance(io, Some(member));
         Some(())
     }
 
@@ -176,6 +217,7 @@ impl Group {
             return;
         };
         peer.on_acknowledged(io, done);
+        self.router().advance(io, Some(member));
         copied.responses.into_iter().for_each(|frame| self.on_response(io, member, frame));
     }
 

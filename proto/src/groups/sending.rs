@@ -7,11 +7,13 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::groups::calls::Wait;
 use crate::groups::group::{Group, Io};
 use crate::groups::peer::Peer;
-use crate::ids::Ticket;
+use crate::ids::{GroupId, Ticket};
+use crate::invariant::Invariant;
 use crate::limits;
 use crate::members::MemberId;
+use crate::sorted::SortedMap;
 use crate::timers::Timer;
-use crate::transport::{GroupFrameKind, cost};
+use crate::transport::{AbsentAudience, Extension, GroupFrameKind, cost};
 use crate::work::KeyListRequest;
 
 /// The members for which the program means a message.
@@ -20,23 +22,29 @@ pub(crate) enum Audience<'a> {
     All,
     /// One member, which must belong to the group.
     One(MemberId),
-    /// These members, in ascending order, as far as they belong to the group.
+    /// These members, each listed once, as far as they belong to the group.
     Part(&'a [MemberId]),
+    /// The same for a message to a subject. `includes_older` applies to absent members.
+    Subscribers {
+        members: &'a [MemberId],
+        includes_older: bool,
+    },
 }
 
 impl Audience<'_> {
-    fn contains(self, id: MemberId) -> bool {
+    /// Returns the members, unless all are meant.
+    const fn listed(&self) -> Option<&[MemberId]> {
         match self {
-            Self::All => true,
-            Self::One(one) => one == id,
-            Self::Part(part) => part.binary_search(&id).is_ok(),
+            Self::All => None,
+            Self::One(one) => Some(std::slice::from_ref(one)),
+            Self::Part(members) | Self::Subscribers { members, .. } => Some(members),
         }
     }
 
     const fn one(self) -> Option<MemberId> {
         match self {
             Self::One(one) => Some(one),
-            Self::All | Self::Part(_) => None,
+            Self::All | Self::Part(_) | Self::Subscribers { .. } => None,
         }
     }
 }
@@ -57,7 +65,31 @@ pub(crate) struct Call {
     pub(crate) timeout: Option<Duration>,
 }
 
+/// The part of a group that sending uses.
+pub(crate) struct Sender<'group> {
+    pub(super) id: GroupId,
+    pub(super) name: &'group str,
+    pub(super) peers: &'group mut SortedMap<MemberId, Peer>,
+    pub(super) published: &'group mut u32,
+}
+
 impl Group {
+    pub(crate) fn sender(&mut self) -> Sender<'_> {
+        let Self { id, name, peers, published, .. } = self;
+        Sender { id: *id, name, peers, published }
+    }
+
+    /// Asks other workers for their lists of keys.
+    pub(crate) fn request_key_lists(&mut self, io: &mut Io<'_>, requests: Vec<KeyListRequest>) {
+        for KeyListRequest { member, ticket, .. } in requests {
+            self.sender().each_peer([member], |it| {
+                it.request(io, GroupFrameKind::Keys, &Arc::default(), ticket);
+            });
+        }
+    }
+}
+
+impl Sender<'_> {
     /// Sends messages to other members. [`Notice::GroupSent`](crate::Notice::GroupSent) reports the outcome of
     /// all of them together, if a call waits for it.
     ///
@@ -70,12 +102,14 @@ impl Group {
         payloads: &[Arc<[u8]>],
         call: Option<Call>,
     ) -> Result<()> {
-        let Receivers { ready, full } = self.receivers(io, to, payloads, call.is_some())?;
+        let has_subject = matches!(to, Audience::Subscribers { .. });
+        let kind = if has_subject { Extension::KIND } else { GroupFrameKind::Message };
+        let Receivers { ready, full } = self.receivers(io, to, kind, payloads, call.is_some())?;
         let has_timeout = call.is_some_and(|call| call.timeout.is_some());
         if has_timeout && io.calls.limited() >= limits::GROUP_REQUESTS {
             return Err(too_many("calls with a timeout wait for members"));
         }
-        self.published = self.published.wrapping_add(payloads.len() as u32);
+        *self.published = self.published.wrapping_add(payloads.len() as u32);
         io.ctx.stats.messages_sent += (ready.len() * payloads.len()) as u64;
         if let Some(Call { ticket, timeout }) = call {
             let wait = match (timeout, to.one()) {
@@ -86,17 +120,32 @@ impl Group {
             if let Some(timeout) = timeout {
                 io.ctx.timers.arm(io.now + timeout, Timer::GroupDelivery(ticket));
             }
-            io.calls.begin_delivery(io.ctx, ticket, self.published, ready.len() + full.len(), wait);
+            io.calls.begin_delivery(
+                io.ctx,
+                ticket,
+                *self.published,
+                ready.len() + full.len(),
+                wait,
+            );
         }
         let ticket = call.map(|call| call.ticket);
-        self.each_peer(ready, |peer| peer.send_messages(io, payloads, ticket));
+        self.each_peer(ready, |peer| peer.send_messages(io, kind, payloads, ticket));
         self.each_peer(full, |peer| peer.skip(io, payloads.len(), ticket));
-        if to.one().is_none() && io.transport.absent() > 0 {
-            let instances = matches!(to, Audience::Part(_)).then(|| {
-                let meant = io.ctx.members.iter().filter(|(id, _)| to.contains(*id));
-                meant.map(|(_, member)| member.identity.instance).collect::<Vec<_>>()
-            });
-            io.transport.keep_for_absent(io.ctx, io.now, self.id, instances.as_deref(), payloads);
+        if io.transport.absent() > 0 {
+            let instances: Vec<_>;
+            let to = match to {
+                Audience::One(_) => return Ok(()),
+                Audience::All => AbsentAudience::All,
+                Audience::Subscribers { includes_older, .. } => {
+                    AbsentAudience::Subscribers { includes_older }
+                }
+                Audience::Part(part) => {
+                    let members = part.iter().filter_map(|id| io.ctx.members.get(*id));
+                    instances = members.map(|member| member.identity.instance).collect();
+                    AbsentAudience::Part(&instances)
+                }
+            };
+            io.transport.keep_for_absent(io.ctx, io.now, self.id, to, payloads);
         }
         Ok(())
     }
@@ -110,12 +159,13 @@ impl Group {
         &mut self,
         io: &mut Io<'_>,
         to: Audience<'_>,
+        kind: GroupFrameKind,
         payload: &Arc<[u8]>,
         ticket: Ticket,
         timeout: Duration,
     ) -> Result<()> {
         let Receivers { ready, full } =
-            self.receivers(io, to, std::slice::from_ref(payload), true)?;
+            self.receivers(io, to, kind, std::slice::from_ref(payload), true)?;
         if io.calls.requests() >= limits::GROUP_REQUESTS {
             return Err(too_many("requests wait for answers"));
         }
@@ -127,7 +177,7 @@ impl Group {
             io.now,
             io.now + timeout,
         );
-        self.each_peer(ready, |peer| peer.request(io, GroupFrameKind::Request, payload, ticket));
+        self.each_peer(ready, |peer| peer.request(io, kind, payload, ticket));
         self.each_peer(full, |peer| {
             if let Some(node) = peer.current_node(io.ctx) {
                 let refusal = Err("its program does not read".into());
@@ -137,21 +187,18 @@ impl Group {
         Ok(())
     }
 
-    /// Asks other workers for their lists of keys.
-    pub(crate) fn request_key_lists(&mut self, io: &mut Io<'_>, requests: Vec<KeyListRequest>) {
-        for KeyListRequest { member, ticket, .. } in requests {
-            self.each_peer([member], |it| {
-                it.request(io, GroupFrameKind::Keys, &Arc::default(), ticket);
-            });
-        }
-    }
-
     fn each_peer(
         &mut self,
         ids: impl IntoIterator<Item = MemberId>,
         mut call: impl FnMut(&mut Peer),
     ) {
-        ids.into_iter().for_each(|id| self.known_peer(id).into_iter().for_each(&mut call));
+        for id in ids {
+            self.peers
+                .get_mut(&id)
+                .invariant("a receiver is a peer")
+                .into_iter()
+                .for_each(&mut call);
+        }
     }
 
     /// Returns the receivers of messages, or the reason why they cannot be sent. `is_call` says whether
@@ -160,11 +207,14 @@ impl Group {
         &self,
         &Io { ref ctx, now, .. }: &Io<'_>,
         to: Audience<'_>,
+        kind: GroupFrameKind,
         payloads: &[Arc<[u8]>],
         is_call: bool,
     ) -> Result<Receivers> {
         let lengths = || payloads.iter().map(|payload| payload.len());
-        lengths().try_for_each(check_payload)?;
+        if kind != Extension::KIND {
+            lengths().try_for_each(check_payload)?; // the others were checked without their subjects
+        }
         let cost = lengths().map(cost).sum();
         let name =
             |id| ctx.members.get(id).map_or_else(Arc::default, |it| it.identity.name.clone());
@@ -177,7 +227,9 @@ impl Group {
             let text = format!("{} has joined the group {:?} only to send", name(to), self.name);
             return Err(Error::new(ErrorCode::NotAvailable, text));
         }
-        let chosen = self.peers.iter().filter(|(id, _)| to.contains(**id));
+        let listed = to.listed().unwrap_or_default().iter();
+        let all = self.peers.iter().take(if to.listed().is_none() { usize::MAX } else { 0 });
+        let chosen = all.chain(listed.filter_map(|id| Some((id, self.peers.get(id)?))));
         let mut receivers = Receivers { ready: Vec::new(), full: Vec::new() };
         for (id, peer) in chosen.filter(|(_, peer)| peer.reads()) {
             let waits = is_call && peer.channel.sending.admits_call(cost) && !peer.is_stuck(now);

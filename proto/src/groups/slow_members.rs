@@ -29,12 +29,13 @@ impl Peer {
     pub(super) fn send_messages(
         &mut self,
         io: &mut Io<'_>,
+        kind: GroupFrameKind,
         payloads: &[Arc<[u8]>],
         ticket: Option<Ticket>,
     ) {
         let skipped =
             ticket.filter(|it| self.is_stuck(io.now) && io.calls.wait(*it) != Some(Wait::All));
-        let (kind, waiting) = (GroupFrameKind::Message, ticket.filter(|_| skipped.is_none()));
+        let waiting = ticket.filter(|_| skipped.is_none());
         self.channel.send(io.transport, io.ctx, io.now, kind, payloads, waiting);
         if let Some(ticket) = skipped.filter(|_| !payloads.is_empty()) {
             self.stop_waiting(io, ticket);
@@ -64,8 +65,8 @@ impl Peer {
     }
 
     /// Handles the report of the member that its application has no room for messages.
-    pub(super) fn on_full(&mut self, io: &mut Io<'_>) {
-        self.channel.sending.note_full(io.now);
+    pub(super) fn on_full(&mut self, io: &mut Io<'_>, delivered: u64) {
+        self.channel.sending.note_full(io.now, delivered);
         // Two members that send to each other inside of their handlers must not wait for each other.
         if self.channel.sending.has_room(0) {
             self.end_waits(io, |wait| wait == Wait::Reader);

@@ -8,12 +8,26 @@ use crate::ids::GroupId;
 use crate::limits;
 use crate::retransmit::Retransmit;
 use crate::time::Time;
+use crate::transport::extension::Extension;
 use crate::transport::frame::GroupFrameKind;
 use crate::transport::sending::{Sending, cost};
+
+/// The absent members for which a message is kept.
+#[derive(Clone, Copy)]
+pub(crate) enum AbsentAudience<'a> {
+    All,
+    /// Those with these instance ids.
+    Part(&'a [u64]),
+    /// For a message to a subject: all that can have subscribed meanwhile.
+    Subscribers {
+        includes_older: bool,
+    },
+}
 
 struct Absent {
     group: GroupId,
     instance: u64,
+    has_revision_2: bool,
     /// Until when messages are kept.
     until: Time,
     /// What waits for the member, with its numbering. `None` if it was too much or took too long.
@@ -33,7 +47,7 @@ impl Absent {
 /// What a member gets when it returns.
 pub(super) enum Returned {
     /// Everything that was sent meanwhile.
-    Complete(Sending),
+    Complete(Box<Sending>),
     /// The number of messages that it has missed.
     Missed(u64),
 }
@@ -44,12 +58,20 @@ pub(super) struct AbsentMembers(VecDeque<Absent>);
 
 impl AbsentMembers {
     /// Keeps what waits for a member that was declared dead. No call waits for it any more.
-    pub(super) fn add(&mut self, now: Time, group: GroupId, instance: u64, sending: Sending) {
+    pub(super) fn add(
+        &mut self,
+        now: Time,
+        group: GroupId,
+        instance: u64,
+        has_revision_2: bool,
+        sending: Sending,
+    ) {
         if self.0.len() >= limits::GROUP_FORMER_MEMBERS {
             self.0.pop_front();
         }
         let until = now + limits::GROUP_ABSENT;
-        let mut absent = Absent { group, instance, until, sending: None, missed: 0 };
+        let mut absent =
+            Absent { group, instance, has_revision_2, until, sending: None, missed: 0 };
         absent.sending = Some(sending.paused());
         if absent.sending.as_ref().is_some_and(is_too_much) {
             absent.give_up();
@@ -57,18 +79,27 @@ impl AbsentMembers {
         self.0.push_back(absent);
     }
 
-    /// Keeps messages for the absent members of a group: for all, or for those with these instance ids.
+    /// Keeps messages for the absent members of a group.
     pub(super) fn push(
         &mut self,
         now: Time,
         group: GroupId,
-        instances: Option<&[u64]>,
+        to: AbsentAudience<'_>,
         payloads: &[Arc<[u8]>],
         resend: Retransmit,
     ) {
         let is_meant = |absent: &&mut Absent| {
-            absent.group == group && instances.is_none_or(|some| some.contains(&absent.instance))
+            absent.group == group
+                && match to {
+                    AbsentAudience::All => true,
+                    AbsentAudience::Part(instances) => instances.contains(&absent.instance),
+                    AbsentAudience::Subscribers { includes_older } => {
+                        includes_older || absent.has_revision_2
+                    }
+                }
         };
+        let has_subject = matches!(to, AbsentAudience::Subscribers { .. });
+        let kind = if has_subject { Extension::KIND } else { GroupFrameKind::Message };
         for absent in self.0.iter_mut().filter(is_meant) {
             let added: usize = payloads.iter().map(|payload| cost(payload.len())).sum();
             match &mut absent.sending {
@@ -77,7 +108,8 @@ impl AbsentMembers {
                         && sending.queued_cost() + added <= limits::GROUP_ABSENT_BYTES =>
                 {
                     for payload in payloads {
-                        sending.push(GroupFrameKind::Message, Arc::clone(payload), None, resend);
+                        let (kind, payload) = kind.for_member(payload, absent.has_revision_2);
+                        sending.push(kind, payload, None, resend);
                     }
                 }
                 _ => {
@@ -94,7 +126,7 @@ impl AbsentMembers {
         let is_meant = |absent: &Absent| (absent.group, absent.instance) == (group, instance);
         let mut absent = self.0.remove(self.0.iter().position(is_meant)?)?;
         match absent.sending.take() {
-            Some(sending) if now < absent.until => Some(Returned::Complete(sending)),
+            Some(sending) if now < absent.until => Some(Returned::Complete(Box::new(sending))),
             sending => {
                 absent.sending = sending;
                 absent.give_up();
@@ -126,14 +158,14 @@ mod tests {
     const RESEND: Retransmit = Retransmit::every(Duration::from_millis(40)).starting_at(Time::ZERO);
 
     fn publish(absent: &mut AbsentMembers, now: Time, bytes: usize) {
-        absent.push(now, GroupId(1), None, &[vec![0; bytes].into()], RESEND);
+        absent.push(now, GroupId(1), AbsentAudience::All, &[vec![0; bytes].into()], RESEND);
     }
 
     #[test]
     fn a_member_that_returns_soon_gets_everything() {
         let mut absent = AbsentMembers::default();
-        absent.add(Time::ZERO, GroupId(1), 7, Sending::new(5));
-        absent.add(Time::ZERO, GroupId(2), 7, Sending::new(6));
+        absent.add(Time::ZERO, GroupId(1), 7, true, Sending::new(5));
+        absent.add(Time::ZERO, GroupId(2), 7, true, Sending::new(6));
         (0..3).for_each(|_| publish(&mut absent, Time::ZERO, 10));
         assert!(absent.take(Time::ZERO, GroupId(1), 8).is_none(), "another process");
         let Some(Returned::Complete(sending)) = absent.take(Time::ZERO, GroupId(1), 7) else {
@@ -146,9 +178,9 @@ mod tests {
     #[test]
     fn a_message_to_a_part_of_the_group_is_kept_only_for_that_part() {
         let mut absent = AbsentMembers::default();
-        absent.add(Time::ZERO, GroupId(1), 7, Sending::new(5));
-        absent.add(Time::ZERO, GroupId(1), 8, Sending::new(6));
-        absent.push(Time::ZERO, GroupId(1), Some(&[8]), &[Arc::default()], RESEND);
+        absent.add(Time::ZERO, GroupId(1), 7, true, Sending::new(5));
+        absent.add(Time::ZERO, GroupId(1), 8, true, Sending::new(6));
+        absent.push(Time::ZERO, GroupId(1), AbsentAudience::Part(&[8]), &[Arc::default()], RESEND);
         let kept = [7, 8].map(|instance| match absent.take(Time::ZERO, GroupId(1), instance) {
             Some(Returned::Complete(sending)) => sending.queued_messages(),
             _ => panic!("both were absent"),
@@ -164,15 +196,15 @@ mod tests {
             _ => panic!("it was away for too long, or missed too much"),
         };
         let mut absent = AbsentMembers::default();
-        absent.add(Time::ZERO, GroupId(1), 7, Sending::new(5));
+        absent.add(Time::ZERO, GroupId(1), 7, true, Sending::new(5));
         publish(&mut absent, Time::ZERO, 10);
         publish(&mut absent, long, 10);
         assert_eq!(missed(&mut absent, long), 2);
-        absent.add(Time::ZERO, GroupId(1), 7, Sending::new(5));
+        absent.add(Time::ZERO, GroupId(1), 7, true, Sending::new(5));
         (0..5).for_each(|_| publish(&mut absent, Time::ZERO, 1 << 20));
         assert_eq!(missed(&mut absent, Time::ZERO), 5);
         for instance in 0..2000 {
-            absent.add(Time::ZERO, GroupId(1), instance, Sending::new(instance));
+            absent.add(Time::ZERO, GroupId(1), instance, true, Sending::new(instance));
         }
         assert_eq!(absent.len(), limits::GROUP_FORMER_MEMBERS);
     }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use crate::api::event::GroupEvent;
 use crate::api::node::Node;
 use crate::limits;
+use crate::transport::extension::Extension;
 use crate::transport::frame::{GroupFrameHead, GroupFrameKind};
 
 /// Maximum length of a payload in a batch. A reader copies it while it has locked its queue.
@@ -19,6 +20,19 @@ pub struct GroupRun {
     first: u64,
     count: usize,
     length: usize,
+    payload_bytes: usize,
+}
+
+/// Splits the payload of a frame into its subject and the application's payload. Returns `None` if it is no message.
+#[inline]
+fn message(kind: GroupFrameKind, payload: &[u8]) -> Option<(Option<&str>, &[u8])> {
+    if kind == GroupFrameKind::Message {
+        return Some((None, payload));
+    }
+    match Extension::decode(payload).filter(|_| kind == Extension::KIND)? {
+        Extension::Message { subject, bytes } => Some((Some(subject), bytes)),
+        Extension::Request { .. } | Extension::Update(_) => None,
+    }
 }
 
 impl GroupRun {
@@ -26,15 +40,20 @@ impl GroupRun {
     #[must_use]
     pub fn find(bytes: &[u8]) -> Option<Self> {
         let first = GroupFrameHead::decode(bytes).ok()??.number;
-        let (mut count, mut rest) = (0, bytes);
-        while let Some((head, _, after)) = GroupFrameHead::split(rest)
-            && head.kind == GroupFrameKind::Message
+        let (mut count, mut payload_bytes, mut rest) = (0, 0, bytes);
+        while let Some((head, payload, after)) = GroupFrameHead::split(rest)
+            && let Some((_, payload)) = message(head.kind, payload)
             && head.length <= PAYLOAD_BYTES
             && first.checked_add(count as u64) == Some(head.number)
         {
-            (count, rest) = (count + 1, after);
+            (count, payload_bytes, rest) = (count + 1, payload_bytes + payload.len(), after);
         }
-        (count > 0).then_some(Self { first, count, length: bytes.len() - rest.len() })
+        (count > 0).then_some(Self {
+            first,
+            count,
+            length: bytes.len() - rest.len(),
+            payload_bytes,
+        })
     }
 
     pub(crate) const fn first(self) -> u64 {
@@ -59,7 +78,24 @@ impl GroupRun {
     /// Returns the total length of the payloads.
     #[must_use]
     pub const fn payload_bytes(self) -> usize {
-        self.length - self.count * GroupFrameHead::BYTES
+        self.payload_bytes
+    }
+
+    /// Returns whether the subjects of all messages are wanted. `frames` has the bytes in which this batch was found.
+    pub(crate) fn has_only(self, frames: &[u8], is_wanted: impl Fn(&str) -> bool) -> bool {
+        if self.length == self.payload_bytes + self.count * GroupFrameHead::BYTES {
+            return true; // none has a subject
+        }
+        let Some(mut rest) = frames.get(..self.length) else { return false };
+        let mut last = None;
+        while let Some((head, payload, after)) = GroupFrameHead::split(rest) {
+            let subject = message(head.kind, payload).and_then(|(subject, _)| subject);
+            if subject != last && !subject.is_none_or(&is_wanted) {
+                return false;
+            }
+            (last, rest) = (subject, after);
+        }
+        true
     }
 
     /// Returns the events of the messages. `frames` has the bytes in which this batch was found.
@@ -68,12 +104,18 @@ impl GroupRun {
         sender: Arc<Node>,
         frames: impl AsRef<[u8]> + Send + 'static,
     ) -> impl ExactSizeIterator<Item = GroupEvent> + Send + 'static {
-        let mut at = 0;
+        let (mut at, mut last) = (0, Arc::<str>::default());
         (0..self.count).map(move |_| {
             let frame = frames.as_ref().get(at..).and_then(GroupFrameHead::split);
-            let payload = frame.map_or(&[][..], |(_, payload, _)| payload);
-            at += GroupFrameHead::BYTES + payload.len();
-            GroupEvent::Message { sender: Arc::clone(&sender), bytes: payload.into() }
+            at += frame.map_or(0, |(head, ..)| GroupFrameHead::BYTES + head.length);
+            let parts = frame.and_then(|(head, payload, _)| message(head.kind, payload));
+            let (subject, bytes) = parts.unwrap_or_default();
+            let (sender, bytes) = (Arc::clone(&sender), bytes.into());
+            let Some(subject) = subject else { return GroupEvent::Message { sender, bytes } };
+            if *last != *subject {
+                last = subject.into();
+            }
+            GroupEvent::SubjectMessage { sender, subject: Arc::clone(&last), bytes }
         })
     }
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use crate::context::Context;
 use crate::ids::{ConnectionId, PeerRef, Ticket};
 use crate::time::Time;
+use crate::timers::Timer;
 use crate::transport::absent::Returned;
 use crate::transport::datagram::{FIRST_DELAY, first_copy, is_small};
 use crate::transport::frame::{GroupFrame, GroupFrameKind};
@@ -14,7 +15,12 @@ use crate::transport::sending::{Link, Sending};
 use crate::transport::{Numbering, Transport};
 use crate::wire::Status;
 
+/// Time for which a new member may not have heard of this node. It drops datagrams until then, whereas a connection
+/// introduces its sender.
+const GOSSIP_TIME: Duration = Duration::from_secs(1);
+
 pub(crate) struct Channel {
+    opened: Time,
     pub(super) peer: PeerRef,
     pub(super) group_name: Arc<str>,
     /// Instance id of the member. A restarted process gets another channel.
@@ -41,7 +47,7 @@ impl Channel {
         // Tokens start anew in a restarted process, whose instance id tells it apart.
         let epoch = ctx.next_token();
         let (sending, missed) = match transport.absent.take(now, peer.group, instance) {
-            Some(Returned::Complete(sending)) => (sending, 0),
+            Some(Returned::Complete(sending)) => (*sending, 0),
             Some(Returned::Missed(missed)) => (Sending::new(epoch), missed),
             None => (Sending::new(epoch), 0),
         };
@@ -49,6 +55,7 @@ impl Channel {
         let has_revision_2 = ctx.roles_of(peer.member).has_revision_2;
         (
             Self {
+                opened: now,
                 peer,
                 group_name,
                 instance,
@@ -100,7 +107,13 @@ impl Channel {
         let member = ctx.members.get(self.peer.member);
         let member = member.filter(|member| member.identity.instance == self.instance);
         if may_return && member.is_some_and(|member| member.status == Status::Dead) {
-            transport.absent.add(now, self.peer.group, self.instance, self.sending);
+            transport.absent.add(
+                now,
+                self.peer.group,
+                self.instance,
+                self.has_revision_2,
+                self.sending,
+            );
         }
         tickets
     }
@@ -138,14 +151,19 @@ impl Channel {
     ) {
         let Some((last, others)) = payloads.split_last() else { return };
         let (sending, resend) = (&mut self.sending, first_copy(ctx, now, self.peer.member));
+        sending.can_delay_acks = self.has_revision_2;
         let is_first = !sending.has_queued();
-        for payload in others {
-            sending.push(kind, Arc::clone(payload), None, resend);
-        }
-        sending.push(kind, Arc::clone(last), ticket, resend);
+        let mut push = |payload, ticket| {
+            let (kind, payload) = kind.for_member(payload, self.has_revision_2);
+            sending.push(kind, payload, ticket, resend);
+        };
+        others.iter().for_each(|payload| push(payload, None));
+        push(last, ticket);
         let goes_ahead = is_first && !matches!(sending.link, Link::Open(_));
         let is_small = is_first && others.is_empty() && is_small(ctx, last);
-        sending.postpone_connection(now, FIRST_DELAY, is_small);
+        let needs_connection =
+            kind.is_update(last) || self.has_revision_2 && now < self.opened + GOSSIP_TIME;
+        sending.postpone_connection(now, FIRST_DELAY, is_small && !needs_connection);
         if goes_ahead {
             sending.copy_at(now);
         }
@@ -159,6 +177,16 @@ impl Channel {
     /// Tells the member, before the next message, that it has missed `count` messages.
     pub(crate) fn send_missed(&mut self, ctx: &Context, now: Time, count: u64) {
         self.sending.push_missed(count, first_copy(ctx, now, self.peer.member));
+    }
+
+    /// Tells the member that it has missed an unknown number of messages.
+    pub(crate) fn send_missed_unknown(
+        &mut self,
+        transport: &mut Transport,
+        ctx: &mut Context,
+        now: Time,
+    ) {
+        self.send(transport, ctx, now, GroupFrameKind::Missed, &[0_u64.to_le_bytes().into()], None);
     }
 
     /// Decides about the frames from the number `first` on, whichever way they have arrived. Call
@@ -175,6 +203,41 @@ impl Channel {
     pub(crate) fn acknowledge_on(&mut self, transport: &mut Transport, connection: ConnectionId) {
         self.receiving.owes_ack = true;
         transport.connections.write(connection);
+    }
+
+    /// Acknowledges frames of this cost, which have arrived on the connection, as late as the member allows.
+    pub(crate) fn acknowledge_soon(
+        &mut self,
+        transport: &mut Transport,
+        ctx: &mut Context,
+        now: Time,
+        cost: usize,
+    ) {
+        self.receiving.owes_ack = true;
+        match self.receiving.pace.delay(now, cost) {
+            Some(until) => ctx.timers.arm_by(until, Timer::GroupAck(self.peer)),
+            None => self.flush_ack(transport),
+        }
+    }
+
+    pub(crate) fn ack_timer(&mut self, transport: &mut Transport, ctx: &mut Context, now: Time) {
+        if self.receiving.owes_ack {
+            self.acknowledge_soon(transport, ctx, now, 0);
+        }
+    }
+
+    fn flush_ack(&self, transport: &mut Transport) {
+        if let Some(connection) = self.receiving.connection.filter(|_| self.receiving.owes_ack) {
+            transport.connections.write(connection);
+        }
+    }
+
+    /// Handles the frame that allows or forbids delayed acknowledgements. Returns `None` for any other one.
+    pub(crate) fn on_pace(&mut self, transport: &mut Transport, frame: &GroupFrame) -> Option<()> {
+        (frame.kind == GroupFrameKind::Want && frame.number <= 1).then(|| {
+            self.receiving.pace.may_delay = frame.number == 1;
+            self.flush_ack(transport);
+        })
     }
 
     /// Tells the member that there is no room for its next frame.

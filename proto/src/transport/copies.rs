@@ -113,17 +113,19 @@ impl Channel {
         reply: &mut CopyReply,
     ) -> Arrival {
         let is_want = frame.kind == GroupFrameKind::Want;
+        let has_room = has_room && (self.is_receiving() || !frame.kind.is_update(&frame.payload));
         let arrival = match self.arrival(frame.number, has_room) {
             Arrival::Next | Arrival::NoRoom if is_want => Arrival::Duplicate,
             arrival @ (Arrival::Gap | Arrival::NoRoom) => return arrival,
             arrival @ (Arrival::Next | Arrival::Duplicate) => arrival,
         };
-        if is_want || frame.kind.is_request() {
+        let is_request = frame.kind.is_request(&frame.payload);
+        if is_want || is_request {
             self.receiving.copied = self.receiving.copied.max(frame.number);
             reply.requests.push(frame.number);
         }
         // The response to a new request acknowledges it.
-        reply.owes_ack |= !is_want && (!frame.kind.is_request() || arrival == Arrival::Duplicate);
+        reply.owes_ack |= !is_want && (!is_request || arrival == Arrival::Duplicate);
         arrival
     }
 

@@ -8,7 +8,7 @@
 //! | field | type | |
 //! | --- | --- | --- |
 //! | length | u32 | of the payload, at most 64 MiB |
-//! | kind | u8 | 1 message, 2 request, 3 acknowledgement, 4 answer, 5 refusal, 6 state, 8 no room, 9 missed messages, 10 request for the keys |
+//! | kind | u8 | 1 message, 2 request, 3 acknowledgement, 4 answer, 5 refusal, 6 state, 7 [pace](super::pace), 8 no room, 9 missed messages, 10 request for the keys, or an [extension](super::extension) |
 //! | number | u64 | |
 //! | payload | bytes | of a refusal: the reason, in UTF-8; of missed messages: their number, u64 |
 //!
@@ -31,6 +31,7 @@
 use std::sync::Arc;
 
 use crate::limits;
+use crate::transport::extension::Extension;
 use crate::wire::DecodeError;
 
 /// Purpose of a frame.
@@ -48,26 +49,23 @@ pub enum GroupFrameKind {
     Refusal = 5,
     /// The sender's state, a request for that of the receiver.
     State = 6,
-    /// The sender lacks the answer to the request with this number. Only in datagrams.
+    /// The sender lacks the answer to the request with this number. On a connection, it instead allows (1)
+    /// or forbids (0) delayed acknowledgements.
     Want = 7,
     /// The receiver's program has no room for messages after this number. The sender gets an
     /// [`Ack`](Self::Ack) when there is room again. Older members lack this kind and those below.
     Full = 8,
     /// The receiver has missed messages before this one. The payload is their number, a u64.
     Missed = 9,
-    /// A request for the keys that the receiver shares, which the engine answers.
+    /// A request for the keys that the receiver shares, which the engine answers. With a payload, it is a
+    /// frame of a later version, such as a message to a subject.
     Keys = 10,
 }
 
 impl GroupFrameKind {
-    /// Returns whether the receiver responds to a frame of this kind.
-    pub(crate) const fn is_request(self) -> bool {
-        matches!(self, Self::Request | Self::State | Self::Keys)
-    }
-
     /// Returns whether a frame of this kind takes the next number of its sender.
     pub(crate) const fn is_numbered(self) -> bool {
-        self.is_request() || matches!(self, Self::Message | Self::Missed)
+        matches!(self, Self::Message | Self::Request | Self::State | Self::Missed | Self::Keys)
     }
 
     const fn from_u8(number: u8) -> Option<Self> {
@@ -122,7 +120,8 @@ impl GroupFrameHead {
         let Some((number, _)) = rest.split_first_chunk::<8>() else { return Ok(None) };
         let kind = GroupFrameKind::from_u8(kind).ok_or(DecodeError::BadField("frame kind"))?;
         let length = usize::try_from(u32::from_le_bytes(*length)).unwrap_or(usize::MAX);
-        if length > limits::GROUP_MESSAGE_BYTES {
+        let subject = if kind == Extension::KIND { Extension::HEAD_BYTES } else { 0 };
+        if length > limits::GROUP_MESSAGE_BYTES + subject {
             return Err(DecodeError::Oversized);
         }
         Ok(Some(Self { kind, number: u64::from_le_bytes(*number), length }))

@@ -14,10 +14,12 @@ mod channel;
 mod connections;
 mod copies;
 mod datagram;
+mod extension;
 mod frame;
 mod kept_answers;
 mod link;
 mod opening;
+mod pace;
 mod receiving;
 mod sending;
 mod stall;
@@ -34,11 +36,13 @@ use absent::AbsentMembers;
 use connections::Connections;
 use kept_answers::KeptAnswers;
 
+pub(crate) use absent::AbsentAudience;
 pub use batch::GroupRun;
 pub(crate) use channel::Channel;
 pub use connections::{GroupAction, GroupFlow};
 pub(crate) use copies::CopyReply;
 pub(crate) use datagram::{Copied, Copies};
+pub(crate) use extension::Extension;
 pub use frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
 pub(crate) use opening::{Opening, is_opening, offers_aes, read as read_opening};
 pub(crate) use receiving::Arrival;
@@ -99,17 +103,16 @@ impl Transport {
         self.absent.len()
     }
 
-    /// Keeps messages for the members of a group that were declared dead: for all, or for those with these
-    /// instance ids.
+    /// Keeps messages for the members of a group that were declared dead.
     pub(crate) fn keep_for_absent(
         &mut self,
         ctx: &Context,
         now: Time,
         group: GroupId,
-        instances: Option<&[u64]>,
+        to: AbsentAudience<'_>,
         payloads: &[Arc<[u8]>],
     ) {
-        self.absent.push(now, group, instances, payloads, datagram::first_copy(ctx, now, SELF));
+        self.absent.push(now, group, to, payloads, datagram::first_copy(ctx, now, SELF));
     }
 
     /// Forgets the absent members of a group that this node has left.

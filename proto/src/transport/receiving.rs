@@ -7,6 +7,7 @@ use crate::ids::ConnectionId;
 use crate::limits;
 use crate::time::Time;
 use crate::transport::frame::{GroupFrame, GroupFrameKind};
+use crate::transport::pace::AckPace;
 use crate::transport::sending::cost;
 
 /// What to do with a received frame. Frames of connections, runs and datagrams follow the same rule.
@@ -40,6 +41,7 @@ pub(super) struct Receiving {
     pub(super) connection: Option<ConnectionId>,
     /// Whether an acknowledgement must be sent.
     pub(super) owes_ack: bool,
+    pub(super) pace: AckPace,
     /// Whether the sender must learn that the program has no room for its messages.
     pub(super) owes_full: bool,
     /// Number of the last request that came as a datagram. Answers up to this one are sent as
@@ -68,6 +70,7 @@ impl Receiving {
     pub(super) fn mark_delivered(&mut self, first: u64, count: usize) {
         debug_assert_eq!(self.arrival(first, true), Arrival::Next, "frames are delivered in order");
         self.delivered = self.delivered.saturating_add(count as u64);
+        self.owes_full = false; // the report would name a frame after which the queue was not full
     }
 
     /// Begins a connection, and counts anew if the sender does. Returns the connection that it
@@ -82,6 +85,7 @@ impl Receiving {
     ) -> Option<ConnectionId> {
         self.count_from(epoch, delivered);
         self.owes_ack = false; // the answer to the request has the number
+        self.pace = AckPace::default();
         self.connection.replace(connection)
     }
 

@@ -1,7 +1,7 @@
 //! The frames that a channel sends, in order and until the member has acknowledged them.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use crate::ids::{ConnectionId, Ticket};
@@ -10,6 +10,7 @@ use crate::retransmit::Retransmit;
 use crate::sorted::SortedMap;
 use crate::time::Time;
 use crate::transport::frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
+use crate::transport::pace::DelayPermit;
 
 /// Number of waiting calls up to which a program counts as one that waits for each call. Its messages are
 /// accepted beyond [`limits::GROUP_QUEUE_BYTES`].
@@ -49,9 +50,9 @@ impl Item {
     /// Returns the number of messages that the member misses if it does not get this item.
     fn messages(&self) -> u64 {
         if self.kind == GroupFrameKind::Missed {
-            return read_missed(&self.payload).unwrap_or(0);
+            return read_missed(&self.payload).unwrap_or(0).max(1); // 0 is an unknown number
         }
-        u64::from(self.kind == GroupFrameKind::Message)
+        u64::from(self.kind.is_message(&self.payload))
     }
 }
 
@@ -86,12 +87,19 @@ pub(crate) struct Sending {
     /// Deadline of the timer for datagrams.
     pub(super) copies_at: Option<Time>,
     full_since: Option<Time>,
+    /// The last frame that the member had delivered when it reported a full queue.
+    full_after: Option<u64>,
     /// Number of connections that have stalled since the last new acknowledgement.
     pub(super) stalls: u8,
     /// Number of calls that wait for an acknowledgement.
     calls: usize,
     /// Sum of [`cost`] of the messages at the front of the queue whose calls have returned early.
     released: usize,
+    /// Whether the member understands a permit to delay acknowledgements.
+    pub(super) can_delay_acks: bool,
+    permit: DelayPermit,
+    /// The number of the last message for whose acknowledgement a call waits.
+    last_awaited: u64,
 }
 
 impl Sending {
@@ -107,9 +115,13 @@ impl Sending {
             resend: None,
             copies_at: None,
             full_since: None,
+            full_after: None,
             stalls: 0,
             calls: 0,
             released: 0,
+            can_delay_acks: false,
+            last_awaited: 0,
+            permit: DelayPermit::NONE,
         }
     }
 
@@ -132,8 +144,24 @@ impl Sending {
         self.full_since
     }
 
-    pub(crate) fn note_full(&mut self, now: Time) {
+    pub(crate) fn note_full(&mut self, now: Time, delivered: u64) {
         self.full_since.get_or_insert(now);
+        self.full_after = Some(delivered);
+    }
+
+    /// Whether the member has reported a full queue, and has acknowledged no later frame.
+    pub(crate) fn is_held(&self) -> bool {
+        self.full_since.is_some() && self.full_after == Some(self.acknowledged)
+    }
+
+    /// The number that the next queued frame gets.
+    pub(crate) fn next_number(&self) -> u64 {
+        self.acknowledged + self.queue.len() as u64 + 1
+    }
+
+    /// The number of requests without a response.
+    pub(crate) const fn load(&self) -> usize {
+        self.asked.len()
     }
 
     /// Whether a call may add messages of this total [`cost`] to a full queue, and wait.
@@ -163,8 +191,12 @@ impl Sending {
         }
         self.cost += cost(payload.len());
         self.calls += usize::from(ticket.is_some());
+        let is_request = kind.is_request(&payload);
+        if ticket.is_some() && !is_request {
+            self.last_awaited = self.next_number();
+        }
         self.queue.push_back(Item { kind, payload, ticket });
-        if let Some(ticket) = ticket.filter(|_| kind.is_request()) {
+        if let Some(ticket) = ticket.filter(|_| is_request) {
             let number = self.acknowledged + self.queue.len() as u64;
             self.asked.insert(number, Question { ticket, resend });
         }
@@ -257,7 +289,18 @@ impl Sending {
 
     /// Does the same as [`next_frame`](Self::next_frame), and lends the payload.
     pub(super) fn next_parts(&mut self) -> Option<(GroupFrameHead, &Arc<[u8]>)> {
+        static EMPTY: LazyLock<Arc<[u8]>> = LazyLock::new(Arc::default);
         let Item { kind, payload, .. } = self.queue.get(self.written)?;
+        // A response acknowledges its request. Updates of subjects have no call, but are awaited.
+        let is_awaited = !self.can_delay_acks
+            || self.acknowledged + (self.written as u64) < self.last_awaited
+            || kind.is_update(payload);
+        if let Some(number) = self.permit.before(is_awaited) {
+            return Some((
+                GroupFrameHead { kind: GroupFrameKind::Want, number, length: 0 },
+                &EMPTY,
+            ));
+        }
         self.written += 1;
         let number = self.acknowledged + self.written as u64;
         Some((GroupFrameHead { kind: *kind, number, length: payload.len() }, payload))
@@ -310,7 +353,7 @@ impl Sending {
 
     /// Writes all unacknowledged messages again, to a new connection.
     pub(super) const fn rewind(&mut self) {
-        self.written = 0;
+        (self.written, self.permit) = (0, DelayPermit::NONE);
     }
 
     /// Removes the messages up to `number`, and returns the calls that waited for them. Returns
@@ -356,7 +399,7 @@ impl Sending {
         let (mut ended, mut front) = (Vec::new(), 0);
         for item in &mut self.queue {
             front += cost(item.payload.len());
-            if item.kind == GroupFrameKind::Message
+            if item.kind.is_message(&item.payload)
                 && let Some(ticket) = item.ticket.take_if(|ticket| ends(*ticket))
             {
                 ended.push(ticket);

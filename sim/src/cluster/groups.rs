@@ -260,7 +260,7 @@ impl Cluster {
         Ok((node.to_owned(), membership.id))
     }
 
-    fn in_group<T>(
+    pub(super) fn in_group<T>(
         &mut self,
         group: Group,
         call: impl FnOnce(&mut Engine, Time, u64) -> Result<T>,
@@ -269,7 +269,7 @@ impl Cluster {
         self.command(&node, |engine, now| call(engine, now, id))
     }
 
-    fn ask_in_group(
+    pub(super) fn ask_in_group(
         &mut self,
         group: Group,
         call: impl FnOnce(&mut Engine, Time, u64, u64) -> Result<()>,

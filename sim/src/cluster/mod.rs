@@ -10,6 +10,7 @@ mod groups;
 mod jobs;
 mod options;
 mod story;
+mod subjects;
 mod work;
 
 use std::collections::{BTreeMap, VecDeque};

@@ -18,8 +18,8 @@ use crate::members::{MemberId, SELF};
 use crate::output::StreamFailure;
 use crate::time::Time;
 use crate::transport::{
-    Copied, Copies, FrameSink, GroupAction, GroupFlow, GroupFrame, GroupRun, is_opening,
-    offers_aes, read_opening,
+    Copied, Copies, FrameSink, GroupAction, GroupFlow, GroupFrame, GroupFrameKind, GroupRun,
+    is_opening, offers_aes, read_opening,
 };
 use crate::wire::Message;
 use crate::wire::roles::RoleRecord;
@@ -212,10 +212,12 @@ impl Engine {
     ) -> Result<()> {
         let to = self.audience(to)?;
         let call = Some(Call { ticket: Ticket(ticket), timeout });
-        self.send_in_group(now, GroupId(group), |group, io| group.send(io, to, payloads, call))
+        self.send_in_group(now, GroupId(group), |group, io| {
+            group.sender().send(io, to, payloads, call)
+        })
     }
 
-    fn send_in_group(
+    pub(super) fn send_in_group(
         &mut self,
         now: Time,
         group: GroupId,
@@ -231,7 +233,7 @@ impl Engine {
     /// Those of [`send_to_group`](Self::send_to_group).
     pub fn post_to_group(&mut self, now: Time, group: u64, payloads: &[Arc<[u8]>]) -> Result<()> {
         self.send_in_group(now, GroupId(group), |group, io| {
-            group.send(io, Audience::All, payloads, None)
+            group.sender().send(io, Audience::All, payloads, None)
         })
     }
 
@@ -251,9 +253,10 @@ impl Engine {
         let mut part: Vec<_> =
             names.iter().filter_map(|name| self.ctx.members.find(name)).collect();
         part.sort_unstable();
+        part.dedup();
         let call = call.map(|(ticket, timeout)| Call { ticket: Ticket(ticket), timeout });
         self.send_in_group(now, GroupId(group), |group, io| {
-            group.send(io, Audience::Part(&part), payloads, call)
+            group.sender().send(io, Audience::Part(&part), payloads, call)
         })
     }
 
@@ -281,7 +284,7 @@ impl Engine {
     ) -> Result<()> {
         let to = self.audience(to)?;
         self.send_in_group(now, GroupId(group), |group, io| {
-            group.ask(io, to, payload, Ticket(ticket), timeout)
+            group.sender().ask(io, to, GroupFrameKind::Request, payload, Ticket(ticket), timeout)
         })
     }
 
@@ -437,10 +440,33 @@ impl Engine {
     /// Returns `None` and changes nothing if the frames must be passed to
     /// [`handle_group_frame`](Self::handle_group_frame) instead.
     pub fn handle_group_run(&mut self, token: u64, batch: GroupRun) -> Option<(u64, Arc<Node>)> {
+        self.on_group_batch(None, token, batch, &[])
+    }
+
+    /// Does the same as [`handle_group_run`](Self::handle_group_run), and also accepts messages to subjects.
+    /// `frames` has the bytes in which the batch was found.
+    pub(crate) fn handle_group_batch(
+        &mut self,
+        now: Time,
+        token: u64,
+        batch: GroupRun,
+        frames: &[u8],
+    ) -> Option<(u64, Arc<Node>)> {
+        self.on_group_batch(Some(now), token, batch, frames)
+    }
+
+    fn on_group_batch(
+        &mut self,
+        now: Option<Time>,
+        token: u64,
+        batch: GroupRun,
+        frames: &[u8],
+    ) -> Option<(u64, Arc<Node>)> {
         if !self.ctx.notices.is_empty() {
             return None; // the messages would overtake these
         }
-        let (group, sender) = self.groups.on_batch(&mut self.ctx, ConnectionId(token), batch)?;
+        let (group, sender) =
+            self.groups.on_batch(&mut self.ctx, now, ConnectionId(token), batch, frames)?;
         Some((group.0, sender))
     }
 }

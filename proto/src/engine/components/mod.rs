@@ -14,6 +14,7 @@ mod key_rotation;
 mod links;
 mod machine;
 mod quorum;
+mod subjects;
 mod tasks;
 mod unicast;
 mod will;

@@ -1,0 +1,56 @@
+//! Delayed acknowledgements. One for each message would double the packets and the wake-ups of a sender.
+//!
+//! While nothing waits for acknowledgements, a sender allows the receiver to delay them: it writes a frame of kind 7
+//! with the number 1 to its connection, and revokes that with the number 0. The receiver then acknowledges with
+//! each response, and otherwise once per [`INTERVAL`]. Members of version 0.1.0 get no such frames.
+
+use std::time::Duration;
+
+use crate::time::Time;
+
+/// Far enough below the 40 ms after which a sender retransmits.
+const INTERVAL: Duration = Duration::from_millis(20);
+/// Cost of received frames from which they are acknowledged immediately, so that the sender frees them.
+const BYTES: usize = 256 << 10;
+/// Number of consecutive frames without a waiting call after which delays are allowed.
+const STREAK: u8 = 8;
+
+/// The sender's side.
+pub(super) struct DelayPermit {
+    streak: u8,
+    /// Whether the current connection has allowed delays.
+    is_given: bool,
+}
+
+impl DelayPermit {
+    pub(super) const NONE: Self = Self { streak: 0, is_given: false };
+
+    /// Must be called before each frame is written. Returns the number of a frame of kind 7 that must precede it.
+    pub(super) fn before(&mut self, is_awaited: bool) -> Option<u64> {
+        self.streak = if is_awaited { 0 } else { self.streak.saturating_add(1) };
+        let allows = self.streak > STREAK;
+        (std::mem::replace(&mut self.is_given, allows) != allows).then_some(allows.into())
+    }
+}
+
+/// The receiver's side.
+#[derive(Default)]
+pub(super) struct AckPace {
+    pub(super) may_delay: bool,
+    /// The earliest time of the next acknowledgement without a response.
+    next: Time,
+    /// Cost of the frames since the last acknowledgement.
+    cost: usize,
+}
+
+impl AckPace {
+    /// Counts received frames. Returns until when their acknowledgement can wait, or `None` if it is due.
+    pub(super) fn delay(&mut self, now: Time, cost: usize) -> Option<Time> {
+        self.cost += cost;
+        if self.may_delay && now < self.next && self.cost < BYTES {
+            return Some(self.next);
+        }
+        (self.next, self.cost) = (now + INTERVAL, 0);
+        None
+    }
+}
