@@ -19,7 +19,7 @@ use crate::serve::Serving;
 use crate::shared::Shared;
 use crate::shared::calls::{Call, Reply};
 use crate::shared::waiters::Wanted;
-use seafoam_proto::unstable::EngineExt;
+use seafoam_proto::unstable::{EngineExt, SubjectCall};
 use seafoam_proto::{Engine, Time};
 
 /// This program's membership in a group: processes that run the same service, for example.
@@ -113,7 +113,7 @@ impl Cluster {
     /// # Errors
     /// Those of [`group`](Self::group).
     pub fn group_with(&self, name: &str, options: GroupOptions) -> Result<Group> {
-        self.join_group(name, Some(options))
+        self.join_group(name, Some(options), true)
     }
 
     /// Joins a group only to send messages and requests.
@@ -124,11 +124,26 @@ impl Cluster {
     /// # Errors
     /// The same as [`group`](Self::group).
     pub fn group_for_sending(&self, name: &str) -> Result<Group> {
-        self.join_group(name, None)
+        self.join_group(name, None, false)
     }
 
-    /// `reader` has the options of a program that reads.
-    fn join_group(&self, name: &str, reader: Option<GroupOptions>) -> Result<Group> {
+    /// Joins a group as a sender that can also subscribe and watch presence. Members send it no requests and no
+    /// messages without a subject, so that `seafoam subscribe` does not disturb a service.
+    #[doc(hidden)]
+    pub fn group_for_observing(&self, name: &str) -> Result<Group> {
+        let group = self.join_group(name, None, true)?;
+        self.shared
+            .with_engine(|engine, now| engine.subject_call(now, group.id, SubjectCall::Observe))?;
+        Ok(group)
+    }
+
+    /// `reader` has the options of an application that reads everything.
+    fn join_group(
+        &self,
+        name: &str,
+        reader: Option<GroupOptions>,
+        has_events: bool,
+    ) -> Result<Group> {
         let shared = &self.shared;
         let (id, queue) = shared.with_engine(|engine, now| {
             let id = match reader {
@@ -139,7 +154,7 @@ impl Cluster {
             let queue = Arc::new(queue_of(id, Arc::downgrade(shared)));
             shared.leaving.add_group(id);
             let shares_state = reader.is_some_and(|options| options.shares_state);
-            shared.inboxes.open(id, Arc::clone(&queue), reader.is_some(), shares_state);
+            shared.inboxes.open(id, Arc::clone(&queue), has_events, shares_state);
             Ok((id, queue))
         })?;
         let events = Arc::new(Events { queue, hub: Arc::clone(&shared.hub) });

@@ -32,6 +32,8 @@ pub(super) struct Routing {
     pub(super) is_active: bool,
     /// Whether members of version 0.1.0 get all messages to subjects.
     pub(super) includes_older: bool,
+    /// Whether the application reads subjects and presence although it has joined only to send.
+    pub(super) observes: bool,
     /// Calls that wait until the members have a version of this node's log, the oldest one first.
     pub(super) changes: VecDeque<(u64, Ticket)>,
     /// Calls that wait for the snapshots of members.
@@ -95,18 +97,18 @@ impl Routing {
     }
 
     /// Returns the subscriber with the fewest unanswered requests of this node, preferring healthy ones. Equal ones
-    /// take turns.
-    fn choose(&mut self, peers: &mut SortedMap<MemberId, Peer>, subject: &str) -> Option<MemberId> {
+    /// take turns, in an order that depends on `salt`, so that senders do not all begin with the same one.
+    fn choose(
+        &mut self,
+        peers: &mut SortedMap<MemberId, Peer>,
+        subject: &str,
+        salt: u64,
+    ) -> Option<MemberId> {
         let subscribers = self.subjects.subscribers(subject).filter_map(|id| peers.get(&id));
-        let chosen = subscribers.min_by_key(|peer| {
+        let chosen = subscribers.filter(|peer| peer.reads()).min_by_key(|peer| {
             let sending = &peer.channel.sending;
             let is_in_trouble = peer.suspected_since.is_some() || sending.full_since().is_some();
-            (
-                is_in_trouble,
-                sending.load(),
-                peer.last_chosen,
-                sending.progress().0 ^ peer.channel.instance(),
-            )
+            (is_in_trouble, sending.load(), peer.last_chosen, peer.channel.instance() ^ salt)
         });
         let id = chosen?.id();
         self.requests += 1;
@@ -218,7 +220,8 @@ impl Router<'_> {
     pub(super) fn try_query(&mut self, io: &mut Io<'_>, query: &Query) -> Result<bool> {
         let Query { ticket, subject, request } = query;
         if let Some((payload, until)) = request
-            && let Some(id) = self.routing.choose(self.sender.peers, subject)
+            && let Some(id) =
+                self.routing.choose(self.sender.peers, subject, u64::from(io.ctx.short_id()) << 32)
         {
             let timeout = until.since(io.now);
             return self

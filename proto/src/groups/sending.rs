@@ -231,7 +231,8 @@ impl Sender<'_> {
         let all = self.peers.iter().take(if to.listed().is_none() { usize::MAX } else { 0 });
         let chosen = all.chain(listed.filter_map(|id| Some((id, self.peers.get(id)?))));
         let mut receivers = Receivers { ready: Vec::new(), full: Vec::new() };
-        for (id, peer) in chosen.filter(|(_, peer)| peer.reads()) {
+        let has_subscribed = matches!(to, Audience::Subscribers { .. });
+        for (id, peer) in chosen.filter(|(_, peer)| has_subscribed || peer.reads()) {
             let waits = is_call && peer.channel.sending.admits_call(cost) && !peer.is_stuck(now);
             if peer.channel.sending.has_room(cost) || waits {
                 receivers.ready.push(*id);

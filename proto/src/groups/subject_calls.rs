@@ -6,6 +6,7 @@ use std::time::Duration;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::groups::group::Io;
 use crate::groups::left;
+use crate::groups::peer::Peer;
 use crate::groups::routing::{Query, Router};
 use crate::groups::sending::{Audience, Call, check_payload};
 use crate::ids::Ticket;
@@ -20,15 +21,42 @@ use crate::transport::Extension;
 #[derive(Clone, Copy, Debug)]
 #[allow(missing_docs)]
 pub enum SubjectCall<'a> {
-    Subscribe { pattern: &'a str, ticket: u64 },
-    Unsubscribe { pattern: &'a str },
-    Request { subject: &'a str, bytes: &'a [u8], ticket: u64, timeout: Duration },
-    Announce { subject: &'a str, key: &'a str, value: &'a [u8], ticket: u64 },
-    Withdraw { subject: &'a str, key: &'a str },
-    List { pattern: &'a str, ticket: u64 },
-    Watch { pattern: &'a str },
-    Unwatch { pattern: &'a str },
+    Subscribe {
+        pattern: &'a str,
+        ticket: u64,
+    },
+    Unsubscribe {
+        pattern: &'a str,
+    },
+    Request {
+        subject: &'a str,
+        bytes: &'a [u8],
+        ticket: u64,
+        timeout: Duration,
+    },
+    Announce {
+        subject: &'a str,
+        key: &'a str,
+        value: &'a [u8],
+        ticket: u64,
+    },
+    Withdraw {
+        subject: &'a str,
+        key: &'a str,
+    },
+    List {
+        pattern: &'a str,
+        ticket: u64,
+    },
+    Watch {
+        pattern: &'a str,
+    },
+    Unwatch {
+        pattern: &'a str,
+    },
     IncludeOlderMembers,
+    /// Lets a member that only sends subscribe and watch. It still gets no requests.
+    Observe,
 }
 
 /// A valid message to a subject. It is encoded before the engine is locked.
@@ -61,6 +89,7 @@ impl Router<'_> {
             SubjectCall::Watch { pattern } => subjects.watch(pattern)?,
             SubjectCall::Unwatch { pattern } => subjects.unwatch(pattern)?,
             SubjectCall::IncludeOlderMembers => self.routing.includes_older = true,
+            SubjectCall::Observe => self.routing.observes = true,
             SubjectCall::List { pattern, ticket } => {
                 drop(subjects.entries(pattern)?);
                 return self.query(
@@ -91,7 +120,10 @@ impl Router<'_> {
             && matches!(call, Subscribe { .. } | Announce { .. } | Watch { .. } | List { .. })
         {
             return Err(left());
-        } else if self.only_sends && matches!(call, Subscribe { .. } | Watch { .. }) {
+        } else if self.only_sends
+            && !self.routing.observes
+            && matches!(call, Subscribe { .. } | Watch { .. })
+        {
             let text = format!(
                 "this application has joined the group {name:?} only to send, so it cannot subscribe or watch"
             );
@@ -149,7 +181,8 @@ impl Router<'_> {
     ) -> Result<()> {
         self.activate(io);
         let mut members = Vec::new();
-        if self.routing.subjects.route(message.subject, &mut members) {
+        let reads = |id| self.sender.peers.get(&id).is_some_and(Peer::reads);
+        if self.routing.subjects.route(message.subject, reads, &mut members) {
             self.advance(io, None);
         }
         // Members send no updates to a node that leaves.
@@ -159,7 +192,7 @@ impl Router<'_> {
                 self.sender.peers.values().filter(|it| {
                     if it.channel.has_revision_2 { is_leaving } else { includes_older }
                 });
-            members.extend(unfiltered.map(|peer| peer.id()));
+            members.extend(unfiltered.filter(|peer| peer.reads()).map(Peer::id));
         }
         members.sort_unstable();
         members.dedup();

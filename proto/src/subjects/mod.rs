@@ -39,8 +39,9 @@ struct Replica {
     instance: u64,
     outbound: Outbound,
     inbound: Inbound,
-    /// [`Subjects::published`] at the member's last two complete updates, the older one first.
-    published_at: [u64; 2],
+    /// Whether this node has filtered a message by the member's last complete update (bit 0), and by the one
+    /// before that (bit 1).
+    filtered: u8,
 }
 
 /// What the group knows of a member.
@@ -64,8 +65,6 @@ pub(crate) struct Subjects {
     replicas: SortedMap<MemberId, Replica>,
     /// Former members, the oldest one first. One that was only cut off still filters by what it knew.
     former: VecDeque<Replica>,
-    /// Number of messages that this node has sent to subjects.
-    published: u64,
 }
 
 /// Calls of the application. Each fails with `invalid_config` for an invalid subject, and with `busy` at a limit.
@@ -140,12 +139,20 @@ impl Subjects {
     }
 
     /// Adds the members that must get a message to `receivers`, possibly twice. Returns whether an update is due.
-    pub(crate) fn route(&mut self, subject: &str, receivers: &mut Vec<MemberId>) -> bool {
-        self.published += 1;
+    pub(crate) fn route(
+        &mut self,
+        subject: &str,
+        reads: impl Fn(MemberId) -> bool,
+        receivers: &mut Vec<MemberId>,
+    ) -> bool {
         receivers.extend(self.tables.routes.subscribers(subject));
         let mut polls = false;
-        for (id, replica) in self.replicas.iter_mut().filter(|(_, it)| !it.inbound.is_current()) {
-            receivers.push(*id);
+        for (id, replica) in self.replicas.iter_mut() {
+            if replica.inbound.is_current() {
+                replica.filtered |= 1;
+                continue;
+            }
+            receivers.extend(reads(*id).then_some(*id));
             if replica.inbound.take_poll() {
                 replica.outbound.owe(flags::POLL);
                 polls = true;
@@ -158,11 +165,11 @@ impl Subjects {
     pub(crate) fn add_member(&mut self, now: Time, id: MemberId, instance: u64) {
         self.replicas.get_or_insert_with(id, || {
             let position = self.former.iter().position(|it| it.instance == instance);
-            let (outbound, published_at) = match position.and_then(|it| self.former.remove(it)) {
-                Some(former) => (former.outbound.resumed(self.subscribed), former.published_at),
-                None => (Outbound::new(), [self.published; 2]),
+            let (outbound, filtered) = match position.and_then(|it| self.former.remove(it)) {
+                Some(former) => (former.outbound.resumed(self.subscribed), former.filtered),
+                None => (Outbound::new(), 0),
             };
-            Replica { instance, outbound, inbound: Inbound::new(id, now), published_at }
+            Replica { instance, outbound, inbound: Inbound::new(id, now), filtered }
         });
     }
 
@@ -195,11 +202,11 @@ impl Subjects {
         replica.outbound.owe(if has(flags::NEW) { flags::RESET } else { 0 });
         replica.outbound.owe(if has(flags::POLL) { flags::COMPLETE } else { 0 });
         // The call gave up on the previous update, so the one before that was the last in time.
-        let [in_time, previous] = replica.published_at;
+        let has_missed = has(flags::LATE) && replica.filtered & 0b11 != 0;
         if has(flags::COMPLETE) {
-            replica.published_at = [previous, self.published];
+            replica.filtered <<= 1;
         }
-        Some(has(flags::LATE) && self.published > in_time)
+        Some(has_missed)
     }
 
     /// Returns the update that is due for a member, which the caller sends as the frame `next_number`.

@@ -173,9 +173,11 @@ impl Sending {
         self.calls < FEW_CALLS || pending + cost <= limits::GROUP_QUEUE_BYTES
     }
 
-    /// Whether there is room for messages of this total [`cost`]. An empty queue has room for any.
+    /// Whether there is room for messages of this total [`cost`]. A queue without frames of the
+    /// application has room for any.
     pub(crate) fn has_room(&self, cost: usize) -> bool {
-        self.queue.is_empty() || self.cost + cost <= limits::GROUP_QUEUE_BYTES
+        self.cost + cost <= limits::GROUP_QUEUE_BYTES
+            || self.queue.iter().all(|it| it.kind.is_update(&it.payload))
     }
 
     /// Queues a message. `resend` says when it is sent as a datagram if nothing is queued before it.

@@ -12,6 +12,7 @@ mod farewell;
 mod forget;
 mod group_batches;
 mod group_copies;
+mod group_revision;
 mod group_slow;
 mod group_stalls;
 mod groups;

@@ -11,7 +11,7 @@ const LONG: Duration = Duration::from_secs(20);
 
 /// Starts nodes that know each other and are all in the group "chat". Returns the id of the group
 /// on each node.
-fn chat(seed: u64, count: usize) -> (World, Vec<u64>) {
+pub(crate) fn chat(seed: u64, count: usize) -> (World, Vec<u64>) {
     let mut world = World::new(seed, Config::new());
     world.start_many(count);
     assert!(world.run_until(LONG, World::is_whole));
@@ -20,7 +20,7 @@ fn chat(seed: u64, count: usize) -> (World, Vec<u64>) {
     (world, groups)
 }
 
-fn join(world: &mut World, node: usize) -> u64 {
+pub(crate) fn join(world: &mut World, node: usize) -> u64 {
     match world.command(node, |engine, now| engine.join_group(now, "chat", false)) {
         Some(Ok(group)) => group,
         refused => panic!("node {node} did not join: {refused:?}"),

@@ -38,6 +38,8 @@ mod ordering;
 mod relist;
 mod scenarios;
 mod sealed;
+mod subject_faults;
+mod subjects;
 mod swarm;
 mod validity;
 mod watches;

@@ -1,5 +1,5 @@
 //! The target `groups`: a known member opens connections, sends frames and batches, changes its roles, and
-//! sends messages about work, wills, claims, tasks and the leases of jobs.
+//! sends messages about subjects, work, wills, claims, tasks and the leases of jobs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,13 +11,14 @@ use seafoam_proto::{Config, GroupFlow, GroupFrame, GroupFrameKind, GroupRun, Str
 use crate::calls;
 use crate::packets::{self, encode, home, speaker};
 use crate::source::Source;
+use crate::subjects;
 use crate::tag;
 use crate::world::World;
 
 /// Maximum number of steps in one run.
 const LONGEST: usize = 200;
 const ROLES: [&str; 9] =
-    ["g ~", "g+ ~", "g+? ~", "g!=000001 ~", "g=000002*1 ~", "g> ~", "g", "", "#"];
+    ["g & ~", "g+ ~", "g+? & ~", "g!=000001 ~", "g=000002*1 ~", "g> ~", "g", "", "#"];
 /// The message kinds of work, wills, claims, registers and the leases of jobs.
 const KINDS: [u8; 12] = [38, 39, 50, 51, 52, 53, 54, 55, 56, 57, 62, 63];
 
@@ -154,7 +155,15 @@ impl Player<'_> {
     }
 
     fn frame(&mut self, kind: GroupFrameKind, number: u64) -> GroupFrame {
-        GroupFrame { kind, number, payload: vec![1; self.source.pick(&[8, 0, 3, 2000])].into() }
+        let length = self.source.pick(&[8, 0, 3, 2000]);
+        if matches!(kind, GroupFrameKind::Message | GroupFrameKind::Keys) && length == 3 {
+            return GroupFrame {
+                kind: GroupFrameKind::Keys,
+                number,
+                payload: subjects::payload(&mut self.source).into(),
+            };
+        }
+        GroupFrame { kind, number, payload: vec![1; length].into() }
     }
 
     fn send_frame(&mut self) {
@@ -243,11 +252,14 @@ impl Player<'_> {
         let payload: Arc<[u8]> = vec![2; self.source.pick(&[5, 3000])].into();
         let keys = ["a", "b", "c"].map(Arc::from)[..self.source.below(4)].to_vec();
         let second = Duration::from_secs(1);
+        if matches!(choice, 1 | 4) {
+            return subjects::call(&mut self.source, &mut self.world);
+        }
         let joined = self.world.call(|engine, now| {
             match choice {
-                0 | 1 => engine.send_to_group(now, (group, None), &[payload], ticket),
+                0 => engine.send_to_group(now, (group, None), &[payload], ticket),
                 2 => engine.ask_group(now, (group, None), &payload, (ticket, second)),
-                3 | 4 => engine.reply(now, event, if flag { Ok(payload) } else { Err("no") }),
+                3 => engine.reply(now, event, if flag { Ok(payload) } else { Err("no") }),
                 5 => engine.share_work(now, group, keys, 1),
                 6 => engine.share_work_exclusively(now, group, keys, 1),
                 7 => engine.want_job(now, "j", flag),

@@ -19,6 +19,7 @@ mod machine;
 mod packets;
 mod script;
 mod source;
+mod subjects;
 mod tags;
 mod watch;
 mod wire;

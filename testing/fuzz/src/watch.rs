@@ -204,6 +204,8 @@ impl Watch {
                 event:
                     GroupEvent::Message { .. }
                     | GroupEvent::Request { .. }
+                    | GroupEvent::SubjectMessage { .. }
+                    | GroupEvent::SubjectRequest { .. }
                     | GroupEvent::Lagged { .. }
                     | GroupEvent::State { node: Some(_), wanted: true, .. },
                 ..

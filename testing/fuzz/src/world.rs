@@ -213,7 +213,8 @@ impl World {
 
     /// Passes in a batch of messages, and checks its events. Returns whether the engine has accepted it.
     pub fn batch(&mut self, token: u64, batch: GroupRun, frames: Vec<u8>) -> bool {
-        let Some((group, sender)) = self.engine.handle_group_run(token, batch) else {
+        let Some((group, sender)) = self.engine.handle_group_batch(self.now, token, batch, &frames)
+        else {
             return false;
         };
         let notices = batch.events(sender, frames).map(|event| Notice::Group { group, event });

@@ -1,0 +1,106 @@
+//! What version 0.2.0 adds to the frames of groups, and that members of version 0.1.0 get none of it.
+
+use std::time::Duration;
+
+use crate::groups::{chat_with, ids, open};
+use crate::support::Bench;
+use seafoam_proto::GroupFrameKind::{Ack, Keys, Message, Want};
+use seafoam_proto::unstable::{EngineExt, SubjectCall, SubjectMessage};
+use seafoam_proto::wire::{self, FrameWriter, MAX_FRAME_BYTES};
+use seafoam_proto::{GroupAction, GroupFlow, GroupFrame, GroupFrameKind, hash};
+
+const CURRENT: &str = "chat & ~";
+const RELEASED: &str = "chat ~";
+
+fn wait(bench: &mut Bench, millis: u64) {
+    bench.now = bench.now + Duration::from_millis(millis);
+    bench.engine.handle_timeout(bench.now);
+}
+
+/// Accepts the connection that the node opens.
+fn accept(bench: &mut Bench) -> u64 {
+    let Some(GroupAction::Connect { token, .. }) = bench.engine.poll_group_action() else {
+        panic!("the node opens no connection")
+    };
+    let (mut response, opened) =
+        (Vec::new(), wire::Message::GroupOpened { from: ids().0, delivered: 0 });
+    FrameWriter::new(&mut response, hash::cluster_tag("seafoam"), &opened, MAX_FRAME_BYTES)
+        .finish();
+    assert!(bench.engine.group_connected(bench.now, token, &Ok(response)));
+    token
+}
+
+fn written(bench: &mut Bench, token: u64) -> Vec<GroupFrame> {
+    let frames = std::iter::from_fn(|| bench.engine.next_group_frame(token)).collect();
+    bench.engine.group_frames_written(bench.now, token);
+    frames
+}
+
+fn frame(kind: GroupFrameKind, number: u64, payload: &[u8]) -> GroupFrame {
+    GroupFrame { kind, number, payload: payload.into() }
+}
+
+#[test]
+fn the_first_short_message_to_a_new_member_opens_a_connection_immediately() {
+    let (mut bench, group) = chat_with(CURRENT);
+    bench.engine.post_to_group(bench.now, group, &[[].into()]).unwrap();
+    let token = accept(&mut bench);
+    assert_eq!(written(&mut bench, token), [frame(Message, 1, b"")]);
+}
+
+#[test]
+fn a_sender_allows_delays_only_while_no_call_waits() {
+    for (roles, permits) in [(CURRENT, [vec![1], vec![0]]), (RELEASED, [vec![], vec![]])] {
+        let (mut bench, group) = chat_with(roles);
+        bench.engine.post_to_group(bench.now, group, &vec![[].into(); 20]).unwrap();
+        let token = accept(&mut bench);
+        let posted = written(&mut bench, token);
+        bench.engine.send_to_group(bench.now, (group, None), &[[].into()], 1).unwrap();
+        let found = [posted, written(&mut bench, token)].map(|frames| {
+            frames.iter().filter(|it| it.kind == Want).map(|it| it.number).collect::<Vec<_>>()
+        });
+        assert_eq!(found, permits);
+    }
+}
+
+#[test]
+fn a_receiver_with_a_permit_acknowledges_once_per_interval() {
+    let (mut bench, _) = chat_with(CURRENT);
+    let token = open(&mut bench, ids().0, ids().1, "chat").unwrap();
+    written(&mut bench, token);
+    let mut step = |received: Option<GroupFrame>, millis| {
+        let flow = received.map(|it| bench.engine.handle_group_frame(bench.now, token, it));
+        assert!(flow.is_none_or(|flow| flow == GroupFlow::Continue));
+        wait(&mut bench, millis);
+        bench.engine.poll_group_action().map_or(vec![], |_| written(&mut bench, token))
+    };
+    assert_eq!(step(Some(frame(Want, 1, b"")), 0), []);
+    assert_eq!(step(Some(frame(Message, 1, b"")), 0), [frame(Ack, 1, b"")]);
+    assert_eq!(step(Some(frame(Message, 2, b"")), 0), []);
+    assert_eq!(step(Some(frame(Message, 3, b"")), 19), []);
+    assert_eq!(step(None, 1), [frame(Ack, 3, b"")]);
+    assert_eq!(step(Some(frame(Message, 4, &[0; 1 << 18])), 0), [frame(Ack, 4, b"")]);
+    assert_eq!(step(Some(frame(Message, 5, b"")), 0), []);
+    assert_eq!(step(Some(frame(Want, 0, b"")), 0), [frame(Ack, 5, b"")]);
+    assert_eq!(step(Some(frame(Message, 6, b"")), 0), [frame(Ack, 6, b"")]);
+}
+
+#[test]
+fn a_released_member_gets_messages_to_subjects_only_on_demand_and_without_the_subject() {
+    let current = [
+        frame(Keys, 1, b"\x03\x07"),
+        frame(Keys, 2, b"\x01\x03a.b1"),
+        frame(Keys, 3, b"\x01\x03a.b2"),
+    ];
+    for (roles, expected) in [(CURRENT, &current[..]), (RELEASED, &[frame(Message, 1, b"2")])] {
+        let (mut bench, group) = chat_with(roles);
+        for payload in [b"1", b"2"] {
+            let message = SubjectMessage::new("a.b", payload).unwrap();
+            bench.engine.send_to_subject(bench.now, group, &message, None, None).unwrap();
+            bench.engine.subject_call(bench.now, group, SubjectCall::IncludeOlderMembers).unwrap();
+        }
+        wait(&mut bench, 40);
+        let token = accept(&mut bench);
+        assert_eq!(written(&mut bench, token), expected);
+    }
+}
