@@ -343,6 +343,7 @@ fn full_queues_lose_no_message() {
 #[test]
 fn deployments_lose_no_message() {
     check(0..15, Faults::Deployments);
+    check(87..88, Faults::Deployments); // a datagram of a newcomer arrives before its tag
 }
 
 #[test]
