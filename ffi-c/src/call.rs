@@ -9,14 +9,13 @@ use seafoam_core::{
     Error, GroupEvent, Joined, Lease, MemberKeys, Pending, Receipt, Result, WakeOnce, limits,
 };
 
-use crate::abi::{
-    bad_argument, fallible, handle, lock, maybe_handle, maybe_out, out, plain, take, timeout,
-};
+use crate::abi::{bad_argument, fallible, handle, lock, maybe_handle, out, plain, take, timeout};
 use crate::completions::{Registration, seafoam_completions};
 use crate::error::{seafoam_code, seafoam_error};
 use crate::event::seafoam_event;
 use crate::joined::seafoam_joined;
 use crate::keyring::seafoam_key_report;
+use crate::lease::lease_out;
 use crate::receipt::seafoam_receipt;
 use crate::run::{Locked, seafoam_run};
 use crate::words::seafoam_quality;
@@ -317,11 +316,9 @@ pub unsafe extern "C" fn seafoam_call_finish_lease(
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
     fallible!(error, {
-        let (remaining, quality) = (maybe_out!(remaining_millis), maybe_out!(quality));
-        let (term, lease) = (out!(term), handle!(call).finish::<Lease>()?);
-        term.put(lease.term);
-        remaining.inspect(|out| out.put(lease.remaining_millis));
-        quality.inspect(|out| out.put(lease.term_quality.number().into()));
+        let out = lease_out!(Some(out!(term)), remaining_millis, quality);
+        let lease: Lease = handle!(call).finish()?;
+        out.put(&lease);
         Ok(())
     })
 }

@@ -12,12 +12,18 @@ use crate::error::{seafoam_code, seafoam_error};
 /// Configuration for starting clusters. One configuration can start any number of clusters and can
 /// be used from any thread.
 pub struct seafoam_config {
-    pub(crate) config: Mutex<Config>,
+    config: Mutex<Config>,
 }
 
 impl seafoam_config {
     pub(crate) fn copy(&self) -> Config {
         lock(&self.config).clone()
+    }
+
+    /// Applies a method of the builder.
+    pub(crate) fn update(&self, change: impl FnOnce(Config) -> Config) {
+        let mut config = lock(&self.config);
+        *config = change(std::mem::take(&mut *config));
     }
 }
 
@@ -73,8 +79,7 @@ pub unsafe extern "C" fn seafoam_config_set_meta(
             let most = limits::META_BYTES;
             return Err(bad_argument("length", &format!("= {length} of meta is over {most}")));
         }
-        let mut config = lock(&config.config);
-        *config = std::mem::take(&mut *config).meta(meta);
+        config.update(|config| config.meta(meta));
         Ok(())
     })
 }
@@ -89,8 +94,7 @@ pub unsafe extern "C" fn seafoam_config_ignore_environment(
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
     fallible!(error, {
-        let mut config = lock(&handle!(config).config);
-        *config = std::mem::take(&mut *config).without_env();
+        handle!(config).update(Config::without_env);
         Ok(())
     })
 }

@@ -1,6 +1,8 @@
 //! The rules of `shared`, for the Go and Java packages. Not in the header and not part of the ABI.
 
-use crate::abi::{fallible, handle, lock};
+use seafoam_core::Config;
+
+use crate::abi::{fallible, handle};
 use crate::cluster::seafoam_cluster;
 use crate::config::seafoam_config;
 use crate::error::{seafoam_code, seafoam_error};
@@ -14,8 +16,7 @@ pub unsafe extern "C" fn seafoam_flat_shared_config(
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
     fallible!(error, {
-        let mut config = lock(&handle!(config).config);
-        *config = std::mem::take(&mut *config).for_workers();
+        handle!(config).update(Config::for_workers);
         Ok(())
     })
 }

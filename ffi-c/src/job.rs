@@ -8,6 +8,7 @@ use crate::abi::{UserData, fallible, handle, maybe_out, out, plain, seafoam_drop
 use crate::callback::{Installed, installed, seafoam_callback};
 use crate::cluster::seafoam_cluster;
 use crate::error::{seafoam_code, seafoam_error};
+use crate::lease::lease_out;
 use crate::tenure::{callbacks, seafoam_elected_function, seafoam_lost_function, wait};
 use crate::words::seafoam_quality;
 
@@ -37,15 +38,12 @@ pub unsafe extern "C" fn seafoam_cluster_job_leadership(
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
     fallible!(error, {
-        let (remaining, quality) = (maybe_out!(remaining_millis), maybe_out!(quality));
-        let term = out!(term);
+        let out = lease_out!(Some(out!(term)), remaining_millis, quality);
         let job = handle!(cluster).running()?.job(text!(job))?;
         let call = job.elected(after_term);
         let what = format!("this node does not lead the job {:?} yet", job.name());
         let lease = wait(&call, timeout(timeout_millis), &what)?;
-        term.put(lease.term);
-        remaining.inspect(|out| out.put(lease.remaining_millis));
-        quality.inspect(|out| out.put(lease.term_quality.number().into()));
+        out.put(&lease);
         Ok(())
     })
 }
@@ -164,16 +162,13 @@ pub unsafe extern "C" fn seafoam_cluster_job_lease(
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
     fallible!(error, {
-        let (term, remaining) = (maybe_out!(term), maybe_out!(remaining_millis));
-        let quality = maybe_out!(quality);
+        let out = lease_out!(maybe_out!(term), remaining_millis, quality);
         let held = out!(held);
         let (cluster, job) = (handle!(cluster).running()?, text!(job));
         let Some(lease) = cluster.job(job)?.lease()? else { return Ok(()) };
         cluster.note_worker(Some(job), lease.term);
         held.put(true);
-        term.inspect(|out| out.put(lease.term));
-        remaining.inspect(|out| out.put(lease.remaining_millis));
-        quality.inspect(|out| out.put(lease.term_quality.number().into()));
+        out.put(&lease);
         Ok(())
     })
 }

@@ -10,6 +10,7 @@ use crate::abi::{
 };
 use crate::cluster::seafoam_cluster;
 use crate::error::{seafoam_code, seafoam_error};
+use crate::lease::lease_out;
 use crate::node::seafoam_node;
 use crate::words::{seafoam_basis, seafoam_quality, seafoam_state};
 
@@ -93,16 +94,13 @@ pub unsafe extern "C" fn seafoam_cluster_lease(
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
     fallible!(error, {
-        let (term, remaining) = (maybe_out!(term), maybe_out!(remaining_millis));
-        let quality = maybe_out!(quality);
+        let out = lease_out!(maybe_out!(term), remaining_millis, quality);
         let held = out!(held);
         let cluster = handle!(cluster).running()?;
         let Some(lease) = cluster.lease()? else { return Ok(()) };
         cluster.note_worker(None, lease.term);
         held.put(true);
-        term.inspect(|out| out.put(lease.term));
-        remaining.inspect(|out| out.put(lease.remaining_millis));
-        quality.inspect(|out| out.put(lease.term_quality.number().into()));
+        out.put(&lease);
         Ok(())
     })
 }

@@ -23,6 +23,7 @@ mod config;
 mod cluster;
 mod joined;
 mod leadership;
+mod lease;
 mod members;
 mod messages;
 mod receipt;

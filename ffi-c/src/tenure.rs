@@ -11,6 +11,7 @@ use crate::abi::{SharedData, UserData, fallible, handle, maybe_out, out, seafoam
 use crate::callback::{Installed, installed, no_function, seafoam_callback};
 use crate::cluster::seafoam_cluster;
 use crate::error::{seafoam_code, seafoam_error};
+use crate::lease::lease_out;
 use crate::words::seafoam_quality;
 
 /// Called when this node becomes the leader, with the term, the remaining time and the quality of
@@ -54,13 +55,10 @@ pub unsafe extern "C" fn seafoam_cluster_leadership(
     error: *mut *mut seafoam_error,
 ) -> seafoam_code {
     fallible!(error, {
-        let (remaining, quality) = (maybe_out!(remaining_millis), maybe_out!(quality));
-        let term = out!(term);
+        let out = lease_out!(Some(out!(term)), remaining_millis, quality);
         let call = handle!(cluster).running()?.elected(after_term);
         let lease = wait(&call, timeout(timeout_millis), "this node does not lead yet")?;
-        term.put(lease.term);
-        remaining.inspect(|out| out.put(lease.remaining_millis));
-        quality.inspect(|out| out.put(lease.term_quality.number().into()));
+        out.put(&lease);
         Ok(())
     })
 }
