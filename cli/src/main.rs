@@ -18,6 +18,7 @@ mod secrets;
 mod show;
 mod signals;
 mod stdio;
+mod subjects;
 #[cfg(unix)]
 mod system;
 mod tripwire;
@@ -104,13 +105,29 @@ enum Action {
     #[command(display_order = 10)]
     Claims(query::Claims),
 
-    /// Send a payload to the other members of a group
+    /// Send a payload to the other members of a group, or to the subscribers of a subject
     #[command(display_order = 11)]
     Publish(query::Publish),
 
     /// Ask the other members of a group
     #[command(display_order = 12)]
     Ask(query::Ask),
+
+    /// Send a request to one subscriber of a subject, and print its response
+    #[command(display_order = 12)]
+    Request(query::SubjectRequest),
+
+    /// Print the messages that are sent to subjects
+    #[command(after_help = format!("{}\n\n{}", manual::GUEST, manual::SUBSCRIBE), display_order = 12)]
+    Subscribe(Box<subjects::Subscribe>),
+
+    /// List or watch the presence entries of a group
+    #[command(display_order = 12)]
+    Presence(query::Presence),
+
+    /// Keep a presence entry until this command ends
+    #[command(after_help = manual::GUEST, display_order = 12)]
+    Announce(Box<subjects::Announce>),
 
     /// Show or change the tags of the node
     #[command(display_order = 13)]
@@ -175,6 +192,10 @@ impl Action {
             Self::Claims(command) => command.run().await,
             Self::Publish(command) => command.run().await,
             Self::Ask(command) => command.run().await,
+            Self::Request(command) => command.run().await,
+            Self::Subscribe(command) => command.run().await,
+            Self::Presence(command) => command.run().await,
+            Self::Announce(command) => command.run().await,
             Self::Tags(command) => command.run().await,
             Self::Leader(command) => command.run().await,
             Self::Resign(command) => command.run().await,

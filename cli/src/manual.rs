@@ -35,6 +35,18 @@ gets SIGTERM, and SIGKILL 2 s later.
 If another node has SEAFOAM_ADMIN_ADDRESS, the agent uses the admin_address of its file, or logs the
 free port that it takes.";
 
+/// Shown below the help of `subscribe` and `announce`.
+pub const GUEST: &str = "\
+This command starts a member, so it needs the configuration of the cluster, including its key; --help
+lists an option for each configuration key. The file of a running node works: the member takes its own
+name and a free port, which a firewall must allow, and has no tags, state_dir or endpoint. It never
+leads. A line on standard error reports when it is ready. SIGINT, SIGTERM and SIGHUP make it leave.";
+
+/// Shown below [`GUEST`] in the help of `subscribe`.
+pub const SUBSCRIBE: &str = "\
+The member is an ordinary subscriber. It gets its share of the requests to its subjects and rejects
+them, and `owner` of the group can return it. Do not use it where applications rely on either.";
+
 /// Shown below the help of `lead`.
 #[cfg(unix)]
 pub const LEAD: &str = "\

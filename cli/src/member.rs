@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use seafoam::api::error::Cause;
-use seafoam::{Cluster, Config, ErrorCode, LogLevel, Prepared, log};
+use seafoam::api::value::split_host;
+use seafoam::{Cluster, Config, ErrorCode, LogLevel, Prepared, Settings, log};
 
 use crate::config::ENDPOINT_KEY;
 use crate::outcome::Outcome;
@@ -47,6 +48,28 @@ pub async fn start_beside<T>(
         log(LogLevel::Warn, &text);
         config.set(ENDPOINT_KEY, &spare)?;
     }
+}
+
+/// Returns the configuration of a member that does not collide with the configured one, and joins
+/// it. Its name begins with that of the command.
+pub fn with_any_port(command: &str, mut config: Config, settings: &Settings) -> Outcome<Config> {
+    let name = format!("{command}-{}-{}", std::process::id(), seafoam::now_millis());
+    if let Some((host, _)) = settings.advertise_address.as_deref().and_then(split_host) {
+        let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
+        config.set("advertise_address", &host)?;
+    }
+    // With port 0, a seed without a port would mean the default port.
+    let with_port = |seed: &String| match split_host(seed) {
+        Some((_, None)) if settings.listen_port != 0 && !seed.contains(':') => {
+            format!("{seed}:{}", settings.listen_port)
+        }
+        _ => seed.clone(),
+    };
+    let mut seeds: Vec<_> = settings.initial_hosts.iter().map(with_port).collect();
+    if settings.listen_port != 0 && !settings.listen_ip.is_unspecified() {
+        seeds.push(std::net::SocketAddr::new(settings.listen_ip, settings.listen_port).to_string());
+    }
+    Ok(config.name(name).listen_port(0_u16).is_lighthouse(false).initial_hosts(seeds))
 }
 
 /// Waits for a start, which can hang on a disk or a name server. If `interrupted` completes first,

@@ -20,7 +20,12 @@ import pytest
 from program import LONG_S, PROGRAM, environment, run, running, until
 
 OPEN = ("/healthz", "/readyz", "/metrics", "/members", "/leader", "/", "/events?kinds=status,node")
-WITH_PAYLOADS = ("/events", "/events?kinds=", "/events?kinds=status&kinds=BROADCAST")
+WITH_PAYLOADS = (
+    "/events",
+    "/events?kinds=",
+    "/events?kinds=status&kinds=BROADCAST",
+    "/groups/x/presence",
+)
 
 
 def new_key() -> str:
@@ -92,6 +97,7 @@ def test_without_a_token_only_reading_without_payloads_is_allowed(guarded: Agent
 def test_the_command_finds_the_key_without_an_option(guarded: Agent) -> None:
     assert guarded.ask("tags", "role=api")[0] == 0
     assert guarded.ask("events", "--initial", "--count=1")[0] == 0
+    assert "not in the group" in guarded.ask("presence", "chat")[2]
     assert guarded.ask("once", "tonight", "--", "echo", "ran")[:2] == (0, "ran\n")
     code, _, errors = guarded.ask("tags", "role=other", SEAFOAM_KEYS=new_key())
     assert (code, "has none of the node's keys" in errors) == (4, True), errors

@@ -10,15 +10,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use seafoam::api::error::Cause;
-use seafoam::api::value::split_host;
 use seafoam::{Cluster, Config, Error, ErrorCode, LogLevel, Node, Runner, Settings};
 use tokio::time::{Instant, sleep};
 
 use super::{Claim, endpoint, folder};
 use crate::client::encoded;
-use crate::member;
+use crate::member::{self, with_any_port};
 use crate::outcome::{Failure, NO, Outcome};
 
+const COMMAND: &str = "once";
 /// Tag of each member that this command starts, with one of the following values.
 const TAG: &str = "seafoam.once";
 const WAITING: &str = "waiting";
@@ -65,11 +65,11 @@ pub async fn claim(
             Err(error) => error,
         };
         if !has_voters && error.code() == ErrorCode::AddressInUse {
-            config = with_any_port(config, &settings)?;
+            config = with_any_port(COMMAND, config, &settings)?;
         } else if !has_voters && has_own_folder {
             sleep(LOOK).await; // another call of this command has it until its claim is decided
         } else {
-            let guest = with_any_port(config.clone(), &settings)?.state_dir("");
+            let guest = with_any_port(COMMAND, config.clone(), &settings)?.state_dir("");
             let guest =
                 member.insert(OwnMember { cluster: member::start(guest).await?, runner: None });
             match guest.claim(claim, claim.time_left().min(GUEST_TIME), !has_voters).await {
@@ -89,7 +89,7 @@ pub async fn claim_at_arbiter(
     member: &mut Option<OwnMember>,
 ) -> Outcome<bool> {
     let settings = config.resolve()?;
-    let config = with_any_port(short_lived(config, &settings)?, &settings)?;
+    let config = with_any_port(COMMAND, short_lived(config, &settings)?, &settings)?;
     let config = config.initial_hosts(settings.initial_hosts).state_dir("");
     let own = member.insert(OwnMember { cluster: member::start(config).await?, runner: None });
     own.claim(claim, claim.time_left(), false).await
@@ -159,28 +159,6 @@ fn short_lived(mut config: Config, settings: &Settings) -> Outcome<Config> {
     let tags = [&*tags, &format!("{TAG}={WAITING}")].join(",");
     config.set("tags", tags.trim_start_matches(','))?;
     Ok(config.leader_eligible(false).admin_address("").admin_token_file(""))
-}
-
-/// Returns the configuration of a member that does not collide with the configured one, and joins
-/// it.
-fn with_any_port(mut config: Config, settings: &Settings) -> Outcome<Config> {
-    let name = format!("once-{}-{}", std::process::id(), seafoam::now_millis());
-    if let Some((host, _)) = settings.advertise_address.as_deref().and_then(split_host) {
-        let host = if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
-        config.set("advertise_address", &host)?;
-    }
-    // With port 0, a seed without a port would mean the default port.
-    let with_port = |seed: &String| match split_host(seed) {
-        Some((_, None)) if settings.listen_port != 0 && !seed.contains(':') => {
-            format!("{seed}:{}", settings.listen_port)
-        }
-        _ => seed.clone(),
-    };
-    let mut seeds: Vec<_> = settings.initial_hosts.iter().map(with_port).collect();
-    if settings.listen_port != 0 && !settings.listen_ip.is_unspecified() {
-        seeds.push(std::net::SocketAddr::new(settings.listen_ip, settings.listen_port).to_string());
-    }
-    Ok(config.name(name).listen_port(0_u16).is_lighthouse(false).initial_hosts(seeds))
 }
 
 fn is_waiting(node: &Arc<Node>) -> bool {

@@ -4,7 +4,10 @@ use clap::Args;
 
 use crate::client::{Event, Node, Target, encoded};
 use crate::outcome::Outcome;
-use crate::show::{Screen, Style, print, print_json, printable, reader_gone, time_of_day, verb_of};
+use crate::show::{
+    Screen, Style, print, print_json, printable, printable_payload, reader_gone, time_of_day,
+    verb_of,
+};
 
 /// Options of `seafoam events`.
 #[derive(Args, Debug)]
@@ -65,6 +68,7 @@ fn name(node: Option<&Node>) -> String {
 /// Describes an event in one line.
 fn line(event: &Event, screen: Screen) -> String {
     let node = name(event.node.as_ref());
+    let payload = || printable_payload(event.text.as_deref(), &event.bytes);
     let text = match &*event.kind {
         "status" => {
             let status = screen.paint(Style::of_status(&event.status), &printable(&event.status));
@@ -77,8 +81,8 @@ fn line(event: &Event, screen: Screen) -> String {
             let verb = verb_of(&event.status);
             format!("{node} {verb} {status}, was {}{by}", printable(&event.previous))
         }
-        "broadcast" => format!("{}: {}", name(event.origin.as_ref()), payload(event)),
-        "message" => format!("{} to this node: {}", name(event.sender.as_ref()), payload(event)),
+        "broadcast" => format!("{}: {}", name(event.origin.as_ref()), payload()),
+        "message" => format!("{} to this node: {}", name(event.sender.as_ref()), payload()),
         "leader" => match &event.leader {
             Some(leader) => format!("{} leads, term {}", printable(&leader.name), event.term),
             None => format!("nobody leads since term {}", event.term),
@@ -114,13 +118,6 @@ fn line(event: &Event, screen: Screen) -> String {
         _ => String::new(),
     };
     format!("{}  {:<10} {text}", time_of_day(), printable(&event.kind))
-}
-
-fn payload(event: &Event) -> String {
-    match &event.text {
-        Some(text) => printable(text),
-        None => format!("{} (base64)", printable(&event.bytes)),
-    }
 }
 
 #[cfg(test)]

@@ -17,6 +17,10 @@ pub struct Publish {
     #[command(flatten)]
     payload: Payload,
 
+    /// Send only to the subscribers of this subject, such as room.42
+    #[arg(long)]
+    subject: Option<String>,
+
     /// Print the node's response as one line of JSON
     #[arg(long)]
     json: bool,
@@ -29,7 +33,8 @@ impl Publish {
     /// Returns when all other members have the message, or are gone.
     pub async fn run(self) -> Outcome {
         let client = self.target.client().await?;
-        let path = format!("/groups/{}/publish", encoded(&self.group));
+        let query = self.subject.map(|subject| format!("?subject={}", encoded(&subject)));
+        let path = format!("/groups/{}/publish{}", encoded(&self.group), query.unwrap_or_default());
         let answer = client.ask(Request::post(path).body(self.payload.read()?)).await?;
         let receipt: Receipt = client.parse(&answer)?;
         if self.json {

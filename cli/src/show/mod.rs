@@ -6,4 +6,4 @@ mod text;
 
 pub use screen::{Screen, Style, complain, print, print_json, reader_gone, write};
 pub use table::{Cell, Table, cut};
-pub use text::{count, list, printable, span, time_of_day, verb_of};
+pub use text::{count, list, printable, printable_payload, span, time_of_day, verb_of};

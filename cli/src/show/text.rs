@@ -30,6 +30,11 @@ pub fn printable(text: &str) -> String {
     shown
 }
 
+/// Returns a payload as its text if it is UTF-8, and otherwise in base64.
+pub fn printable_payload(text: Option<&str>, base64: &str) -> String {
+    text.map_or_else(|| format!("{} (base64)", printable(base64)), printable)
+}
+
 /// Returns JSON as one line with the same value, in which unsafe characters are escaped.
 pub fn printable_json(json: &str) -> String {
     let mut line = String::with_capacity(json.len());

@@ -5,16 +5,16 @@ use std::time::Duration;
 
 use seafoam::{Cluster, Config, GroupEvent};
 
-const LONG: Duration = Duration::from_secs(60);
+pub const LONG: Duration = Duration::from_secs(60);
 
-fn start(name: &str, seeds: &[String]) -> Cluster {
+pub fn start(name: &str, seeds: &[String]) -> Cluster {
     let config = Config::new().without_env().cluster_name("groups").name(name);
     let config = config.listen_port(0_u16).multicast_enabled(false).initial_hosts(seeds.to_vec());
     Cluster::start(config.admin_address("127.0.0.1:0")).wait().expect("it starts")
 }
 
 /// Runs the program against a node, and returns its exit code and what it prints.
-fn run(node: &Cluster, words: &[&str]) -> (Option<i32>, String) {
+pub fn run(node: &Cluster, words: &[&str]) -> (Option<i32>, String) {
     let endpoint = node.get("admin_address").expect("it is open");
     let done = Command::new(env!("CARGO_BIN_EXE_seafoam"))
         .args(words)

@@ -4,3 +4,4 @@
 
 mod groups;
 mod play;
+mod subjects;

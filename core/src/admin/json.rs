@@ -15,6 +15,7 @@ use crate::api::node::Node;
 use crate::api::receipt::Receipt;
 use crate::api::validity::{Hint, Lease, Validity, Why};
 use crate::links::Links;
+use crate::presence::PresenceEntry;
 
 pub(super) fn node(node: &Node) -> Value {
     object!({
@@ -95,9 +96,17 @@ pub(super) fn names<T: AsRef<str>>(lists: &BTreeMap<T, Vec<Arc<str>>>) -> Value 
 
 /// Returns the answer of one member of a group.
 pub(super) fn reply(name: &Arc<str>, bytes: &[u8], error: Option<&Error>) -> Value {
-    let value = object!({
-        "name": name, "bytes": Base64::encode_string(bytes), "error": error.map(failure),
-    });
+    with_payload(object!({"name": name, "error": error.map(failure)}), bytes)
+}
+
+pub(super) fn presence_entry(entry: &PresenceEntry) -> Value {
+    let place = object!({"name": &entry.node.name, "subject": &entry.subject, "key": &entry.key});
+    with_payload(place, &entry.value)
+}
+
+/// Adds a payload in base64 and, if it is UTF-8, also as a text.
+fn with_payload(value: Value, bytes: &[u8]) -> Value {
+    let value = with(value, "bytes", Base64::encode_string(bytes));
     match std::str::from_utf8(bytes) {
         Ok(text) => with(value, "text", text),
         Err(_) => value,

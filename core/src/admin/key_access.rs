@@ -103,10 +103,10 @@ impl KeySource {
     }
 }
 
-/// Returns whether a request sends, changes something, or reads payloads.
+/// Returns whether a request sends, changes something, or reads payloads or presence entries.
 pub(super) fn needs_key(route: &Route, query: &Query) -> std::result::Result<bool, Failure> {
     if route.returns != "Events" {
-        return Ok(route.method != Method::GET);
+        return Ok(route.method != Method::GET || route.returns == "Presence");
     }
     let kinds = query.words("kinds", EventKind::ALL)?;
     let has_payload = |kind| matches!(kind, EventKind::Broadcast | EventKind::Message);

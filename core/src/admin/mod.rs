@@ -22,6 +22,7 @@ mod problems;
 mod query;
 mod routes;
 mod source;
+mod subjects;
 mod tasks;
 mod value;
 mod voters;

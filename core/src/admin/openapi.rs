@@ -97,6 +97,17 @@ const OWN: &[(&str, Fields)] = &[
         "Reply",
         &[("name", "text"), ("bytes", "bytes"), ("text", "text"), ("error", "Error or none")],
     ),
+    ("Presence", &[("count", "u64"), ("entries", "list of PresenceEntry")]),
+    (
+        "PresenceEntry",
+        &[
+            ("name", "text"),
+            ("subject", "text"),
+            ("key", "text"),
+            ("bytes", "bytes"),
+            ("text", "text"),
+        ],
+    ),
     ("Error", &[("code", "text"), ("message", "text")]),
     ("Failure", &[("error", "Error")]),
 ];

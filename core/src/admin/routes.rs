@@ -17,7 +17,7 @@ use super::events::EventBody;
 use super::query::{Parameter, Query};
 use super::source::{File, Leader, Member, Reopen};
 use super::value::{ToJson, list, members, object, read_texts, with};
-use super::{json, listing, metrics, openapi, page, tasks, voters, work};
+use super::{json, listing, metrics, openapi, page, subjects, tasks, voters, work};
 use crate::api::config::{ALL_CONFIG_KEYS, ConfigKey};
 use crate::api::event::{EventKind, EventKinds, GroupEvent};
 use crate::api::node::{Node, NodeStatus};
@@ -152,8 +152,17 @@ routes! {
     POST "/members/{name}/send", "Sends a message to one node. Responds when the node has acknowledged it." {}
         body "The payload, at most 64 KiB." -> "nothing" = send;
     GET "/groups", "Returns all groups, with the names of their healthy members." {} -> "map of text to list of text" = groups;
-    POST "/groups/{name}/publish", "Sends a message to the other members of a group to which this node belongs. Responds when they have it." {}
-        body "The payload, at most 64 KiB." -> "Receipt" = publish;
+    POST "/groups/{name}/publish", "Sends a message to the other members of a group to which this node belongs. Responds when they have it." {
+        "subject": "Only to the subscribers of this subject.",
+    } body "The payload, at most 64 KiB." -> "Receipt" = publish;
+    POST "/groups/{name}/request", "Sends a request to one other subscriber of a subject, in a group to which this node belongs." {
+        "subject": "The subject.",
+        "timeout": "Time to wait for the response, in seconds. Default: 5.",
+    } body "The request, at most 64 KiB." -> "Reply" = request;
+    GET "/groups/{name}/presence", "Counts and lists the presence entries of a group to which this node belongs." {
+        "subject": "Only entries under this subject, which can have wildcards.",
+        "limit": "Maximum number of entries to list, up to 100000. Default: 1000.",
+    } -> "Presence" = presence;
     POST "/groups/{name}/ask", "Asks the other members of a group to which this node belongs." {
         "timeout": "Time to wait for responses, in seconds. Default: 5.",
     } body "The request, at most 64 KiB." -> "list of Reply" = ask;
@@ -288,8 +297,24 @@ fn joined_group(asked: &Asked) -> Result<u64, Failure> {
 
 async fn publish(asked: Asked) -> Outcome {
     let group = joined_group(&asked)?;
-    let receipt = asked.member.cluster()?.publish_in(group, &asked.body).await?;
+    let cluster = asked.member.cluster()?;
+    let receipt = match asked.query.get("subject") {
+        Some(subject) => subjects::publish(cluster, group, subject, &asked.body).await?,
+        None => cluster.publish_in(group, &asked.body).await?,
+    };
     Ok(Answer::Json(json::receipt(&receipt)))
+}
+
+async fn request(asked: Asked) -> Outcome {
+    let missing =
+        || Failure::bad_request("the parameter `subject` is missing: a subject such as price.tea");
+    let (group, subject) = (joined_group(&asked)?, asked.query.get("subject").ok_or_else(missing)?);
+    let timeout = asked.query.seconds("timeout")?.unwrap_or(USUAL);
+    subjects::request(asked.member.cluster()?, group, subject, &asked.body, timeout).await
+}
+
+async fn presence(asked: Asked) -> Outcome {
+    subjects::presence(asked.member.cluster()?, joined_group(&asked)?, &asked.query).await
 }
 
 async fn ask(asked: Asked) -> Outcome {

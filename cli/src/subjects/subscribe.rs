@@ -1,0 +1,86 @@
+//! `seafoam subscribe`: one line for each message to a subject.
+
+use std::num::NonZeroU64;
+
+use base64ct::{Base64, Encoding};
+use clap::Args;
+use seafoam::{Cluster, GroupEvent};
+use serde_json::json;
+
+use super::guest;
+use crate::config::Source;
+use crate::outcome::Outcome;
+use crate::show::{
+    complain, print, print_json, printable, printable_payload, reader_gone, time_of_day,
+};
+
+/// Options of `seafoam subscribe`.
+#[derive(Args, Debug)]
+pub struct Subscribe {
+    /// Name of the group
+    group: String,
+
+    /// Subjects, which can have wildcards: * matches one token, and a last > one or more
+    #[arg(value_name = "SUBJECT", required = true)]
+    subjects: Vec<String>,
+
+    /// Exit after this number of messages
+    #[arg(long, value_name = "NUMBER")]
+    count: Option<NonZeroU64>,
+
+    /// Print each message as one line of JSON
+    #[arg(long)]
+    json: bool,
+
+    #[command(flatten)]
+    source: Source,
+}
+
+impl Subscribe {
+    /// Runs until it is done, or until nobody reads its output.
+    pub async fn run(self) -> Outcome {
+        guest::run("subscribe", &self.source, async |cluster| {
+            tokio::select! {
+                outcome = self.follow(cluster) => outcome,
+                () = reader_gone() => Ok(0),
+            }
+        })
+        .await
+    }
+
+    async fn follow(&self, cluster: &Cluster) -> Outcome {
+        let group = cluster.group(&self.group)?;
+        guest::find_members(&group).await?;
+        let calls: Vec<_> = self.subjects.iter().map(|subject| group.subscribe(subject)).collect();
+        for call in calls {
+            call.await?;
+        }
+        complain(&format!("subscribed to {}", self.subjects.join(", ")));
+        let (as_json, mut left) = (self.json, self.count.map_or(u64::MAX, NonZeroU64::get));
+        guest::read(group, move |group, event| {
+            if let GroupEvent::SubjectMessage { sender, subject, bytes } = event {
+                print_message(&sender.name, subject, bytes, as_json)?;
+                left -= 1;
+            } else if let GroupEvent::Request { id, .. } | GroupEvent::SubjectRequest { id, .. } =
+                event
+            {
+                group.refuse(*id, "`seafoam subscribe` only prints messages")?;
+            } else if let GroupEvent::Lagged { missed } = event {
+                let number = if *missed == 0 { "unknown".to_owned() } else { missed.to_string() };
+                complain(&format!("missed messages: {number}"));
+            }
+            Ok(left > 0)
+        })
+        .await
+    }
+}
+
+fn print_message(sender: &str, subject: &str, bytes: &[u8], as_json: bool) -> Outcome<()> {
+    let (text, base64) = (std::str::from_utf8(bytes).ok(), Base64::encode_string(bytes));
+    if as_json {
+        let line = json!({"name": sender, "subject": subject, "bytes": base64, "text": text});
+        return print_json(line.to_string().as_bytes());
+    }
+    let payload = printable_payload(text, &base64);
+    print(&format!("{}  {}  {}: {payload}", time_of_day(), printable(subject), printable(sender)))
+}
