@@ -120,6 +120,11 @@ func readText(address uintptr) string {
 	return strings.Clone(unsafe.String(begin, length))
 }
 
+// readBytes copies bytes of C. Unlike make, append does not clear the new memory first.
+func readBytes(address, length uintptr) []byte {
+	return append([]byte{}, unsafe.Slice((*byte)(pointer(address)), length)...)
+}
+
 // readTexts copies the strings of a list that a C object contains.
 func readTexts(object uintptr, length, text *function) []string {
 	texts := make([]string, length.call(object))

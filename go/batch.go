@@ -21,6 +21,9 @@ const (
 	batchBytesMost = 128 << 20
 	// flatVersion is the version of the layout that this package reads: SEAFOAM_FLAT_VERSION.
 	flatVersion = 1
+	// isLent marks an event whose bytes are the address and the length of its payload: IS_LENT in
+	// ffi-c/src/flat_loan.rs.
+	isLent = -1
 )
 
 // The structs of a flat batch, which include/seafoam.h documents.
@@ -63,6 +66,9 @@ type flatBuffer struct {
 	bytes []byte
 	// The nodes of the batch, by index.
 	nodes []*Node
+	// The memory that C writes to during a pull. Local variables would each need an allocation.
+	target        []byte
+	loan, failure uintptr
 }
 
 // batch contains the events of one C call. Readers take its events one by one, without a lock.
@@ -99,21 +105,27 @@ func pull(raw uintptr, like **Node) (*batch, error) {
 	defer buffers.Put(buffer)
 	into := buffer.bytes
 	for {
-		var count, failure uintptr
-		code := seafoamEventsNextFlat.callWithMemory(raw, 0, batchEvents, uintptr(unsafe.Pointer(unsafe.SliceData(into))),
-			uintptr(len(into)), uintptr(unsafe.Pointer(&count)), uintptr(unsafe.Pointer(&failure)))
+		// The buffer is on the heap, and refers to the memory until the call has returned.
+		buffer.target, buffer.loan, buffer.failure = into, 0, 0
+		code := seafoamFlatBorrowEvents.call(raw, batchEvents, uintptr(unsafe.Pointer(unsafe.SliceData(into))),
+			uintptr(len(into)), uintptr(unsafe.Pointer(&buffer.loan)), uintptr(unsafe.Pointer(&buffer.failure)))
+		buffer.target = nil
 		if ErrorCode(int32(code)) == ErrTimeout {
 			return nil, nil
 		}
 		if ErrorCode(int32(code)) == ErrInvalidConfig && len(into) < batchBytesMost {
-			seafoamErrorFree.call(failure) // the event exceeds the promised size
+			seafoamErrorFree.call(buffer.failure) // a work event with many keys
 			into = make([]byte, 2*len(into))
 			continue
 		}
-		if err := toError(code, failure); err != nil {
+		if err := toError(code, buffer.failure); err != nil {
 			return nil, err
 		}
-		return decode(into, buffer, like)
+		decoded, err := decode(into, buffer, like)
+		if buffer.loan != 0 {
+			seafoamFlatLoanFree.call(buffer.loan)
+		}
+		return decoded, err
 	}
 }
 
@@ -121,7 +133,7 @@ func pull(raw uintptr, like **Node) (*batch, error) {
 type flat struct {
 	head *flatBatch
 	all  []byte
-	// A permanent copy of the events' texts and payloads.
+	// A permanent copy of the events' texts and short payloads.
 	kept []byte
 }
 
@@ -133,11 +145,14 @@ func (f *flat) node(index uint32) *flatNode {
 	return (*flatNode)(unsafe.Pointer(&f.all[f.head.nodesAt+index*f.head.nodeSize]))
 }
 
-// payload returns a part of kept. Its capacity is limited, so appending to it does not overwrite
-// the bytes after it.
-func (f *flat) payload(bytes flatBytes) []byte {
-	begin := bytes.at - f.head.bytes.at
-	return f.kept[begin : begin+bytes.length : begin+bytes.length]
+// payload returns a copy of a long payload, which the library has lent, or a part of kept. Its
+// capacity is limited, so appending to it does not overwrite the bytes after it.
+func (f *flat) payload(record *flatEvent) []byte {
+	bytes := f.kept[record.bytes.at-f.head.bytes.at:][:record.bytes.length]
+	if record.previous == isLent {
+		bytes = readBytes(uintptr(binary.NativeEndian.Uint64(bytes)), uintptr(binary.NativeEndian.Uint64(bytes[8:])))
+	}
+	return bytes[:len(bytes):len(bytes)]
 }
 
 // text returns a part of kept as a string.
@@ -172,22 +187,29 @@ func decode(all []byte, buffer *flatBuffer, like **Node) (*batch, error) {
 		return nil, &Error{Code: ErrInternal, Message: what}
 	}
 	bytes := all[head.bytes.at : head.bytes.at+head.bytes.length]
-	read := flat{head, all, append(make([]byte, 0, len(bytes)), bytes...)}
+	read := flat{head, all, append([]byte{}, bytes...)}
 	nodes := buffer.nodes[:0]
 	for index := range head.nodes {
 		*like = read.nodeLike(read.node(index), *like)
 		nodes = append(nodes, *like)
 	}
-	var broadcasts, statuses int
+	var broadcasts, statuses, messages, subjectMessages int
 	for index := range head.events {
 		switch EventKind(read.event(index).kind) {
 		case KindBroadcast:
 			broadcasts++
 		case KindStatus:
 			statuses++
+		case KindMessage:
+			messages++
+		case KindSubjectMessage:
+			subjectMessages++
 		}
 	}
-	made := slabs{make([]BroadcastEvent, 0, broadcasts), make([]StatusEvent, 0, statuses)}
+	made := slabs{
+		make([]BroadcastEvent, 0, broadcasts), make([]StatusEvent, 0, statuses),
+		make([]MessageEvent, 0, messages), make([]SubjectMessageEvent, 0, subjectMessages),
+	}
 	result := &batch{}
 	if broadcasts < int(head.events) {
 		result.events = make([]Event, 0, head.events)
@@ -212,18 +234,25 @@ func decode(all []byte, buffer *flatBuffer, like **Node) (*batch, error) {
 
 // slabs contains events of the frequent kinds, so that all events of a kind need one allocation.
 type slabs struct {
-	broadcasts []BroadcastEvent
-	statuses   []StatusEvent
+	broadcasts      []BroadcastEvent
+	statuses        []StatusEvent
+	messages        []MessageEvent
+	subjectMessages []SubjectMessageEvent
+}
+
+// place appends an event to a slab, and returns its address.
+func place[E any](slab *[]E, event E) *E {
+	*slab = append(*slab, event)
+	return &(*slab)[len(*slab)-1]
 }
 
 func (s *slabs) broadcast(read *flat, record *flatEvent, origin *Node) *BroadcastEvent {
-	event := BroadcastEvent{Origin: origin, Index: uint32(record.number), Bytes: read.payload(record.bytes)}
+	event := BroadcastEvent{Origin: origin, Index: uint32(record.number), Bytes: read.payload(record)}
 	if record.text.length > 0 {
 		label := read.text(record.text)
 		event.label = &label
 	}
-	s.broadcasts = append(s.broadcasts, event)
-	return &s.broadcasts[len(s.broadcasts)-1]
+	return place(&s.broadcasts, event)
 }
 
 // nodeLike converts a record to a node. It returns like if the node is equal, and otherwise reuses

@@ -1,8 +1,10 @@
 package seafoam
 
 import (
+	"bytes"
 	"net/netip"
 	"strconv"
+	"strings"
 )
 
 // Event is an event of the cluster: a pointer to one of the structs whose names end in Event. A
@@ -176,6 +178,36 @@ type WorkEvent struct {
 	Removed []string
 }
 
+// SubjectMessageEvent reports a message to a subject to which this application has subscribed.
+type SubjectMessageEvent struct {
+	// Sender is the member that sent the message.
+	Sender *Node
+	// Subject is the subject to which it was sent.
+	Subject string
+	// Bytes is the payload.
+	Bytes []byte
+}
+
+// SubjectRequestEvent reports a request to a subject to which this application has subscribed.
+type SubjectRequestEvent struct {
+	// Sender is the member that sent the request.
+	Sender *Node
+	// ID is the id of the request, for Group.Reply and Group.Refuse.
+	ID uint64
+	// Subject is the subject to which it was sent.
+	Subject string
+	// Bytes is the payload.
+	Bytes []byte
+}
+
+// PresenceEvent reports that a watched presence entry was added, changed or removed. It shares no
+// memory with other events, because applications usually keep entries.
+type PresenceEvent struct {
+	PresenceEntry
+	// Joined is true if the entry is new or has a new value. Otherwise it is gone, and Value is its last one.
+	Joined bool
+}
+
 // ClosedEvent reports that the cluster or the subscription was closed. No event follows.
 type ClosedEvent struct {
 	// Error is the reason if the cluster closed itself, and nil if the program closed it. If Events
@@ -234,6 +266,15 @@ func (*StateEvent) Kind() EventKind { return KindState }
 // Kind returns KindWork.
 func (*WorkEvent) Kind() EventKind { return KindWork }
 
+// Kind returns KindSubjectMessage.
+func (*SubjectMessageEvent) Kind() EventKind { return KindSubjectMessage }
+
+// Kind returns KindSubjectRequest.
+func (*SubjectRequestEvent) Kind() EventKind { return KindSubjectRequest }
+
+// Kind returns KindPresence.
+func (*PresenceEvent) Kind() EventKind { return KindPresence }
+
 // event converts a record to an event. It returns nil for a kind that this version does not know.
 func (s *slabs) event(read *flat, record *flatEvent, node *Node) Event {
 	switch EventKind(record.kind) {
@@ -246,12 +287,9 @@ func (s *slabs) event(read *flat, record *flatEvent, node *Node) Event {
 		} else {
 			source = read.text(record.text)
 		}
-		s.statuses = append(s.statuses, StatusEvent{
-			node, NodeStatus(record.status), NodeStatus(record.previous), source,
-		})
-		return &s.statuses[len(s.statuses)-1]
+		return place(&s.statuses, StatusEvent{node, NodeStatus(record.status), NodeStatus(record.previous), source})
 	case KindMessage:
-		return &MessageEvent{node, read.payload(record.bytes)}
+		return place(&s.messages, MessageEvent{node, read.payload(record)})
 	case KindLeader:
 		return &LeaderEvent{node, record.number, int(record.status)}
 	case KindValidity:
@@ -274,11 +312,18 @@ func (s *slabs) event(read *flat, record *flatEvent, node *Node) Event {
 	case KindMember:
 		return &MemberEvent{node, record.status != 0}
 	case KindRequest:
-		return &RequestEvent{node, record.number, read.payload(record.bytes)}
+		return &RequestEvent{node, record.number, read.payload(record)}
+	case KindSubjectMessage:
+		return place(&s.subjectMessages, SubjectMessageEvent{node, read.text(record.text), read.payload(record)})
+	case KindSubjectRequest:
+		return &SubjectRequestEvent{node, record.number, read.text(record.text), read.payload(record)}
+	case KindPresence:
+		subject, key, _ := strings.Cut(strings.Clone(read.lent(record.text)), "\n")
+		return &PresenceEvent{PresenceEntry{node, subject, key, bytes.Clone(read.payload(record))}, record.status != 0}
 	case KindAnswer:
-		return &AnswerEvent{node, read.payload(record.bytes), read.failure(record)}
+		return &AnswerEvent{node, read.payload(record), read.failure(record)}
 	case KindState:
-		return &StateEvent{node, record.number, record.status != 0, read.payload(record.bytes)}
+		return &StateEvent{node, record.number, record.status != 0, read.payload(record)}
 	case KindWork:
 		return &WorkEvent{record.number, read.lines(record.text), read.lines(record.bytes)}
 	case KindClosed:

@@ -25,10 +25,8 @@ func (g *Group) Owner(key string) (*Node, error) {
 // Errors: the same as [Group.Publish].
 func (g *Group) PublishTo(ctx context.Context, members []string, payload []byte) (*Receipt, error) {
 	return await(ctx, "publish", func(call uintptr) error {
-		if _, ok := ctx.Deadline(); ok {
-			return g.callTo(seafoamGroupPublishToWithinAsync, members, payload, timeoutOf(ctx, forever), call)
-		}
-		return g.callTo(seafoamGroupPublishToAsync, members, payload, call)
+		message := pass().texts("members", members).bytes(payload)
+		return g.startSending(ctx, seafoamGroupPublishToAsync, seafoamGroupPublishToWithinAsync, message, call)
 	}, finishReceipt)
 }
 
@@ -36,16 +34,5 @@ func (g *Group) PublishTo(ctx context.Context, members []string, payload []byte)
 //
 // Errors: the same as [Group.Publish].
 func (g *Group) PostTo(members []string, payload []byte) error {
-	return g.callTo(seafoamGroupPostTo, members, payload)
-}
-
-// callTo calls a C function whose arguments after the handle are a list of names and a payload.
-func (g *Group) callTo(f *function, members []string, payload []byte, more ...uintptr) error {
-	names, unpin, err := pinTexts("members", members)
-	if err != nil {
-		return err
-	}
-	defer unpin()
-	return g.callBefore(more, f, uintptr(unsafe.Pointer(unsafe.SliceData(names))), uintptr(len(names)),
-		uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)))
+	return g.callWith(seafoamGroupPostTo, pass().texts("members", members).bytes(payload))
 }

@@ -171,19 +171,23 @@ func (g *Group) Settled(ctx context.Context) error {
 // the context's error. Nothing was sent in these cases.
 func (g *Group) Publish(ctx context.Context, payload []byte) (*Receipt, error) {
 	return await(ctx, "publish", func(call uintptr) error {
-		if _, ok := ctx.Deadline(); ok {
-			return g.call(seafoamGroupPublishWithinAsync, uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)),
-				timeoutOf(ctx, forever), call)
-		}
-		return g.call(seafoamGroupPublishAsync, uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)), call)
+		return g.startSending(ctx, seafoamGroupPublishAsync, seafoamGroupPublishWithinAsync, pass().bytes(payload), call)
 	}, finishReceipt)
+}
+
+// startSending calls the function within if ctx has a deadline, and otherwise plain, which has no timeout.
+func (g *Group) startSending(ctx context.Context, plain, within *function, message *arguments, call uintptr) error {
+	if _, ok := ctx.Deadline(); ok {
+		return g.callWith(within, message.word(timeoutOf(ctx, forever), call))
+	}
+	return g.callWith(plain, message.word(call))
 }
 
 // Post sends a message as [Group.Publish] does, without waiting.
 //
 // Errors: the same as [Group.Publish].
 func (g *Group) Post(payload []byte) error {
-	return g.call(seafoamGroupPost, uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)))
+	return g.callWith(seafoamGroupPost, pass().bytes(payload))
 }
 
 // Send sends up to 64 MiB to one member, in order.
@@ -202,27 +206,9 @@ func (g *Group) Post(payload []byte) error {
 // queue for the member is full (64 MiB); ErrClosed, the context's error.
 func (g *Group) Send(ctx context.Context, node string, payload []byte) error {
 	return wait(ctx, "send", func(call uintptr) error {
-		if _, ok := ctx.Deadline(); ok {
-			return g.callMember(seafoamGroupSendWithinAsync, node, payload, timeoutOf(ctx, forever), call)
-		}
-		return g.callMember(seafoamGroupSendAsync, node, payload, call)
+		message := pass().text("node", node).bytes(payload)
+		return g.startSending(ctx, seafoamGroupSendAsync, seafoamGroupSendWithinAsync, message, call)
 	})
-}
-
-// callMember calls a C function whose arguments after the handle are the name of a member and a payload.
-func (g *Group) callMember(f *function, node string, payload []byte, more ...uintptr) error {
-	name, err := terminated("node", node)
-	if err != nil {
-		return err
-	}
-	return g.callBefore(more, f, uintptr(unsafe.Pointer(name)), uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)))
-}
-
-// callBefore is call with further arguments, which follow those that point to Go's memory.
-//
-//go:uintptrescapes
-func (g *Group) callBefore(last []uintptr, f *function, first ...uintptr) error {
-	return g.call(f, append(first, last...)...)
 }
 
 // Request sends a request to one member and returns its response.
@@ -235,7 +221,7 @@ func (g *Group) callBefore(last []uintptr, f *function, first ...uintptr) error 
 // if its application rejected the request; those of [Group.Send].
 func (g *Group) Request(ctx context.Context, node string, payload []byte) ([]byte, error) {
 	return await(ctx, "request", func(call uintptr) error {
-		return g.callMember(seafoamGroupRequestAsync, node, payload, timeoutOf(ctx, forever), call)
+		return g.callWith(seafoamGroupRequestAsync, pass().text("node", node).bytes(payload).word(timeoutOf(ctx, forever), call))
 	}, finishHandle(seafoamCallFinishEvent, takePayload))
 }
 
@@ -244,7 +230,7 @@ func takePayload(event uintptr) []byte {
 	defer seafoamEventFree.call(event)
 	var length uintptr
 	bytes := seafoamEventBytes.callWithMemory(event, uintptr(unsafe.Pointer(&length)))
-	return append([]byte{}, unsafe.Slice((*byte)(pointer(bytes)), int(length))...)
+	return readBytes(bytes, length)
 }
 
 // Ask sends a request to all other members, and yields their responses.
@@ -280,16 +266,15 @@ func (g *Group) Ask(ctx context.Context, payload []byte) (iter.Seq[*AnswerEvent]
 
 // Reply replies to a request or to an exchange of state.
 //
-// The id is that of the RequestEvent or the StateEvent. The call does nothing if the application
-// has replied already, or if the other member is gone.
+// The id is that of the RequestEvent, the SubjectRequestEvent or the StateEvent. The call does
+// nothing if the application has replied already, or if the other member is gone.
 //
 // With the id of a WorkEvent and an empty payload, it confirms that this application has stopped
 // working on the removed keys of [Group.ShareExclusively].
 //
 // Errors: ErrPayloadTooLarge; ErrBusy if 64 MiB of responses are queued for that member; ErrClosed.
 func (g *Group) Reply(id uint64, payload []byte) error {
-	return g.call(seafoamGroupReply, uintptr(id), uintptr(unsafe.Pointer(unsafe.SliceData(payload))),
-		uintptr(len(payload)))
+	return g.callWith(seafoamGroupReply, pass().word(uintptr(id)).bytes(payload))
 }
 
 // Refuse rejects a request, an exchange of state, or work.
@@ -303,11 +288,7 @@ func (g *Group) Reply(id uint64, payload []byte) error {
 //
 // Errors: ErrClosed.
 func (g *Group) Refuse(id uint64, reason string) error {
-	if err := checkText("reason", reason); err != nil {
-		return err
-	}
-	text := append([]byte(reason), 0)
-	return g.call(seafoamGroupRefuse, uintptr(id), uintptr(unsafe.Pointer(unsafe.SliceData(text))))
+	return g.callWith(seafoamGroupRefuse, pass().word(uintptr(id)).text("reason", reason))
 }
 
 // CountFailure counts an event that this application could not handle.
@@ -361,13 +342,7 @@ func (g *Group) ShareExclusively(keys []string, weight uint8) error {
 }
 
 func (g *Group) shareWith(share *function, keys []string, weight uint8) error {
-	texts, unpin, err := pinTexts("keys", keys)
-	if err != nil {
-		return err
-	}
-	defer unpin()
-	return g.call(share, uintptr(unsafe.Pointer(unsafe.SliceData(texts))), uintptr(len(texts)),
-		uintptr(weight))
+	return g.callWith(share, pass().texts("keys", keys).word(uintptr(weight)))
 }
 
 // Token returns the fencing token to send with writes about a key of exclusive work.

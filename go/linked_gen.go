@@ -17,6 +17,7 @@ void seafoam_call_finish_event(void);
 void seafoam_call_finish_joined(void);
 void seafoam_call_finish_key_report(void);
 void seafoam_call_finish_lease(void);
+void seafoam_call_finish_presence(void);
 void seafoam_call_finish_receipt(void);
 void seafoam_call_finish_run(void);
 void seafoam_call_free(void);
@@ -100,10 +101,11 @@ void seafoam_event_free(void);
 void seafoam_events_close(void);
 void seafoam_events_fd(void);
 void seafoam_events_free(void);
-void seafoam_events_next_flat(void);
+void seafoam_flat_borrow_events(void);
 void seafoam_flat_leave(void);
 void seafoam_flat_leave_async(void);
 void seafoam_flat_leave_unconfirmed(void);
+void seafoam_flat_loan_free(void);
 void seafoam_flat_log_free(void);
 void seafoam_flat_log_next_of_cluster(void);
 void seafoam_flat_log_of_cluster(void);
@@ -123,6 +125,7 @@ void seafoam_flat_shared_config(void);
 void seafoam_flat_work_returned(void);
 void seafoam_flush_log(void);
 void seafoam_generate_key(void);
+void seafoam_group_announce_async(void);
 void seafoam_group_ask(void);
 void seafoam_group_count_failure(void);
 void seafoam_group_fence(void);
@@ -131,8 +134,12 @@ void seafoam_group_leave(void);
 void seafoam_group_members(void);
 void seafoam_group_owner(void);
 void seafoam_group_post(void);
+void seafoam_group_post_subject(void);
 void seafoam_group_post_to(void);
+void seafoam_group_presence_async(void);
 void seafoam_group_publish_async(void);
+void seafoam_group_publish_subject_async(void);
+void seafoam_group_publish_subject_within_async(void);
 void seafoam_group_publish_to_async(void);
 void seafoam_group_publish_to_within_async(void);
 void seafoam_group_publish_within_async(void);
@@ -140,12 +147,18 @@ void seafoam_group_ready_async(void);
 void seafoam_group_refuse(void);
 void seafoam_group_reply(void);
 void seafoam_group_request_async(void);
+void seafoam_group_request_subject_async(void);
 void seafoam_group_send_async(void);
 void seafoam_group_send_within_async(void);
 void seafoam_group_settled_async(void);
 void seafoam_group_share(void);
 void seafoam_group_share_exclusively(void);
+void seafoam_group_subscribe_async(void);
 void seafoam_group_token(void);
+void seafoam_group_unsubscribe(void);
+void seafoam_group_unwatch_presence(void);
+void seafoam_group_watch_presence(void);
+void seafoam_group_withdraw(void);
 void seafoam_joined_failure_address(void);
 void seafoam_joined_failure_message(void);
 void seafoam_joined_failure_reason(void);
@@ -168,6 +181,12 @@ void seafoam_log_level(void);
 void seafoam_node_free(void);
 void seafoam_nodes_free(void);
 void seafoam_now_millis(void);
+void seafoam_presence_free(void);
+void seafoam_presence_key(void);
+void seafoam_presence_length(void);
+void seafoam_presence_node(void);
+void seafoam_presence_subject(void);
+void seafoam_presence_value(void);
 void seafoam_receipt_confirmed(void);
 void seafoam_receipt_confirmed_length(void);
 void seafoam_receipt_free(void);
@@ -233,6 +252,7 @@ static const struct {
   {"seafoam_call_finish_joined", seafoam_call_finish_joined},
   {"seafoam_call_finish_key_report", seafoam_call_finish_key_report},
   {"seafoam_call_finish_lease", seafoam_call_finish_lease},
+  {"seafoam_call_finish_presence", seafoam_call_finish_presence},
   {"seafoam_call_finish_receipt", seafoam_call_finish_receipt},
   {"seafoam_call_finish_run", seafoam_call_finish_run},
   {"seafoam_call_free", seafoam_call_free},
@@ -316,10 +336,11 @@ static const struct {
   {"seafoam_events_close", seafoam_events_close},
   {"seafoam_events_fd", seafoam_events_fd},
   {"seafoam_events_free", seafoam_events_free},
-  {"seafoam_events_next_flat", seafoam_events_next_flat},
+  {"seafoam_flat_borrow_events", seafoam_flat_borrow_events},
   {"seafoam_flat_leave", seafoam_flat_leave},
   {"seafoam_flat_leave_async", seafoam_flat_leave_async},
   {"seafoam_flat_leave_unconfirmed", seafoam_flat_leave_unconfirmed},
+  {"seafoam_flat_loan_free", seafoam_flat_loan_free},
   {"seafoam_flat_log_free", seafoam_flat_log_free},
   {"seafoam_flat_log_next_of_cluster", seafoam_flat_log_next_of_cluster},
   {"seafoam_flat_log_of_cluster", seafoam_flat_log_of_cluster},
@@ -339,6 +360,7 @@ static const struct {
   {"seafoam_flat_work_returned", seafoam_flat_work_returned},
   {"seafoam_flush_log", seafoam_flush_log},
   {"seafoam_generate_key", seafoam_generate_key},
+  {"seafoam_group_announce_async", seafoam_group_announce_async},
   {"seafoam_group_ask", seafoam_group_ask},
   {"seafoam_group_count_failure", seafoam_group_count_failure},
   {"seafoam_group_fence", seafoam_group_fence},
@@ -347,8 +369,12 @@ static const struct {
   {"seafoam_group_members", seafoam_group_members},
   {"seafoam_group_owner", seafoam_group_owner},
   {"seafoam_group_post", seafoam_group_post},
+  {"seafoam_group_post_subject", seafoam_group_post_subject},
   {"seafoam_group_post_to", seafoam_group_post_to},
+  {"seafoam_group_presence_async", seafoam_group_presence_async},
   {"seafoam_group_publish_async", seafoam_group_publish_async},
+  {"seafoam_group_publish_subject_async", seafoam_group_publish_subject_async},
+  {"seafoam_group_publish_subject_within_async", seafoam_group_publish_subject_within_async},
   {"seafoam_group_publish_to_async", seafoam_group_publish_to_async},
   {"seafoam_group_publish_to_within_async", seafoam_group_publish_to_within_async},
   {"seafoam_group_publish_within_async", seafoam_group_publish_within_async},
@@ -356,12 +382,18 @@ static const struct {
   {"seafoam_group_refuse", seafoam_group_refuse},
   {"seafoam_group_reply", seafoam_group_reply},
   {"seafoam_group_request_async", seafoam_group_request_async},
+  {"seafoam_group_request_subject_async", seafoam_group_request_subject_async},
   {"seafoam_group_send_async", seafoam_group_send_async},
   {"seafoam_group_send_within_async", seafoam_group_send_within_async},
   {"seafoam_group_settled_async", seafoam_group_settled_async},
   {"seafoam_group_share", seafoam_group_share},
   {"seafoam_group_share_exclusively", seafoam_group_share_exclusively},
+  {"seafoam_group_subscribe_async", seafoam_group_subscribe_async},
   {"seafoam_group_token", seafoam_group_token},
+  {"seafoam_group_unsubscribe", seafoam_group_unsubscribe},
+  {"seafoam_group_unwatch_presence", seafoam_group_unwatch_presence},
+  {"seafoam_group_watch_presence", seafoam_group_watch_presence},
+  {"seafoam_group_withdraw", seafoam_group_withdraw},
   {"seafoam_joined_failure_address", seafoam_joined_failure_address},
   {"seafoam_joined_failure_message", seafoam_joined_failure_message},
   {"seafoam_joined_failure_reason", seafoam_joined_failure_reason},
@@ -384,6 +416,12 @@ static const struct {
   {"seafoam_node_free", seafoam_node_free},
   {"seafoam_nodes_free", seafoam_nodes_free},
   {"seafoam_now_millis", seafoam_now_millis},
+  {"seafoam_presence_free", seafoam_presence_free},
+  {"seafoam_presence_key", seafoam_presence_key},
+  {"seafoam_presence_length", seafoam_presence_length},
+  {"seafoam_presence_node", seafoam_presence_node},
+  {"seafoam_presence_subject", seafoam_presence_subject},
+  {"seafoam_presence_value", seafoam_presence_value},
   {"seafoam_receipt_confirmed", seafoam_receipt_confirmed},
   {"seafoam_receipt_confirmed_length", seafoam_receipt_confirmed_length},
   {"seafoam_receipt_free", seafoam_receipt_free},

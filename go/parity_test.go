@@ -202,7 +202,7 @@ func TestEveryEventKindHasItsStruct(t *testing.T) {
 		&seafoam.ValidityEvent{}, &seafoam.NodeEvent{}, &seafoam.ConflictEvent{}, &seafoam.LinkEvent{},
 		&seafoam.MergedEvent{}, &seafoam.DatacenterEvent{}, &seafoam.LaggedEvent{}, &seafoam.ClosedEvent{},
 		&seafoam.MemberEvent{}, &seafoam.RequestEvent{}, &seafoam.AnswerEvent{}, &seafoam.StateEvent{},
-		&seafoam.WorkEvent{},
+		&seafoam.WorkEvent{}, &seafoam.SubjectMessageEvent{}, &seafoam.SubjectRequestEvent{}, &seafoam.PresenceEvent{},
 	}
 	rows := table[[]named](t, "event_kinds")
 	if len(rows) != len(events) {
@@ -289,7 +289,8 @@ func TestEveryCall(t *testing.T) {
 }
 
 func TestEveryCallOfAGroup(t *testing.T) {
-	sameCalls(t, &seafoam.Group{}, "group_calls", "All", "Name", "Next", "PostTo", "PublishTo", "Serve", "Settled")
+	sameCalls(t, &seafoam.Group{}, "group_calls", "All", "Name", "Next", "PostSubject", "PostTo",
+		"PublishSubject", "PublishTo", "Serve", "Settled")
 }
 
 func TestEveryCallOfAJob(t *testing.T) { sameCalls(t, &seafoam.Job{}, "job_calls", "Name") }

@@ -26,8 +26,14 @@ type Handlers struct {
 	// Lagged receives the number of messages that this program missed, because it did not read for too
 	// long or was cut off. 0: an unknown number. Without this function, Serve logs a warning.
 	Lagged func(missed uint64) error
-	// StopOnError makes Serve return the first error of a function other than Request.
+	// StopOnError makes Serve return the first error of a function other than Request and SubjectRequest.
 	StopOnError bool
+	// SubjectMessage receives a message to a subscribed subject.
+	SubjectMessage func(sender *Node, subject string, payload []byte) error
+	// SubjectRequest returns the response to a request to a subscribed subject, as Request does.
+	SubjectRequest func(sender *Node, subject string, payload []byte) ([]byte, error)
+	// Presence receives a watched entry that is new or has a new value (joined), or that is gone.
+	Presence func(entry PresenceEntry, joined bool) error
 }
 
 // Serve calls functions for what arrives, until the group or the cluster ends. The functions run one
@@ -68,7 +74,7 @@ func (g *Group) Serve(ctx context.Context, handlers Handlers) error {
 		err = s.handleAll(serving)
 	}()
 	for event := range overdue.All(context.Background()) {
-		if event.Kind() == KindRequest {
+		if kind := event.Kind(); kind == KindRequest || kind == KindSubjectRequest {
 			go s.handle(event)
 		}
 	}
@@ -92,7 +98,7 @@ func (s *server) handleAll(serving context.Context) error {
 		switch event := event.(type) {
 		case *ClosedEvent:
 			return event.Error
-		case *RequestEvent:
+		case *RequestEvent, *SubjectRequestEvent:
 			go s.handle(event)
 		default:
 			if err := s.handle(event); err != nil && s.StopOnError {
@@ -105,9 +111,7 @@ func (s *server) handleAll(serving context.Context) error {
 
 // handle calls the handler of an event, and passes its result or its failure to the dispatcher.
 func (s *server) handle(event Event) (err error) {
-	var origin *Node
-	var id uint64
-	var response []byte
+	origin, id := sourceOf(event)
 	hasReturned := false
 	defer func() {
 		var stack string
@@ -120,45 +124,86 @@ func (s *server) handle(event Event) (err error) {
 			s.report(event.Kind(), cmp.Or(origin, &noNode).Name, id, err.Error(), stack)
 		}
 	}()
+	err = s.call(event, id)
+	hasReturned = true
+	return err
+}
+
+// sourceOf returns the member that has caused an event, if any, and the id if the event needs a reply.
+func sourceOf(event Event) (origin *Node, id uint64) {
 	switch event := event.(type) {
 	case *MessageEvent:
-		if origin = event.Sender; s.Message != nil {
-			err = s.Message(origin, event.Bytes)
+		return event.Sender, 0
+	case *SubjectMessageEvent:
+		return event.Sender, 0
+	case *RequestEvent:
+		return event.Sender, event.ID
+	case *SubjectRequestEvent:
+		return event.Sender, event.ID
+	case *StateEvent:
+		return event.Node, event.ID
+	case *WorkEvent:
+		return nil, event.ID
+	case *MemberEvent:
+		return event.Node, 0
+	case *PresenceEvent:
+		return event.Node, 0
+	default:
+		return nil, 0
+	}
+}
+
+// call calls the handler of an event, and sends the reply if it has succeeded and id is not 0.
+func (s *server) call(event Event, id uint64) (err error) {
+	var response []byte
+	switch event := event.(type) {
+	case *MessageEvent:
+		if s.Message != nil {
+			err = s.Message(event.Sender, event.Bytes)
+		}
+	case *SubjectMessageEvent:
+		if s.SubjectMessage != nil {
+			err = s.SubjectMessage(event.Sender, event.Subject, event.Bytes)
 		}
 	case *RequestEvent:
 		if s.Request == nil {
-			err = s.group.call(seafoamFlatServeReject, uintptr(event.ID))
-		} else {
-			origin, id = event.Sender, event.ID
-			response, err = s.Request(origin, event.Bytes)
+			return s.group.call(seafoamFlatServeReject, uintptr(id))
 		}
+		response, err = s.Request(event.Sender, event.Bytes)
+	case *SubjectRequestEvent:
+		if s.SubjectRequest == nil {
+			return s.group.call(seafoamFlatServeReject, uintptr(id))
+		}
+		response, err = s.SubjectRequest(event.Sender, event.Subject, event.Bytes)
 	case *StateEvent:
-		if origin, id = event.Node, event.ID; origin != nil && s.Merge != nil {
-			err = s.Merge(origin, event.Bytes)
+		if event.Node != nil && s.Merge != nil {
+			err = s.Merge(event.Node, event.Bytes)
 		}
 		if err == nil && event.Wanted && s.State != nil {
 			response = s.State()
 		}
 	case *WorkEvent:
-		if id = event.ID; s.Work != nil {
+		if s.Work != nil {
 			err = s.Work(event.Added, event.Removed)
 		}
 	case *MemberEvent:
-		if origin = event.Node; s.Member != nil {
-			err = s.Member(origin, event.Joined)
+		if s.Member != nil {
+			err = s.Member(event.Node, event.Joined)
+		}
+	case *PresenceEvent:
+		if s.Presence != nil {
+			err = s.Presence(event.PresenceEntry, event.Joined)
 		}
 	case *LaggedEvent:
 		if s.Lagged == nil {
-			err = s.group.call(seafoamFlatServeLagged, uintptr(event.Missed))
-		} else {
-			err = s.Lagged(event.Missed)
+			return s.group.call(seafoamFlatServeLagged, uintptr(event.Missed))
 		}
+		err = s.Lagged(event.Missed)
 	}
-	if hasReturned = true; err != nil || id == 0 {
+	if err != nil || id == 0 {
 		return err
 	}
-	return s.group.call(seafoamFlatServeRespond, uintptr(id), uintptr(unsafe.Pointer(unsafe.SliceData(response))),
-		uintptr(len(response)))
+	return s.group.callWith(seafoamFlatServeRespond, pass().word(uintptr(id)).bytes(response))
 }
 
 func (s *server) report(kind EventKind, origin string, id uint64, reason, stack string) {

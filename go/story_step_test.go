@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"seafoam.internal/seafoam"
@@ -47,6 +48,9 @@ func (s step) groupOptions() (options []seafoam.GroupOption) {
 }
 
 func (s step) publish(ctx context.Context, group *seafoam.Group) (*seafoam.Receipt, error) {
+	if s.Subject != nil {
+		return group.PublishSubject(ctx, *s.Subject, s.payload())
+	}
 	if s.To != nil {
 		return group.PublishTo(ctx, *s.To, s.payload())
 	}
@@ -54,10 +58,47 @@ func (s step) publish(ctx context.Context, group *seafoam.Group) (*seafoam.Recei
 }
 
 func (s step) post(group *seafoam.Group) error {
+	if s.Subject != nil {
+		return group.PostSubject(*s.Subject, s.payload())
+	}
 	if s.To != nil {
 		return group.PostTo(*s.To, s.payload())
 	}
 	return group.Post(s.payload())
+}
+
+func (s step) request(ctx context.Context, group *seafoam.Group) ([]byte, error) {
+	if s.Subject != nil {
+		return group.RequestSubject(ctx, *s.Subject, s.payload())
+	}
+	return group.Request(ctx, s.Target, s.payload())
+}
+
+func (s step) makeWithSubject(ctx context.Context, group *seafoam.Group) (wrong, err error) {
+	switch s.Do {
+	case "subscribe_subject":
+		return nil, group.Subscribe(ctx, *s.Subject)
+	case "unsubscribe_subject":
+		return nil, group.Unsubscribe(*s.Subject)
+	case "announce":
+		return nil, group.Announce(ctx, *s.Subject, s.Key, s.payload())
+	case "withdraw":
+		return nil, group.Withdraw(*s.Subject, s.Key)
+	case "watch_presence":
+		return nil, group.WatchPresence(*s.Subject)
+	case "unwatch_presence":
+		return nil, group.UnwatchPresence(*s.Subject)
+	case "presence":
+		entries, err := group.Presence(ctx, *s.Subject)
+		if err == nil && !slices.EqualFunc(entries, s.Entries, func(entry seafoam.PresenceEntry, line string) bool {
+			return entryOf(entry) == line
+		}) {
+			wrong = fmt.Errorf("the entries are %v", entries)
+		}
+		return wrong, err
+	default:
+		return fmt.Errorf("no step of a group is called %q", s.Do), nil
+	}
 }
 
 func (s step) owner(group *seafoam.Group) (wrong, err error) {

@@ -34,7 +34,7 @@ type story struct {
 
 type step struct {
 	Do, Node, As, On, Line, Key, Value, Target, Address, Status, Call, Group string
-	Join, Kinds, Names, Says, Missing, Keys                                  []string
+	Join, Kinds, Names, Says, Missing, Keys, Entries                         []string
 	Config, Tags                                                             map[string]string
 	To                                                                       *[]string
 	Members                                                                  *int
@@ -44,7 +44,7 @@ type step struct {
 	Capacity                                                                 *int
 	Initial                                                                  bool
 	SharesState                                                              bool `json:"shares_state"`
-	Text, Hex, Error                                                         *string
+	Text, Hex, Error, Subject                                                *string
 	Job, Above, Reason                                                       string
 	Held, Valid, Disk                                                        bool
 	Winners                                                                  int
@@ -84,6 +84,12 @@ func lineOf(event seafoam.Event) string {
 		return "message " + event.Sender.Name + " " + payloadOf(event.Bytes)
 	case *seafoam.RequestEvent:
 		return "request " + event.Sender.Name + " " + payloadOf(event.Bytes)
+	case *seafoam.SubjectMessageEvent:
+		return "subject_message " + event.Sender.Name + " " + event.Subject + " " + payloadOf(event.Bytes)
+	case *seafoam.SubjectRequestEvent:
+		return "subject_request " + event.Sender.Name + " " + event.Subject + " " + payloadOf(event.Bytes)
+	case *seafoam.PresenceEvent:
+		return "presence " + entryOf(event.PresenceEntry) + joinedOrGone[event.Joined]
 	case *seafoam.AnswerEvent:
 		if event.Error != nil {
 			return "answer " + event.Node.Name + " " + codeOf(event.Error)
@@ -104,10 +110,7 @@ func lineOf(event seafoam.Event) string {
 		}
 		return strings.Join(lines, "\n")
 	case *seafoam.MemberEvent:
-		if event.Joined {
-			return "member " + event.Node.Name + " joined"
-		}
-		return "member " + event.Node.Name + " gone"
+		return "member " + event.Node.Name + joinedOrGone[event.Joined]
 	case *seafoam.NodeEvent:
 		return "node " + event.Node.Name + " " + tagsOf(event.Node)
 	case *seafoam.ConflictEvent:
@@ -129,6 +132,12 @@ func lineOf(event seafoam.Event) string {
 	default:
 		return ""
 	}
+}
+
+var joinedOrGone = map[bool]string{true: " joined", false: " gone"}
+
+func entryOf(entry seafoam.PresenceEntry) string {
+	return entry.Key + " " + entry.Subject + " " + entry.Node.Name + " " + payloadOf(entry.Value)
 }
 
 func codeOf(err error) string {
@@ -219,6 +228,8 @@ type stream struct {
 func (s *stream) add(event seafoam.Event) {
 	switch event := event.(type) {
 	case *seafoam.RequestEvent:
+		s.asked = event.ID
+	case *seafoam.SubjectRequestEvent:
 		s.asked = event.ID
 	case *seafoam.StateEvent:
 		s.asked = event.ID
@@ -455,7 +466,7 @@ func (p *play) makeInGroup(ctx context.Context, group *seafoam.Group, step step)
 		go func() {
 			ctx, cancel := context.WithDeadline(context.Background(), until)
 			defer cancel()
-			payload, err := group.Request(ctx, step.Target, step.payload())
+			payload, err := step.request(ctx, group)
 			outcome <- answer{payload, err}
 		}()
 	case "ask":
@@ -485,7 +496,7 @@ func (p *play) makeInGroup(ctx context.Context, group *seafoam.Group, step step)
 	case "leave_group":
 		group.Leave()
 	default:
-		wrong = fmt.Errorf("no step of a group is called %q", step.Do)
+		return step.makeWithSubject(ctx, group)
 	}
 	return wrong, err
 }

@@ -111,6 +111,12 @@ const (
 	KindState EventKind = 16
 	// KindWork: The work of a group was divided again.
 	KindWork EventKind = 17
+	// KindSubjectMessage: Another member of a group sent a message to a subject.
+	KindSubjectMessage EventKind = 18
+	// KindSubjectRequest: Another member of a group sent a request to a subject.
+	KindSubjectRequest EventKind = 19
+	// KindPresence: A watched presence entry was added, changed or removed.
+	KindPresence EventKind = 20
 )
 
 var eventKindWords = []word[EventKind]{
@@ -131,6 +137,9 @@ var eventKindWords = []word[EventKind]{
 	{KindAnswer, "answer"},
 	{KindState, "state"},
 	{KindWork, "work"},
+	{KindSubjectMessage, "subject_message"},
+	{KindSubjectRequest, "subject_request"},
+	{KindPresence, "presence"},
 }
 
 // String returns the word that every language uses.

@@ -167,6 +167,12 @@ enum {
   SEAFOAM_EVENT_STATE = 16,
   /** The work of a group was divided again. */
   SEAFOAM_EVENT_WORK = 17,
+  /** Another member of a group sent a message to a subject. */
+  SEAFOAM_EVENT_SUBJECT_MESSAGE = 18,
+  /** Another member of a group sent a request to a subject. */
+  SEAFOAM_EVENT_SUBJECT_REQUEST = 19,
+  /** A watched presence entry was added, changed or removed. */
+  SEAFOAM_EVENT_PRESENCE = 20,
 };
 
 /**
@@ -807,6 +813,12 @@ typedef struct seafoam_nodes seafoam_nodes;
 typedef struct seafoam_outcome seafoam_outcome;
 
 /**
+ * A list of presence entries, whose indexes start at 0. It never changes and can be read from any
+ * thread.
+ */
+typedef struct seafoam_presence seafoam_presence;
+
+/**
  * Receipt of a broadcast: which members confirmed it in time, of those that were healthy when it
  * was sent. It never changes and can be read from any thread.
  */
@@ -979,7 +991,7 @@ typedef struct {
   uint64_t number;
   /**
    * Status: new status. Leader: scope, or -1 for the whole cluster. Validity: state. Link:
-   * direction. Datacenter: 1 if it was lost, 0 if it has returned.
+   * direction. Datacenter: 1 if it was lost, 0 if it has returned. Presence: 0 if it is gone.
    */
   int32_t status;
   /**
@@ -990,12 +1002,12 @@ typedef struct {
    * Status: source. Broadcast: label. An empty label consists of `ip` and `port` of the origin
    * and the index, as in `1.2.3.4:9999:7` or `[2001:db8::1]:9999:7`. Conflict: other address.
    * Closed: message of the error. Validity: names of the included voters, separated by
-   * `\n`.
+   * `\n`. Message or request to a subject: subject. Presence: subject, `\n` and key.
    */
   seafoam_flat_bytes text;
   /**
    * Broadcast and message: payload. Validity: names of the missing voters, separated by
-   * `\n`.
+   * `\n`. Presence: value.
    */
   seafoam_flat_bytes bytes;
 } seafoam_flat_event;
@@ -2569,8 +2581,9 @@ seafoam_code seafoam_group_ask(const seafoam_group *group,
 /**
  * Replies to a request or to an exchange of state.
  *
- * The `id` is that of the `SEAFOAM_EVENT_REQUEST` event or the `SEAFOAM_EVENT_STATE` event. The
- * call does nothing if the application has replied already, or if the other member is gone.
+ * The `id` is that of the `SEAFOAM_EVENT_REQUEST` event, the `SEAFOAM_EVENT_SUBJECT_REQUEST` event
+ * or the `SEAFOAM_EVENT_STATE` event. The call does nothing if the application has replied
+ * already, or if the other member is gone.
  *
  * With the id of a `SEAFOAM_EVENT_WORK` event and an empty payload, it confirms that this
  * application has stopped working on the removed keys of `seafoam_group_share_exclusively`.
@@ -2928,6 +2941,248 @@ const seafoam_keys *seafoam_key_report_keys(const seafoam_key_report *report, si
  * Threads: any.
  */
 void seafoam_key_report_free(seafoam_key_report *report);
+
+/**
+ * Adds a presence entry of this node under a subject, or replaces its value.
+ *
+ * The entry vanishes when this node leaves the group or dies, and returns when a partition heals.
+ * The call waits for the other members as `seafoam_group_subscribe` does.
+ *
+ * Ownership: the arguments are copied.
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject, or a key that is empty or has control
+ * characters or more than 255 bytes; `SEAFOAM_PAYLOAD_TOO_LARGE` for a value of more than 1024
+ * bytes; `SEAFOAM_BUSY` beyond 100,000 entries; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_group_announce(const seafoam_group *group,
+                                    const char *subject,
+                                    const char *key,
+                                    const void *value,
+                                    size_t length,
+                                    seafoam_error **error);
+
+/**
+ * Removes a presence entry of this node, if it exists.
+ *
+ * Ownership: the arguments are copied.
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject or key; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_group_withdraw(const seafoam_group *group,
+                                    const char *subject,
+                                    const char *key,
+                                    seafoam_error **error);
+
+/**
+ * Gets the presence entries of all members under a subject, which can have wildcards.
+ *
+ * They include those of this node, and are sorted by subject, key and node name. The call waits
+ * only while the entries of a new member are arriving.
+ *
+ * Ownership: free `*presence` with `seafoam_presence_free`.
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_group_presence(const seafoam_group *group,
+                                    const char *subject,
+                                    seafoam_presence **presence,
+                                    seafoam_error **error);
+
+/**
+ * Reports the presence entries under a subject, which can have wildcards, as events.
+ *
+ * There is a `SEAFOAM_EVENT_PRESENCE` event for each entry that was not watched before, and then
+ * for changes. Changes of an entry in quick succession can arrive as one.
+ *
+ * Ownership: the subject is copied.
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject; `SEAFOAM_CONFLICT` if this application
+ * only sends; `SEAFOAM_BUSY` at the limits of `seafoam_group_subscribe`; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_group_watch_presence(const seafoam_group *group,
+                                          const char *subject,
+                                          seafoam_error **error);
+
+/**
+ * Removes the watch that was made with exactly this subject, if there is one.
+ *
+ * Ownership: the subject is copied.
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_group_unwatch_presence(const seafoam_group *group,
+                                            const char *subject,
+                                            seafoam_error **error);
+
+/**
+ * Returns the number of entries, or 0 for NULL.
+ *
+ * Threads: any.
+ */
+size_t seafoam_presence_length(const seafoam_presence *presence);
+
+/**
+ * Returns the member that has announced an entry, or NULL after the last entry.
+ *
+ * Ownership: borrowed, valid as long as `presence`.
+ * Threads: any.
+ */
+const seafoam_node *seafoam_presence_node(const seafoam_presence *presence, size_t index);
+
+/**
+ * Returns the subject of an entry, or NULL after the last entry.
+ *
+ * Ownership: borrowed, valid as long as `presence`.
+ * Threads: any.
+ */
+const char *seafoam_presence_subject(const seafoam_presence *presence, size_t index);
+
+/**
+ * Returns the key of an entry, or NULL after the last entry.
+ *
+ * Ownership: borrowed, valid as long as `presence`.
+ * Threads: any.
+ */
+const char *seafoam_presence_key(const seafoam_presence *presence, size_t index);
+
+/**
+ * Returns the value of an entry, and stores its size in `*length`. There is no NUL after the value.
+ * Returns NULL and a length of 0 after the last entry.
+ *
+ * Ownership: borrowed, valid as long as `presence`. `length` can be NULL.
+ * Threads: any.
+ */
+const uint8_t *seafoam_presence_value(const seafoam_presence *presence,
+                                      size_t index,
+                                      size_t *length);
+
+/**
+ * Frees a list of presence entries. Does nothing for NULL.
+ *
+ * Threads: any.
+ */
+void seafoam_presence_free(seafoam_presence *presence);
+
+/**
+ * Subscribes to the messages and requests that other members send to a subject.
+ *
+ * A subject has 1 to 16 tokens separated by dots, such as `room.42`, with at most 255 bytes and no
+ * whitespace. The wildcard token `*` matches one token, and a last token `>` matches one or more.
+ * A message arrives once, as a `SEAFOAM_EVENT_SUBJECT_MESSAGE` event, however many subscriptions
+ * match. Subscribing twice changes nothing.
+ *
+ * When the call has completed, later messages of every healthy member arrive. It does not wait for
+ * a member that has been suspected for 1 s or has acknowledged nothing for 5 s. A
+ * `SEAFOAM_EVENT_LAGGED` event follows if that can have lost a message.
+ *
+ * Ownership: the subject is copied.
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject; `SEAFOAM_CONFLICT` if this application
+ * only sends; `SEAFOAM_BUSY` beyond 1,000,000 subscriptions, or 64 arrangements of wildcards;
+ * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_group_subscribe(const seafoam_group *group,
+                                     const char *subject,
+                                     seafoam_error **error);
+
+/**
+ * Removes the subscription that was made with exactly this subject, if there is one.
+ *
+ * Events that are already queued still arrive.
+ *
+ * Ownership: the subject is copied.
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_group_unsubscribe(const seafoam_group *group,
+                                       const char *subject,
+                                       seafoam_error **error);
+
+/**
+ * Sends a message as `seafoam_group_publish` does, but only to the other members that have
+ * subscribed to a subject.
+ *
+ * It is no error if there are none. The receipt can also name members whose subscriptions were not
+ * known yet.
+ *
+ * Ownership: the arguments are copied. `receipt` can be NULL. Otherwise, free `*receipt` with
+ * `seafoam_receipt_free`.
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject, or one with a wildcard; those of
+ * `seafoam_group_publish`.
+ */
+seafoam_code seafoam_group_publish_subject(const seafoam_group *group,
+                                           const char *subject,
+                                           const void *bytes,
+                                           size_t length,
+                                           seafoam_receipt **receipt,
+                                           seafoam_error **error);
+
+/**
+ * Sends a message as `seafoam_group_publish_subject` does, but waits for the subscribers as
+ * `seafoam_group_publish_within` does.
+ *
+ * Ownership: that of `seafoam_group_publish_subject`.
+ * Threads: any.
+ * Errors: those of `seafoam_group_publish_subject`.
+ */
+seafoam_code seafoam_group_publish_subject_within(const seafoam_group *group,
+                                                  const char *subject,
+                                                  const void *bytes,
+                                                  size_t length,
+                                                  int64_t timeout_millis,
+                                                  seafoam_receipt **receipt,
+                                                  seafoam_error **error);
+
+/**
+ * Sends a message as `seafoam_group_publish_subject` does, without waiting.
+ *
+ * Ownership: the arguments are copied.
+ * Threads: any.
+ *
+ * Errors: the same as `seafoam_group_publish_subject`.
+ */
+seafoam_code seafoam_group_post_subject(const seafoam_group *group,
+                                        const char *subject,
+                                        const void *bytes,
+                                        size_t length,
+                                        seafoam_error **error);
+
+/**
+ * Sends a request to one other member that has subscribed to a subject, and returns its response.
+ *
+ * It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
+ * `SEAFOAM_EVENT_SUBJECT_REQUEST` event. A request that fails is not retried.
+ *
+ * A negative `timeout_millis` waits without limit.
+ *
+ * Note: `*answer` is a `SEAFOAM_EVENT_ANSWER` with the payload and the member that responded.
+ *
+ * Ownership: the arguments are copied. Free `*answer` with `seafoam_event_free`.
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_NOT_AVAILABLE`, immediately, if there is no subscriber; `SEAFOAM_NOT_AVAILABLE`
+ * if the subscriber rejected the request; `SEAFOAM_TIMEOUT` if the subscriber has died or did not
+ * respond in time; `SEAFOAM_INVALID_CONFIG` for an invalid subject, or one with a wildcard;
+ * `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_BUSY`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_group_request_subject(const seafoam_group *group,
+                                           const char *subject,
+                                           const void *bytes,
+                                           size_t length,
+                                           int64_t timeout_millis,
+                                           seafoam_event **answer,
+                                           seafoam_error **error);
 
 /**
  * Returns the name of a node, which is unique in the cluster. Returns NULL for NULL.
@@ -3301,8 +3556,8 @@ void seafoam_why_free(seafoam_why *why);
 seafoam_kind seafoam_event_kind(const seafoam_event *event);
 
 /**
- * Returns the node of a status, node, conflict, link, member, answer or state event. Returns
- * NULL for other kinds, and if a state event has none.
+ * Returns the node of a status, node, conflict, link, member, answer, state or presence event.
+ * Returns NULL for other kinds, and if a state event has none.
  *
  * Ownership: borrowed, valid as long as `event`.
  * Threads: any.
@@ -3368,12 +3623,38 @@ const char *seafoam_event_label(const seafoam_event *event);
 const uint8_t *seafoam_event_bytes(const seafoam_event *event, size_t *length);
 
 /**
- * Returns the node that sent a message or a request, or NULL for other kinds.
+ * Returns the node that sent a message or a request, with or without a subject. Returns NULL for
+ * other kinds.
  *
  * Ownership: borrowed, valid as long as `event`.
  * Threads: any.
  */
 const seafoam_node *seafoam_event_sender(const seafoam_event *event);
+
+/**
+ * Returns the subject of a message, a request or a presence event, or NULL if the event has none.
+ *
+ * Ownership: borrowed, valid as long as `event`.
+ * Threads: any.
+ */
+const char *seafoam_event_subject(const seafoam_event *event);
+
+/**
+ * Returns the key of the entry in a presence event, or NULL for other kinds.
+ *
+ * Ownership: borrowed, valid as long as `event`.
+ * Threads: any.
+ */
+const char *seafoam_event_key(const seafoam_event *event);
+
+/**
+ * Returns the value of the entry in a presence event, as `seafoam_event_bytes` returns a payload.
+ * If the entry is gone, this is its last value.
+ *
+ * Ownership: borrowed, valid as long as `event`. `length` can be NULL.
+ * Threads: any.
+ */
+const uint8_t *seafoam_event_value(const seafoam_event *event, size_t *length);
 
 /**
  * Returns the new leader in a leader event. Returns NULL if the leader was lost, and for other
@@ -3464,8 +3745,8 @@ uint64_t seafoam_event_missed(const seafoam_event *event);
 const seafoam_error *seafoam_event_error(const seafoam_event *event);
 
 /**
- * Returns whether the node joined the group in a member event. Returns false if it left, and
- * for other kinds.
+ * Returns whether the node joined the group in a member event, and whether the entry is new or
+ * has a new value in a presence event. Returns false if either is gone, and for other kinds.
  *
  * Threads: any.
  */
@@ -4285,6 +4566,17 @@ seafoam_code seafoam_call_finish_key_report(const seafoam_call *call,
                                             seafoam_error **error);
 
 /**
+ * Waits for a call, as `seafoam_call_finish` does, and gets its presence entries.
+ *
+ * Ownership: free `*presence` with `seafoam_presence_free`.
+ * Threads: one at a time for each call.
+ * Errors: those of `seafoam_call_finish`.
+ */
+seafoam_code seafoam_call_finish_presence(const seafoam_call *call,
+                                          seafoam_presence **presence,
+                                          seafoam_error **error);
+
+/**
  * Waits for a call, as `seafoam_call_finish` does, and gets its lock.
  *
  * Ownership: free `*run` with `seafoam_run_free`.
@@ -4674,6 +4966,33 @@ seafoam_code seafoam_cluster_send_async(const seafoam_cluster *cluster,
                                         seafoam_error **error);
 
 /**
+ * Starts `seafoam_group_announce`, whose result `seafoam_call_finish` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_group_announce_async(const seafoam_group *group,
+                                          const char *subject,
+                                          const char *key,
+                                          const void *value,
+                                          size_t length,
+                                          seafoam_call **call,
+                                          seafoam_error **error);
+
+/**
+ * Starts `seafoam_group_presence`, whose result `seafoam_call_finish_presence` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_group_presence_async(const seafoam_group *group,
+                                          const char *subject,
+                                          seafoam_call **call,
+                                          seafoam_error **error);
+
+/**
  * Starts `seafoam_cluster_broadcast_with_receipt`, whose result `seafoam_call_finish_receipt`
  * gets.
  *
@@ -4750,6 +5069,62 @@ seafoam_code seafoam_run_extend_async(const seafoam_run *run,
                                       uint64_t at_most_millis,
                                       seafoam_call **call,
                                       seafoam_error **error);
+
+/**
+ * Starts `seafoam_group_subscribe`, whose result `seafoam_call_finish` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_group_subscribe_async(const seafoam_group *group,
+                                           const char *subject,
+                                           seafoam_call **call,
+                                           seafoam_error **error);
+
+/**
+ * Starts `seafoam_group_publish_subject`, whose result `seafoam_call_finish_receipt` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_group_publish_subject_async(const seafoam_group *group,
+                                                 const char *subject,
+                                                 const void *bytes,
+                                                 size_t length,
+                                                 seafoam_call **call,
+                                                 seafoam_error **error);
+
+/**
+ * Starts `seafoam_group_publish_subject_within`, whose result `seafoam_call_finish_receipt` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_group_publish_subject_within_async(const seafoam_group *group,
+                                                        const char *subject,
+                                                        const void *bytes,
+                                                        size_t length,
+                                                        int64_t timeout_millis,
+                                                        seafoam_call **call,
+                                                        seafoam_error **error);
+
+/**
+ * Starts `seafoam_group_request_subject`, whose result `seafoam_call_finish_event` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_group_request_subject_async(const seafoam_group *group,
+                                                 const char *subject,
+                                                 const void *bytes,
+                                                 size_t length,
+                                                 int64_t timeout_millis,
+                                                 seafoam_call **call,
+                                                 seafoam_error **error);
 
 /**
  * Starts `seafoam_cluster_leadership`, whose result `seafoam_call_finish_lease` gets. It has no

@@ -116,7 +116,36 @@ static void serve_calls_each_handler_and_survives_exceptions() {
   CHECK(pair.b.stats().get("group_failures") == 2);
 }
 
+static void serve_calls_the_handlers_of_subjects_and_presence() {
+  Pair pair("group-subjects");
+  const Group a = pair.a.group("chat"), b = pair.b.group("chat");
+  a.ready(2, check::deadline);
+  b.subscribe("room.*");
+  b.watch_presence("room.*");
+  std::string messages, entries;
+  seafoam::Handlers handlers;
+  handlers.subject_message = [&](const Node& sender, std::string_view subject,
+                                 std::string_view bytes) {
+    messages.append(sender.name()).append(subject).append(bytes);
+  };
+  handlers.subject_request = [](const Node&, std::string_view subject, std::string_view bytes) {
+    return std::string(subject).append(bytes);
+  };
+  handlers.presence = [&](const seafoam::PresenceEntry& entry, bool joined) {
+    entries += entry.subject + (joined ? "+" : "-") + entry.key + entry.value;
+  };
+  std::thread server([&] { b.serve(handlers); });
+  b.announce("room.1", "bob", "=1");
+  a.post_subject("room.2", "!");
+  CHECK(a.request_subject("room.3", "?", check::deadline) == "room.3?");
+  THROWS(invalid_config, "subject", a.post_subject(std::string_view("room\0.1", 7), ""));
+  b.leave();
+  server.join();
+  CHECK(messages == "aroom.2!" && entries.rfind("room.1+bob=1", 0) == 0);
+}
+
 int main() {
+  RUN(serve_calls_the_handlers_of_subjects_and_presence);
   RUN(serve_calls_each_handler_and_survives_exceptions);
   RUN(members_exchange_messages_and_requests);
   RUN(a_sender_reaches_the_named_members);

@@ -65,6 +65,7 @@ RESULTS = {
     "Node or none": "std::optional<Node>",
     "Lease or none": "std::optional<Lease>",
     "list of Node": "std::vector<Node>",
+    "list of PresenceEntry": "std::vector<PresenceEntry>",
     "list of KeyInfo": "std::vector<KeyInfo>",
     "list of MemberKeys": "std::vector<MemberKeys>",
     "list of text": "std::vector<std::string>",
@@ -89,7 +90,17 @@ CLUSTER_EXTRA = {
     "on_leadership",
     "raw",
 }
-GROUP_EXTRA = {"serve", "join", "join_for_sending", "publish_to", "post_to", "events", "raw"}
+GROUP_EXTRA = {
+    "serve",
+    "join",
+    "join_for_sending",
+    "publish_to",
+    "post_to",
+    "publish_subject",
+    "post_subject",
+    "events",
+    "raw",
+}
 JOB_EXTRA = {"on_leadership"}
 PROCESS_EXTRA = {"version_number", "flush_log"}
 NODE_EXTRA = {"is_healthy", "raw"}

@@ -72,6 +72,13 @@ std::optional<std::string> line_of(const Event& event) {
     return text_of("message ", event.sender()->name(), ' ', digits_of(*event.bytes()));
   case EventKind::request:
     return text_of("request ", event.sender()->name(), ' ', digits_of(*event.bytes()));
+  case EventKind::subject_message:
+  case EventKind::subject_request:
+    return text_of(event.kind(), ' ', event.sender()->name(), ' ', *event.subject(), ' ',
+                   digits_of(*event.bytes()));
+  case EventKind::presence:
+    return text_of("presence ", *event.key(), ' ', *event.subject(), ' ', event.node()->name(), ' ',
+                   digits_of(*event.value()), event.joined().value() ? " joined" : " gone");
   case EventKind::answer:
     return event.error() ? text_of("answer ", event.node()->name(), ' ', event.error()->code())
                          : text_of("answer ", event.node()->name(), ' ', digits_of(*event.bytes()));
@@ -351,7 +358,24 @@ private:
                              : group.ready(static_cast<std::uint32_t>(step.number), limit_of(step));
     case DO_PUBLISH:
       return check_names(step.missing, publish(step, group).missing);
+    case DO_SUBSCRIBE_SUBJECT:
+      return group.subscribe(step.subject);
+    case DO_UNSUBSCRIBE_SUBJECT:
+      return group.unsubscribe(step.subject);
+    case DO_WATCH_PRESENCE:
+      return group.watch_presence(step.subject);
+    case DO_UNWATCH_PRESENCE:
+      return group.unwatch_presence(step.subject);
+    case DO_ANNOUNCE:
+      return group.announce(step.subject, step.text, payload_of(step));
+    case DO_WITHDRAW:
+      return group.withdraw(step.subject, step.text);
+    case DO_PRESENCE:
+      return presence(step, group);
     case DO_POST:
+      if (step.subject != nullptr) {
+        return group.post_subject(step.subject, payload_of(step));
+      }
       return step.to == nullptr ? group.post(payload_of(step))
                                 : group.post_to(lines_of(step.to), payload_of(step));
     case DO_OWNER:
@@ -360,7 +384,9 @@ private:
       return group.send(step.text, payload_of(step));
     case DO_REQUEST:
       requests_[step.value] = std::async(std::launch::async, [&step, &group] {
-        return group.request(step.text, payload_of(step), limit_of(step));
+        return step.subject != nullptr
+                   ? group.request_subject(step.subject, payload_of(step), limit_of(step))
+                   : group.request(step.text, payload_of(step), limit_of(step));
       });
       return;
     case DO_ASK:
@@ -547,11 +573,25 @@ private:
 
   static seafoam::Receipt publish(const step& step, const seafoam::Group& group) {
     const std::string_view bytes = payload_of(step);
+    if (step.subject != nullptr) {
+      return step.within_millis < 0 ? group.publish_subject(step.subject, bytes)
+                                    : group.publish_subject(step.subject, bytes, limit_of(step));
+    }
     if (step.to == nullptr) {
       return step.within_millis < 0 ? group.publish(bytes) : group.publish(bytes, limit_of(step));
     }
     return step.within_millis < 0 ? group.publish_to(lines_of(step.to), bytes)
                                   : group.publish_to(lines_of(step.to), bytes, limit_of(step));
+  }
+
+  static void presence(const step& step, const seafoam::Group& group) {
+    Lines entries;
+    for (const auto& [node, subject, key, value] : group.presence(step.subject)) {
+      entries.push_back(text_of(key, ' ', subject, ' ', node.name(), ' ', digits_of(value)));
+    }
+    if (entries != lines_of(step.texts)) {
+      throw Wrong{text_of("the entries are ", joined(entries))};
+    }
   }
 
   static void owner(const step& step, const seafoam::Group& group) {

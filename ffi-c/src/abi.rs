@@ -322,6 +322,13 @@ pub(crate) unsafe fn read_texts<'a>(
     (0..count).map(|index| unsafe { read_text(*texts.add(index), name) }).collect()
 }
 
+/// Returns the address of borrowed bytes, or NULL, and stores their number if the caller wants it.
+pub(crate) fn lend_bytes(bytes: Option<&[u8]>, length: Option<Out<usize>>) -> *const u8 {
+    let Some(bytes) = bytes else { return std::ptr::null() };
+    length.inspect(|out| out.put(bytes.len()));
+    bytes.as_ptr()
+}
+
 /// Memory of the caller for one result.
 pub(crate) struct Out<T>(NonNull<T>);
 

@@ -539,6 +539,49 @@ pub unsafe extern "C" fn seafoam_cluster_send_async(
     })
 }
 
+/// Starts `seafoam_group_announce`, whose result `seafoam_call_finish` gets.
+///
+/// Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+/// Threads: any.
+/// Errors: those that are found before the call starts. All others arrive with its result.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_announce_async(
+    group: *const seafoam_group,
+    subject: *const c_char,
+    key: *const c_char,
+    value: *const c_void,
+    length: usize,
+    call: *mut *mut seafoam_call,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = out!(call);
+        let call = handle!(group).group.announce(text!(subject), text!(key), bytes!(value, length));
+        out.give(seafoam_call::new(call));
+        Ok(())
+    })
+}
+
+/// Starts `seafoam_group_presence`, whose result `seafoam_call_finish_presence` gets.
+///
+/// Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+/// Threads: any.
+/// Errors: those that are found before the call starts. All others arrive with its result.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_presence_async(
+    group: *const seafoam_group,
+    subject: *const c_char,
+    call: *mut *mut seafoam_call,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = out!(call);
+        let call = handle!(group).group.presence(text!(subject));
+        out.give(seafoam_call::new(call));
+        Ok(())
+    })
+}
+
 /// Starts `seafoam_cluster_broadcast_with_receipt`, whose result `seafoam_call_finish_receipt`
 /// gets.
 ///
@@ -666,6 +709,97 @@ pub unsafe extern "C" fn seafoam_run_extend_async(
         let out = out!(call);
         let [at_least, at_most] = [at_least_millis, at_most_millis].map(Duration::from_millis);
         let call = handle!(run).runner.extend(at_least, at_most);
+        out.give(seafoam_call::new(call));
+        Ok(())
+    })
+}
+
+/// Starts `seafoam_group_subscribe`, whose result `seafoam_call_finish` gets.
+///
+/// Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+/// Threads: any.
+/// Errors: those that are found before the call starts. All others arrive with its result.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_subscribe_async(
+    group: *const seafoam_group,
+    subject: *const c_char,
+    call: *mut *mut seafoam_call,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = out!(call);
+        let call = handle!(group).group.subscribe(text!(subject));
+        out.give(seafoam_call::new(call));
+        Ok(())
+    })
+}
+
+/// Starts `seafoam_group_publish_subject`, whose result `seafoam_call_finish_receipt` gets.
+///
+/// Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+/// Threads: any.
+/// Errors: those that are found before the call starts. All others arrive with its result.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_publish_subject_async(
+    group: *const seafoam_group,
+    subject: *const c_char,
+    bytes: *const c_void,
+    length: usize,
+    call: *mut *mut seafoam_call,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = out!(call);
+        let (group, payload) = (&handle!(group).group, bytes!(bytes, length));
+        let call = group.publish_subject(text!(subject), payload, None);
+        out.give(seafoam_call::new(call));
+        Ok(())
+    })
+}
+
+/// Starts `seafoam_group_publish_subject_within`, whose result `seafoam_call_finish_receipt` gets.
+///
+/// Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+/// Threads: any.
+/// Errors: those that are found before the call starts. All others arrive with its result.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_publish_subject_within_async(
+    group: *const seafoam_group,
+    subject: *const c_char,
+    bytes: *const c_void,
+    length: usize,
+    timeout_millis: i64,
+    call: *mut *mut seafoam_call,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = out!(call);
+        let (group, payload) = (&handle!(group).group, bytes!(bytes, length));
+        let call = group.publish_subject(text!(subject), payload, Some(timeout(timeout_millis)));
+        out.give(seafoam_call::new(call));
+        Ok(())
+    })
+}
+
+/// Starts `seafoam_group_request_subject`, whose result `seafoam_call_finish_event` gets.
+///
+/// Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+/// Threads: any.
+/// Errors: those that are found before the call starts. All others arrive with its result.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_request_subject_async(
+    group: *const seafoam_group,
+    subject: *const c_char,
+    bytes: *const c_void,
+    length: usize,
+    timeout_millis: i64,
+    call: *mut *mut seafoam_call,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = out!(call);
+        let (group, payload) = (&handle!(group).group, bytes!(bytes, length));
+        let call = group.request_subject_event(text!(subject), payload, timeout(timeout_millis));
         out.give(seafoam_call::new(call));
         Ok(())
     })

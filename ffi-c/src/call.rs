@@ -16,6 +16,7 @@ use crate::event::seafoam_event;
 use crate::joined::seafoam_joined;
 use crate::keyring::seafoam_key_report;
 use crate::lease::lease_out;
+use crate::presence::seafoam_presence;
 use crate::receipt::seafoam_receipt;
 use crate::run::{Locked, seafoam_run};
 use crate::words::seafoam_quality;
@@ -281,6 +282,23 @@ pub unsafe extern "C" fn seafoam_call_finish_key_report(
 ) -> seafoam_code {
     fallible!(error, {
         out!(report).give(seafoam_key_report::new(&handle!(call).finish::<Vec<MemberKeys>>()?));
+        Ok(())
+    })
+}
+
+/// Waits for a call, as `seafoam_call_finish` does, and gets its presence entries.
+///
+/// Ownership: free `*presence` with `seafoam_presence_free`.
+/// Threads: one at a time for each call.
+/// Errors: those of `seafoam_call_finish`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_call_finish_presence(
+    call: *const seafoam_call,
+    presence: *mut *mut seafoam_presence,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        out!(presence).give(seafoam_presence::new(handle!(call).finish()?));
         Ok(())
     })
 }

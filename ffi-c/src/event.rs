@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 use seafoam_core::batch::Flat;
 use seafoam_core::{AnyEvent, Event, GroupEvent, Node};
 
-use crate::abi::{c_string, give, lend, maybe_handle, maybe_out, plain, take};
+use crate::abi::{c_string, give, lend, lend_bytes, maybe_handle, maybe_out, plain, take};
 use crate::error::seafoam_error;
 use crate::leadership::seafoam_validity;
 use crate::node::seafoam_node;
@@ -22,12 +22,13 @@ pub struct seafoam_event {
     event: Held,
 }
 
-/// Values that C borrows from an event, created on first use. No kind has two fields of the same
-/// type here.
+/// Values that C borrows from an event, created on first use. No two fields of a kind use the same
+/// view.
 #[derive(Default)]
 struct Views {
     node: OnceLock<seafoam_node>,
     text: OnceLock<CString>,
+    key: OnceLock<CString>,
     validity: OnceLock<seafoam_validity>,
     error: OnceLock<seafoam_error>,
     keys: OnceLock<Keys>,
@@ -142,8 +143,8 @@ pub unsafe extern "C" fn seafoam_event_kind(event: *const seafoam_event) -> seaf
     })
 }
 
-/// Returns the node of a status, node, conflict, link, member, answer or state event. Returns
-/// NULL for other kinds, and if a state event has none.
+/// Returns the node of a status, node, conflict, link, member, answer, state or presence event.
+/// Returns NULL for other kinds, and if a state event has none.
 ///
 /// Ownership: borrowed, valid as long as `event`.
 /// Threads: any.
@@ -157,9 +158,11 @@ pub unsafe extern "C" fn seafoam_event_node(event: *const seafoam_event) -> *con
                 | Event::Conflict { node, .. }
                 | Event::Link { node, .. },
             )
-            | Read::Group(GroupEvent::Member { node, .. } | GroupEvent::Answer { node, .. }) => {
-                Some(node)
-            }
+            | Read::Group(
+                GroupEvent::Member { node, .. }
+                | GroupEvent::Answer { node, .. }
+                | GroupEvent::Presence { node, .. },
+            ) => Some(node),
             Read::Group(GroupEvent::State { node, .. }) => node.as_ref(),
             Read::Cluster(_) | Read::Group(_) => None,
         })
@@ -274,19 +277,19 @@ pub unsafe extern "C" fn seafoam_event_bytes(
             | Read::Group(
                 GroupEvent::Message { bytes, .. }
                 | GroupEvent::Request { bytes, .. }
+                | GroupEvent::SubjectMessage { bytes, .. }
+                | GroupEvent::SubjectRequest { bytes, .. }
                 | GroupEvent::Answer { bytes, .. }
                 | GroupEvent::State { bytes, .. },
             ) => Some(bytes),
             Read::Cluster(_) | Read::Group(_) => None,
         });
-        if let (Some(payload), Some(out)) = (payload, length) {
-            out.put(payload.len());
-        }
-        payload.map_or(ptr::null(), |payload| payload.as_ptr())
+        lend_bytes(payload.map(|it| &**it), length)
     })
 }
 
-/// Returns the node that sent a message or a request, or NULL for other kinds.
+/// Returns the node that sent a message or a request, with or without a subject. Returns NULL for
+/// other kinds.
 ///
 /// Ownership: borrowed, valid as long as `event`.
 /// Threads: any.
@@ -296,10 +299,67 @@ pub unsafe extern "C" fn seafoam_event_sender(event: *const seafoam_event) -> *c
         node_of(maybe_handle!(event), |event| match event {
             Read::Cluster(Event::Message { sender, .. })
             | Read::Group(
-                GroupEvent::Message { sender, .. } | GroupEvent::Request { sender, .. },
+                GroupEvent::Message { sender, .. }
+                | GroupEvent::Request { sender, .. }
+                | GroupEvent::SubjectMessage { sender, .. }
+                | GroupEvent::SubjectRequest { sender, .. },
             ) => Some(sender),
             Read::Cluster(_) | Read::Group(_) => None,
         })
+    })
+}
+
+/// Returns the subject of a message, a request or a presence event, or NULL if the event has none.
+///
+/// Ownership: borrowed, valid as long as `event`.
+/// Threads: any.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_event_subject(event: *const seafoam_event) -> *const c_char {
+    plain!({
+        let found = maybe_handle!(event).and_then(|event| {
+            let (GroupEvent::SubjectMessage { subject, .. }
+            | GroupEvent::SubjectRequest { subject, .. }
+            | GroupEvent::Presence { subject, .. }) = event.group()?
+            else {
+                return None;
+            };
+            Some(event.views().text.get_or_init(|| c_string(subject)))
+        });
+        found.map_or(ptr::null(), |subject| subject.as_ptr())
+    })
+}
+
+/// Returns the key of the entry in a presence event, or NULL for other kinds.
+///
+/// Ownership: borrowed, valid as long as `event`.
+/// Threads: any.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_event_key(event: *const seafoam_event) -> *const c_char {
+    plain!({
+        let found = maybe_handle!(event).and_then(|event| {
+            let GroupEvent::Presence { key, .. } = event.group()? else { return None };
+            Some(event.views().key.get_or_init(|| c_string(key)))
+        });
+        found.map_or(ptr::null(), |key| key.as_ptr())
+    })
+}
+
+/// Returns the value of the entry in a presence event, as `seafoam_event_bytes` returns a payload.
+/// If the entry is gone, this is its last value.
+///
+/// Ownership: borrowed, valid as long as `event`. `length` can be NULL.
+/// Threads: any.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_event_value(
+    event: *const seafoam_event,
+    length: *mut usize,
+) -> *const u8 {
+    plain!({
+        let value = match maybe_handle!(event).and_then(seafoam_event::group) {
+            Some(GroupEvent::Presence { value, .. }) => Some(&**value),
+            _ => None,
+        };
+        lend_bytes(value, maybe_out!(length))
     })
 }
 
@@ -478,15 +538,17 @@ pub unsafe extern "C" fn seafoam_event_error(event: *const seafoam_event) -> *co
     })
 }
 
-/// Returns whether the node joined the group in a member event. Returns false if it left, and
-/// for other kinds.
+/// Returns whether the node joined the group in a member event, and whether the entry is new or
+/// has a new value in a presence event. Returns false if either is gone, and for other kinds.
 ///
 /// Threads: any.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_event_joined(event: *const seafoam_event) -> bool {
     plain!({
         match maybe_handle!(event).and_then(seafoam_event::group) {
-            Some(GroupEvent::Member { joined, .. }) => *joined,
+            Some(GroupEvent::Member { joined, .. } | GroupEvent::Presence { joined, .. }) => {
+                *joined
+            }
             _ => false,
         }
     })
@@ -502,6 +564,7 @@ pub unsafe extern "C" fn seafoam_event_id(event: *const seafoam_event) -> u64 {
         match maybe_handle!(event).and_then(seafoam_event::group) {
             Some(
                 GroupEvent::Request { id, .. }
+                | GroupEvent::SubjectRequest { id, .. }
                 | GroupEvent::State { id, .. }
                 | GroupEvent::Work { id, .. },
             ) => *id,

@@ -3,6 +3,7 @@
 
 use std::ffi::c_void;
 use std::mem::MaybeUninit;
+use std::sync::Arc;
 
 use seafoam_core::batch::{self, Flat, Size};
 use seafoam_core::{AnyEvents, ErrorCode, EventType, Events, Result, limits};
@@ -72,17 +73,17 @@ pub struct seafoam_flat_event {
     /// error, or 0.
     pub number: u64,
     /// Status: new status. Leader: scope, or -1 for the whole cluster. Validity: state. Link:
-    /// direction. Datacenter: 1 if it was lost, 0 if it has returned.
+    /// direction. Datacenter: 1 if it was lost, 0 if it has returned. Presence: 0 if it is gone.
     pub status: i32,
     /// Status: previous status. Validity: basis.
     pub previous: i32,
     /// Status: source. Broadcast: label. An empty label consists of `ip` and `port` of the origin
     /// and the index, as in `1.2.3.4:9999:7` or `[2001:db8::1]:9999:7`. Conflict: other address.
     /// Closed: message of the error. Validity: names of the included voters, separated by
-    /// `\n`.
+    /// `\n`. Message or request to a subject: subject. Presence: subject, `\n` and key.
     pub text: seafoam_flat_bytes,
     /// Broadcast and message: payload. Validity: names of the missing voters, separated by
-    /// `\n`.
+    /// `\n`. Presence: value.
     pub bytes: seafoam_flat_bytes,
 }
 
@@ -137,41 +138,66 @@ const _: () = assert!(
             + batch::NODE_BYTES
 );
 
-/// Takes the events that fit out of the subscription, writes them to the caller's memory, and
-/// returns their number.
-fn read<E: EventType + Flat>(
+/// # Safety
+/// `buffer` is NULL, or memory for `capacity` bytes that nothing else uses while the result exists.
+pub(crate) unsafe fn batch_memory<'a>(
+    buffer: *mut c_void,
+    capacity: usize,
+) -> Result<&'a mut [MaybeUninit<u8>]> {
+    if buffer.is_null() {
+        return Err(bad_argument("buffer", "is NULL"));
+    }
+    let capacity = capacity.min(u32::MAX as usize); // offsets in a batch have 32 bits
+    // SAFETY: the caller's contract.
+    Ok(unsafe { std::slice::from_raw_parts_mut(buffer.cast(), capacity) })
+}
+
+/// Takes the events that fit into `capacity` bytes out of the subscription. `grow` returns the size of the batch
+/// with one more event, or `None` to end it.
+pub(crate) fn take_fitting<E: EventType>(
     (events, stream): (&Events<E>, &seafoam_events),
+    timeout_millis: i64,
+    most: usize,
+    capacity: usize,
+    mut grow: impl FnMut(Size, &E) -> Option<Size>,
+) -> Result<Vec<Arc<E>>> {
+    if most == 0 {
+        return Err(bad_argument("most", "= 0 asks for no event"));
+    }
+    let mut size = Size::default();
+    let mut refused = None;
+    let mut batch = Vec::with_capacity(most.min(BATCH));
+    events.drain_fitting(&mut batch, most.min(BATCH), timeout(timeout_millis), |event| {
+        let Some(next) = grow(size, event) else { return false };
+        size = next;
+        refused = Some(size.bytes()).filter(|needed| *needed > capacity);
+        refused.is_none()
+    })?;
+    stream.settle();
+    match refused {
+        Some(needed) if batch.is_empty() => {
+            let what = format!("= {capacity} is too small: the next event takes {needed} bytes");
+            Err(bad_argument("capacity", &what))
+        }
+        _ => Ok(batch),
+    }
+}
+
+/// Writes the events that fit to the caller's memory, and returns their number.
+fn read<E: EventType + Flat>(
+    source: (&Events<E>, &seafoam_events),
     timeout_millis: i64,
     most: usize,
     memory: &mut [MaybeUninit<u8>],
 ) -> Result<usize> {
-    let capacity = memory.len();
-    let (mut size, mut refused) = (Size::default(), None);
-    let mut batch = Vec::with_capacity(most.min(BATCH));
-    let timeout = timeout(timeout_millis);
-    let count = events.drain_fitting(&mut batch, most.min(BATCH), timeout, |event| {
-        let next = size.with_event(event);
-        let fits = next.bytes() <= capacity;
-        if fits {
-            size = next;
-        } else {
-            refused = Some(next.bytes());
-        }
-        fits
-    })?;
-    stream.settle();
-    match refused {
-        Some(needed) if count == 0 => {
-            let what = format!("= {capacity} is too small: the next event takes {needed} bytes");
-            Err(bad_argument("capacity", &what))
-        }
-        _ if count == 0 => Ok(0),
-        _ => {
-            batch::write_events(&batch, memory);
-            events.recycle(&mut batch);
-            Ok(count)
-        }
+    let grow = |size: Size, event: &E| Some(size.with_event(event));
+    let mut batch = take_fitting(source, timeout_millis, most, memory.len(), grow)?;
+    let count = batch.len();
+    if count > 0 {
+        batch::write_events(&batch, memory);
+        source.0.recycle(&mut batch);
     }
+    Ok(count)
 }
 
 /// Waits for the next event, as `seafoam_events_next` does, and writes up to `most` waiting events
@@ -200,16 +226,8 @@ pub unsafe extern "C" fn seafoam_events_next_flat(
     fallible!(error, {
         let count: Out<usize> = out!(count);
         let events = handle!(events);
-        if buffer.is_null() {
-            return Err(bad_argument("buffer", "is NULL"));
-        }
-        if most == 0 {
-            return Err(bad_argument("most", "= 0 asks for no event"));
-        }
-        let capacity = capacity.min(u32::MAX as usize); // offsets in a batch have 32 bits
-        // SAFETY: the caller guarantees memory for `capacity` bytes that nothing else uses during
-        // the call.
-        let memory = unsafe { std::slice::from_raw_parts_mut(buffer.cast(), capacity) };
+        // SAFETY: the caller guarantees NULL, or memory that nothing else uses during the call.
+        let memory = unsafe { batch_memory(buffer, capacity) }?;
         let taken = match &events.events {
             AnyEvents::Cluster(own) => read((own, events), timeout_millis, most, memory),
             AnyEvents::Group(own) => read((own, events), timeout_millis, most, memory),
@@ -221,8 +239,6 @@ pub unsafe extern "C" fn seafoam_events_next_flat(
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use seafoam_core::{DATACENTER_NONE, Event, Node, NodeRank, NodeStatus, PING_NO_DATA};
 
     use super::*;

@@ -26,7 +26,10 @@ pub struct seafoam_group {
 }
 
 /// Waits for a receipt, and gives it to the caller if the caller wants it.
-fn give_receipt(out: Option<Out<*mut seafoam_receipt>>, receipt: Pending<Receipt>) -> Result<()> {
+pub(crate) fn give_receipt(
+    out: Option<Out<*mut seafoam_receipt>>,
+    receipt: Pending<Receipt>,
+) -> Result<()> {
     let receipt = receipt.wait()?;
     if let Some(out) = out {
         out.give(seafoam_receipt::new(receipt));
@@ -455,8 +458,9 @@ pub unsafe extern "C" fn seafoam_group_ask(
 
 /// Replies to a request or to an exchange of state.
 ///
-/// The `id` is that of the `SEAFOAM_EVENT_REQUEST` event or the `SEAFOAM_EVENT_STATE` event. The
-/// call does nothing if the application has replied already, or if the other member is gone.
+/// The `id` is that of the `SEAFOAM_EVENT_REQUEST` event, the `SEAFOAM_EVENT_SUBJECT_REQUEST` event
+/// or the `SEAFOAM_EVENT_STATE` event. The call does nothing if the application has replied
+/// already, or if the other member is gone.
 ///
 /// With the id of a `SEAFOAM_EVENT_WORK` event and an empty payload, it confirms that this
 /// application has stopped working on the removed keys of `seafoam_group_share_exclusively`.

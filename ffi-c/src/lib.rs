@@ -31,6 +31,8 @@ mod settings;
 
 mod group;
 mod keyring;
+mod presence;
+mod subjects;
 
 mod node;
 mod why;
@@ -38,6 +40,7 @@ mod why;
 mod event;
 mod events;
 mod flat;
+mod flat_loan;
 mod flat_log;
 mod flat_nodes;
 mod flat_serve;

@@ -267,7 +267,33 @@ static void serve_sends_the_outcome_of_its_handler(void) {
   seafoam_cluster_free(pair.b);
 }
 
+static void a_presence_list_outlives_its_cluster_and_ends_with_null(void) {
+  struct pair pair = start_pair("group-presence");
+  struct member a = join(pair.a, "chat", false);
+  seafoam_error* error = NULL;
+  seafoam_call* call = NULL;
+  seafoam_presence* list = NULL;
+  CHECK(failed_with(seafoam_group_announce(a.group, "room", NULL, "", 0, &error),
+                    SEAFOAM_INVALID_CONFIG, &error, "key"));
+  CHECK(worked(seafoam_group_announce(a.group, "room", "ann", "", 0, &error), &error));
+  CHECK(worked(seafoam_group_presence_async(a.group, ">", &call, &error), &error));
+  CHECK(worked(seafoam_call_finish_presence(call, &list, &error), &error));
+  seafoam_call_free(call);
+  end(&a);
+  seafoam_cluster_free(pair.a);
+  seafoam_cluster_free(pair.b);
+  CHECK(seafoam_presence_length(list) == 1 && seafoam_presence_length(NULL) == 0);
+  CHECK(strcmp(seafoam_node_name(seafoam_presence_node(list, 0)), "a") == 0);
+  CHECK(seafoam_presence_value(list, 0, NULL) != NULL);
+  size_t length = 1;
+  CHECK(seafoam_presence_value(list, 1, &length) == NULL && length == 0);
+  CHECK(seafoam_presence_node(list, 1) == NULL && seafoam_presence_key(list, 1) == NULL);
+  CHECK(seafoam_presence_subject(NULL, 0) == NULL);
+  seafoam_presence_free(list);
+}
+
 int main(void) {
+  RUN(a_presence_list_outlives_its_cluster_and_ends_with_null);
   RUN(serve_sends_the_outcome_of_its_handler);
   RUN(calls_take_a_timeout_or_do_not_wait);
   RUN(messages_go_to_the_named_members);

@@ -38,25 +38,48 @@ static inline bool begins_with(const char* text, const char* start) {
 
 enum { LONGEST = 1024 }; /* bytes of a payload that are written in full */
 
+/* Returns a text on the heap: `before`, a blank, the payload and `after`. */
+static inline char* around_payload(const char* before, const uint8_t* bytes, size_t length,
+                                   const char* after) {
+  char digits[2 * LONGEST + 1] = "-", *line = NULL;
+  if (length > LONGEST) {
+    snprintf(digits, sizeof digits, "%zu bytes", length);
+  } else {
+    for (size_t i = 0; i < length; i++) {
+      snprintf(digits + 2 * i, 3, "%02x", bytes[i]);
+    }
+  }
+  return asprintf(&line, "%s %s%s", before, digits, after) < 0 ? NULL : line;
+}
+
 static inline char* payload_line(const char* kind, const seafoam_node* node,
                                  const seafoam_event* event) {
   size_t length = 0;
   const uint8_t* bytes = seafoam_event_bytes(event, &length);
-  const char* name = node == NULL ? "-" : seafoam_node_name(node);
-  char text[1024];
-  if (length > LONGEST) {
-    snprintf(text, sizeof text, "%s %s %zu bytes", kind, name, length);
-    return strdup(text);
-  }
-  size_t room = strlen(kind) + strlen(name) + 2 * length + sizeof "  -";
-  char* line = malloc(room);
-  if (line != NULL) {
-    int at = snprintf(line, room, "%s %s %s", kind, name, length == 0 ? "-" : "");
-    for (size_t i = 0; i < length; i++) {
-      at += snprintf(line + at, room - (size_t)at, "%02x", bytes[i]);
-    }
-  }
-  return line;
+  const char* subject = seafoam_event_subject(event);
+  char words[1024];
+  snprintf(words, sizeof words, "%s %s%s%s", kind, node == NULL ? "-" : seafoam_node_name(node),
+           subject == NULL ? "" : " ", subject == NULL ? "" : subject);
+  return around_payload(words, bytes, length, "");
+}
+
+static inline char* presence_line(const seafoam_event* event) {
+  size_t length = 0;
+  const uint8_t* value = seafoam_event_value(event, &length);
+  char words[1024];
+  snprintf(words, sizeof words, "presence %s %s %s", seafoam_event_key(event),
+           seafoam_event_subject(event), seafoam_node_name(seafoam_event_node(event)));
+  return around_payload(words, value, length, seafoam_event_joined(event) ? " joined" : " gone");
+}
+
+static inline char* entry_line(const seafoam_presence* list, size_t index) {
+  size_t length = 0;
+  const uint8_t* value = seafoam_presence_value(list, index, &length);
+  char words[1024];
+  snprintf(words, sizeof words, "%s %s %s", seafoam_presence_key(list, index),
+           seafoam_presence_subject(list, index),
+           seafoam_node_name(seafoam_presence_node(list, index)));
+  return around_payload(words, value, length, "");
 }
 
 static inline void tags_line(char* line, size_t size, const seafoam_node* node) {
@@ -107,6 +130,12 @@ static inline char* line_of(const seafoam_event* event) {
     return payload_line("message", seafoam_event_sender(event), event);
   case SEAFOAM_EVENT_REQUEST:
     return payload_line("request", seafoam_event_sender(event), event);
+  case SEAFOAM_EVENT_SUBJECT_MESSAGE:
+    return payload_line("subject_message", seafoam_event_sender(event), event);
+  case SEAFOAM_EVENT_SUBJECT_REQUEST:
+    return payload_line("subject_request", seafoam_event_sender(event), event);
+  case SEAFOAM_EVENT_PRESENCE:
+    return presence_line(event);
   case SEAFOAM_EVENT_STATE:
     return payload_line("state", node, event);
   case SEAFOAM_EVENT_ANSWER:
@@ -239,7 +268,7 @@ static inline struct lines normalised(const struct lines* lines) {
 
 static inline struct lines lines_of(const char* const* texts) {
   struct lines lines = {NULL, 0};
-  for (; *texts != NULL; texts++) {
+  for (; texts != NULL && *texts != NULL; texts++) {
     add_line(&lines, strdup(*texts));
   }
   return lines;

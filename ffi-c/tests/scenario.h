@@ -33,6 +33,13 @@ enum action {
   DO_JOIN_GROUP,
   DO_PUBLISH,
   DO_POST,
+  DO_SUBSCRIBE_SUBJECT,
+  DO_UNSUBSCRIBE_SUBJECT,
+  DO_ANNOUNCE,
+  DO_WITHDRAW,
+  DO_PRESENCE,
+  DO_WATCH_PRESENCE,
+  DO_UNWATCH_PRESENCE,
   DO_OWNER,
   DO_REQUEST,
   DO_ANSWER,
@@ -72,10 +79,11 @@ struct step {
   const char* stream; /* `on` or `as` */
   const char* text;   /* `line`, `target`, `address`, `call`, `key`, `group` or `job` */
   const char* value;  /* `value`, `reason`, `target` of add_node and owner, `as` beside `on` */
-  const char* const* texts; /* `join` or `keys` */
+  const char* const* texts; /* `join`, `keys` or `entries` */
   const char* const* names;
   const char* const* missing;
   const char* const* to;
+  const char* subject;
   const struct setting* settings; /* all that a start sets, in order, or tags; ends with NULL */
   const char* payload; /* `filled` if the step says how long it is; ends with a zero otherwise */
   size_t payload_length;

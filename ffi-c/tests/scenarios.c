@@ -324,6 +324,12 @@ static seafoam_code call_publish(const struct step* step, const seafoam_group* g
   const char* bytes = step->payload;
   size_t length = step->payload_length, count = length_of(step->to);
   int64_t millis = step->within_millis;
+  if (step->subject != NULL) {
+    return millis < 0
+               ? seafoam_group_publish_subject(group, step->subject, bytes, length, receipt, error)
+               : seafoam_group_publish_subject_within(group, step->subject, bytes, length, millis,
+                                                      receipt, error);
+  }
   if (step->to == NULL) {
     return millis < 0 ? seafoam_group_publish(group, bytes, length, receipt, error)
                       : seafoam_group_publish_within(group, bytes, length, millis, receipt, error);
@@ -357,6 +363,27 @@ static seafoam_code publish(struct run* run, const struct step* step, const seaf
   return code;
 }
 
+static seafoam_code presence(struct run* run, const struct step* step, const seafoam_group* group,
+                             seafoam_error** error) {
+  seafoam_presence* list = NULL;
+  seafoam_code code = seafoam_group_presence(group, step->subject, &list, error);
+  if (code != SEAFOAM_OK) {
+    return code;
+  }
+  struct lines got = {NULL, 0}, expected = lines_of(step->texts);
+  for (size_t i = 0; i < seafoam_presence_length(list); i++) {
+    add_line(&got, entry_line(list, i));
+  }
+  if (!same_lines(&got, &expected)) {
+    char text[REPORT_BYTES / 2];
+    FAIL(run, "the entries are %s", joined(&got, text, sizeof text));
+  }
+  free_lines(&got);
+  free_lines(&expected);
+  seafoam_presence_free(list);
+  return code;
+}
+
 static int64_t limit_of(const struct step* step) {
   return step->within_millis < 0 ? DEADLINE_MILLIS : step->within_millis;
 }
@@ -365,8 +392,12 @@ static void* wait_for_answer(void* argument) {
   struct request* request = argument;
   const struct step* step = request->step;
   request->code =
-      seafoam_group_request(request->group, step->text, step->payload, step->payload_length,
-                            limit_of(step), &request->answer, &request->error);
+      step->subject != NULL
+          ? seafoam_group_request_subject(request->group, step->subject, step->payload,
+                                          step->payload_length, limit_of(step), &request->answer,
+                                          &request->error)
+          : seafoam_group_request(request->group, step->text, step->payload, step->payload_length,
+                                  limit_of(step), &request->answer, &request->error);
   return NULL;
 }
 
@@ -718,7 +749,26 @@ static seafoam_code make_in_group(struct run* run, const struct step* step, seaf
                : seafoam_group_ready(group, (size_t)step->number, limit_of(step), error);
   case DO_PUBLISH:
     return publish(run, step, group, error);
+  case DO_SUBSCRIBE_SUBJECT:
+    return seafoam_group_subscribe(group, step->subject, error);
+  case DO_UNSUBSCRIBE_SUBJECT:
+    return seafoam_group_unsubscribe(group, step->subject, error);
+  case DO_WATCH_PRESENCE:
+    return seafoam_group_watch_presence(group, step->subject, error);
+  case DO_UNWATCH_PRESENCE:
+    return seafoam_group_unwatch_presence(group, step->subject, error);
+  case DO_ANNOUNCE:
+    return seafoam_group_announce(group, step->subject, step->text, step->payload,
+                                  step->payload_length, error);
+  case DO_WITHDRAW:
+    return seafoam_group_withdraw(group, step->subject, step->text, error);
+  case DO_PRESENCE:
+    return presence(run, step, group, error);
   case DO_POST:
+    if (step->subject != NULL) {
+      return seafoam_group_post_subject(group, step->subject, step->payload, step->payload_length,
+                                        error);
+    }
     return step->to == NULL ? seafoam_group_post(group, step->payload, step->payload_length, error)
                             : seafoam_group_post_to(group, step->to, length_of(step->to),
                                                     step->payload, step->payload_length, error);

@@ -13,7 +13,7 @@ from typing import Any
 FORMAT = 2
 # What a step says in words of its own, and where it goes.
 TEXTS = ("line", "address", "call", "key", "target", "group", "job")
-LISTS = ("join", "keys")
+LISTS = ("join", "keys", "entries")
 FLAGS = ("initial", "shares_state", "held", "valid")
 NUMBERS = ("members", "capacity", "winners")
 PRINTABLE = range(0x20, 0x7F)
@@ -89,6 +89,7 @@ class Tables:
             self.texts(step.get("names")),
             self.texts(step.get("missing")),
             self.texts(step.get("to")),
+            quoted(step.get("subject")),
             settings,
             "filled" if "fill" in step else quoted(data),
             str(step.get("fill", len(data or b""))),

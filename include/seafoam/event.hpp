@@ -28,8 +28,8 @@ public:
   /// Returns the kind of the event.
   EventKind kind() const noexcept { return static_cast<EventKind>(seafoam_event_kind(raw())); }
 
-  /// Returns the node of a status, node, conflict, link, member or answer event, and of a state
-  /// event if there is something to merge.
+  /// Returns the node of a status, node, conflict, link, member, answer or presence event, and of a
+  /// state event if there is something to merge.
   std::optional<Node> node() const { return node_of(seafoam_event_node(raw())); }
   /// Returns the new status in a status event.
   std::optional<NodeStatus> status() const noexcept {
@@ -54,18 +54,21 @@ public:
   View label() const& noexcept { return view(seafoam_event_label(raw())); }
   Copy label() const&& { return Copy(label()); }
   /// Returns the payload of a broadcast, message, request, answer or state.
-  View bytes() const& noexcept {
-    std::size_t length = 0;
-    const std::uint8_t* bytes = seafoam_event_bytes(raw(), &length);
-    if (bytes == nullptr) {
-      return std::nullopt;
-    }
-    return std::string_view(reinterpret_cast<const char*>(bytes), length);
-  }
+  View bytes() const& noexcept { return sized(seafoam_event_bytes); }
   Copy bytes() const&& { return Copy(bytes()); }
 
   /// Returns the node that sent a message or a request.
   std::optional<Node> sender() const { return node_of(seafoam_event_sender(raw())); }
+
+  /// Returns the subject of a `subject_message`, `subject_request` or `presence` event.
+  View subject() const& noexcept { return view(seafoam_event_subject(raw())); }
+  Copy subject() const&& { return Copy(subject()); }
+  /// Returns the key of the entry in a presence event.
+  View key() const& noexcept { return view(seafoam_event_key(raw())); }
+  Copy key() const&& { return Copy(key()); }
+  /// Returns the value of the entry in a presence event, which is the last one if it is gone.
+  View value() const& noexcept { return sized(seafoam_event_value); }
+  Copy value() const&& { return Copy(value()); }
 
   /// Returns the new leader in a leader event, or `nullopt` if the leader was lost.
   std::optional<Node> leader() const { return node_of(seafoam_event_leader(raw())); }
@@ -114,9 +117,11 @@ public:
     return only(EventKind::lagged, seafoam_event_missed(raw()));
   }
 
-  /// Returns true if the node joined the group, and false if it left, in a member event.
+  /// Returns true if the node joined the group, and false if it left, in a member event. In a
+  /// presence event, returns false if the entry is gone.
   std::optional<bool> joined() const noexcept {
-    return only(EventKind::member, seafoam_event_joined(raw()));
+    const bool has_joined = seafoam_event_joined(raw());
+    return kind() == EventKind::presence ? has_joined : only(EventKind::member, has_joined);
   }
   /// Returns the id of a request, state or work event, for `Group::reply`.
   std::optional<std::uint64_t> id() const noexcept {
@@ -151,6 +156,15 @@ public:
 
 private:
   static View view(const char* text) noexcept { return text == nullptr ? View() : View(text); }
+
+  View sized(const std::uint8_t* (*read)(const seafoam_event*, std::size_t*)) const noexcept {
+    std::size_t length = 0;
+    const std::uint8_t* start = read(raw(), &length);
+    if (start == nullptr) {
+      return std::nullopt;
+    }
+    return std::string_view(reinterpret_cast<const char*>(start), length);
+  }
 
   static std::optional<Node> node_of(const seafoam_node* borrowed) {
     return detail::maybe_node(detail::OwnedNode(seafoam_node_clone(borrowed)));

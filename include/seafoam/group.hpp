@@ -172,11 +172,7 @@ public:
   /// Throws `timeout` if the member has died, has left or did not respond in time; `not_available`
   /// if its application rejected the request; those of `send`.
   std::string request(const NodeArgument& node, std::string_view bytes, Millis timeout) const {
-    using OwnedEvent = detail::Handle<seafoam_event, seafoam_event_free>;
-    const Event answer(detail::obtain<OwnedEvent>(seafoam_group_request, raw(), node.c_str(),
-                                                  payload(bytes), bytes.size(),
-                                                  detail::millis(timeout)));
-    return std::string(answer.bytes().value_or(""));
+    return response(seafoam_group_request, node.c_str(), bytes, timeout);
   }
 
   /// Sends a request to all other members, and yields their responses.
@@ -194,8 +190,8 @@ public:
 
   /// Replies to a request or to an exchange of state.
   ///
-  /// The `id` is that of the `request` event or the `state` event. The call does nothing if the
-  /// application has replied already, or if the other member is gone.
+  /// The `id` is that of the `request` event, the `subject_request` event or the `state` event. The
+  /// call does nothing if the application has replied already, or if the other member is gone.
   ///
   /// With the id of a `work` event and an empty payload, it confirms that this application has
   /// stopped working on the removed keys of `share_exclusively`.
@@ -222,6 +218,135 @@ public:
   ///
   /// The count is the statistic `group_failures`.
   void count_failure() const noexcept { seafoam_group_count_failure(raw()); }
+
+  /// Subscribes to the messages and requests that other members send to a subject.
+  ///
+  /// A subject has 1 to 16 tokens separated by dots, such as `room.42`, with at most 255 bytes and
+  /// no whitespace. The wildcard token `*` matches one token, and a last token `>` matches one or
+  /// more. A message arrives once, as a `subject_message` event, however many subscriptions match.
+  /// Subscribing twice changes nothing.
+  ///
+  /// When the call has completed, later messages of every healthy member arrive. It does not wait
+  /// for a member that has been suspected for 1 s or has acknowledged nothing for 5 s. A `lagged`
+  /// event follows if that can have lost a message.
+  ///
+  /// Throws `invalid_config` for an invalid subject; `conflict` if this application only sends;
+  /// `busy` beyond 1,000,000 subscriptions, or 64 arrangements of wildcards.
+  void subscribe(std::string_view subject) const {
+    const detail::Text text("subject", subject);
+    detail::must(seafoam_group_subscribe, raw(), text.c_str());
+  }
+
+  /// Removes the subscription that was made with exactly this subject, if there is one.
+  ///
+  /// Events that are already queued still arrive.
+  ///
+  /// Throws `invalid_config` for an invalid subject.
+  void unsubscribe(std::string_view subject) const {
+    const detail::Text text("subject", subject);
+    detail::must(seafoam_group_unsubscribe, raw(), text.c_str());
+  }
+
+  /// Sends a message as `publish` does, but only to the other members that have subscribed to a
+  /// subject.
+  ///
+  /// It is no error if there are none. The receipt can also name members whose subscriptions were
+  /// not known yet.
+  ///
+  /// Throws `invalid_config` for an invalid subject, or one with a wildcard; those of `publish`.
+  Receipt publish_subject(std::string_view subject, std::string_view bytes) const {
+    const detail::Text text("subject", subject);
+    return receipt(seafoam_group_publish_subject, text.c_str(), payload(bytes), bytes.size());
+  }
+
+  /// Sends a message to the subscribers of a subject, and waits up to `timeout` for each, even if
+  /// its application does not read.
+  Receipt publish_subject(std::string_view subject, std::string_view bytes, Millis timeout) const {
+    const detail::Text text("subject", subject);
+    return receipt(seafoam_group_publish_subject_within, text.c_str(), payload(bytes), bytes.size(),
+                   detail::millis(timeout));
+  }
+
+  /// Sends a message as `publish_subject` does, without waiting.
+  ///
+  /// Throws the same as `publish_subject`.
+  void post_subject(std::string_view subject, std::string_view bytes) const {
+    const detail::Text text("subject", subject);
+    detail::must(seafoam_group_post_subject, raw(), text.c_str(), payload(bytes), bytes.size());
+  }
+
+  /// Sends a request to one other member that has subscribed to a subject, and returns its
+  /// response.
+  ///
+  /// It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
+  /// `subject_request` event. A request that fails is not retried.
+  ///
+  /// Throws `not_available`, immediately, if there is no subscriber; `not_available` if the
+  /// subscriber rejected the request; `timeout` if the subscriber has died or did not respond in
+  /// time; `invalid_config` for an invalid subject, or one with a wildcard; `payload_too_large`,
+  /// `busy`.
+  std::string request_subject(std::string_view subject, std::string_view bytes,
+                              Millis timeout) const {
+    const detail::Text text("subject", subject);
+    return response(seafoam_group_request_subject, text.c_str(), bytes, timeout);
+  }
+
+  /// Adds a presence entry of this node under a subject, or replaces its value.
+  ///
+  /// The entry vanishes when this node leaves the group or dies, and returns when a partition
+  /// heals. The call waits for the other members as `subscribe` does.
+  ///
+  /// Throws `invalid_config` for an invalid subject, or a key that is empty or has control
+  /// characters or more than 255 bytes; `payload_too_large` for a value of more than 1024 bytes;
+  /// `busy` beyond 100,000 entries.
+  void announce(std::string_view subject, std::string_view key, std::string_view value) const {
+    const detail::Text text("subject", subject);
+    const detail::Text name("key", key);
+    detail::must(seafoam_group_announce, raw(), text.c_str(), name.c_str(), payload(value),
+                 value.size());
+  }
+
+  /// Removes a presence entry of this node, if it exists.
+  ///
+  /// Throws `invalid_config` for an invalid subject or key.
+  void withdraw(std::string_view subject, std::string_view key) const {
+    const detail::Text text("subject", subject);
+    const detail::Text name("key", key);
+    detail::must(seafoam_group_withdraw, raw(), text.c_str(), name.c_str());
+  }
+
+  /// Returns the presence entries of all members under a subject, which can have wildcards.
+  ///
+  /// They include those of this node, and are sorted by subject, key and node name. The call waits
+  /// only while the entries of a new member are arriving.
+  ///
+  /// Throws `invalid_config` for an invalid subject.
+  std::vector<PresenceEntry> presence(std::string_view subject) const {
+    const detail::Text text("subject", subject);
+    using List = detail::Handle<seafoam_presence, seafoam_presence_free>;
+    return detail::entries_of(
+        detail::obtain<List>(seafoam_group_presence, raw(), text.c_str()).get());
+  }
+
+  /// Reports the presence entries under a subject, which can have wildcards, as events.
+  ///
+  /// There is a `presence` event for each entry that was not watched before, and then for changes.
+  /// Changes of an entry in quick succession can arrive as one.
+  ///
+  /// Throws `invalid_config` for an invalid subject; `conflict` if this application only sends;
+  /// `busy` at the limits of `subscribe`.
+  void watch_presence(std::string_view subject) const {
+    const detail::Text text("subject", subject);
+    detail::must(seafoam_group_watch_presence, raw(), text.c_str());
+  }
+
+  /// Removes the watch that was made with exactly this subject, if there is one.
+  ///
+  /// Throws `invalid_config` for an invalid subject.
+  void unwatch_presence(std::string_view subject) const {
+    const detail::Text text("subject", subject);
+    detail::must(seafoam_group_unwatch_presence, raw(), text.c_str());
+  }
 
   /// Divides keys of work among the members that list them.
   ///
@@ -313,6 +438,14 @@ private:
   Receipt receipt(Publish call, Arguments... arguments) const {
     using Result = detail::Handle<seafoam_receipt, seafoam_receipt_free>;
     return detail::receipt_of(detail::obtain<Result>(call, raw(), arguments...).get());
+  }
+
+  template <class Request>
+  std::string response(Request call, const char* to, std::string_view bytes, Millis timeout) const {
+    using OwnedEvent = detail::Handle<seafoam_event, seafoam_event_free>;
+    const Event answer(detail::obtain<OwnedEvent>(call, raw(), to, payload(bytes), bytes.size(),
+                                                  detail::millis(timeout)));
+    return std::string(answer.bytes().value_or(""));
   }
 
   template <class Share>

@@ -3,6 +3,7 @@
 #define SEAFOAM_HANDLERS_HPP
 
 #include "callback.hpp"
+#include "presence.hpp"
 
 namespace seafoam {
 
@@ -24,8 +25,16 @@ struct Handlers {
   std::function<void(const Node& member, bool joined)> member;
   /// Gets the number of missed messages, which is 0 if it is unknown. The default logs a warning.
   std::function<void(std::uint64_t missed)> lagged;
-  /// Whether an exception of a function other than `request` ends `serve`.
+  /// Whether an exception of a function ends `serve`, unless that function handles a request.
   bool stop_on_error = false;
+  /// Gets each message to a subscribed subject.
+  std::function<void(const Node& sender, std::string_view subject, std::string_view bytes)>
+      subject_message;
+  /// Returns the response to a request to a subscribed subject. It must be thread-safe.
+  std::function<std::string(const Node& sender, std::string_view subject, std::string_view bytes)>
+      subject_request;
+  /// Gets each watched entry that is new or has a new value (`joined`), or that is gone.
+  std::function<void(const PresenceEntry& entry, bool joined)> presence;
 };
 
 namespace detail {
@@ -37,6 +46,14 @@ inline std::optional<std::string> handle(const Handlers& handlers, const Event& 
     handlers.message(*event.sender(), *event.bytes());
   } else if (kind == EventKind::request && handlers.request) {
     return handlers.request(*event.sender(), *event.bytes());
+  } else if (kind == EventKind::subject_message && handlers.subject_message) {
+    handlers.subject_message(*event.sender(), *event.subject(), *event.bytes());
+  } else if (kind == EventKind::subject_request && handlers.subject_request) {
+    return handlers.subject_request(*event.sender(), *event.subject(), *event.bytes());
+  } else if (kind == EventKind::presence && handlers.presence) {
+    const PresenceEntry entry{*event.node(), std::string(*event.subject()),
+                              std::string(*event.key()), std::string(*event.value())};
+    handlers.presence(entry, *event.joined());
   } else if (kind == EventKind::state) {
     if (event.node() && handlers.merge) {
       handlers.merge(*event.node(), *event.bytes());

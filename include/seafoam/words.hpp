@@ -87,9 +87,15 @@ enum class EventKind : std::int32_t {
   state = 16,
   /// The work of a group was divided again.
   work = 17,
+  /// Another member of a group sent a message to a subject.
+  subject_message = 18,
+  /// Another member of a group sent a request to a subject.
+  subject_request = 19,
+  /// A watched presence entry was added, changed or removed.
+  presence = 20,
 };
 
-/// Returns the word of a value, such as `work`; `?` for an unknown number.
+/// Returns the word of a value, such as `presence`; `?` for an unknown number.
 inline std::string_view name(EventKind value) noexcept {
   return seafoam_event_kind_name(static_cast<int>(value));
 }

@@ -22,7 +22,10 @@ _FINISH = {
     "bool": "_bool",
     "f64": "_double",
     "u64": "_lease",
-    **{f"seafoam_{it}": f"_{it}" for it in ("event", "joined", "key_report", "receipt", "run")},
+    **{
+        f"seafoam_{it}": f"_{it}"
+        for it in ("event", "joined", "key_report", "presence", "receipt", "run")
+    },
 }
 _HEAD = f"""\
 // {NOTICE}

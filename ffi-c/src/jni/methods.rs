@@ -341,6 +341,43 @@ super::define_methods! {
         => crate::keyring::seafoam_key_report_keys(report.get(), index.get());
     c"keyReportFree" c"(J[J)J" (report: Long) []
         => crate::keyring::seafoam_key_report_free(report.get());
+    c"groupWithdraw" c"(J[B[B[J)J" (group: Long, subject: Bytes, key: Bytes) [error]
+        => crate::presence::seafoam_group_withdraw(
+            group.get(),
+            subject.get(),
+            key.get(),
+            &raw mut error);
+    c"groupWatchPresence" c"(J[B[J)J" (group: Long, subject: Bytes) [error]
+        => crate::presence::seafoam_group_watch_presence(
+            group.get(),
+            subject.get(),
+            &raw mut error);
+    c"groupUnwatchPresence" c"(J[B[J)J" (group: Long, subject: Bytes) [error]
+        => crate::presence::seafoam_group_unwatch_presence(
+            group.get(),
+            subject.get(),
+            &raw mut error);
+    c"presenceLength" c"(J[J)J" (presence: Long) []
+        => crate::presence::seafoam_presence_length(presence.get());
+    c"presenceNode" c"(JJ[J)J" (presence: Long, index: Long) []
+        => crate::presence::seafoam_presence_node(presence.get(), index.get());
+    c"presenceSubject" c"(JJ[J)J" (presence: Long, index: Long) []
+        => crate::presence::seafoam_presence_subject(presence.get(), index.get());
+    c"presenceKey" c"(JJ[J)J" (presence: Long, index: Long) []
+        => crate::presence::seafoam_presence_key(presence.get(), index.get());
+    c"presenceValue" c"(JJ[J)J" (presence: Long, index: Long) [length]
+        => crate::presence::seafoam_presence_value(presence.get(), index.get(), &raw mut length);
+    c"presenceFree" c"(J[J)J" (presence: Long) []
+        => crate::presence::seafoam_presence_free(presence.get());
+    c"groupUnsubscribe" c"(J[B[J)J" (group: Long, subject: Bytes) [error]
+        => crate::subjects::seafoam_group_unsubscribe(group.get(), subject.get(), &raw mut error);
+    c"groupPostSubject" c"(J[B[B[J)J" (group: Long, subject: Bytes, bytes: Bytes) [error]
+        => crate::subjects::seafoam_group_post_subject(
+            group.get(),
+            subject.get(),
+            bytes.get(),
+            bytes.len(),
+            &raw mut error);
     c"nodeFree" c"(J[J)J" (node: Long) []
         => crate::node::seafoam_node_free(node.get());
     c"nodesFree" c"(J[J)J" (nodes: Long) []
@@ -495,6 +532,8 @@ super::define_methods! {
         => crate::call::seafoam_call_finish_joined(call.get(), &raw mut joined, &raw mut error);
     c"callFinishKeyReport" c"(J[J)J" (call: Long) [report, error]
         => crate::call::seafoam_call_finish_key_report(call.get(), &raw mut report, &raw mut error);
+    c"callFinishPresence" c"(J[J)J" (call: Long) [presence, error]
+        => crate::call::seafoam_call_finish_presence(call.get(), &raw mut presence, &raw mut error);
     c"callFinishRun" c"(J[J)J" (call: Long) [run, error]
         => crate::call::seafoam_call_finish_run(call.get(), &raw mut run, &raw mut error);
     c"callFinishLease" c"(J[J)J" (call: Long) [term, remaining_millis, quality, error]
@@ -664,6 +703,21 @@ super::define_methods! {
             bytes.len(),
             &raw mut call,
             &raw mut error);
+    c"groupAnnounceAsync" c"(J[B[B[B[J)J" (group: Long, subject: Bytes, key: Bytes, value: Bytes) [call, error]
+        => crate::async_calls::seafoam_group_announce_async(
+            group.get(),
+            subject.get(),
+            key.get(),
+            value.get(),
+            value.len(),
+            &raw mut call,
+            &raw mut error);
+    c"groupPresenceAsync" c"(J[B[J)J" (group: Long, subject: Bytes) [call, error]
+        => crate::async_calls::seafoam_group_presence_async(
+            group.get(),
+            subject.get(),
+            &raw mut call,
+            &raw mut error);
     c"clusterBroadcastWithReceiptAsync" c"(J[BJ[J)J" (cluster: Long, bytes: Bytes, timeout_millis: Long) [call, error]
         => crate::async_calls::seafoam_cluster_broadcast_with_receipt_async(
             cluster.get(),
@@ -694,6 +748,38 @@ super::define_methods! {
             run.get(),
             at_least_millis.get(),
             at_most_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"groupSubscribeAsync" c"(J[B[J)J" (group: Long, subject: Bytes) [call, error]
+        => crate::async_calls::seafoam_group_subscribe_async(
+            group.get(),
+            subject.get(),
+            &raw mut call,
+            &raw mut error);
+    c"groupPublishSubjectAsync" c"(J[B[B[J)J" (group: Long, subject: Bytes, bytes: Bytes) [call, error]
+        => crate::async_calls::seafoam_group_publish_subject_async(
+            group.get(),
+            subject.get(),
+            bytes.get(),
+            bytes.len(),
+            &raw mut call,
+            &raw mut error);
+    c"groupPublishSubjectWithinAsync" c"(J[B[BJ[J)J" (group: Long, subject: Bytes, bytes: Bytes, timeout_millis: Long) [call, error]
+        => crate::async_calls::seafoam_group_publish_subject_within_async(
+            group.get(),
+            subject.get(),
+            bytes.get(),
+            bytes.len(),
+            timeout_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"groupRequestSubjectAsync" c"(J[B[BJ[J)J" (group: Long, subject: Bytes, bytes: Bytes, timeout_millis: Long) [call, error]
+        => crate::async_calls::seafoam_group_request_subject_async(
+            group.get(),
+            subject.get(),
+            bytes.get(),
+            bytes.len(),
+            timeout_millis.get(),
             &raw mut call,
             &raw mut error);
     c"clusterLeadershipAsync" c"(JJ[J)J" (cluster: Long, after_term: Long) [call, error]

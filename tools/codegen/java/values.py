@@ -29,9 +29,17 @@ _METHODS = {
             "status == NodeStatus.ALIVE || status == NodeStatus.SUSPECTED",
         ),
     ),
+    "PresenceEvent": (
+        (
+            "Returns the entry.",
+            "PresenceEntry entry",
+            "new PresenceEntry(node, subject, key, value)",
+        ),
+    ),
     "Receipt": (("Returns whether all confirmed.", "boolean isComplete", "missing.isEmpty()"),),
 }
-_TEXT = "new String(bytes, StandardCharsets.UTF_8)"
+_AS_TEXT = {"bytes": "payload", "value": "value"}
+_ENTRY = "What a member has announced under a subject. Several members can announce the same key."
 _TYPES = {
     **dict.fromkeys(("u8", "u16"), "int"),
     **dict.fromkeys(("u32", "u64"), "long"),
@@ -128,8 +136,10 @@ def _record(name: str, doc: str, fields: list[Row], kind: str = "") -> str:
     if kind:
         returned = f"    return EventKind.{kind.upper()};\n"
         members.append(f"  @Override\n  public EventKind kind() {{\n{returned}  }}\n")
-    if ("byte[]", "bytes") in components:
-        members.append(_method("Returns the payload as UTF-8 text.", "String text", _TEXT))
+    for own, noun in _AS_TEXT.items():
+        if ("byte[]", own) in components:
+            text = f"new String({own}, StandardCharsets.UTF_8)"
+            members.append(_method(f"Returns the {noun} as UTF-8 text.", "String text", text))
     members += [_method(*each) for each in _METHODS.get(name, ())]
     if any(java == "byte[]" for java, _ in components):
         members += _by_content(name, components)
@@ -142,6 +152,8 @@ def _readers(fields: list[Row]) -> Iterator[str]:
     """Return how to read each field from a batch, by the rules of proto/src/api/field.rs."""
     words = iter(("batch.status(at)", "batch.previous(at)"))
     lists = iter(("batch.textLines(at)", "batch.byteLines(at)"))
+    has_pair = [field["shape"] for field in fields].count("text") > 1
+    pair = iter(("batch.textLines(at).get(0)", "batch.textLines(at).get(1)"))
     places = {
         "Node": "batch.node(at)",
         "Node or none": "Optional.ofNullable(batch.node(at))",
@@ -154,6 +166,8 @@ def _readers(fields: list[Row]) -> Iterator[str]:
         name, shape = field["name"], field["shape"]
         if name in ("error", "label"):
             yield f"batch.{name}(at)"
+        elif shape == "text" and has_pair:
+            yield next(pair)
         elif shape in places:
             yield places[shape]
         elif shape == "list of text":
@@ -237,5 +251,8 @@ def write(api: Row) -> Iterator[tuple[str, str]]:
     for table, doc in _RECORDS.items():
         yield pascal(table), _record(pascal(table), doc, api[f"{table}_fields"])
     yield from _events(api["event_kinds"])
+    presence = next(kind for kind in api["event_kinds"] if kind["name"] == "presence")
+    entry = [field for field in presence["fields"] if field["name"] != "joined"]
+    yield "PresenceEntry", _record("PresenceEntry", _ENTRY, entry)
     yield "Stats", _stats(api["stats"])
     yield "Limits", _limits(api)

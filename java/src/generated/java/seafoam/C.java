@@ -828,6 +828,99 @@ final class C {
     Jni.keyReportFree(report, null);
   }
 
+  static void groupWithdraw(Handle group, String subject, String key) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.groupWithdraw(
+          raw,
+          Native.text("subject", subject),
+          Native.text("key", key),
+          stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      group.release();
+    }
+  }
+
+  static void groupWatchPresence(Handle group, String subject) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.groupWatchPresence(raw, Native.text("subject", subject), stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      group.release();
+    }
+  }
+
+  static void groupUnwatchPresence(Handle group, String subject) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.groupUnwatchPresence(raw, Native.text("subject", subject), stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      group.release();
+    }
+  }
+
+  static long presenceLength(long presence) {
+    var result = Jni.presenceLength(presence, null);
+    return result;
+  }
+
+  static long presenceNode(long presence, long index) {
+    var result = Jni.presenceNode(presence, Arguments.notNegative("index", index), null);
+    return result;
+  }
+
+  static String presenceSubject(long presence, long index) {
+    var result = Jni.presenceSubject(presence, Arguments.notNegative("index", index), null);
+    return Native.readText(result);
+  }
+
+  static String presenceKey(long presence, long index) {
+    var result = Jni.presenceKey(presence, Arguments.notNegative("index", index), null);
+    return Native.readText(result);
+  }
+
+  static byte[] presenceValue(long presence, long index) {
+    var stored = new long[1];
+    var result = Jni.presenceValue(presence, Arguments.notNegative("index", index), stored);
+    return Jni.readBytes(result, stored[0]);
+  }
+
+  static void presenceFree(long presence) {
+    Jni.presenceFree(presence, null);
+  }
+
+  static void groupUnsubscribe(Handle group, String subject) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.groupUnsubscribe(raw, Native.text("subject", subject), stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      group.release();
+    }
+  }
+
+  static void groupPostSubject(Handle group, String subject, byte[] bytes) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.groupPostSubject(
+          raw,
+          Native.text("subject", subject),
+          Objects.requireNonNull(bytes, "bytes"),
+          stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      group.release();
+    }
+  }
+
   static void nodeFree(long node) {
     Jni.nodeFree(node, null);
   }
@@ -1229,6 +1322,13 @@ final class C {
     return stored[0];
   }
 
+  static long callFinishPresence(long call) {
+    var stored = new long[2];
+    var result = Jni.callFinishPresence(call, stored);
+    Native.check((int) result, stored[1]);
+    return stored[0];
+  }
+
   static long callFinishRun(long call) {
     var stored = new long[2];
     var result = Jni.callFinishRun(call, stored);
@@ -1570,6 +1670,35 @@ final class C {
     }
   }
 
+  static long groupAnnounceAsync(Handle group, String subject, String key, byte[] value) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.groupAnnounceAsync(
+          raw,
+          Native.text("subject", subject),
+          Native.text("key", key),
+          Objects.requireNonNull(value, "value"),
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      group.release();
+    }
+  }
+
+  static long groupPresenceAsync(Handle group, String subject) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.groupPresenceAsync(raw, Native.text("subject", subject), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      group.release();
+    }
+  }
+
   static long clusterBroadcastWithReceiptAsync(Handle cluster, byte[] bytes, long timeoutMillis) {
     var raw = cluster.acquire();
     try {
@@ -1642,6 +1771,76 @@ final class C {
       return stored[0];
     } finally {
       run.release();
+    }
+  }
+
+  static long groupSubscribeAsync(Handle group, String subject) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.groupSubscribeAsync(raw, Native.text("subject", subject), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      group.release();
+    }
+  }
+
+  static long groupPublishSubjectAsync(Handle group, String subject, byte[] bytes) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.groupPublishSubjectAsync(
+          raw,
+          Native.text("subject", subject),
+          Objects.requireNonNull(bytes, "bytes"),
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      group.release();
+    }
+  }
+
+  static long groupPublishSubjectWithinAsync(
+      Handle group,
+      String subject,
+      byte[] bytes,
+      long timeoutMillis) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.groupPublishSubjectWithinAsync(
+          raw,
+          Native.text("subject", subject),
+          Objects.requireNonNull(bytes, "bytes"),
+          timeoutMillis,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      group.release();
+    }
+  }
+
+  static long groupRequestSubjectAsync(
+      Handle group,
+      String subject,
+      byte[] bytes,
+      long timeoutMillis) {
+    var raw = group.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.groupRequestSubjectAsync(
+          raw,
+          Native.text("subject", subject),
+          Objects.requireNonNull(bytes, "bytes"),
+          timeoutMillis,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      group.release();
     }
   }
 

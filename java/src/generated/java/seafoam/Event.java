@@ -23,7 +23,10 @@ public sealed interface Event permits
     RequestEvent,
     AnswerEvent,
     StateEvent,
-    WorkEvent {
+    WorkEvent,
+    SubjectMessageEvent,
+    SubjectRequestEvent,
+    PresenceEvent {
   /** Returns the kind of this event. */
   EventKind kind();
 }

@@ -47,6 +47,18 @@ final class EventDecoder {
           batch.status(at) != 0,
           batch.bytes(at));
       case 17 -> new WorkEvent(batch.number(at), batch.textLines(at), batch.byteLines(at));
+      case 18 -> new SubjectMessageEvent(batch.node(at), batch.text(at), batch.bytes(at));
+      case 19 -> new SubjectRequestEvent(
+          batch.node(at),
+          batch.number(at),
+          batch.text(at),
+          batch.bytes(at));
+      case 20 -> new PresenceEvent(
+          batch.node(at),
+          batch.textLines(at).get(0),
+          batch.textLines(at).get(1),
+          batch.bytes(at),
+          batch.status(at) != 0);
       default -> null;
     };
   }

@@ -53,7 +53,16 @@ public enum EventKind {
   STATE(16, "state"),
 
   /** The work of a group was divided again. */
-  WORK(17, "work");
+  WORK(17, "work"),
+
+  /** Another member of a group sent a message to a subject. */
+  SUBJECT_MESSAGE(18, "subject_message"),
+
+  /** Another member of a group sent a request to a subject. */
+  SUBJECT_REQUEST(19, "subject_request"),
+
+  /** A watched presence entry was added, changed or removed. */
+  PRESENCE(20, "presence");
 
   final int number;
   private final String word;
@@ -82,6 +91,9 @@ public enum EventKind {
       case 15 -> ANSWER;
       case 16 -> STATE;
       case 17 -> WORK;
+      case 18 -> SUBJECT_MESSAGE;
+      case 19 -> SUBJECT_REQUEST;
+      case 20 -> PRESENCE;
       default -> throw Library.mismatch("the EventKind " + number);
     };
   }

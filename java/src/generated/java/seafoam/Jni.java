@@ -225,6 +225,28 @@ final class Jni {
 
   static native long keyReportFree(long report, long[] stored);
 
+  static native long groupWithdraw(long group, byte[] subject, byte[] key, long[] stored);
+
+  static native long groupWatchPresence(long group, byte[] subject, long[] stored);
+
+  static native long groupUnwatchPresence(long group, byte[] subject, long[] stored);
+
+  static native long presenceLength(long presence, long[] stored);
+
+  static native long presenceNode(long presence, long index, long[] stored);
+
+  static native long presenceSubject(long presence, long index, long[] stored);
+
+  static native long presenceKey(long presence, long index, long[] stored);
+
+  static native long presenceValue(long presence, long index, long[] stored);
+
+  static native long presenceFree(long presence, long[] stored);
+
+  static native long groupUnsubscribe(long group, byte[] subject, long[] stored);
+
+  static native long groupPostSubject(long group, byte[] subject, byte[] bytes, long[] stored);
+
   static native long nodeFree(long node, long[] stored);
 
   static native long nodesFree(long nodes, long[] stored);
@@ -359,6 +381,8 @@ final class Jni {
 
   static native long callFinishKeyReport(long call, long[] stored);
 
+  static native long callFinishPresence(long call, long[] stored);
+
   static native long callFinishRun(long call, long[] stored);
 
   static native long callFinishLease(long call, long[] stored);
@@ -456,6 +480,15 @@ final class Jni {
 
   static native long clusterSendAsync(long cluster, byte[] node, byte[] bytes, long[] stored);
 
+  static native long groupAnnounceAsync(
+      long group,
+      byte[] subject,
+      byte[] key,
+      byte[] value,
+      long[] stored);
+
+  static native long groupPresenceAsync(long group, byte[] subject, long[] stored);
+
   static native long clusterBroadcastWithReceiptAsync(
       long cluster,
       byte[] bytes,
@@ -475,6 +508,28 @@ final class Jni {
   static native long runEndAsync(long run, byte[] failure, long[] stored);
 
   static native long runExtendAsync(long run, long atLeastMillis, long atMostMillis, long[] stored);
+
+  static native long groupSubscribeAsync(long group, byte[] subject, long[] stored);
+
+  static native long groupPublishSubjectAsync(
+      long group,
+      byte[] subject,
+      byte[] bytes,
+      long[] stored);
+
+  static native long groupPublishSubjectWithinAsync(
+      long group,
+      byte[] subject,
+      byte[] bytes,
+      long timeoutMillis,
+      long[] stored);
+
+  static native long groupRequestSubjectAsync(
+      long group,
+      byte[] subject,
+      byte[] bytes,
+      long timeoutMillis,
+      long[] stored);
 
   static native long clusterLeadershipAsync(long cluster, long afterTerm, long[] stored);
 

@@ -3,6 +3,7 @@ package seafoam;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -10,6 +11,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongSupplier;
+import java.util.function.LongUnaryOperator;
 import java.util.stream.Stream;
 
 /**
@@ -314,13 +316,18 @@ public final class Group implements AutoCloseable {
 
   private Call<byte[]> requesting(String node, byte[] bytes, Duration timeout) {
     var copy = bytes.clone();
+    return requesting(node, timeout, left -> C.groupRequestAsync(handle, node, copy, left));
+  }
+
+  /** Passes {@code start} the milliseconds that are left when the request has its turn. */
+  private static Call<byte[]> requesting(String to, Duration timeout, LongUnaryOperator start) {
     var millis = Arguments.millis(timeout);
     var begin = System.nanoTime();
     LongSupplier left = () -> Math.max(0, millis - (System.nanoTime() - begin) / 1_000_000);
     var text = "the call to %s was not sent within %d ms, because too many others are waiting";
-    return Call.of(() -> C.groupRequestAsync(handle, node, copy, left.getAsLong()), Results::answer)
-        .to(node)
-        .within(millis, true, () -> text.formatted(node, millis));
+    return Call.of(() -> start.applyAsLong(left.getAsLong()), Results::answer)
+        .to(to)
+        .within(millis, true, () -> text.formatted(to, millis));
   }
 
   /**
@@ -346,6 +353,225 @@ public final class Group implements AutoCloseable {
     } catch (SeafoamException refused) {
       return CompletableFuture.failedFuture(refused);
     }
+  }
+
+  // Subjects
+
+  /**
+   * Subscribes to the messages and requests that other members send to a subject.
+   *
+   * <p>A subject has 1 to 16 tokens separated by dots, such as {@code room.42}, with at most 255
+   * bytes and no whitespace. The wildcard token {@code *} matches one token, and a last token
+   * {@code >} matches one or more. A message arrives once, as a {@link SubjectMessageEvent},
+   * however many subscriptions match. Subscribing twice changes nothing.
+   *
+   * <p>When the call has completed, later messages of every healthy member arrive. It does not wait
+   * for a member that has been suspected for 1 s or has acknowledged nothing for 5 s. A {@link
+   * LaggedEvent} follows if that can have lost a message.
+   *
+   * <p>Note: An interrupt or a cancellation ends only the wait. The subscription stays.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} for an invalid subject; {@code CONFLICT} if
+   *     this application only sends; {@code BUSY} beyond 1,000,000 subscriptions, or 64
+   *     arrangements of wildcards.
+   */
+  public void subscribe(String subject) throws InterruptedException {
+    subscribing(subject).get();
+  }
+
+  /** See {@link #subscribe}. */
+  public CompletableFuture<Void> subscribeAsync(String subject) {
+    return subscribing(subject).async();
+  }
+
+  private Call<Void> subscribing(String subject) {
+    return Call.of(() -> C.groupSubscribeAsync(handle, subject));
+  }
+
+  /**
+   * Removes the subscription that was made with exactly this subject, if there is one.
+   *
+   * <p>Events that are already queued still arrive.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} for an invalid subject.
+   */
+  public void unsubscribe(String subject) {
+    C.groupUnsubscribe(handle, subject);
+  }
+
+  /**
+   * Sends a message as {@link #publish} does, but only to the other members that have subscribed to
+   * a subject.
+   *
+   * <p>It is no error if there are none. The receipt can also name members whose subscriptions were
+   * not known yet.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} for an invalid subject, or one with a wildcard;
+   *     those of {@link #publish}.
+   */
+  public Receipt publishSubject(String subject, byte[] bytes) throws InterruptedException {
+    return publishingSubject(subject, bytes).to(Window.ANY_MEMBER).get();
+  }
+
+  /** See {@link #publishSubject(String, byte[])}. */
+  public Receipt publishSubject(String subject, String text) throws InterruptedException {
+    return publishSubject(subject, Arguments.utf8(text));
+  }
+
+  /** See {@link #publishSubject(String, byte[])} and {@link #publish(byte[], Duration)}. */
+  public Receipt publishSubject(String subject, byte[] bytes, Duration timeout)
+      throws InterruptedException {
+    return publishingSubject(subject, bytes, timeout).to(Window.ANY_MEMBER).get();
+  }
+
+  /** See {@link #publishSubject(String, byte[])}. */
+  public CompletableFuture<Receipt> publishSubjectAsync(String subject, byte[] bytes) {
+    return inOrder(publishingSubject(subject, bytes), bytes);
+  }
+
+  /** See {@link #publishSubject(String, byte[], Duration)}. */
+  public CompletableFuture<Receipt> publishSubjectAsync(
+      String subject, byte[] bytes, Duration timeout) {
+    return inOrder(publishingSubject(subject, bytes, timeout), bytes);
+  }
+
+  private Call<Receipt> publishingSubject(String subject, byte[] bytes) {
+    var copy = bytes.clone();
+    return Call.of(() -> C.groupPublishSubjectAsync(handle, subject, copy), Results::receipt);
+  }
+
+  private Call<Receipt> publishingSubject(String subject, byte[] bytes, Duration timeout) {
+    var copy = bytes.clone();
+    var millis = Arguments.millis(timeout);
+    return Call.of(
+        () -> C.groupPublishSubjectWithinAsync(handle, subject, copy, millis), Results::receipt);
+  }
+
+  /**
+   * Sends a message as {@link #publishSubject} does, without waiting.
+   *
+   * @throws SeafoamException the same as {@link #publishSubject}.
+   */
+  public void postSubject(String subject, byte[] bytes) {
+    C.groupPostSubject(handle, subject, bytes);
+  }
+
+  /** See {@link #postSubject(String, byte[])}. */
+  public void postSubject(String subject, String text) {
+    postSubject(subject, Arguments.utf8(text));
+  }
+
+  /**
+   * Sends a request to one other member that has subscribed to a subject, and returns its response.
+   *
+   * <p>It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
+   * {@link SubjectRequestEvent}. A request that fails is not retried.
+   *
+   * @throws SeafoamException {@code NOT_AVAILABLE}, immediately, if there is no subscriber; {@code
+   *     NOT_AVAILABLE} if the subscriber rejected the request; {@code TIMEOUT} if the subscriber
+   *     has died or did not respond in time; {@code INVALID_CONFIG} for an invalid subject, or one
+   *     with a wildcard; {@code PAYLOAD_TOO_LARGE}, {@code BUSY}.
+   */
+  public byte[] requestSubject(String subject, byte[] bytes, Duration timeout)
+      throws InterruptedException {
+    return requestingSubject(subject, bytes, timeout).get();
+  }
+
+  /** See {@link #requestSubject}. The request can overtake messages and other requests. */
+  public CompletableFuture<byte[]> requestSubjectAsync(
+      String subject, byte[] bytes, Duration timeout) {
+    return requestingSubject(subject, bytes, timeout).async();
+  }
+
+  private Call<byte[]> requestingSubject(String subject, byte[] bytes, Duration timeout) {
+    var copy = bytes.clone();
+    var to = "the subject " + Objects.requireNonNull(subject, "subject");
+    return requesting(to, timeout, left -> C.groupRequestSubjectAsync(handle, subject, copy, left));
+  }
+
+  // Presence
+
+  /**
+   * Adds a presence entry of this node under a subject, or replaces its value.
+   *
+   * <p>The entry vanishes when this node leaves the group or dies, and returns when a partition
+   * heals. The call waits for the other members as {@link #subscribe} does.
+   *
+   * <p>Note: An interrupt or a cancellation ends only the wait. The entry stays.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} for an invalid subject, or a key that is empty
+   *     or has control characters or more than 255 bytes; {@code PAYLOAD_TOO_LARGE} for a value of
+   *     more than 1024 bytes; {@code BUSY} beyond 100,000 entries.
+   */
+  public void announce(String subject, String key, byte[] value) throws InterruptedException {
+    announcing(subject, key, value).get();
+  }
+
+  /** See {@link #announce(String, String, byte[])}. */
+  public void announce(String subject, String key, String text) throws InterruptedException {
+    announce(subject, key, Arguments.utf8(text));
+  }
+
+  /** See {@link #announce(String, String, byte[])}. */
+  public CompletableFuture<Void> announceAsync(String subject, String key, byte[] value) {
+    return announcing(subject, key, value).async();
+  }
+
+  /** The call has no window, because a later {@link #withdraw} must not overtake it. */
+  private Call<Void> announcing(String subject, String key, byte[] value) {
+    return Call.of(() -> C.groupAnnounceAsync(handle, subject, key, value));
+  }
+
+  /**
+   * Removes a presence entry of this node, if it exists.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} for an invalid subject or key.
+   */
+  public void withdraw(String subject, String key) {
+    C.groupWithdraw(handle, subject, key);
+  }
+
+  /**
+   * Returns the presence entries of all members under a subject, which can have wildcards.
+   *
+   * <p>They include those of this node, and are sorted by subject, key and node name. The call
+   * waits only while the entries of a new member are arriving.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} for an invalid subject.
+   */
+  public List<PresenceEntry> presence(String subject) throws InterruptedException {
+    return listing(subject).get();
+  }
+
+  /** See {@link #presence}. */
+  public CompletableFuture<List<PresenceEntry>> presenceAsync(String subject) {
+    return listing(subject).async();
+  }
+
+  private Call<List<PresenceEntry>> listing(String subject) {
+    return Call.of(() -> C.groupPresenceAsync(handle, subject), Results::presence);
+  }
+
+  /**
+   * Reports the presence entries under a subject, which can have wildcards, as events.
+   *
+   * <p>There is a {@link PresenceEvent} for each entry that was not watched before, and then for
+   * changes. Changes of an entry in quick succession can arrive as one.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} for an invalid subject; {@code CONFLICT} if
+   *     this application only sends; {@code BUSY} at the limits of {@link #subscribe}.
+   */
+  public void watchPresence(String subject) {
+    C.groupWatchPresence(handle, subject);
+  }
+
+  /**
+   * Removes the watch that was made with exactly this subject, if there is one.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} for an invalid subject.
+   */
+  public void unwatchPresence(String subject) {
+    C.groupUnwatchPresence(handle, subject);
   }
 
   // Receiving
@@ -412,8 +638,9 @@ public final class Group implements AutoCloseable {
   /**
    * Replies to a request or to an exchange of state.
    *
-   * <p>The {@code id} is that of the {@link RequestEvent} or the {@link StateEvent}. The call does
-   * nothing if the application has replied already, or if the other member is gone.
+   * <p>The {@code id} is that of the {@link RequestEvent}, the {@link SubjectRequestEvent} or the
+   * {@link StateEvent}. The call does nothing if the application has replied already, or if the
+   * other member is gone.
    *
    * <p>With the id of a {@link WorkEvent} and an empty payload, it confirms that this application
    * has stopped working on the removed keys of {@link #shareExclusively}.

@@ -14,11 +14,14 @@ import java.util.concurrent.Callable;
  */
 public final class Handlers {
   Handler<MessageEvent> message = event -> {};
+  Handler<SubjectMessageEvent> subjectMessage = event -> {};
+  Handler<PresenceEvent> presence = event -> {};
   Handler<MemberEvent> member = event -> {};
   Handler<WorkEvent> work = event -> {};
   Merger merge = (member, state) -> {};
   Callable<byte[]> state = () -> new byte[0];
   Responder request;
+  SubjectResponder subjectRequest;
   Handler<LaggedEvent> lagged;
   boolean stopsOnError;
 
@@ -27,6 +30,13 @@ public final class Handlers {
   public interface Responder {
     /** Returns the answer. The member that asked gets an exception as {@code NOT_AVAILABLE}. */
     byte[] answer(RequestEvent request) throws Exception;
+  }
+
+  /** Responds to requests to subjects. */
+  @FunctionalInterface
+  public interface SubjectResponder {
+    /** Returns the response. The sender gets an exception as {@code NOT_AVAILABLE}. */
+    byte[] answer(SubjectRequestEvent request) throws Exception;
   }
 
   /** Merges states. */
@@ -48,6 +58,24 @@ public final class Handlers {
   /** Sets what answers requests. Several calls can run at once, also beside other handlers. */
   public Handlers onRequest(Responder responder) {
     request = Objects.requireNonNull(responder, "responder");
+    return this;
+  }
+
+  /** Sets the handler of messages to subscribed subjects. */
+  public Handlers onSubjectMessage(Handler<SubjectMessageEvent> handler) {
+    subjectMessage = Objects.requireNonNull(handler, "handler");
+    return this;
+  }
+
+  /** Sets the handler of requests to subscribed subjects. Its calls run concurrently. */
+  public Handlers onSubjectRequest(SubjectResponder responder) {
+    subjectRequest = Objects.requireNonNull(responder, "responder");
+    return this;
+  }
+
+  /** Sets the handler of watched presence entries that are added, changed or removed. */
+  public Handlers onPresence(Handler<PresenceEvent> handler) {
+    presence = Objects.requireNonNull(handler, "handler");
     return this;
   }
 
@@ -77,8 +105,8 @@ public final class Handlers {
   }
 
   /**
-   * Ends {@link Group#serve} at the first exception of a handler other than that for requests. Only
-   * the handler for work is called afterwards, so that it stops.
+   * Ends {@link Group#serve} at the first exception of a handler other than those for requests.
+   * Only the handler for work is called afterwards, so that it stops.
    */
   public Handlers stopOnError() {
     stopsOnError = true;
@@ -88,8 +116,9 @@ public final class Handlers {
   Handlers copy() {
     var copy = new Handlers().onMessage(message).onMember(member).onWork(work);
     copy.request = request;
+    copy.subjectRequest = subjectRequest;
     copy.lagged = lagged;
     copy.stopsOnError = stopsOnError;
-    return copy.onState(state, merge);
+    return copy.onState(state, merge).onSubjectMessage(subjectMessage).onPresence(presence);
   }
 }

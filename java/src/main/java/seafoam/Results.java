@@ -1,6 +1,7 @@
 package seafoam;
 
 import java.time.Duration;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Optional;
@@ -126,6 +127,19 @@ final class Results {
                 C.keyReportAnswered(it, i),
                 borrowedKeys(C.keyReportKeys(it, i)).stream().map(KeyInfo::id).toList());
     return taken(it, C::keyReportFree, () -> list(C.keyReportLength(it), member));
+  }
+
+  static List<PresenceEntry> presence(long call) {
+    var it = C.callFinishPresence(call);
+    var nodes = new HashMap<Long, Node>();
+    LongFunction<PresenceEntry> entry =
+        i ->
+            new PresenceEntry(
+                nodes.computeIfAbsent(C.presenceNode(it, i), Results::borrowedNode),
+                C.presenceSubject(it, i),
+                C.presenceKey(it, i),
+                C.presenceValue(it, i));
+    return taken(it, C::presenceFree, () -> list(C.presenceLength(it), entry));
   }
 
   static byte[] answer(long call) {

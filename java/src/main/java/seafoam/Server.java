@@ -87,7 +87,7 @@ final class Server {
     for (Event event = null; !(event instanceof ClosedEvent); ) {
       try {
         event = overdue.take();
-        if (event instanceof RequestEvent) {
+        if (isRequest(event)) {
           call(event, true);
         }
       } catch (InterruptedException interrupted) {
@@ -108,7 +108,7 @@ final class Server {
           failure = failure != null ? failure : closed.error().orElse(null);
           return;
         }
-        call(event, event instanceof RequestEvent);
+        call(event, isRequest(event));
       } catch (InterruptedException byAHandlerOrAtTheEnd) {
         // The condition of the loop tells which.
       } catch (SeafoamException closed) {
@@ -122,8 +122,8 @@ final class Server {
     try {
       if (needsThread) {
         responders.execute(() -> call(event, false));
-      } else if (event instanceof RequestEvent request) {
-        respondTo(request);
+      } else if (isRequest(event)) {
+        respondTo(event);
       } else if (event instanceof WorkEvent work) {
         handlers.work.handle(work); // also after a failure, so that the work stops
         respond(work.id(), new byte[0]);
@@ -141,6 +141,10 @@ final class Server {
   private void handle(Event event) throws Exception {
     if (event instanceof MessageEvent message) {
       handlers.message.handle(message);
+    } else if (event instanceof SubjectMessageEvent message) {
+      handlers.subjectMessage.handle(message);
+    } else if (event instanceof PresenceEvent presence) {
+      handlers.presence.handle(presence);
     } else if (event instanceof MemberEvent member) {
       handlers.member.handle(member);
     } else if (event instanceof StateEvent state) {
@@ -155,13 +159,19 @@ final class Server {
     }
   }
 
-  private void respondTo(RequestEvent request) throws Exception {
+  private static boolean isRequest(Event event) {
+    return event instanceof RequestEvent || event instanceof SubjectRequestEvent;
+  }
+
+  private void respondTo(Event event) throws Exception {
     try {
       inHandlers.add(Thread.currentThread());
-      if (handlers.request == null) {
-        C.flatServeReject(group, request.id());
-      } else {
+      if (event instanceof RequestEvent request && handlers.request != null) {
         respond(request.id(), handlers.request.answer(request));
+      } else if (event instanceof SubjectRequestEvent request && handlers.subjectRequest != null) {
+        respond(request.id(), handlers.subjectRequest.answer(request));
+      } else {
+        C.flatServeReject(group, Source.of(event).id);
       }
     } finally {
       inHandlers.remove(Thread.currentThread());
@@ -182,7 +192,7 @@ final class Server {
           .log()
           .error(
               C.flatServeFail(group, event.kind().toString(), origin, source.id, reason), thrown);
-      if (handlers.stopsOnError && failure == null && !(event instanceof RequestEvent)) {
+      if (handlers.stopsOnError && failure == null && !isRequest(event)) {
         failure = new CompletionException(thrown);
         C.groupLeave(group);
       }
@@ -200,6 +210,12 @@ final class Server {
         return new Source(Optional.of(message.sender()), 0);
       } else if (event instanceof RequestEvent request) {
         return new Source(Optional.of(request.sender()), request.id());
+      } else if (event instanceof SubjectMessageEvent message) {
+        return new Source(Optional.of(message.sender()), 0);
+      } else if (event instanceof SubjectRequestEvent request) {
+        return new Source(Optional.of(request.sender()), request.id());
+      } else if (event instanceof PresenceEvent presence) {
+        return new Source(Optional.of(presence.node()), 0);
       } else if (event instanceof MemberEvent member) {
         return new Source(Optional.of(member.node()), 0);
       } else if (event instanceof StateEvent state) {

@@ -54,6 +54,57 @@ class GroupTest extends Support {
   }
 
   @Test
+  void serveCallsTheHandlersOfSubjectsAndPresence() throws Exception {
+    server.subscribeAsync("room.*").get();
+    server.watchPresence(">");
+    var release = new CountDownLatch(1);
+    server.serveAsync(
+        new Handlers()
+            .stopOnError()
+            .onSubjectMessage(
+                it -> {
+                  seen.add(it.subject() + " " + it.text());
+                  release.await();
+                })
+            .onSubjectRequest(it -> bytes(it.subject() + " " + Integer.parseInt(it.text())))
+            .onPresence(it -> seen.add(it.key() + " " + it.text() + " " + it.joined())));
+    client.publishSubjectAsync("room.1", bytes("hello"));
+    assertEquals("room.1 hello", seen.take());
+    // Requests overtake the blocked handler, and their failures do not end serve.
+    var failure =
+        assertThrows(
+            SeafoamException.class, () -> client.requestSubject("room.2", bytes("x"), PATIENCE));
+    assertTrue(failure.getMessage().contains("NumberFormatException"), failure.getMessage());
+    assertArrayEquals(bytes("room.2 7"), client.requestSubject("room.2", bytes("7"), PATIENCE));
+    release.countDown();
+    client.announce("room.1", "zoë", "away");
+    assertEquals("zoë away true", seen.take());
+    var entry = new PresenceEntry(a.localNode(), "room.1", "zoë", bytes("away"));
+    assertEquals(List.of(entry), server.presenceAsync(">").get());
+  }
+
+  @Test
+  void aRequestToASubjectNeedsItsOwnHandler() throws Exception {
+    server.subscribe("room");
+    server.serveAsync(new Handlers().onRequest(RequestEvent::bytes));
+    var failure =
+        assertThrows(
+            SeafoamException.class, () -> client.requestSubject("room", bytes(""), PATIENCE));
+    assertEquals(ErrorCode.NOT_AVAILABLE, failure.code());
+  }
+
+  @Test
+  void aWithdrawalFollowsABurstOfAsynchronousAnnouncements() throws Exception {
+    var calls =
+        IntStream.range(0, 3000)
+            .mapToObj(key -> client.announceAsync("room", "" + key, bytes("")))
+            .toArray(CompletableFuture[]::new);
+    client.withdraw("room", "2999");
+    CompletableFuture.allOf(calls).get();
+    assertEquals(2999, client.presence("room").size());
+  }
+
+  @Test
   void aBurstBeyondTheLimitsOfTheEngineWaitsInsteadOfFailing() throws Exception {
     var large = new byte[1 << 20];
     var calls =

@@ -36,7 +36,10 @@ class ParityTest extends Support {
 
   @Test
   void group() {
-    assertCalls(Group.class, "close events name postTo publishTo serve", "group_calls");
+    assertCalls(
+        Group.class,
+        "close events name postSubject postTo publishSubject publishTo serve",
+        "group_calls");
   }
 
   @Test

@@ -103,7 +103,9 @@ final class Play {
                       .toList()
                       .isEmpty());
       default -> {
-        if (step.on() != null) {
+        if (step.subject() != null) {
+          makeWithSubject(groups.get(step.on()), step, timeout);
+        } else if (step.on() != null) {
           makeInGroup(groups.get(step.on()), step, timeout);
         } else {
           makeInCluster(clusters.get(step.node()), step, timeout);
@@ -206,6 +208,32 @@ final class Play {
         token.ifPresent(number -> checkNumber(step, number));
       }
       case "leave_group" -> group.leave();
+      default -> throw new UnsupportedOperationException(step.action());
+    }
+  }
+
+  private void makeWithSubject(Group group, Step step, Duration timeout) throws Exception {
+    var subject = step.subject();
+    switch (step.action()) {
+      case "subscribe_subject" -> group.subscribe(subject);
+      case "unsubscribe_subject" -> group.unsubscribe(subject);
+      case "publish" -> {
+        var receipt =
+            step.withinMillis() == null
+                ? group.publishSubject(subject, step.payload())
+                : group.publishSubject(subject, step.payload(), timeout);
+        assertEquals(listed(step.missing()), Support.names(receipt.missing()));
+      }
+      case "post" -> group.postSubject(subject, step.payload());
+      case "request" ->
+          requests.put(step.as(), group.requestSubjectAsync(subject, step.payload(), timeout));
+      case "announce" -> group.announce(subject, step.key(), step.payload());
+      case "withdraw" -> group.withdraw(subject, step.key());
+      case "presence" ->
+          assertEquals(
+              step.entries(), group.presence(subject).stream().map(Transcript::entry).toList());
+      case "watch_presence" -> group.watchPresence(subject);
+      case "unwatch_presence" -> group.unwatchPresence(subject);
       default -> throw new UnsupportedOperationException(step.action());
     }
   }

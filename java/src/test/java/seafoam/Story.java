@@ -48,6 +48,8 @@ record Story(
       String hex,
       String error,
       String reason,
+      String subject,
+      List<String> entries,
       List<String> join,
       List<String> kinds,
       List<String> names,

@@ -71,6 +71,8 @@ final class Transcript {
   private void add(Event event) {
     if (event instanceof RequestEvent request) {
       asked = request.id();
+    } else if (event instanceof SubjectRequestEvent request) {
+      asked = request.id();
     } else if (event instanceof StateEvent state) {
       asked = state.id();
     }
@@ -92,6 +94,12 @@ final class Transcript {
       return it.sender().name() + " " + payload(it.bytes());
     } else if (event instanceof RequestEvent it) {
       return it.sender().name() + " " + payload(it.bytes());
+    } else if (event instanceof SubjectMessageEvent it) {
+      return it.sender().name() + " " + it.subject() + " " + payload(it.bytes());
+    } else if (event instanceof SubjectRequestEvent it) {
+      return it.sender().name() + " " + it.subject() + " " + payload(it.bytes());
+    } else if (event instanceof PresenceEvent it) {
+      return entry(it.entry()) + (it.joined() ? " joined" : " gone");
     } else if (event instanceof AnswerEvent it) {
       return it.node().name() + " " + it.error().map(Transcript::code).orElse(payload(it.bytes()));
     } else if (event instanceof StateEvent it) {
@@ -114,6 +122,10 @@ final class Transcript {
       return it.error().map(Transcript::code).orElse("");
     }
     return null;
+  }
+
+  static String entry(PresenceEntry it) {
+    return String.join(" ", it.key(), it.subject(), it.node().name(), payload(it.value()));
   }
 
   private static String validity(ValidityEvent event) {

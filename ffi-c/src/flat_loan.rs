@@ -1,0 +1,123 @@
+//! Flat batches that point to long payloads instead of containing them, so that the Go package copies each only
+//! once. Not in the header and not part of the ABI.
+
+use std::any::Any;
+use std::ffi::c_void;
+use std::mem::MaybeUninit;
+
+use seafoam_core::api::field::{FlatEvent, FlatText};
+use seafoam_core::batch::{self, Flat, Size};
+use seafoam_core::{AnyEvents, ErrorCode, EventType, Events, Result};
+
+use crate::abi::{OK, Out, code_of, fallible, handle, out, plain, take};
+use crate::error::{seafoam_code, seafoam_error};
+use crate::events::seafoam_events;
+use crate::flat::{batch_memory, take_fitting};
+
+/// Minimum size of a payload that is lent. For a shorter one, an allocation of its own costs more than a second copy.
+const LENT_BYTES: usize = 2048;
+/// A batch ends when it has lent this number of bytes.
+const LOAN_BYTES: usize = 1 << 20;
+/// Value of `previous` in an event whose `bytes` are the address and the length of its payload, 8 bytes each.
+const IS_LENT: i32 = -1;
+
+/// The events to whose payloads a batch points.
+///
+/// cbindgen:ignore
+pub struct seafoam_flat_loan {
+    _events: Box<dyn Any + Send>,
+}
+
+/// An event as it is written to such a batch.
+struct Lending<'event, E> {
+    event: &'event E,
+    /// Size of the payload if it is lent, otherwise 0.
+    lent_bytes: usize,
+    place: [[u8; 8]; 2],
+}
+
+impl<'event, E: Flat> Lending<'event, E> {
+    fn new(event: &'event E) -> Self {
+        let lent = match event.flat().bytes {
+            Some(FlatText::Bytes(bytes)) if bytes.len() >= LENT_BYTES => bytes,
+            _ => &[],
+        };
+        let place = [lent.as_ptr().expose_provenance(), lent.len()];
+        Self { event, lent_bytes: lent.len(), place: place.map(|it| (it as u64).to_ne_bytes()) }
+    }
+}
+
+impl<E: Flat> Flat for Lending<'_, E> {
+    fn kind_number(&self) -> u8 {
+        self.event.kind_number()
+    }
+
+    fn flat(&self) -> FlatEvent<'_> {
+        let mut flat = self.event.flat();
+        if self.lent_bytes > 0 {
+            debug_assert!(flat.previous.is_none(), "no kind with a payload uses this field");
+            flat.previous = Some(IS_LENT);
+            flat.bytes = Some(FlatText::Bytes(self.place.as_flattened()));
+        }
+        flat
+    }
+}
+
+fn lend<E: EventType + Flat>(
+    source: (&Events<E>, &seafoam_events),
+    most: usize,
+    memory: &mut [MaybeUninit<u8>],
+    loan: Out<*mut seafoam_flat_loan>,
+) -> Result<seafoam_code> {
+    let mut lent_bytes = 0;
+    let mut events = take_fitting(source, 0, most, memory.len(), |size: Size, event| {
+        (lent_bytes < LOAN_BYTES).then(|| {
+            let event = Lending::new(event);
+            lent_bytes += event.lent_bytes;
+            size.with_event(&event)
+        })
+    })?;
+    if events.is_empty() {
+        return Ok(code_of(ErrorCode::Timeout));
+    }
+    if lent_bytes == 0 {
+        batch::write_events(&events, memory);
+        source.0.recycle(&mut events);
+    } else {
+        batch::write_events(&events.iter().map(Lending::new).collect::<Vec<_>>(), memory);
+        loan.give(seafoam_flat_loan { _events: Box::new(events) });
+    }
+    Ok(OK)
+}
+
+/// Writes a batch as `seafoam_events_next_flat` does, without waiting. Unless `*loan` is NULL, the batch can point
+/// to payloads, which are valid until `seafoam_flat_loan_free`.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_borrow_events(
+    events: *mut seafoam_events,
+    most: usize,
+    buffer: *mut c_void,
+    capacity: usize,
+    loan: *mut *mut seafoam_flat_loan,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let (loan, events) = (out!(loan), handle!(events));
+        // SAFETY: the caller guarantees NULL, or memory that nothing else uses during the call.
+        let memory = unsafe { batch_memory(buffer, capacity) }?;
+        match &events.events {
+            AnyEvents::Cluster(own) => lend((own, events), most, memory, loan),
+            AnyEvents::Group(own) => lend((own, events), most, memory, loan),
+        }
+    })
+}
+
+/// Frees the payloads to which a batch points.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_loan_free(loan: *mut seafoam_flat_loan) {
+    plain!({ drop(take!(loan)) });
+}

@@ -1,0 +1,219 @@
+//! Presence: the entries that the members of a group announce under subjects.
+
+use std::collections::HashMap;
+use std::ffi::{CString, c_char, c_void};
+use std::ptr;
+use std::sync::Arc;
+
+use seafoam_core::PresenceEntry;
+
+use crate::abi::{
+    Out, bytes, c_string, fallible, handle, lend_bytes, maybe_handle, maybe_out, out, plain, take,
+    text,
+};
+use crate::error::{seafoam_code, seafoam_error};
+use crate::group::seafoam_group;
+use crate::node::seafoam_node;
+
+/// A list of presence entries, whose indexes start at 0. It never changes and can be read from any
+/// thread.
+pub struct seafoam_presence(Vec<Entry>);
+
+struct Entry {
+    /// Shared by the entries of one member, so that a binding converts each node once.
+    node: Arc<seafoam_node>,
+    subject: CString,
+    key: CString,
+    value: Arc<[u8]>,
+}
+
+impl seafoam_presence {
+    pub(crate) fn new(entries: Vec<PresenceEntry>) -> Self {
+        let mut nodes = HashMap::new();
+        let convert = |PresenceEntry { node, subject, key, value, .. }| {
+            let place = nodes.entry(Arc::clone(&node.name));
+            let node = Arc::clone(place.or_insert_with(|| Arc::new(seafoam_node::new(node))));
+            Entry { node, subject: c_string(&subject), key: c_string(&key), value }
+        };
+        Self(entries.into_iter().map(convert).collect())
+    }
+}
+
+fn entry_at(presence: Option<&seafoam_presence>, index: usize) -> Option<&Entry> {
+    presence?.0.get(index)
+}
+
+/// Adds a presence entry of this node under a subject, or replaces its value.
+///
+/// The entry vanishes when this node leaves the group or dies, and returns when a partition heals.
+/// The call waits for the other members as `seafoam_group_subscribe` does.
+///
+/// Ownership: the arguments are copied.
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject, or a key that is empty or has control
+/// characters or more than 255 bytes; `SEAFOAM_PAYLOAD_TOO_LARGE` for a value of more than 1024
+/// bytes; `SEAFOAM_BUSY` beyond 100,000 entries; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_announce(
+    group: *const seafoam_group,
+    subject: *const c_char,
+    key: *const c_char,
+    value: *const c_void,
+    length: usize,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let call = handle!(group).group.announce(text!(subject), text!(key), bytes!(value, length));
+        call.wait()
+    })
+}
+
+/// Removes a presence entry of this node, if it exists.
+///
+/// Ownership: the arguments are copied.
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject or key; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_withdraw(
+    group: *const seafoam_group,
+    subject: *const c_char,
+    key: *const c_char,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, { handle!(group).group.withdraw(text!(subject), text!(key)) })
+}
+
+/// Gets the presence entries of all members under a subject, which can have wildcards.
+///
+/// They include those of this node, and are sorted by subject, key and node name. The call waits
+/// only while the entries of a new member are arriving.
+///
+/// Ownership: free `*presence` with `seafoam_presence_free`.
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_presence(
+    group: *const seafoam_group,
+    subject: *const c_char,
+    presence: *mut *mut seafoam_presence,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out: Out<*mut seafoam_presence> = out!(presence);
+        let call = handle!(group).group.presence(text!(subject));
+        out.give(seafoam_presence::new(call.wait()?));
+        Ok(())
+    })
+}
+
+/// Reports the presence entries under a subject, which can have wildcards, as events.
+///
+/// There is a `SEAFOAM_EVENT_PRESENCE` event for each entry that was not watched before, and then
+/// for changes. Changes of an entry in quick succession can arrive as one.
+///
+/// Ownership: the subject is copied.
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject; `SEAFOAM_CONFLICT` if this application
+/// only sends; `SEAFOAM_BUSY` at the limits of `seafoam_group_subscribe`; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_watch_presence(
+    group: *const seafoam_group,
+    subject: *const c_char,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, { handle!(group).group.watch_presence(text!(subject)) })
+}
+
+/// Removes the watch that was made with exactly this subject, if there is one.
+///
+/// Ownership: the subject is copied.
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_unwatch_presence(
+    group: *const seafoam_group,
+    subject: *const c_char,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, { handle!(group).group.unwatch_presence(text!(subject)) })
+}
+
+/// Returns the number of entries, or 0 for NULL.
+///
+/// Threads: any.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_presence_length(presence: *const seafoam_presence) -> usize {
+    plain!({ maybe_handle!(presence).map_or(0, |presence| presence.0.len()) })
+}
+
+/// Returns the member that has announced an entry, or NULL after the last entry.
+///
+/// Ownership: borrowed, valid as long as `presence`.
+/// Threads: any.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_presence_node(
+    presence: *const seafoam_presence,
+    index: usize,
+) -> *const seafoam_node {
+    plain!({
+        entry_at(maybe_handle!(presence), index).map_or(ptr::null(), |it| Arc::as_ptr(&it.node))
+    })
+}
+
+/// Returns the subject of an entry, or NULL after the last entry.
+///
+/// Ownership: borrowed, valid as long as `presence`.
+/// Threads: any.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_presence_subject(
+    presence: *const seafoam_presence,
+    index: usize,
+) -> *const c_char {
+    plain!({
+        entry_at(maybe_handle!(presence), index).map_or(ptr::null(), |it| it.subject.as_ptr())
+    })
+}
+
+/// Returns the key of an entry, or NULL after the last entry.
+///
+/// Ownership: borrowed, valid as long as `presence`.
+/// Threads: any.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_presence_key(
+    presence: *const seafoam_presence,
+    index: usize,
+) -> *const c_char {
+    plain!({ entry_at(maybe_handle!(presence), index).map_or(ptr::null(), |it| it.key.as_ptr()) })
+}
+
+/// Returns the value of an entry, and stores its size in `*length`. There is no NUL after the value.
+/// Returns NULL and a length of 0 after the last entry.
+///
+/// Ownership: borrowed, valid as long as `presence`. `length` can be NULL.
+/// Threads: any.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_presence_value(
+    presence: *const seafoam_presence,
+    index: usize,
+    length: *mut usize,
+) -> *const u8 {
+    plain!({
+        let entry = entry_at(maybe_handle!(presence), index);
+        lend_bytes(entry.map(|it| &*it.value), maybe_out!(length))
+    })
+}
+
+/// Frees a list of presence entries. Does nothing for NULL.
+///
+/// Threads: any.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_presence_free(presence: *mut seafoam_presence) {
+    plain!({ drop(take!(presence)) });
+}

@@ -1,0 +1,160 @@
+//! Subjects: messages and requests for the members of a group that have subscribed.
+
+use std::ffi::{c_char, c_void};
+
+use crate::abi::{Out, bytes, fallible, handle, maybe_out, out, text, timeout};
+use crate::error::{seafoam_code, seafoam_error};
+use crate::event::seafoam_event;
+use crate::group::{give_receipt, seafoam_group};
+use crate::receipt::seafoam_receipt;
+
+/// Subscribes to the messages and requests that other members send to a subject.
+///
+/// A subject has 1 to 16 tokens separated by dots, such as `room.42`, with at most 255 bytes and no
+/// whitespace. The wildcard token `*` matches one token, and a last token `>` matches one or more.
+/// A message arrives once, as a `SEAFOAM_EVENT_SUBJECT_MESSAGE` event, however many subscriptions
+/// match. Subscribing twice changes nothing.
+///
+/// When the call has completed, later messages of every healthy member arrive. It does not wait for
+/// a member that has been suspected for 1 s or has acknowledged nothing for 5 s. A
+/// `SEAFOAM_EVENT_LAGGED` event follows if that can have lost a message.
+///
+/// Ownership: the subject is copied.
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject; `SEAFOAM_CONFLICT` if this application
+/// only sends; `SEAFOAM_BUSY` beyond 1,000,000 subscriptions, or 64 arrangements of wildcards;
+/// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_subscribe(
+    group: *const seafoam_group,
+    subject: *const c_char,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let call = handle!(group).group.subscribe(text!(subject));
+        call.wait()
+    })
+}
+
+/// Removes the subscription that was made with exactly this subject, if there is one.
+///
+/// Events that are already queued still arrive.
+///
+/// Ownership: the subject is copied.
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_unsubscribe(
+    group: *const seafoam_group,
+    subject: *const c_char,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, { handle!(group).group.unsubscribe(text!(subject)) })
+}
+
+/// Sends a message as `seafoam_group_publish` does, but only to the other members that have
+/// subscribed to a subject.
+///
+/// It is no error if there are none. The receipt can also name members whose subscriptions were not
+/// known yet.
+///
+/// Ownership: the arguments are copied. `receipt` can be NULL. Otherwise, free `*receipt` with
+/// `seafoam_receipt_free`.
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_INVALID_CONFIG` for an invalid subject, or one with a wildcard; those of
+/// `seafoam_group_publish`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_publish_subject(
+    group: *const seafoam_group,
+    subject: *const c_char,
+    bytes: *const c_void,
+    length: usize,
+    receipt: *mut *mut seafoam_receipt,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = maybe_out!(receipt);
+        let (group, payload) = (&handle!(group).group, bytes!(bytes, length));
+        let call = group.publish_subject(text!(subject), payload, None);
+        give_receipt(out, call)
+    })
+}
+
+/// Sends a message as `seafoam_group_publish_subject` does, but waits for the subscribers as
+/// `seafoam_group_publish_within` does.
+///
+/// Ownership: that of `seafoam_group_publish_subject`.
+/// Threads: any.
+/// Errors: those of `seafoam_group_publish_subject`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_publish_subject_within(
+    group: *const seafoam_group,
+    subject: *const c_char,
+    bytes: *const c_void,
+    length: usize,
+    timeout_millis: i64,
+    receipt: *mut *mut seafoam_receipt,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = maybe_out!(receipt);
+        let (group, payload) = (&handle!(group).group, bytes!(bytes, length));
+        let call = group.publish_subject(text!(subject), payload, Some(timeout(timeout_millis)));
+        give_receipt(out, call)
+    })
+}
+
+/// Sends a message as `seafoam_group_publish_subject` does, without waiting.
+///
+/// Ownership: the arguments are copied.
+/// Threads: any.
+///
+/// Errors: the same as `seafoam_group_publish_subject`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_post_subject(
+    group: *const seafoam_group,
+    subject: *const c_char,
+    bytes: *const c_void,
+    length: usize,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, { handle!(group).group.post_subject(text!(subject), bytes!(bytes, length)) })
+}
+
+/// Sends a request to one other member that has subscribed to a subject, and returns its response.
+///
+/// It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
+/// `SEAFOAM_EVENT_SUBJECT_REQUEST` event. A request that fails is not retried.
+///
+/// A negative `timeout_millis` waits without limit.
+///
+/// Note: `*answer` is a `SEAFOAM_EVENT_ANSWER` with the payload and the member that responded.
+///
+/// Ownership: the arguments are copied. Free `*answer` with `seafoam_event_free`.
+/// Threads: any.
+///
+/// Errors: `SEAFOAM_NOT_AVAILABLE`, immediately, if there is no subscriber; `SEAFOAM_NOT_AVAILABLE`
+/// if the subscriber rejected the request; `SEAFOAM_TIMEOUT` if the subscriber has died or did not
+/// respond in time; `SEAFOAM_INVALID_CONFIG` for an invalid subject, or one with a wildcard;
+/// `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_BUSY`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_group_request_subject(
+    group: *const seafoam_group,
+    subject: *const c_char,
+    bytes: *const c_void,
+    length: usize,
+    timeout_millis: i64,
+    answer: *mut *mut seafoam_event,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out: Out<*mut seafoam_event> = out!(answer);
+        let (group, payload) = (&handle!(group).group, bytes!(bytes, length));
+        let call = group.request_subject_event(text!(subject), payload, timeout(timeout_millis));
+        out.give(seafoam_event::owned(call.wait()?));
+        Ok(())
+    })
+}

@@ -1,0 +1,94 @@
+package seafoam
+
+import (
+	"sync"
+	"unsafe"
+)
+
+// keptTextBytes is the maximum size of the texts whose memory is reused.
+const keptTextBytes = 16 << 10
+
+// arguments collects the arguments of one call of a group, in memory that is reused, so that sending a
+// message allocates nothing. Everything whose address C gets is reachable from here until the call
+// returns. It is therefore on the heap, where the garbage collector does not move it.
+type arguments struct {
+	// The first word is for the group.
+	words [maxArguments]uintptr
+	count int
+	// The texts, each with a NUL byte at its end.
+	buffer []byte
+	// Earlier buffers of this call, which had no capacity for a further text.
+	full    [][]byte
+	list    []uintptr
+	payload []byte
+	failure uintptr
+	problem error
+}
+
+var spareArguments = sync.Pool{New: func() any { return new(arguments) }}
+
+// pass begins a list of arguments, which must be given to Group.callWith.
+func pass() *arguments {
+	a, _ := spareArguments.Get().(*arguments)
+	a.count = 1
+	return a
+}
+
+// word adds integers, or addresses that the caller keeps valid.
+func (a *arguments) word(words ...uintptr) *arguments {
+	a.count += copy(a.words[a.count:], words)
+	return a
+}
+
+// text adds a copy of a text. The name is for the error if it contains a NUL byte.
+func (a *arguments) text(name, text string) *arguments { return a.word(a.store(name, text)) }
+
+// texts adds an array of texts and its length. A call can have one.
+func (a *arguments) texts(name string, texts []string) *arguments {
+	for _, text := range texts {
+		a.list = append(a.list, a.store(name, text))
+	}
+	return a.word(uintptr(unsafe.Pointer(unsafe.SliceData(a.list))), uintptr(len(texts)))
+}
+
+// bytes adds a payload and its length, without a copy. A call can have one.
+func (a *arguments) bytes(payload []byte) *arguments {
+	a.payload = payload
+	return a.word(uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)))
+}
+
+// store copies a text, and returns the address of the copy.
+func (a *arguments) store(name, text string) uintptr {
+	if a.problem == nil {
+		a.problem = checkText(name, text)
+	}
+	if len(a.buffer)+len(text) >= cap(a.buffer) {
+		a.full = append(a.full, a.buffer)
+		a.buffer = make([]byte, 0, 2*cap(a.buffer)+len(text)+1)
+	}
+	at := len(a.buffer)
+	a.buffer = append(append(a.buffer, text...), 0)
+	return uintptr(unsafe.Pointer(&a.buffer[at]))
+}
+
+func (a *arguments) recycle() {
+	if cap(a.buffer) <= keptTextBytes {
+		*a = arguments{buffer: a.buffer[:0], list: a.list[:0]}
+		spareArguments.Put(a)
+	}
+}
+
+// callWith calls a C function that can fail, as call does. The arguments must not be used afterwards.
+func (g *Group) callWith(f *function, a *arguments) error {
+	defer a.recycle()
+	if a.problem != nil {
+		return a.problem
+	}
+	if !g.uses.acquire() {
+		return errClosed()
+	}
+	defer g.release()
+	a.words[0], a.words[a.count] = g.raw, uintptr(unsafe.Pointer(&a.failure))
+	code := invoke(f.address, &a.words)
+	return toError(code, a.failure)
+}

@@ -1,0 +1,78 @@
+package seafoam
+
+import "context"
+
+func passSubject(subject string) *arguments { return pass().text("subject", subject) }
+
+// Subscribe subscribes to the messages and requests that other members send to a subject.
+//
+// A subject has 1 to 16 tokens separated by dots, such as "room.42", with at most 255 bytes and no
+// whitespace. The wildcard token "*" matches one token, and a last token ">" matches one or more. A
+// message arrives once, as a SubjectMessageEvent, however many subscriptions match. Subscribing
+// twice changes nothing.
+//
+// When the call has completed, later messages of every healthy member arrive. It does not wait for
+// a member that has been suspected for 1 s or has acknowledged nothing for 5 s. A LaggedEvent
+// follows if that can have lost a message.
+//
+// Note: If ctx ends during the wait, the subscription stays.
+//
+// Errors: ErrInvalidConfig for an invalid subject; ErrConflict if this application only sends;
+// ErrBusy beyond 1,000,000 subscriptions, or 64 arrangements of wildcards; ErrClosed, the context's
+// error.
+func (g *Group) Subscribe(ctx context.Context, subject string) error {
+	_, err := awaitWithGrace(ctx, "subscribe", 0, func(call uintptr) error {
+		return g.callWith(seafoamGroupSubscribeAsync, passSubject(subject).word(call))
+	}, finishNothing)
+	return err
+}
+
+// Unsubscribe removes the subscription that was made with exactly this subject, if there is one.
+//
+// Events that are already queued still arrive.
+//
+// Errors: ErrInvalidConfig for an invalid subject; ErrClosed.
+func (g *Group) Unsubscribe(subject string) error {
+	return g.callWith(seafoamGroupUnsubscribe, passSubject(subject))
+}
+
+// PublishSubject sends a message as [Group.Publish] does, but only to the other members that have
+// subscribed to a subject.
+//
+// It is no error if there are none. The receipt can also name members whose subscriptions were not
+// known yet.
+//
+// Errors: ErrInvalidConfig for an invalid subject, or one with a wildcard; those of
+// [Group.Publish].
+func (g *Group) PublishSubject(ctx context.Context, subject string, payload []byte) (*Receipt, error) {
+	return await(ctx, "publish", func(call uintptr) error {
+		message := passSubject(subject).bytes(payload)
+		return g.startSending(ctx, seafoamGroupPublishSubjectAsync, seafoamGroupPublishSubjectWithinAsync, message, call)
+	}, finishReceipt)
+}
+
+// PostSubject sends a message as [Group.PublishSubject] does, without waiting.
+//
+// Errors: the same as [Group.PublishSubject].
+func (g *Group) PostSubject(subject string, payload []byte) error {
+	return g.callWith(seafoamGroupPostSubject, passSubject(subject).bytes(payload))
+}
+
+// RequestSubject sends a request to one other member that has subscribed to a subject, and returns
+// its response.
+//
+// It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
+// SubjectRequestEvent. A request that fails is not retried.
+//
+// Note: The timeout is the deadline of ctx.
+//
+// Errors: ErrNotAvailable, immediately, if there is no subscriber; ErrNotAvailable if the
+// subscriber rejected the request; ErrTimeout if the subscriber has died or did not respond in
+// time; ErrInvalidConfig for an invalid subject, or one with a wildcard; ErrPayloadTooLarge,
+// ErrBusy, ErrClosed, the context's error.
+func (g *Group) RequestSubject(ctx context.Context, subject string, payload []byte) ([]byte, error) {
+	return await(ctx, "request", func(call uintptr) error {
+		request := passSubject(subject).bytes(payload)
+		return g.callWith(seafoamGroupRequestSubjectAsync, request.word(timeoutOf(ctx, forever), call))
+	}, finishHandle(seafoamCallFinishEvent, takePayload))
+}
