@@ -124,11 +124,12 @@ static void serve_calls_the_handlers_of_subjects_and_presence() {
   b.watch_presence("room.*");
   std::string messages, entries;
   seafoam::Handlers handlers;
-  handlers.subject_message = [&](const Node& sender, std::string_view subject,
+  handlers.subject_message = [&](const seafoam::Node& sender, std::string_view subject,
                                  std::string_view bytes) {
     messages.append(sender.name()).append(subject).append(bytes);
   };
-  handlers.subject_request = [](const Node&, std::string_view subject, std::string_view bytes) {
+  handlers.subject_request = [](const seafoam::Node&, std::string_view subject,
+                                std::string_view bytes) {
     return std::string(subject).append(bytes);
   };
   handlers.presence = [&](const seafoam::PresenceEntry& entry, bool joined) {
