@@ -184,7 +184,7 @@ type SubjectMessageEvent struct {
 	Sender *Node
 	// Subject is the subject to which it was sent.
 	Subject string
-	// Bytes is the payload.
+	// Bytes is the payload of the message.
 	Bytes []byte
 }
 
@@ -196,7 +196,7 @@ type SubjectRequestEvent struct {
 	ID uint64
 	// Subject is the subject to which it was sent.
 	Subject string
-	// Bytes is the payload.
+	// Bytes is the payload of the request.
 	Bytes []byte
 }
 

@@ -13,7 +13,7 @@ type PresenceEntry struct {
 	Subject string
 	// Key is the key, such as the id of a user. Several members can announce the same one.
 	Key string
-	// Value is the value.
+	// Value is what the member has announced with the key: up to 1024 bytes.
 	Value []byte
 }
 

@@ -44,8 +44,8 @@ leads. A line on standard error reports when it is ready. SIGINT, SIGTERM and SI
 
 /// Shown below [`GUEST`] in the help of `subscribe`.
 pub const SUBSCRIBE: &str = "\
-The member is an ordinary subscriber. It gets its share of the requests to its subjects and rejects
-them, and `owner` of the group can return it. Do not use it where applications rely on either.";
+The member only observes: it gets no requests and owns no keys of the group. Messages that it does not
+print in time apply backpressure to their senders, as with any subscriber.";
 
 /// Shown below the help of `lead`.
 #[cfg(unix)]

@@ -36,7 +36,7 @@ impl Announce {
             guest::find_members(&group).await?;
             group.announce(&subject, &key, &value).await?;
             complain(&format!("announced {key} under {subject}"));
-            guest::read(group, |_, _| Ok(true)).await
+            guest::read(group, |_| Ok(true)).await
         })
         .await
     }

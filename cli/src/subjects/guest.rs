@@ -61,7 +61,7 @@ pub async fn find_members(group: &Group) -> Outcome<()> {
 /// output does not delay signals.
 pub async fn read(
     group: Group,
-    mut handle: impl FnMut(&Group, &GroupEvent) -> Outcome<bool> + Send + 'static,
+    mut handle: impl FnMut(&GroupEvent) -> Outcome<bool> + Send + 'static,
 ) -> Outcome {
     let reading = tokio::task::spawn_blocking(move || {
         loop {
@@ -69,7 +69,7 @@ pub async fn read(
             if let GroupEvent::Closed { error } = &*event {
                 return error.as_deref().map_or(Ok(0), |error| Err(error.clone().into()));
             }
-            if !handle(&group, &event)? {
+            if !handle(&event)? {
                 return Ok(0);
             }
         }

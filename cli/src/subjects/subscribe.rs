@@ -49,7 +49,7 @@ impl Subscribe {
     }
 
     async fn follow(&self, cluster: &Cluster) -> Outcome {
-        let group = cluster.group(&self.group)?;
+        let group = cluster.group_for_observing(&self.group)?;
         guest::find_members(&group).await?;
         let calls: Vec<_> = self.subjects.iter().map(|subject| group.subscribe(subject)).collect();
         for call in calls {
@@ -57,14 +57,10 @@ impl Subscribe {
         }
         complain(&format!("subscribed to {}", self.subjects.join(", ")));
         let (as_json, mut left) = (self.json, self.count.map_or(u64::MAX, NonZeroU64::get));
-        guest::read(group, move |group, event| {
+        guest::read(group, move |event| {
             if let GroupEvent::SubjectMessage { sender, subject, bytes } = event {
                 print_message(&sender.name, subject, bytes, as_json)?;
                 left -= 1;
-            } else if let GroupEvent::Request { id, .. } | GroupEvent::SubjectRequest { id, .. } =
-                event
-            {
-                group.refuse(*id, "`seafoam subscribe` only prints messages")?;
             } else if let GroupEvent::Lagged { missed } = event {
                 let number = if *missed == 0 { "unknown".to_owned() } else { missed.to_string() };
                 complain(&format!("missed messages: {number}"));

@@ -78,7 +78,11 @@ fn subscribe_prints_what_is_published_to_its_subjects() {
     assert_eq!(run(&node, &["publish", "chat", "--subject=hall", "unread"]).0, Some(0));
     assert_eq!(run(&node, &["publish", "chat", "--subject=a+b&c", "h\x1bi"]).0, Some(0));
     plain.prints("a+b&c  publisher: h\\u{1b}i");
-    assert_eq!(run(&node, &["request", "chat", "room.1", "?"]).0, Some(4));
+    // The commands take neither requests nor keys from the applications.
+    fails(&node, &["request", "chat", "room.1", "?"], 4, "room.1");
+    for key in 0..32 {
+        assert_eq!(&*group.owner(&[key]).expect("it is open").expect("an owner").name, "publisher");
+    }
     group.post_subject("room.1", &[0xff]).expect("it is open");
     plain.prints("room.1  publisher: /w== (base64)");
     json.prints(r#""bytes":"/w==""#);
