@@ -67,7 +67,7 @@ fn lend<E: EventType + Flat>(
     source: (&Events<E>, &seafoam_events),
     most: usize,
     memory: &mut [MaybeUninit<u8>],
-    loan: Out<*mut seafoam_flat_loan>,
+    loan: &Out<*mut seafoam_flat_loan>,
 ) -> Result<seafoam_code> {
     let mut lent_bytes = 0;
     let mut events = take_fitting(source, 0, most, memory.len(), |size: Size, event| {
@@ -108,8 +108,8 @@ pub unsafe extern "C" fn seafoam_flat_borrow_events(
         // SAFETY: the caller guarantees NULL, or memory that nothing else uses during the call.
         let memory = unsafe { batch_memory(buffer, capacity) }?;
         match &events.events {
-            AnyEvents::Cluster(own) => lend((own, events), most, memory, loan),
-            AnyEvents::Group(own) => lend((own, events), most, memory, loan),
+            AnyEvents::Cluster(own) => lend((own, events), most, memory, &loan),
+            AnyEvents::Group(own) => lend((own, events), most, memory, &loan),
         }
     })
 }
