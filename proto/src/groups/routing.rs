@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::event::GroupEvent;
+use crate::api::level::LogLevel;
 use crate::api::node::Node;
 use crate::context::Context;
 use crate::groups::group::{Group, Inbox, Io};
@@ -24,6 +25,8 @@ use crate::transport::{Extension, cost};
 
 /// Interval at which waiting calls check whether a member has become stuck.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// Minimum interval between two warnings about incomplete presence.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 #[derive(Default)]
 pub(super) struct Routing {
@@ -42,6 +45,7 @@ pub(super) struct Routing {
     pub(super) query_cost: usize,
     /// Counts the requests to subjects.
     requests: u64,
+    next_warning: Time,
 }
 
 /// A call that depends on the subscriptions or entries of other members.
@@ -245,14 +249,27 @@ impl Router<'_> {
                 .arm_by(until.min(io.now + CHECK_INTERVAL), Timer::GroupSubjects(self.sender.id));
             return Ok(false);
         }
+        let unknown = self.routing.subjects.loading().find_map(|(id, _)| io.ctx.members.get(id));
+        let unknown = unknown.map(|member| Arc::clone(&member.identity.name));
         if request.is_some() {
+            let unknown =
+                unknown.map(|name| format!(", but {name} has not sent its subscriptions"));
+            let unknown = unknown.unwrap_or_default();
             let text = format!(
-                "no other member of the group {:?} has subscribed to {subject:?}",
+                "no other member of the group {:?} has subscribed to {subject:?}{unknown}",
                 self.sender.name
             );
             return Err(Error::new(ErrorCode::NotAvailable, text));
         }
         let mut entries = with_nodes(io.ctx, entries);
+        if let Some(name) = unknown.filter(|_| self.routing.next_warning <= io.now) {
+            self.routing.next_warning = io.now + WARNING_INTERVAL;
+            let group = self.sender.name;
+            let text = format!(
+                "presence in the group {group:?} is incomplete: {name} has not sent its entries"
+            );
+            io.ctx.log(LogLevel::Warn, text);
+        }
         entries
             .sort_by(|one, other| (&one.0.name, &one.1.name).cmp(&(&other.0.name, &other.1.name)));
         for event in entries.into_iter().map(presence_event).map(Some).chain([None]) {

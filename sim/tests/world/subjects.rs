@@ -123,6 +123,16 @@ fn the_first_request_fails_when_all_members_have_reported_no_subscription() {
 }
 
 #[test]
+fn the_error_names_a_member_whose_subscriptions_are_unknown() {
+    let mut chat = Chat::new(3);
+    chat.world.network.partition(&[0], &[1]);
+    assert_eq!(chat.request("resize"), Ok(()));
+    chat.world.run(Duration::from_secs(6));
+    let expected = format!("but {} has not sent its subscriptions", World::address(1));
+    assert!(format!("{:?}", chat.world.notices).contains(&expected));
+}
+
+#[test]
 fn a_newcomer_reaches_one_of_100_000_subscriptions_before_and_after_it_knows_them() {
     let mut chat = Chat::new(3);
     for number in 1..100_000 {
