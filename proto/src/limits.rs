@@ -359,3 +359,17 @@ pub const LIGHTHOUSES: usize = 15;
 /// Terms for each millisecond of the wall clock. A new term is at least that of the clock, so terms
 /// rise even if every lighthouse loses its disk.
 pub const TERMS_PER_MILLI: u64 = 16;
+
+/// The limits of the connection that the groups of two members share.
+pub(crate) mod pair {
+    /// Credit with which each direction of a stream begins, in bytes. It is part of the wire format.
+    pub const FIRST_WINDOW_BYTES: usize = 256 << 10;
+    /// Maximum credit of a stream, in bytes.
+    pub const WINDOW_BYTES: usize = 4 << 20;
+    /// Maximum total size of the received bytes of a node that wait because the application reads too
+    /// slowly. A stream that exceeds it is closed, and its sender retransmits.
+    pub const BLOCKED_BYTES: usize = 256 << 20;
+    /// Maximum total size of the unwritten segments of a connection other than data, in bytes. It suffices
+    /// to open a stream for each group. A connection that exceeds it is closed.
+    pub const CONTROL_BYTES: usize = 4 << 20;
+}

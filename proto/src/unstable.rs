@@ -13,6 +13,7 @@ pub use crate::arbiter::store::{Record, RecordWrite, Snapshot, StoreRequest, Sto
 pub use crate::arbiter::trouble::ArbiterTrouble;
 pub use crate::election::report::{Obstacle, OtherList, VoterReport, VoterStatus};
 pub use crate::election::vote_state::VoteState;
+pub use crate::engine::routes::{LocalEnd, Route};
 pub use crate::groups::{SubjectCall, SubjectMessage};
 pub use crate::machine::{LockHost, LockSockets};
 pub use crate::seed_evidence::SeedEvidence;
@@ -32,6 +33,11 @@ pub mod arbiter_rules {
 /// The rules of the leases of jobs, for the model checker.
 pub mod job_lease_rules {
     pub use crate::job_leases::rules::{Electorate, Intent, JobRecord, Lessee};
+}
+
+/// The limits of the connection that the groups of two members share.
+pub mod pair_limits {
+    pub use crate::limits::pair::{BLOCKED_BYTES, CONTROL_BYTES, FIRST_WINDOW_BYTES, WINDOW_BYTES};
 }
 
 /// The rules of the registers of keepers, for the model checker.
@@ -70,6 +76,9 @@ engine_ext! {
         fn unreached_seeds() -> Option<&str>;
         fn is_namesake_at(address: SocketAddr) -> bool;
         fn voter_report(now: Time) -> Option<VoterReport>;
+        fn local_end() -> LocalEnd;
+        fn group_route(token: u64) -> Option<Route>;
+        fn has_group_stalled(token: u64) -> bool;
         fn awaits_voters() -> bool;
         fn list_conflict() -> Option<Arc<str>>;
         fn list_settled() -> Result<()>;

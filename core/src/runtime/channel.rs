@@ -54,6 +54,11 @@ impl Channel {
         Self { stream, peer, seal, arrived: Vec::new(), end: SequenceEnd::default() }
     }
 
+    /// Returns an unencrypted connection from which the bytes `arrived` were read.
+    pub(super) fn begun(stream: TcpStream, peer: SocketAddr, arrived: Vec<u8>) -> Self {
+        Self { arrived, ..Self::new(stream, peer, None) }
+    }
+
     /// Encrypts with AES from now on if both ends have it. `opening` is the sequence with which the other
     /// end has opened or accepted the connection of a group.
     pub(super) fn choose_cipher(&mut self, shared: &Shared, opening: &[u8]) {

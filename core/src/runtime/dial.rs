@@ -204,12 +204,25 @@ impl Dialer {
         shared: &Shared,
         to: SocketAddr,
     ) -> Result<Channel, StreamFailure> {
-        let open = async {
-            let stream = self.connect(shared, to, Attempts::Several).await?;
+        let handshake = |stream| async move {
             if is_sealed(shared) {
-                return greet(shared, stream, to).await.map_err(|_| StreamFailure::Broken);
+                return greet(shared, stream, to).await;
             }
             Ok(Channel::new(stream, to, None))
+        };
+        self.open_with(shared, to, handshake).await
+    }
+
+    /// Opens a lasting connection, and makes a handshake on it.
+    pub(super) async fn open_with<T, F: Future<Output = io::Result<T>>>(
+        &self,
+        shared: &Shared,
+        to: SocketAddr,
+        handshake: impl FnOnce(TcpStream) -> F,
+    ) -> Result<T, StreamFailure> {
+        let open = async {
+            let stream = self.connect(shared, to, Attempts::Several).await?;
+            handshake(stream).await.map_err(|_| StreamFailure::Broken)
         };
         started_in_turn(&self.opening, open).await
     }

@@ -15,8 +15,8 @@ use tokio::sync::futures::Notified;
 
 use super::dial::Dialer;
 use super::follow::Follower;
-use super::groups;
 use super::multicast::Multicast;
+use super::pair::Pairs;
 use super::state::StateDir;
 use super::udp::CloseOnFork;
 use super::watch::WatchConnections;
@@ -77,6 +77,7 @@ pub(super) struct Driver {
     will_out: Vec<WillAction>,
     pub(super) watches: Arc<WatchConnections>,
     watch_out: Vec<WatchAction>,
+    pub(super) pairs: Arc<Pairs>,
 }
 
 /// The UDP socket of a node, and the alarm for its timers.
@@ -97,6 +98,7 @@ impl Driver {
         will: OwnWill,
     ) -> Self {
         Self {
+            pairs: Pairs::new(&shared, &dialer),
             shared,
             udp,
             scope,
@@ -149,15 +151,14 @@ impl Driver {
                 }
                 self.follow_wall_clock();
                 self.turn(|engine, now| engine.handle_timeout(now));
+                self.pairs.follow_keys();
             }
             self.follow_host(now);
             if self.shared.outbox.is_open() || self.shared.engine.lock().has_transmits() {
                 self.turn(|_, _| ()); // sends the messages and packets of the program's commands
             }
             for connect in self.shared.groups.take_connects() {
-                let (shared, dialer) = (Arc::clone(&self.shared), Arc::clone(&self.dialer));
-                let task = groups::connect(shared, dialer, connect);
-                super::spawn(&self.shared, task);
+                self.pairs.connect(connect);
             }
             self.shared.check_waiters().deliver();
             if let Some(reason) = self.shared.waiters.close_due(self.shared.now()) {

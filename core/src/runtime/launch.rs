@@ -153,7 +153,8 @@ impl Resources {
         let (heard, kept) = (multicast.clone(), state.clone());
         let (of, will) = (Arc::clone(shared), will::start(shared));
         let driver = Driver::new(of, udp, dialer.clone(), heard, kept, follower, will);
-        let acceptor = Acceptor::new(shared, Arc::clone(&driver.watches));
+        let acceptor =
+            Acceptor::new(shared, Arc::clone(&driver.watches), Arc::clone(&driver.pairs));
         spawn(shared, driver.run());
         spawn(shared, acceptor.clone().listen(sockets.tcp, sockets.held));
         if origins.has_default_range && !ports.contains(&listen.port()) {

@@ -14,7 +14,8 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use super::channel::{Channel, Seal, reject_as_busy};
-use super::groups;
+use super::pair::{MAGIC, Pairs};
+use super::per_group;
 use super::slots::{Greetings, Slot, Slots};
 use super::udp::{CloseOnFork, HeldPort};
 use super::watch::WatchConnections;
@@ -29,6 +30,9 @@ use seafoam_proto::secure::{Greeting, HELLO_BYTES};
 /// Bytes that a TCP probe sends: the beginning of a frame (docs/internals/wire.md, "Streams"). Some proxies
 /// connect to the process behind them only after they have received data.
 pub(super) const CHECK: [u8; 8] = [14, 0, 0, 0, 1, 0, 0, 0];
+
+/// Maximum length of the first read from an unencrypted connection.
+const FIRST_READ_BYTES: usize = 2 << 10;
 
 /// Reads the first bytes of an encrypted connection. Returns `None` if the peer closed it without
 /// sending anything, or after a TCP probe.
@@ -52,6 +56,8 @@ struct ConnectionLimits {
     kept: Arc<Slots>,
     /// Connections that only show that this process runs. The engine keeps one.
     watches: Arc<WatchConnections>,
+    /// Connections of groups. Each member has one.
+    pairs: Arc<Pairs>,
 }
 
 /// Serves the connections that one cluster accepts.
@@ -62,12 +68,17 @@ pub(super) struct Acceptor {
 }
 
 impl Acceptor {
-    pub(super) fn new(shared: &Arc<Shared>, watches: Arc<WatchConnections>) -> Self {
+    pub(super) fn new(
+        shared: &Arc<Shared>,
+        watches: Arc<WatchConnections>,
+        pairs: Arc<Pairs>,
+    ) -> Self {
         let limits = Arc::new(ConnectionLimits {
             slots: Slots::new(STREAM_SLOTS, STREAM_SLOTS_PER_ADDRESS),
             greetings: Greetings::new(),
             kept: Slots::new(KEPT_SLOTS, KEPT_SLOTS),
             watches,
+            pairs,
         });
         Self { shared: Arc::clone(shared), limits }
     }
@@ -142,7 +153,7 @@ async fn accept_all(acceptor: Acceptor, listener: &TcpListener, is_second_port: 
 async fn serve(
     shared: &Arc<Shared>,
     limits: &ConnectionLimits,
-    stream: TcpStream,
+    mut stream: TcpStream,
     slot: Slot,
     from: SocketAddr,
     sealed: bool,
@@ -150,11 +161,19 @@ async fn serve(
     let first = async {
         let (mut channel, request, slot) = if sealed {
             let Some(accepted) = accept_sealed(shared, limits, stream, slot, from).await? else {
-                return Ok(None); // a TCP probe
+                return Ok(None); // a TCP probe, or a shared connection
             };
             accepted
         } else {
-            let mut channel = Channel::new(stream, from, None);
+            let mut read = Vec::with_capacity(FIRST_READ_BYTES);
+            while read.len() < MAGIC.len() && stream.read_buf(&mut read).await? > 0 {}
+            if read.starts_with(&MAGIC) {
+                if let Some(offer) = limits.pairs.authenticate(stream, from, read).await? {
+                    limits.pairs.accept(offer, slot);
+                }
+                return Ok(None);
+            }
+            let mut channel = Channel::begun(stream, from, read);
             let request = channel.read(shared).await?.filter(|request| *request != CHECK);
             let Some(request) = request else { return Ok(None) };
             (channel, request, slot)
@@ -174,7 +193,7 @@ async fn serve(
     let Some((mut channel, slot, group)) = in_time(shared, first).await else { return };
     if let Some(token) = group {
         drop(slot); // the engine accepts one connection for each member of a group
-        return groups::accepted(shared, token, channel).await;
+        return per_group::accepted(shared, token, channel).await;
     }
     let Some(_kept) = limits.kept.take(from.ip()) else { return };
     drop(slot);
@@ -232,7 +251,7 @@ async fn in_time<T>(
 /// the same time, so that hosts without a key cannot prevent others from joining.
 ///
 /// Returns the connection with its first request and its slot, or `None` if the peer closed it
-/// without a request.
+/// without a request or if it is a shared connection.
 async fn accept_sealed(
     shared: &Shared,
     limits: &ConnectionLimits,
@@ -243,9 +262,13 @@ async fn accept_sealed(
     let place = limits.greetings.place(from.ip()).await.ok_or(io::ErrorKind::Other)?;
     // The place is released when the peer is authenticated or its time has passed.
     let (authentic, is_authentic) = oneshot::channel();
-    let mut greeted = None;
+    let (mut greeted, mut offer) = (None, None);
     let request = async {
         let Some(theirs) = greeting_of(&mut stream).await? else { return Ok(None) };
+        if theirs.bytes.starts_with(&MAGIC) {
+            offer = limits.pairs.authenticate(stream, from, theirs.bytes.to_vec()).await?;
+            return Ok(None);
+        }
         let called = shared.feed(|engine, now| engine.called(now, from, &theirs));
         let called = called.and_then(Result::ok).ok_or(io::ErrorKind::InvalidData)?;
         let (own, sealer, opener) = called;
@@ -273,6 +296,12 @@ async fn accept_sealed(
         }
     };
     let request = first_of(request, watch).await;
+    if let Some(offer) = offer {
+        match limits.slots.take(from.ip()) {
+            Some(slot) => limits.pairs.accept(offer, slot),
+            None => shared.counters.streams_refused.one(),
+        }
+    }
     let Some(channel) = greeted else { return request.map(|_| None) };
     let accepted = request.and_then(|request| {
         let Some(request) = request else { return Ok(None) };

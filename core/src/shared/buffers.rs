@@ -7,7 +7,7 @@ use std::sync::{Arc, Weak};
 use crate::sync::Mutex;
 
 /// Capacity of a buffer: the longest read, and the beginning of a message from the read before it.
-const BUFFER_BYTES: usize = 512 << 10;
+pub(crate) const BUFFER_BYTES: usize = 512 << 10;
 /// Maximum number of unused buffers of a cluster.
 const SPARE_BUFFERS: usize = 16;
 
@@ -32,6 +32,18 @@ impl Pool {
     /// Returns an empty buffer.
     pub(crate) fn buffer(&self) -> Vec<u8> {
         self.0.lock().pop().unwrap_or_else(|| Vec::with_capacity(BUFFER_BYTES))
+    }
+
+    /// Keeps a buffer for [`buffer`](Self::buffer), if it has the right capacity.
+    pub(crate) fn give_back(&self, mut bytes: Vec<u8>) {
+        // In a forked child, a thread that no longer exists may hold the lock.
+        if bytes.capacity() == BUFFER_BYTES
+            && let Some(mut spare) = self.0.try_lock()
+            && spare.len() < SPARE_BUFFERS
+        {
+            bytes.clear();
+            spare.push(bytes);
+        }
     }
 
     /// Wraps a filled buffer, which returns here when it is dropped. One that is mostly empty is shrunk
@@ -65,13 +77,8 @@ impl AsRef<[u8]> for Lent {
 
 impl Drop for Lent {
     fn drop(&mut self) {
-        // In a forked child, a thread that no longer exists may hold the lock.
-        if let Some(pool) = self.pool.upgrade()
-            && let Some(mut spare) = pool.0.try_lock()
-            && spare.len() < SPARE_BUFFERS
-        {
-            self.bytes.clear();
-            spare.push(std::mem::take(&mut self.bytes));
+        if let Some(pool) = self.pool.upgrade() {
+            pool.give_back(std::mem::take(&mut self.bytes));
         }
     }
 }

@@ -1,10 +1,12 @@
 //! The open connections of groups, and which of them close early because the process has too few
 //! file descriptors.
 
+mod mailbox;
+
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use seafoam_os::descriptor_limit;
@@ -15,6 +17,7 @@ use super::room::Room;
 use crate::limits;
 use crate::log::{LogLimiter, logged};
 use crate::sync::Mutex;
+pub(crate) use mailbox::{Command, Mailbox};
 use seafoam_proto::{Engine, GroupAction, SortedMap, Time};
 
 /// Delay before the system is asked again for a file descriptor, if a connection was closed for it.
@@ -32,7 +35,7 @@ pub(crate) struct Connect {
     pub(crate) request: Vec<u8>,
 }
 
-/// Wakes the tasks of one connection.
+/// Wakes the tasks of a connection that carries a single group.
 #[derive(Default)]
 pub(crate) struct Signals {
     /// The engine has frames to write.
@@ -55,6 +58,10 @@ impl Signals {
 #[derive(Default)]
 struct State {
     open: SortedMap<u64, Arc<Signals>>,
+    /// The streams of shared connections by their tokens, and whether the other member has opened each.
+    streams: SortedMap<u64, (Arc<Mailbox>, bool)>,
+    /// The shared connections, by the instance ids of the members.
+    sockets: SortedMap<u64, Arc<Mailbox>>,
     connects: Vec<Connect>,
 }
 
@@ -64,6 +71,8 @@ pub(crate) struct GroupConnections {
     /// Memory for large messages that are being received.
     pub(crate) room: Room,
     pub(crate) buffers: Buffers,
+    /// Bytes that streams have received and cannot pass on yet.
+    pub(crate) blocked: AtomicUsize,
     /// Whether the log says that the process needs more file descriptors.
     is_limit_logged: AtomicBool,
     exhausted: LogLimiter,
@@ -76,6 +85,7 @@ impl Default for GroupConnections {
             state: Mutex::default(),
             room: Room::new(half, half),
             buffers: Buffers::default(),
+            blocked: AtomicUsize::new(0),
             is_limit_logged: AtomicBool::new(false),
             exhausted: LogLimiter::default(),
         }
@@ -88,14 +98,13 @@ impl GroupConnections {
         let mut state = self.state.lock();
         match action {
             GroupAction::Connect { token, to, request } => {
-                state.open.insert(token, Arc::default());
                 state.connects.push(Connect { token, to, request });
                 return true;
             }
-            GroupAction::Write { token } => state.notify(token, |signals| &signals.write),
-            GroupAction::Read { token } => state.notify(token, |signals| &signals.read),
+            GroupAction::Write { token } => state.notify(token, Command::Write, |it| &it.write),
+            GroupAction::Read { token } => state.notify(token, Command::Read, |it| &it.read),
             GroupAction::Close { token } => {
-                state.notify(token, |signals| &signals.close);
+                state.notify(token, Command::Close, |it| &it.close);
                 state.open.remove(&token);
             }
         }
@@ -121,13 +130,28 @@ impl GroupConnections {
     }
 
     pub(crate) fn remove(&self, token: u64) {
-        self.state.lock().open.remove(&token);
+        let mut state = self.state.lock();
+        state.open.remove(&token);
+        state.streams.remove(&token);
+    }
+
+    pub(crate) fn add_stream(&self, token: u64, mailbox: &Arc<Mailbox>, is_incoming: bool) {
+        self.state.lock().streams.insert(token, (Arc::clone(mailbox), is_incoming));
+    }
+
+    pub(crate) fn add_socket(&self, mailbox: &Arc<Mailbox>) {
+        self.state.lock().sockets.insert(mailbox.instance, Arc::clone(mailbox));
+    }
+
+    pub(crate) fn remove_socket(&self, mailbox: &Mailbox) {
+        self.state.lock().sockets.remove(&mailbox.instance);
     }
 
     /// Returns whether the connections take more than half of the file descriptors that the process may
     /// have. The program needs some, too.
     pub(crate) fn are_many(&self) -> bool {
-        descriptor_limit().is_some_and(|limit| self.state.lock().open.len() > limit / 2)
+        let (limit, state) = (descriptor_limit(), self.state.lock());
+        limit.is_some_and(|limit| state.open.len() + state.sockets.len() > limit / 2)
     }
 
     /// Closes connections without work after the system had no file descriptor for another one, and
@@ -138,7 +162,7 @@ impl GroupConnections {
         now: Time,
         error: &io::Error,
     ) {
-        if self.close_unused(engine, now) {
+        if self.close_unused(engine, now) || self.release_unused(engine, now) {
             self.advise();
             return tokio::time::sleep(SOON).await;
         }
@@ -187,11 +211,33 @@ impl GroupConnections {
         unused.iter().for_each(|(.., signals)| signals.close.notify_one());
         !unused.is_empty()
     }
+
+    /// Does the same for the shared connections.
+    fn release_unused(&self, engine: &Mutex<Engine>, now: Time) -> bool {
+        let (engine, state) = (engine.lock(), self.state.lock());
+        let is_quiet = |mailbox: &Mailbox| mailbox.used() + QUIET < now;
+        let mut are_idle = SortedMap::new();
+        for (token, (mailbox, is_incoming)) in state.streams.iter() {
+            *are_idle.get_or_insert_with(mailbox.instance, || true) &=
+                engine.is_group_connection_idle(*token) || *is_incoming && is_quiet(mailbox);
+        }
+        let is_unused =
+            |it: &&Arc<Mailbox>| are_idle.get(&it.instance).copied().unwrap_or(is_quiet(it));
+        let mut unused: Vec<_> = state.sockets.values().filter(is_unused).collect();
+        unused.sort_by_cached_key(|it| it.used());
+        unused
+            .iter()
+            .take(state.sockets.len().div_ceil(8))
+            .for_each(|it| it.post(Command::Release));
+        !unused.is_empty()
+    }
 }
 
 impl State {
-    fn notify(&self, token: u64, which: impl Fn(&Signals) -> &Notify) {
-        if let Some(signals) = self.open.get(&token) {
+    fn notify(&self, token: u64, command: fn(u64) -> Command, which: fn(&Signals) -> &Notify) {
+        if let Some((mailbox, _)) = self.streams.get(&token) {
+            mailbox.post(command(token));
+        } else if let Some(signals) = self.open.get(&token) {
             which(signals).notify_one();
         }
     }

@@ -28,6 +28,7 @@ mod probe;
 mod reap;
 mod receive;
 mod reconnect;
+pub(crate) mod routes;
 mod shared_address;
 mod sizes;
 mod suspicion;

@@ -14,7 +14,7 @@ use crate::output::StreamFailure;
 use crate::sorted::SortedMap;
 use crate::time::Time;
 use crate::transport::{
-    Copied, Copies, FrameSink, GroupAction, GroupFlow, GroupFrame, GroupRun, Opening,
+    Channel, Copied, Copies, FrameSink, GroupAction, GroupFlow, GroupFrame, GroupRun, Opening,
 };
 
 fn group_of(joined: &mut SortedMap<GroupId, Group>, at: PeerRef) -> Option<&mut Group> {
@@ -101,13 +101,20 @@ impl Groups {
         }
     }
 
+    /// Returns the channel of a connection, and whether the member has opened the connection.
+    pub(crate) fn channel_of(&self, id: ConnectionId) -> Option<(&Channel, bool)> {
+        let connection = self.shared.transport.connections.get(id)?;
+        let PeerRef { group, member } = connection.peer();
+        Some((&self.get(group)?.peers.get(&member)?.channel, connection.is_incoming()))
+    }
+
+    pub(crate) fn has_stalled(&self, id: ConnectionId) -> bool {
+        self.shared.transport.connections.has_stalled(id)
+    }
+
     /// Returns whether a connection that has carried nothing for a while can be closed.
     pub(crate) fn is_idle(&self, id: ConnectionId) -> bool {
-        self.shared.transport.connections.get(id).is_none_or(|connection| {
-            let PeerRef { group, member } = connection.peer();
-            let peer = self.get(group).and_then(|group| group.peers.get(&member));
-            !connection.is_incoming() && peer.is_none_or(|peer| !peer.channel.sending.is_busy())
-        })
+        self.channel_of(id).is_none_or(|(it, is_incoming)| !is_incoming && !it.sending.is_busy())
     }
 
     /// Returns the next frame to write to a connection.

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use crate::context::Context;
 use crate::ids::{ConnectionId, GroupId, PeerRef};
 use crate::invariant::Invariant;
+use crate::limits;
 use crate::sorted::SortedMap;
 use crate::time::Time;
 use crate::transport::frame::GroupFrame;
@@ -64,6 +65,16 @@ pub(super) enum Direction {
     Incoming,
 }
 
+/// Whether an outgoing connection needs the periodic check.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Activity {
+    /// A frame was queued since the last one was received.
+    Sent,
+    Received,
+    /// The last check found nothing to wait for, and armed no timer.
+    Idle,
+}
+
 /// A connection between this node and another member of a group. The member that opens it sends
 /// messages and requests on it, and the other one acknowledgements and answers.
 pub(crate) struct Connection {
@@ -74,6 +85,7 @@ pub(crate) struct Connection {
     /// Whether a response of the application is among what the driver writes.
     pub(super) carries_answer: bool,
     pub(super) watch: StallWatch,
+    pub(super) activity: Activity,
 }
 
 impl Connection {
@@ -81,7 +93,14 @@ impl Connection {
         // The driver begins to write to an incoming connection once it is open.
         let is_writing = direction == Direction::Incoming;
         let watch = StallWatch::new(ctx, now, peer.member);
-        Self { peer, direction, is_writing, carries_answer: false, watch }
+        Self {
+            peer,
+            direction,
+            is_writing,
+            carries_answer: false,
+            watch,
+            activity: Activity::Received,
+        }
     }
 
     pub(crate) const fn peer(&self) -> PeerRef {
@@ -96,6 +115,9 @@ impl Connection {
     /// Notes that a frame has arrived, or a part of one.
     pub(crate) const fn note_received(&mut self) {
         self.watch.note_received();
+        if matches!(self.activity, Activity::Sent) {
+            self.activity = Activity::Received;
+        }
     }
 
     /// Notes that the driver has written all frames.
@@ -109,6 +131,8 @@ impl Connection {
 pub(crate) struct Connections {
     open: SortedMap<ConnectionId, Connection>,
     actions: VecDeque<GroupAction>,
+    /// The last connections that were closed because they had stalled.
+    stalled: VecDeque<ConnectionId>,
 }
 
 impl Connections {
@@ -149,12 +173,13 @@ impl Connections {
         self.open.insert(id, connection);
     }
 
-    /// Asks the driver to write to a connection.
-    pub(super) fn write(&mut self, id: ConnectionId) {
-        let connection = self.open.get_mut(&id).invariant("a channel names open connections");
-        if connection.is_some_and(|it| !std::mem::replace(&mut it.is_writing, true)) {
+    /// Asks the driver to write to a connection, and returns the connection.
+    pub(super) fn write(&mut self, id: ConnectionId) -> Option<&mut Connection> {
+        let connection = self.open.get_mut(&id).invariant("a channel names open connections")?;
+        if !std::mem::replace(&mut connection.is_writing, true) {
             self.actions.push_back(GroupAction::Write { token: id.0 });
         }
+        Some(connection)
     }
 
     /// Asks the driver to continue to read after [`GroupFlow::Full`].
@@ -166,6 +191,15 @@ impl Connections {
     pub(super) fn close(&mut self, id: ConnectionId) {
         self.forget(id);
         self.actions.push_back(GroupAction::Close { token: id.0 });
+    }
+
+    pub(super) fn note_stalled(&mut self, id: ConnectionId) {
+        self.stalled.truncate(limits::GROUPS - 1);
+        self.stalled.push_front(id);
+    }
+
+    pub(crate) fn has_stalled(&self, id: ConnectionId) -> bool {
+        self.stalled.contains(&id)
     }
 
     pub(super) fn forget(&mut self, id: ConnectionId) {

@@ -9,7 +9,7 @@ use crate::invariant::Invariant;
 use crate::output::StreamFailure;
 use crate::time::Time;
 use crate::timers::Timer;
-use crate::transport::connections::{Connection, Direction};
+use crate::transport::connections::{Activity, Connection, Direction};
 use crate::transport::frame::{GroupFrame, GroupFrameKind};
 use crate::transport::opening::{self, Opening};
 use crate::transport::sending::Link;
@@ -24,7 +24,15 @@ impl Channel {
     /// Continues to send: opens a connection, or asks the driver to write.
     pub(crate) fn advance(&mut self, transport: &mut Transport, ctx: &mut Context, now: Time) {
         match self.sending.link {
-            Link::Open(id) if self.sending.has_unwritten() => transport.connections.write(id),
+            Link::Open(id) if self.sending.has_unwritten() => {
+                if let Some(connection) = transport.connections.write(id)
+                    && std::mem::replace(&mut connection.activity, Activity::Sent) == Activity::Idle
+                {
+                    let has_moved = connection.watch.has_moved(ctx, self.peer.member);
+                    let at = if has_moved { now } else { now + CHECK_INTERVAL };
+                    ctx.timers.arm_by(at, Timer::GroupConnect);
+                }
+            }
             Link::Closed(at) | Link::Postponed(at) if self.sending.needs_connection() => {
                 if at > now {
                     ctx.timers.arm_by(at, Timer::GroupConnect);
@@ -56,9 +64,9 @@ impl Channel {
         id: ConnectionId,
     ) {
         debug_assert_eq!(self.sending.link.connection(), Some(id));
-        ctx.timers.arm_by(now + CHECK_INTERVAL, Timer::GroupConnect);
         let found = transport.connections.get_mut(id).zip(ctx.members.get(self.peer.member));
-        let Some((Connection { watch, .. }, member)) = found.invariant("a connection has a member")
+        let Some((Connection { watch, activity, .. }, member)) =
+            found.invariant("a connection has a member")
         else {
             return;
         };
@@ -67,8 +75,17 @@ impl Channel {
             "an address has changed"
         } else if watch.has_stalled(now, &self.sending, self.has_newer_frames, is_expected) {
             self.sending.stalls = self.sending.stalls.saturating_add(1);
+            if self.sending.full_since().is_none() {
+                transport.connections.note_stalled(id);
+            }
             "the member is alive, but acknowledges nothing on the connection"
         } else {
+            let is_open = self.sending.link == Link::Open(id);
+            if is_open && *activity != Activity::Sent && !self.sending.is_busy() {
+                *activity = Activity::Idle;
+            } else {
+                ctx.timers.arm_by(now + CHECK_INTERVAL, Timer::GroupConnect);
+            }
             return;
         };
         let (name, group) = (&member.identity.name, &self.group_name);

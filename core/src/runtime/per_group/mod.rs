@@ -1,4 +1,9 @@
-//! The lasting TCP connections of groups: a reader and a writer for each.
+//! One TCP connection for each group and direction, with a reader and a writer for each.
+//!
+//! Only members of version 0.1.0 need this module. All others share one connection (`pair`).
+
+mod incoming;
+mod outgoing;
 
 use std::io;
 use std::pin::pin;
@@ -11,13 +16,13 @@ use tokio::time::timeout;
 
 use super::channel::{Channel, Parts};
 use super::dial::Dialer;
-use super::incoming::{Incoming, LARGE_BYTES};
-use super::outgoing::Outgoing;
 use super::stream::first_of;
 use crate::limits;
 use crate::shared::Shared;
 use crate::shared::connections::{Connect, Signals};
 use crate::shared::room::Share;
+use incoming::{Incoming, LARGE_BYTES};
+use outgoing::Outgoing;
 use seafoam_proto::secure::{Greeting, StreamSealer};
 use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Engine, GroupFlow, GroupFrame, GroupFrameHead, GroupRun, StreamFailure, Time};

@@ -1,0 +1,208 @@
+//! An open shared connection: reads, writes, and decides when it ends.
+
+use std::cell::Cell;
+use std::io;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use tokio::time::{Instant, Sleep, sleep};
+
+use super::batch::Batch;
+use super::handshake::{Handshaker, Opened, count_forgery};
+use super::inflow::{Access, TICK};
+use super::mux::Mux;
+use super::socket::Socket;
+use super::streams::Streams;
+use crate::limits;
+use crate::log::logged;
+use crate::runtime::slots::Slot;
+use crate::shared::Shared;
+use crate::shared::connections::{Command, Mailbox};
+
+/// Time for which a connection stays open after its last stream.
+const LINGER: Duration = Duration::from_secs(1);
+/// Time without received bytes after which a stalled stream shows that the whole connection is dead.
+const SILENCE: Duration = Duration::from_secs(2);
+
+thread_local! {
+    /// All connections of the thread share its memory.
+    static BATCH: Cell<Batch> = Cell::default();
+}
+
+pub(super) struct Connection<'a> {
+    socket: Socket,
+    pub(super) streams: Streams<'a>,
+    mailbox: &'a Mailbox,
+    /// What the handshake has read.
+    arrived: Vec<u8>,
+    /// An accepted connection keeps its slot until the engine knows a stream of it.
+    slot: Option<Slot>,
+    /// Exists only while something has a deadline.
+    timer: Option<Pin<Box<Sleep>>>,
+    received_at: Instant,
+    /// For how long the connection has had no stream.
+    empty: Duration,
+    /// Whether the process is short of file descriptors, so that the connection closes when it is idle.
+    is_surplus: bool,
+}
+
+impl<'a> Connection<'a> {
+    pub(super) fn new(
+        shared: &'a Shared,
+        handshaker: &Handshaker,
+        mailbox: &'a Arc<Mailbox>,
+        Opened { socket, arrived, has_sent_hello }: Opened,
+        slot: Option<Slot>,
+    ) -> Self {
+        if let Some(tls) = &socket.tls {
+            logged!(
+                Debug,
+                "the connection with {} encrypts with TLS 1.3, {}",
+                socket.peer,
+                tls.cipher()
+            );
+        }
+        let hello = (!has_sent_hello).then(|| handshaker.next_hello(mailbox.instance));
+        let mux = Mux::new(handshaker.is_chooser(mailbox.instance), hello);
+        let credential = socket.tls.as_ref().map(|tls| Arc::clone(&tls.credential));
+        mailbox.note_use(shared.now());
+        shared.groups.add_socket(mailbox);
+        Self {
+            socket,
+            streams: Streams::new(
+                Access { shared, credential },
+                mailbox,
+                mux,
+                handshaker.instance(),
+            ),
+            mailbox,
+            arrived,
+            slot,
+            timer: None,
+            received_at: Instant::now(),
+            empty: Duration::ZERO,
+            is_surplus: shared.groups.are_many(),
+        }
+    }
+
+    /// Handles what the handshake has read.
+    pub(super) fn begin(&mut self, context: &mut Context<'_>) -> io::Result<()> {
+        self.streams.receive(context, &std::mem::take(&mut self.arrived))
+    }
+
+    pub(super) fn close(mut self, reason: &io::Error) {
+        let shared = self.streams.access.shared;
+        logged!(Debug, "the connection with {} has ended: {reason}", self.socket.peer);
+        count_forgery(shared, self.socket.peer, reason);
+        if self.streams.hello.is_none() || reason.kind() == io::ErrorKind::InvalidData {
+            shared.counters.streams_failed.one();
+        }
+        shared.groups.remove_socket(self.mailbox);
+        self.streams.end_all();
+    }
+
+    pub(super) fn obey(&mut self, command: Command) -> io::Result<()> {
+        match command {
+            Command::Write(token) => self.streams.write(token),
+            Command::Read(token) => self.streams.read(token),
+            Command::Close(token) => {
+                if self.streams.close(token) {
+                    self.check_silence()?;
+                }
+            }
+            Command::CheckKey => self.streams.access.feed(|_, _| ())?,
+            Command::Release => return Err(io::Error::other("its file descriptor is needed")),
+            Command::Collect => {}
+        }
+        Ok(())
+    }
+
+    fn check_silence(&self) -> io::Result<()> {
+        if self.received_at.elapsed() < SILENCE {
+            Ok(())
+        } else {
+            Err(io::ErrorKind::TimedOut.into())
+        }
+    }
+
+    /// Writes and reads once. Returns the number of bytes, or is pending if there is nothing to do.
+    pub(super) fn poll_step(&mut self, context: &mut Context<'_>) -> Poll<io::Result<usize>> {
+        let written = self.poll_write(context)?;
+        let mut inner = Context::from_waker(context.waker());
+        let read =
+            self.socket.poll_read(context, &mut |bytes| self.streams.receive(&mut inner, bytes));
+        self.streams.deliver(context);
+        let read = read?;
+        if read.is_ready() {
+            self.received_at = Instant::now();
+        }
+        if !self.streams.is_empty() {
+            (self.slot, self.empty) = (None, Duration::ZERO);
+        }
+        self.watch(context)?;
+        let can_write = self.socket.poll_flush(context).is_ready() && self.streams.has_output();
+        match (written, read) {
+            (Poll::Ready(written), Poll::Ready(read)) => Poll::Ready(Ok(written + read)),
+            (Poll::Ready(count), Poll::Pending) | (Poll::Pending, Poll::Ready(count)) => {
+                Poll::Ready(Ok(count))
+            }
+            (Poll::Pending, Poll::Pending) if can_write => Poll::Ready(Ok(0)),
+            (Poll::Pending, Poll::Pending) => Poll::Pending,
+        }
+    }
+
+    fn poll_write(&mut self, context: &mut Context<'_>) -> Poll<io::Result<usize>> {
+        if !self.streams.has_output() || self.socket.poll_flush(context).is_pending() {
+            return Poll::Pending;
+        }
+        let mut batch = BATCH.take();
+        self.streams.fill(&mut batch)?;
+        let length = batch.len();
+        if length > 0 {
+            self.socket.write(context, &mut batch.parts())?;
+        }
+        batch.clear();
+        BATCH.set(batch);
+        if length > 0 { Poll::Ready(Ok(length)) } else { Poll::Pending }
+    }
+
+    fn needs_timer(&self) -> bool {
+        let streams = &self.streams;
+        self.is_surplus || streams.is_empty() || streams.pool.is_some() || streams.has_deadlines()
+    }
+
+    /// Runs the timer while it is needed. A pause of the process counts as one tick.
+    fn watch(&mut self, context: &mut Context<'_>) -> io::Result<()> {
+        while self.timer.is_some() || self.needs_timer() {
+            let timer = self.timer.get_or_insert_with(|| Box::pin(sleep(TICK)));
+            if timer.as_mut().poll(context).is_pending() {
+                break;
+            }
+            self.timer = None;
+            self.tick()?;
+        }
+        Ok(())
+    }
+
+    fn tick(&mut self) -> io::Result<()> {
+        self.streams.pool = None;
+        if self.streams.tick() {
+            self.check_silence()?;
+        }
+        if self.streams.is_empty() {
+            self.empty += TICK;
+        }
+        let patience = if self.streams.route.is_some() { LINGER } else { limits::STREAM_TIME };
+        let shared = self.streams.access.shared;
+        self.is_surplus = self.is_surplus && shared.groups.are_many();
+        let is_unused = self.is_surplus
+            && self.mailbox.used() + limits::GROUP_BRIEFLY_IDLE <= shared.now()
+            && self.streams.is_idle();
+        if is_unused || self.empty >= patience {
+            return Err(io::Error::other("it is no longer needed"));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,208 @@
+//! The beginning of a shared connection: preface, TLS and hello, and which of two connections stays.
+//!
+//! Both members can dial concurrently. The one with the lower instance id is the *chooser*: it uses the
+//! first connection that is ready, and sends its hello only there. The other member uses a connection
+//! only after that hello.
+
+use std::future::poll_fn;
+use std::io::{self, IoSlice};
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use tokio::io::AsyncReadExt;
+use tokio::net::TcpStream;
+
+use super::credential::Credential;
+use super::segment::Hello;
+use super::socket::Socket;
+use super::tls::Tls;
+use crate::shared::Shared;
+use crate::sync::Mutex;
+use seafoam_proto::secure::{Key, KeyId, StreamError};
+use seafoam_proto::unstable::{EngineExt, LocalEnd};
+
+/// The first bytes of a shared connection. No greeting and no sequence of frames begins with them.
+pub(in crate::runtime) const MAGIC: [u8; 4] = *b"SFC2";
+/// Length of the preface: [`MAGIC`], key id u16, cluster tag u32.
+const PREFACE_BYTES: usize = 10;
+/// Time for which a member waits for the connection that the chooser has preferred.
+const CROSSED_TIME: Duration = Duration::from_secs(1);
+
+/// Returns whether a new connection with the peer's hello `offered` replaces the one in use, on which the
+/// peer has sent the serial `current`. Otherwise the peer had dialed before it learned of the one in use.
+pub(super) fn replaces(offered: u64, current: Option<u64>) -> bool {
+    current.is_some_and(|current| offered > current)
+}
+
+/// A connection during or after its handshake.
+pub(in crate::runtime) struct Opened {
+    pub(super) socket: Socket,
+    /// The plaintext that was read, from the hello on.
+    pub(super) arrived: Vec<u8>,
+    pub(super) has_sent_hello: bool,
+}
+
+impl Opened {
+    fn new(mut socket: Socket, read: &mut [u8]) -> io::Result<Self> {
+        let mut arrived = Vec::new();
+        socket.receive(read, &mut |bytes| io::Write::write_all(&mut arrived, bytes))?;
+        Ok(Self { socket, arrived, has_sent_hello: false })
+    }
+
+    /// Writes what is due, and reads once.
+    async fn exchange(&mut self) -> io::Result<usize> {
+        let Self { socket, arrived, .. } = self;
+        poll_fn(|context| {
+            ready!(socket.poll_flush(context));
+            socket.poll_read(context, &mut |bytes| io::Write::write_all(arrived, bytes))
+        })
+        .await
+    }
+
+    pub(super) fn send_hello(&mut self, context: &mut Context<'_>, hello: Hello) -> io::Result<()> {
+        self.has_sent_hello = true;
+        self.socket.write(context, &mut [IoSlice::new(&hello.encode())])
+    }
+
+    async fn read_hello(&mut self) -> io::Result<Hello> {
+        loop {
+            if let Some(hello) = Hello::find(&self.arrived)? {
+                return Ok(hello);
+            }
+            self.exchange().await?;
+        }
+    }
+}
+
+/// An authenticated connection that another member has opened.
+pub(in crate::runtime) struct Offer {
+    pub(super) opened: Opened,
+    pub(super) hello: Hello,
+}
+
+/// This node's side of all handshakes.
+pub(super) struct Handshaker {
+    own: LocalEnd,
+    serial: AtomicU64,
+    /// At most one for each installed key.
+    credentials: Mutex<Vec<Arc<Credential>>>,
+}
+
+impl Handshaker {
+    pub(super) fn new(shared: &Shared) -> Self {
+        let own = shared.engine.lock().local_end();
+        Self { own, serial: AtomicU64::new(Hello::CROSSED + 1), credentials: Mutex::default() }
+    }
+
+    pub(super) const fn instance(&self) -> u64 {
+        self.own.instance
+    }
+
+    pub(super) const fn is_chooser(&self, peer: u64) -> bool {
+        self.own.instance < peer
+    }
+
+    pub(super) fn next_hello(&self, to: u64) -> Hello {
+        Hello { from: self.own.instance, to, serial: self.serial.fetch_add(1, Ordering::Relaxed) }
+    }
+
+    /// Drops the credentials of keys that were removed. Returns whether there was one.
+    pub(super) fn forget_removed_keys(&self, shared: &Shared) -> bool {
+        let mut all = self.credentials.lock();
+        let before = all.len();
+        all.retain(|it| shared.engine.lock().ring().get(it.key.id()) == Some(&it.key));
+        all.len() < before
+    }
+
+    fn credential(&self, shared: &Shared, key: Key) -> io::Result<Arc<Credential>> {
+        let mut all = self.credentials.lock();
+        if let Some(known) = all.iter().find(|it| it.key == key) {
+            return Ok(Arc::clone(known));
+        }
+        let derived = Credential::derive(key, &shared.settings.read().cluster_name);
+        let derived = Arc::new(derived.map_err(io::Error::other)?);
+        all.push(Arc::clone(&derived));
+        Ok(derived)
+    }
+
+    /// Makes the handshake on a connection to the process with the instance id `peer`.
+    pub(super) async fn dial(
+        &self,
+        shared: &Shared,
+        stream: TcpStream,
+        to: SocketAddr,
+        peer: u64,
+    ) -> io::Result<Opened> {
+        let key = shared.engine.lock().ring().first().cloned();
+        let id = key.as_ref().map(Key::id).unwrap_or_default();
+        let preface =
+            [&MAGIC[..], &id.0.to_le_bytes(), &self.own.cluster_tag.to_le_bytes()].concat();
+        let tls = key.map(|key| Tls::client(self.credential(shared, key)?, to.ip())).transpose()?;
+        let mut opened = Opened::new(Socket::new(stream, to, tls, preface), &mut [])?;
+        while opened.socket.tls.as_ref().is_some_and(Tls::is_handshaking) {
+            opened.exchange().await?;
+        }
+        if self.is_chooser(peer) {
+            return Ok(opened);
+        }
+        poll_fn(|context| Poll::Ready(opened.send_hello(context, self.next_hello(peer)))).await?;
+        if opened.read_hello().await?.serial != Hello::CROSSED {
+            return Ok(opened);
+        }
+        drop(opened);
+        tokio::time::sleep(CROSSED_TIME).await;
+        Err(io::ErrorKind::TimedOut.into())
+    }
+
+    /// Makes the handshake on an accepted connection, from which the bytes `read` were taken.
+    pub(super) async fn accept(
+        &self,
+        shared: &Shared,
+        mut stream: TcpStream,
+        from: SocketAddr,
+        mut read: Vec<u8>,
+    ) -> io::Result<Offer> {
+        let missing = PREFACE_BYTES.saturating_sub(read.len());
+        (&mut stream).take(missing as u64).read_to_end(&mut read).await?;
+        let (preface, rest) = read.split_first_chunk_mut().ok_or(io::ErrorKind::UnexpectedEof)?;
+        let key = self.key_of(shared, *preface).map_err(|error| {
+            shared.feed(|engine, now| engine.refuse_stream(now, from, error));
+            io::ErrorKind::InvalidData
+        })?;
+        let tls = key.map(|key| Tls::server(self.credential(shared, key)?)).transpose()?;
+        let mut opened = Opened::new(Socket::new(stream, from, tls, Vec::new()), rest)?;
+        let hello = opened.read_hello().await?;
+        // The peer may want a process that had this address before.
+        if hello.to != self.own.instance || hello.from == self.own.instance {
+            return Err(io::ErrorKind::NotFound.into());
+        }
+        Ok(Offer { opened, hello })
+    }
+
+    /// Returns the key that a preface names, or `None` in a cluster without keys.
+    fn key_of(
+        &self,
+        shared: &Shared,
+        [.., low, high, a, b, c, d]: [u8; PREFACE_BYTES],
+    ) -> Result<Option<Key>, StreamError> {
+        if u32::from_le_bytes([a, b, c, d]) != self.own.cluster_tag {
+            return Err(StreamError::ForeignCluster);
+        }
+        let engine = shared.engine.lock();
+        match u16::from_le_bytes([low, high]) {
+            0 if engine.is_sealed() => Err(StreamError::BadVersion),
+            0 => Ok(None),
+            id => engine.ring().get(KeyId(id)).cloned().map(Some).ok_or(StreamError::WrongKey),
+        }
+    }
+}
+
+/// Counts and logs a connection whose bytes TLS has rejected.
+pub(super) fn count_forgery(shared: &Shared, from: SocketAddr, error: &io::Error) {
+    if error.kind() == io::ErrorKind::PermissionDenied {
+        shared.feed(|engine, now| engine.refuse_stream(now, from, StreamError::Forged));
+    }
+}

@@ -1,0 +1,308 @@
+//! The received bytes of one stream, on their way to the engine.
+
+use std::collections::VecDeque;
+use std::io;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use super::credential::Credential;
+use crate::limits;
+use crate::shared::Shared;
+use crate::shared::buffers::{BUFFER_BYTES, Lent, Pool};
+use crate::shared::room::Share;
+use seafoam_proto::unstable::EngineExt;
+use seafoam_proto::unstable::pair_limits::BLOCKED_BYTES;
+use seafoam_proto::{Engine, GroupFlow, GroupFrame, GroupFrameHead, GroupRun, Time};
+
+/// Interval of [`Inflow::tick`].
+pub(super) const TICK: Duration = Duration::from_millis(500);
+/// Frames from this length on count towards [`limits::GROUP_RECEIVING_MIB`].
+const LARGE_BYTES: usize = 1 << 20;
+/// Bytes from this number on get a buffer of the pool.
+const POOLED_BYTES: usize = BUFFER_BYTES / 3;
+/// Length from which on no more frames are decoded for one call of the engine.
+const DECODED_BYTES: usize = 64 << 10;
+
+/// The engine, for as long as it has the key of a connection.
+pub(super) struct Access<'a> {
+    pub(super) shared: &'a Shared,
+    pub(super) credential: Option<Arc<Credential>>,
+}
+
+impl Access<'_> {
+    pub(super) fn feed<T>(&self, input: impl FnOnce(&mut Engine, Time) -> T) -> io::Result<T> {
+        let outcome = self.shared.feed(|engine, now| {
+            let has = |it: &Arc<Credential>| engine.ring().get(it.key.id()) == Some(&it.key);
+            self.credential.as_ref().is_none_or(has).then(|| input(engine, now))
+        });
+        outcome.flatten().ok_or_else(|| io::Error::other("its key was removed"))
+    }
+}
+
+/// The memory of a large frame.
+enum Room<'a> {
+    Taken(Share<'a>),
+    Growing(Pin<Box<dyn Future<Output = Share<'a>> + Send + 'a>>),
+}
+
+/// Exists only while a stream has received bytes that the engine has not taken.
+pub(super) struct Inflow<'a> {
+    shared: &'a Shared,
+    token: u64,
+    buffer: Vec<u8>,
+    /// Number of bytes at the front of `buffer` that were decoded.
+    decoded: usize,
+    frames: VecDeque<GroupFrame>,
+    /// Whether the application has no capacity for the first of `frames`.
+    is_held: bool,
+    room: Option<Room<'a>>,
+    /// Bytes that `room` covers.
+    covered: usize,
+    /// Bytes that count towards [`BLOCKED_BYTES`].
+    counted: usize,
+    /// Time since the last byte arrived, and since `room` last grew.
+    silence: Duration,
+    turn: Duration,
+}
+
+impl<'a> Inflow<'a> {
+    pub(super) const fn new(shared: &'a Shared, token: u64) -> Self {
+        Self {
+            shared,
+            token,
+            buffer: Vec::new(),
+            decoded: 0,
+            frames: VecDeque::new(),
+            is_held: false,
+            room: None,
+            covered: 0,
+            counted: 0,
+            silence: Duration::ZERO,
+            turn: Duration::ZERO,
+        }
+    }
+
+    fn bytes(&self) -> &[u8] {
+        &self.buffer[self.decoded..]
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.bytes().is_empty() && self.frames.is_empty()
+    }
+
+    pub(super) const fn is_held(&self) -> bool {
+        self.is_held
+    }
+
+    pub(super) const fn awaits_room(&self) -> bool {
+        matches!(self.room, Some(Room::Growing(_)))
+    }
+
+    /// Notes that the application has capacity again.
+    pub(super) const fn resume(&mut self) {
+        self.is_held = false;
+    }
+
+    /// Appends bytes, which `rest` more will follow.
+    pub(super) fn push(&mut self, bytes: &[u8], rest: usize, pool: &mut Option<Arc<Pool>>) {
+        let needed = self.buffer.len() + bytes.len() + rest.min(POOLED_BYTES);
+        if needed > self.buffer.capacity() && (POOLED_BYTES..=BUFFER_BYTES).contains(&needed) {
+            let pool = pool.get_or_insert_with(|| self.shared.groups.buffers.pool());
+            self.move_to(pool.buffer());
+        } else if self.buffer.len() + bytes.len() > self.buffer.capacity() {
+            self.buffer.reserve(needed - self.buffer.len());
+        }
+        self.buffer.extend_from_slice(bytes);
+        self.silence = Duration::ZERO;
+    }
+
+    /// Continues with an empty buffer, and returns the previous one with the decoded bytes.
+    fn move_to(&mut self, mut next: Vec<u8>) -> Vec<u8> {
+        next.extend_from_slice(self.bytes());
+        self.buffer.truncate(std::mem::take(&mut self.decoded));
+        std::mem::replace(&mut self.buffer, next)
+    }
+
+    /// Removes the first bytes. They keep their memory, unless fewer bytes are copied otherwise.
+    fn take(&mut self, length: usize, pool: Option<&Arc<Pool>>) -> Lent {
+        let from = self.decoded;
+        self.decoded += length;
+        if from > 0 || self.bytes().len() > length {
+            return self.buffer[from..self.decoded].to_vec().into();
+        }
+        let Some(pool) = pool.filter(|_| self.buffer.capacity() == BUFFER_BYTES) else {
+            let mut taken = self.move_to(Vec::new());
+            taken.shrink_to_fit(); // a queue counts only the bytes of its messages
+            return taken.into();
+        };
+        if length < POOLED_BYTES {
+            return self.buffer[..length].to_vec().into();
+        }
+        pool.lend(self.move_to(if self.bytes().is_empty() { Vec::new() } else { pool.buffer() }))
+    }
+
+    /// Passes the complete frames to the engine. Is ready when the stream can take more bytes. After an
+    /// error, the caller closes the stream.
+    pub(super) fn poll_deliver(
+        &mut self,
+        context: &mut Context<'_>,
+        access: &Access<'_>,
+        pool: Option<&Arc<Pool>>,
+    ) -> Poll<io::Result<()>> {
+        let progress = match self.deliver(access, pool)? {
+            Some(needed) => {
+                self.compact(pool);
+                self.poll_room(context, needed)
+            }
+            None => Poll::Pending,
+        };
+        let blocked = if progress.is_ready() { 0 } else { self.uncovered() };
+        let has_grown = blocked > self.counted;
+        if blocked != self.counted && self.count(blocked) > BLOCKED_BYTES && has_grown {
+            // The sender retransmits these bytes on its next stream.
+            return Poll::Ready(Err(io::ErrorKind::OutOfMemory.into()));
+        }
+        progress.map(Ok)
+    }
+
+    fn uncovered(&self) -> usize {
+        let frames: usize = self.frames.iter().map(|frame| frame.payload.len()).sum();
+        (self.buffer.len() + frames).saturating_sub(self.covered)
+    }
+
+    /// Sets the blocked bytes of this stream, and returns those of the cluster.
+    fn count(&mut self, blocked: usize) -> usize {
+        let change = blocked.wrapping_sub(std::mem::replace(&mut self.counted, blocked));
+        self.shared.groups.blocked.fetch_add(change, Ordering::Relaxed).wrapping_add(change)
+    }
+
+    fn compact(&mut self, pool: Option<&Arc<Pool>>) {
+        self.buffer.drain(..std::mem::take(&mut self.decoded));
+        if let Some(pool) = pool.filter(|_| self.buffer.is_empty()) {
+            pool.give_back(std::mem::take(&mut self.buffer));
+        }
+    }
+
+    /// Returns the length of the incomplete frame as far as it is known, or `None` if a frame is held.
+    fn deliver(
+        &mut self,
+        access: &Access<'_>,
+        pool: Option<&Arc<Pool>>,
+    ) -> io::Result<Option<usize>> {
+        while !self.is_held {
+            if self.frames.is_empty() {
+                while self.deliver_batch(access, pool)? {}
+                let needed = self.decode()?;
+                if self.frames.is_empty() {
+                    return Ok(Some(needed));
+                }
+            }
+            access.feed(|engine, now| self.deliver_frames(engine, now))??;
+            if self.frames.is_empty() || self.awaits_room() {
+                (self.room, self.covered) = (None, 0);
+            }
+        }
+        Ok(None)
+    }
+
+    /// Passes the messages at the front to the application, if the engine accepts them all together.
+    fn deliver_batch(&mut self, access: &Access<'_>, pool: Option<&Arc<Pool>>) -> io::Result<bool> {
+        let front = self.bytes().get(..BUFFER_BYTES).unwrap_or(self.bytes());
+        let Some(batch) = GroupRun::find(front) else { return Ok(false) };
+        // Under the engine's lock, so that no later event overtakes the messages.
+        access.feed(|engine, now| {
+            let accepted = engine.handle_group_batch(now, self.token, batch, self.bytes());
+            let Some((group, sender)) = accepted else { return false };
+            let events = batch.events(sender, self.take(batch.length(), pool));
+            self.shared.inboxes.publish_batch(group, Box::new(events), batch.payload_bytes());
+            true
+        })
+    }
+
+    /// Copies complete frames out of the buffer, without the engine's lock. Returns the length of the next
+    /// one as far as it is known.
+    fn decode(&mut self) -> io::Result<usize> {
+        let from = self.decoded;
+        while self.decoded - from < DECODED_BYTES {
+            let head =
+                GroupFrameHead::decode(self.bytes()).map_err(|_| io::ErrorKind::InvalidData)?;
+            let Some(head) = head else { break };
+            let end = GroupFrameHead::BYTES + head.length;
+            let Some(payload) = self.bytes().get(GroupFrameHead::BYTES..end) else {
+                return Ok(end);
+            };
+            self.frames.push_back(head.with_payload(payload));
+            self.decoded += end;
+        }
+        if self.decoded > 2 * LARGE_BYTES {
+            self.move_to(Vec::new()); // does not keep the memory of a large message
+        }
+        Ok(GroupFrameHead::BYTES)
+    }
+
+    fn deliver_frames(&mut self, engine: &mut Engine, now: Time) -> io::Result<()> {
+        while let Some(frame) = self.frames.pop_front() {
+            match engine.handle_group_frame(now, self.token, frame) {
+                GroupFlow::Continue => {}
+                GroupFlow::Full(frame) => {
+                    self.frames.push_front(frame);
+                    self.is_held = true;
+                    break;
+                }
+                GroupFlow::Close => return Err(io::ErrorKind::ConnectionAborted.into()),
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes memory for the bytes of a frame of the length `needed`, apart from its first MiB.
+    fn poll_room(&mut self, context: &mut Context<'_>, needed: usize) -> Poll<()> {
+        while self.buffer.len() >= self.covered + LARGE_BYTES {
+            if let Some(Room::Growing(growing)) = &mut self.room {
+                self.room = Some(Room::Taken(ready!(growing.as_mut().poll(context))));
+                (self.covered, self.turn) = (self.covered + LARGE_BYTES, Duration::ZERO);
+                continue;
+            }
+            let mut share = match self.room.take() {
+                Some(Room::Taken(share)) => share,
+                Some(Room::Growing(_)) | None => self.shared.groups.room.share(),
+            };
+            let rest = (needed - self.covered - LARGE_BYTES).div_ceil(LARGE_BYTES) as u32; // up to 64
+            self.room = Some(Room::Growing(Box::pin(async move {
+                share.grow(rest).await;
+                share
+            })));
+        }
+        Poll::Ready(())
+    }
+
+    /// Fails if the rest of a frame does not arrive. A slow transfer must not look like a dead connection
+    /// at either end, so the engine learns of its progress.
+    pub(super) fn tick(&mut self, access: &Access<'_>) -> io::Result<()> {
+        if self.is_held {
+            return Ok(());
+        }
+        if self.silence.is_zero() || self.awaits_room() {
+            access.feed(|engine, _| engine.group_frame_arriving(self.token))?;
+        }
+        if !self.awaits_room() {
+            (self.silence, self.turn) = (self.silence + TICK, self.turn + TICK);
+        }
+        let has_turn = matches!(&self.room, Some(Room::Taken(share)) if share.is_reserved());
+        if self.silence > limits::GROUP_STALLED || has_turn && self.turn > limits::GROUP_TURN {
+            return Err(io::ErrorKind::TimedOut.into());
+        }
+        Ok(())
+    }
+}
+
+impl Drop for Inflow<'_> {
+    fn drop(&mut self) {
+        if self.counted > 0 {
+            self.count(0);
+        }
+    }
+}

@@ -1,0 +1,296 @@
+//! One connection for each pair of members, which all their groups share in both directions.
+//!
+//! The engine sees one connection for each group and direction. Each of those is a stream here. One task
+//! for each peer dials, reads and writes.
+
+mod batch;
+mod connection;
+mod credential;
+mod handshake;
+mod inflow;
+mod mux;
+mod segment;
+mod socket;
+mod streams;
+#[cfg(test)]
+mod tests;
+mod tls;
+
+use std::future::poll_fn;
+use std::io;
+use std::net::SocketAddr;
+use std::ops::ControlFlow;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use super::dial::Dialer;
+use super::per_group;
+use super::slots::Slot;
+use crate::limits;
+use crate::shared::Shared;
+use crate::shared::connections::{Command, Connect, Mailbox};
+use crate::sync::Mutex;
+use connection::Connection;
+pub(super) use handshake::MAGIC;
+use handshake::{Handshaker, Offer, Opened, count_forgery, replaces};
+use seafoam_proto::unstable::{EngineExt, Route};
+use seafoam_proto::{SortedMap, StreamFailure};
+use segment::Hello;
+
+/// Number of transferred bytes after which a task lets other sockets and timers run. Tokio would allow 128
+/// system calls.
+const YIELD_BYTES: usize = 128 << 10;
+/// What each step counts towards that, in addition to its bytes.
+const STEP_BYTES: usize = 2 << 10;
+
+/// What the task of a peer collects after [`Command::Collect`].
+enum Arrival {
+    Connect(Connect, Route),
+    Offer(Box<Offer>, Slot),
+}
+
+struct Entry {
+    mailbox: Arc<Mailbox>,
+    arrivals: Vec<Arrival>,
+}
+
+/// The shared connections of one cluster.
+pub(super) struct Pairs {
+    shared: Arc<Shared>,
+    dialer: Arc<Dialer>,
+    handshaker: Handshaker,
+    /// The running tasks, by the instance ids of their peers.
+    tasks: Mutex<SortedMap<u64, Entry>>,
+}
+
+impl Pairs {
+    pub(super) fn new(shared: &Arc<Shared>, dialer: &Arc<Dialer>) -> Arc<Self> {
+        let (shared, dialer) = (Arc::clone(shared), Arc::clone(dialer));
+        Arc::new(Self {
+            handshaker: Handshaker::new(&shared),
+            shared,
+            dialer,
+            tasks: Mutex::default(),
+        })
+    }
+
+    /// Opens a connection of the engine.
+    pub(super) fn connect(self: &Arc<Self>, connect: Connect) {
+        let route = self.shared.engine.lock().group_route(connect.token);
+        match route {
+            Some(route) if route.is_shared => {
+                self.post(route.instance, Arrival::Connect(connect, route))
+            }
+            Some(_) => {
+                let (shared, dialer) = (Arc::clone(&self.shared), Arc::clone(&self.dialer));
+                super::spawn(&self.shared, per_group::connect(shared, dialer, connect));
+            }
+            None => {} // the engine has closed it
+        }
+    }
+
+    /// Authenticates an accepted connection whose first bytes, `read`, begin with [`MAGIC`]. Returns `None`
+    /// if the peer closes it, as it does when both members have dialed.
+    pub(super) async fn authenticate(
+        &self,
+        stream: TcpStream,
+        from: SocketAddr,
+        read: Vec<u8>,
+    ) -> io::Result<Option<Offer>> {
+        let closed = [io::ErrorKind::UnexpectedEof, io::ErrorKind::ConnectionReset];
+        match self.handshaker.accept(&self.shared, stream, from, read).await {
+            Err(error) if closed.contains(&error.kind()) => Ok(None),
+            offer => offer.map(Some).inspect_err(|error| count_forgery(&self.shared, from, error)),
+        }
+    }
+
+    pub(super) fn accept(self: &Arc<Self>, offer: Offer, slot: Slot) {
+        self.post(offer.hello.from, Arrival::Offer(Box::new(offer), slot));
+    }
+
+    /// Ends the idle connections whose key was removed. The others notice it with their next frame.
+    pub(super) fn follow_keys(&self) {
+        if self.handshaker.forget_removed_keys(&self.shared) {
+            self.tasks.lock().values().for_each(|it| it.mailbox.post(Command::CheckKey));
+        }
+    }
+
+    fn post(self: &Arc<Self>, peer: u64, arrival: Arrival) {
+        let mut tasks = self.tasks.lock();
+        let entry = tasks.get_or_insert_with(peer, || {
+            let mailbox = Arc::new(Mailbox::new(peer));
+            super::spawn(&self.shared, Arc::clone(self).run(Arc::clone(&mailbox)));
+            Entry { mailbox, arrivals: Vec::new() }
+        });
+        entry.arrivals.push(arrival);
+        entry.mailbox.post(Command::Collect);
+    }
+
+    async fn run(self: Arc<Self>, mailbox: Arc<Mailbox>) {
+        let (pairs, mailbox) = (&*self, &mailbox);
+        let mut task = Task { pairs, mailbox, connection: None, dial: None, waiting: Vec::new() };
+        let mut commands = Vec::new();
+        while poll_fn(|context| task.poll(context, &mut commands)).await.is_continue() {
+            tokio::task::yield_now().await;
+        }
+    }
+
+    async fn dial(&self, to: SocketAddr, peer: u64) -> Result<Opened, StreamFailure> {
+        let shared = &*self.shared;
+        shared.counters.streams_opened.one();
+        let handshake = |stream| async move {
+            let opened = self.handshaker.dial(shared, stream, to, peer).await;
+            opened.inspect_err(|error| count_forgery(shared, to, error))
+        };
+        let opened =
+            timeout(limits::STREAM_TIME, self.dialer.open_with(shared, to, handshake)).await;
+        opened.unwrap_or(Err(StreamFailure::TimedOut))
+    }
+}
+
+struct Dial<'a> {
+    route: Route,
+    opened: Pin<Box<dyn Future<Output = Result<Opened, StreamFailure>> + Send + 'a>>,
+}
+
+/// The state of the task of one peer. It has either a connection or a dial.
+struct Task<'a> {
+    pairs: &'a Pairs,
+    mailbox: &'a Arc<Mailbox>,
+    connection: Option<Connection<'a>>,
+    dial: Option<Dial<'a>>,
+    /// The streams that wait for the dial.
+    waiting: Vec<Connect>,
+}
+
+impl<'a> Task<'a> {
+    /// Is ready when the task has to yield, or has ended.
+    fn poll(
+        &mut self,
+        context: &mut Context<'_>,
+        commands: &mut Vec<Command>,
+    ) -> Poll<ControlFlow<()>> {
+        let mut spent = 0;
+        while spent < YIELD_BYTES {
+            spent += STEP_BYTES;
+            self.mailbox.take(commands);
+            for command in commands.drain(..) {
+                if command == Command::Collect {
+                    self.collect(context);
+                } else {
+                    self.with_connection(|connection| connection.obey(command));
+                }
+            }
+            self.poll_dial(context);
+            let step = self.with_connection(|it| Ok(it.poll_step(context)?));
+            if let Some(Poll::Ready(bytes)) = step {
+                spent += bytes;
+            } else if self.connection.is_none() && self.dial.is_none() && self.retire() {
+                return Poll::Ready(ControlFlow::Break(()));
+            } else if self.mailbox.sleep(context.waker()) {
+                return Poll::Pending;
+            }
+        }
+        Poll::Ready(ControlFlow::Continue(()))
+    }
+
+    /// Returns false if something has arrived for the task meanwhile.
+    fn retire(&self) -> bool {
+        let mut tasks = self.pairs.tasks.lock();
+        let is_done = tasks.get(&self.mailbox.instance).is_none_or(|it| it.arrivals.is_empty());
+        if is_done {
+            tasks.remove(&self.mailbox.instance);
+        }
+        is_done
+    }
+
+    /// Calls the connection if there is one, and closes it if that fails.
+    fn with_connection<T>(
+        &mut self,
+        call: impl FnOnce(&mut Connection<'a>) -> io::Result<T>,
+    ) -> Option<T> {
+        call(self.connection.as_mut()?).inspect_err(|error| self.close(error)).ok()
+    }
+
+    fn close(&mut self, reason: &io::Error) {
+        if let Some(connection) = self.connection.take() {
+            connection.close(reason);
+        }
+    }
+
+    fn collect(&mut self, context: &mut Context<'_>) {
+        let take = |entry: &mut Entry| std::mem::take(&mut entry.arrivals);
+        let arrivals = self.pairs.tasks.lock().get_mut(&self.mailbox.instance).map(take);
+        for arrival in arrivals.into_iter().flatten() {
+            match arrival {
+                Arrival::Connect(connect, route) => self.open(connect, route),
+                Arrival::Offer(offer, slot) => self.choose(context, *offer, slot),
+            }
+        }
+    }
+
+    fn open(&mut self, connect: Connect, route: Route) {
+        let has_moved = |before: Route| before.addresses != route.addresses;
+        if self.connection.as_ref().and_then(|it| it.streams.route).is_some_and(has_moved) {
+            self.close(&io::Error::other("an address has changed"));
+        }
+        if self.with_connection(|it| it.streams.open(&connect)).is_some() {
+            return;
+        }
+        if self.dial.as_ref().is_none_or(|it| has_moved(it.route)) {
+            let opened = Box::pin(self.pairs.dial(route.addresses[1], route.instance));
+            self.dial = Some(Dial { route, opened });
+        }
+        self.waiting.push(connect);
+    }
+
+    fn choose(
+        &mut self,
+        context: &mut Context<'_>,
+        Offer { mut opened, hello }: Offer,
+        slot: Slot,
+    ) {
+        let current = self.connection.as_ref().map(|it| it.streams.hello.map(|hello| hello.serial));
+        if current.is_none_or(|current| replaces(hello.serial, current)) {
+            self.adopt(context, opened, Some(slot));
+        } else if self.pairs.handshaker.is_chooser(hello.from) {
+            let crossed = Hello { from: hello.to, to: hello.from, serial: Hello::CROSSED };
+            let _ = opened.send_hello(context, crossed); // otherwise the peer retries
+        }
+    }
+
+    fn poll_dial(&mut self, context: &mut Context<'_>) {
+        match self.dial.as_mut().map(|it| it.opened.as_mut().poll(context)) {
+            Some(Poll::Ready(Ok(opened))) => self.adopt(context, opened, None),
+            Some(Poll::Ready(Err(failure))) => {
+                self.dial = None;
+                self.pairs.shared.counters.streams_failed.one();
+                std::mem::take(&mut self.waiting).iter().for_each(|it| self.fail(it, failure));
+            }
+            Some(Poll::Pending) | None => {}
+        }
+    }
+
+    fn adopt(&mut self, context: &mut Context<'_>, opened: Opened, slot: Option<Slot>) {
+        self.close(&io::Error::other("the member has opened another one"));
+        let Pairs { shared, handshaker, .. } = self.pairs;
+        self.dial = None;
+        self.connection = Some(Connection::new(shared, handshaker, self.mailbox, opened, slot));
+        self.with_connection(|it| it.begin(context));
+        for connect in std::mem::take(&mut self.waiting) {
+            if self.with_connection(|it| it.streams.open(&connect)).is_none() {
+                self.fail(&connect, StreamFailure::Broken);
+            }
+        }
+    }
+
+    fn fail(&self, connect: &Connect, failure: StreamFailure) {
+        self.pairs
+            .shared
+            .feed(|engine, now| engine.group_connected(now, connect.token, &Err(failure)));
+    }
+}

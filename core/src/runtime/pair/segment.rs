@@ -1,0 +1,168 @@
+//! The segments of a shared connection (docs/internals/wire.md, "Shared connections").
+
+use std::io;
+
+use seafoam_proto::wire::MAX_FRAME_BYTES;
+
+/// Length of a head: kind u8, stream u32, value u32.
+pub(super) const HEAD_BYTES: usize = 9;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Kind {
+    Hello = 1,
+    Open = 2,
+    Accept = 3,
+    Data = 4,
+    Credit = 5,
+    Close = 6,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct Head {
+    pub(super) kind: Kind,
+    pub(super) stream: u32,
+    /// The granted bytes of [`Kind::Credit`], and otherwise the length of the body.
+    pub(super) value: usize,
+}
+
+/// Returns the error for a peer that violates the protocol.
+pub(super) fn violation(what: &'static str) -> io::Error {
+    io::Error::new(io::ErrorKind::InvalidData, what)
+}
+
+impl Head {
+    pub(super) fn encode(self) -> [u8; HEAD_BYTES] {
+        let [a, b, c, d] = self.stream.to_le_bytes();
+        let [e, f, g, h] = (self.value as u32).to_le_bytes(); // at most a window
+        [self.kind as u8, a, b, c, d, e, f, g, h]
+    }
+
+    fn decode([kind, a, b, c, d, e, f, g, h]: [u8; HEAD_BYTES]) -> io::Result<Self> {
+        let value = u32::from_le_bytes([e, f, g, h]) as usize;
+        let kind = match (kind, value) {
+            (1, Hello::BYTES) => Kind::Hello,
+            (2, 1..=MAX_FRAME_BYTES) => Kind::Open,
+            (3, 1..=MAX_FRAME_BYTES) => Kind::Accept,
+            (4, 1..) => Kind::Data,
+            (5, _) => Kind::Credit,
+            (6, 0) => Kind::Close,
+            _ => return Err(violation("a segment has an invalid kind or length")),
+        };
+        Ok(Self { kind, stream: u32::from_le_bytes([a, b, c, d]), value })
+    }
+}
+
+/// The first segment in each direction.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct Hello {
+    /// Instance ids of the sender and of the receiver.
+    pub(super) from: u64,
+    pub(super) to: u64,
+    /// Rises with each hello of the sender, or is [`CROSSED`](Self::CROSSED).
+    pub(super) serial: u64,
+}
+
+impl Hello {
+    const BYTES: usize = 24;
+    /// The sender rejects the connection, because it has opened one itself.
+    pub(super) const CROSSED: u64 = 0;
+
+    /// Returns the whole segment.
+    pub(super) fn encode(self) -> Vec<u8> {
+        let head = Head { kind: Kind::Hello, stream: 0, value: Self::BYTES }.encode();
+        [&head, [self.from, self.to, self.serial].map(u64::to_le_bytes).as_flattened()].concat()
+    }
+
+    /// Decodes the hello with which a connection begins. Returns `None` if more bytes are needed.
+    pub(super) fn find(mut bytes: &[u8]) -> io::Result<Option<Self>> {
+        match Decoder::default().next(&mut bytes)? {
+            Some(Segment::Hello(hello)) => Ok(Some(hello)),
+            _ => Ok(None),
+        }
+    }
+}
+
+#[derive(PartialEq, Eq, Debug)]
+pub(super) enum Segment<'a> {
+    Hello(Hello),
+    Open {
+        stream: u32,
+        request: Vec<u8>,
+    },
+    Accept {
+        stream: u32,
+        response: Vec<u8>,
+    },
+    /// A part of a segment, of which `rest` bytes follow.
+    Data {
+        stream: u32,
+        bytes: &'a [u8],
+        rest: usize,
+    },
+    Credit {
+        stream: u32,
+        bytes: usize,
+    },
+    Close {
+        stream: u32,
+    },
+}
+
+/// Splits the received bytes into segments. It does not buffer data.
+#[derive(Default)]
+pub(super) struct Decoder {
+    has_hello: bool,
+    head: [u8; HEAD_BYTES],
+    head_length: usize,
+    /// The current segment. Its value counts the missing bytes of the body.
+    current: Option<Head>,
+    body: Vec<u8>,
+}
+
+fn take<'a>(input: &mut &'a [u8], most: usize) -> &'a [u8] {
+    input.split_off(..most.min(input.len())).unwrap_or_default()
+}
+
+impl Decoder {
+    /// Removes a segment from the front of `input`. Returns `None` when `input` is used up.
+    pub(super) fn next<'a>(&mut self, input: &mut &'a [u8]) -> io::Result<Option<Segment<'a>>> {
+        let Some(head @ Head { kind, stream, value }) = self.head(input)? else { return Ok(None) };
+        let length = if kind == Kind::Credit { 0 } else { value };
+        let bytes = take(input, length);
+        let rest = length - bytes.len();
+        self.current = (rest > 0).then_some(Head { value: rest, ..head });
+        let mut body = || {
+            self.body.extend_from_slice(bytes);
+            (rest == 0).then(|| std::mem::take(&mut self.body))
+        };
+        Ok(match kind {
+            Kind::Hello => body().map(|body| {
+                let [from, to, serial] =
+                    [0, 1, 2].map(|at| u64::from_le_bytes(body.as_chunks().0[at]));
+                Segment::Hello(Hello { from, to, serial })
+            }),
+            Kind::Open => body().map(|request| Segment::Open { stream, request }),
+            Kind::Accept => body().map(|response| Segment::Accept { stream, response }),
+            Kind::Data => (!bytes.is_empty()).then_some(Segment::Data { stream, bytes, rest }),
+            Kind::Credit => Some(Segment::Credit { stream, bytes: value }),
+            Kind::Close => Some(Segment::Close { stream }),
+        })
+    }
+
+    fn head(&mut self, input: &mut &[u8]) -> io::Result<Option<Head>> {
+        if self.current.is_some() || input.is_empty() {
+            return Ok(self.current);
+        }
+        let bytes = take(input, HEAD_BYTES - self.head_length);
+        self.head[self.head_length..][..bytes.len()].copy_from_slice(bytes);
+        self.head_length = (self.head_length + bytes.len()) % HEAD_BYTES;
+        if self.head_length > 0 {
+            return Ok(None);
+        }
+        let head = Head::decode(self.head)?;
+        if std::mem::replace(&mut self.has_hello, true) == (head.kind == Kind::Hello) {
+            return Err(violation("a connection must begin with its only hello"));
+        }
+        Ok(Some(head))
+    }
+}

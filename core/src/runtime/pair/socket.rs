@@ -1,0 +1,169 @@
+//! A TCP connection, with or without TLS, that has no buffers while it is idle.
+
+use std::cell::Cell;
+use std::io::{self, IoSlice};
+use std::net::{Shutdown, SocketAddr};
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use socket2::{SockRef, TcpKeepalive};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::net::TcpStream;
+
+use super::tls::{ENCRYPTED_BYTES, RECORD_BYTES, Reader, Tls};
+
+/// Idle time after which the kernel probes a connection. The probes keep the state of firewalls alive.
+const KEEPALIVE: Duration = Duration::from_secs(30);
+/// Length of [`BUFFER`], and so of the longest read.
+const BUFFER_BYTES: usize = 384 << 10;
+
+thread_local! {
+    /// Bytes that were just read or encrypted. All connections of the thread share this buffer.
+    static BUFFER: Cell<Option<Vec<u8>>> = const { Cell::new(None) };
+}
+
+fn with_buffer<T>(work: impl FnOnce(&mut [u8]) -> T) -> T {
+    let mut buffer = BUFFER.take().unwrap_or_else(|| vec![0; BUFFER_BYTES]);
+    let outcome = work(&mut buffer);
+    BUFFER.set(Some(buffer));
+    outcome
+}
+
+/// The writing side. After an error it drops all bytes, and the reading side reports the end: the peer's
+/// last bytes may still be unread.
+struct Output {
+    stream: TcpStream,
+    /// Bytes for which the kernel had no capacity.
+    unsent: Vec<u8>,
+}
+
+impl Output {
+    fn write(&mut self, context: &mut Context<'_>, mut parts: &mut [IoSlice<'_>]) {
+        while self.unsent.is_empty() && !parts.is_empty() {
+            let stream = Pin::new(&mut self.stream);
+            let written = match parts {
+                [only] => stream.poll_write(context, only),
+                _ => stream.poll_write_vectored(context, parts),
+            };
+            match written {
+                Poll::Ready(Ok(count @ 1..)) => IoSlice::advance_slices(&mut parts, count),
+                Poll::Ready(_) => return self.shut(),
+                Poll::Pending => break,
+            }
+        }
+        parts.iter().for_each(|part| self.unsent.extend_from_slice(part));
+    }
+
+    fn shut(&mut self) {
+        self.unsent = Vec::new();
+        let _ = SockRef::from(&self.stream).shutdown(Shutdown::Write); // fails after a reset
+    }
+}
+
+impl Drop for Output {
+    fn drop(&mut self) {
+        self.shut(); // a forked child can have a copy of the descriptor
+    }
+}
+
+pub(super) struct Socket {
+    output: Output,
+    pub(super) peer: SocketAddr,
+    pub(super) tls: Option<Tls>,
+}
+
+impl Socket {
+    /// `preface` is sent first, without encryption.
+    pub(super) fn new(
+        stream: TcpStream,
+        peer: SocketAddr,
+        tls: Option<Tls>,
+        preface: Vec<u8>,
+    ) -> Self {
+        let _ = stream.set_nodelay(true); // otherwise small messages are late
+        let keepalive = TcpKeepalive::new().with_time(KEEPALIVE);
+        let _ = SockRef::from(&stream).set_tcp_keepalive(&keepalive); // it also works without
+        Self { output: Output { stream, unsent: preface }, peer, tls }
+    }
+
+    /// Handles bytes that were read from the stream.
+    pub(super) fn receive(&mut self, bytes: &mut [u8], reader: Reader<'_>) -> io::Result<()> {
+        match &mut self.tls {
+            Some(tls) => tls.decrypt(bytes, &mut self.output.unsent, reader),
+            None => reader(bytes),
+        }
+    }
+
+    /// Reads once, and returns the number of bytes. The end of the connection is an error.
+    pub(super) fn poll_read(
+        &mut self,
+        context: &mut Context<'_>,
+        reader: Reader<'_>,
+    ) -> Poll<io::Result<usize>> {
+        with_buffer(|buffer| {
+            let before = self.tls.as_ref().map(Tls::incomplete).unwrap_or_default();
+            let (front, rest) = buffer.split_at_mut(before.len());
+            let mut rest = ReadBuf::new(rest);
+            ready!(Pin::new(&mut self.output.stream).poll_read(context, &mut rest))?;
+            let count = rest.filled().len();
+            if count == 0 {
+                return Poll::Ready(Err(io::ErrorKind::UnexpectedEof.into()));
+            }
+            front.copy_from_slice(before);
+            let end = before.len() + count;
+            Poll::Ready(self.receive(&mut buffer[..end], reader).map(|()| count))
+        })
+    }
+
+    /// Writes what the kernel accepts, and keeps the rest for [`poll_flush`](Self::poll_flush). `parts` has
+    /// at least one byte.
+    pub(super) fn write(
+        &mut self,
+        context: &mut Context<'_>,
+        mut parts: &mut [IoSlice<'_>],
+    ) -> io::Result<()> {
+        let Some(tls) = &mut self.tls else {
+            self.output.write(context, parts);
+            return Ok(());
+        };
+        with_buffer(|buffer| {
+            let (joined, out) = buffer.split_at_mut(RECORD_BYTES);
+            let mut length = 0;
+            while !parts.is_empty() {
+                let record = next_record(parts, joined);
+                let taken = record.len();
+                length += tls.encrypt(record, &mut out[length..])?;
+                IoSlice::advance_slices(&mut parts, taken);
+                if parts.is_empty() || out.len() - length < ENCRYPTED_BYTES {
+                    self.output.write(context, &mut [IoSlice::new(&out[..length])]);
+                    length = 0;
+                }
+            }
+            Ok(())
+        })
+    }
+
+    /// Is ready when the kernel has all written bytes.
+    pub(super) fn poll_flush(&mut self, context: &mut Context<'_>) -> Poll<()> {
+        let output = &mut self.output;
+        while !output.unsent.is_empty() {
+            match ready!(Pin::new(&mut output.stream).poll_write(context, &output.unsent)) {
+                Ok(count @ 1..) => output.unsent = output.unsent.split_off(count),
+                Ok(0) | Err(_) => output.shut(),
+            }
+        }
+        Poll::Ready(())
+    }
+}
+
+/// Returns the plaintext of the next record. It is copied to `joined` if it has several parts.
+fn next_record<'a>(parts: &'a [IoSlice<'_>], joined: &'a mut [u8]) -> &'a [u8] {
+    if let [first, others @ ..] = parts
+        && (others.is_empty() || first.len() >= RECORD_BYTES)
+    {
+        return first.get(..RECORD_BYTES).unwrap_or(first);
+    }
+    let length = io::Write::write_vectored(&mut &mut *joined, parts).unwrap_or_default();
+    &joined[..length]
+}

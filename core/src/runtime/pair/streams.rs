@@ -1,0 +1,289 @@
+//! Maps the streams of one shared connection to the connections that the engine knows.
+
+use std::io;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use super::batch::Batch;
+use super::inflow::{Access, Inflow, TICK};
+use super::mux::{Mux, Sink, Source};
+use super::segment::{Hello, Segment, violation};
+use crate::limits;
+use crate::shared::buffers::Pool;
+use crate::shared::connections::{Connect, Mailbox};
+use seafoam_proto::unstable::{EngineExt, Route};
+use seafoam_proto::{Engine, SortedMap, StreamFailure, Time};
+
+pub(super) struct Streams<'a> {
+    pub(super) access: Access<'a>,
+    mailbox: &'a Arc<Mailbox>,
+    mux: Mux,
+    /// Instance id of this node.
+    own: u64,
+    /// The peer's hello.
+    pub(super) hello: Option<Hello>,
+    /// The route of the first stream.
+    pub(super) route: Option<Route>,
+    /// The engine's tokens by the ids of the streams, and the reverse.
+    tokens: SortedMap<u32, u64>,
+    ids: SortedMap<u64, u32>,
+    /// For how long each new stream has waited for the peer's response.
+    opening: SortedMap<u32, Duration>,
+    inflows: SortedMap<u32, Box<Inflow<'a>>>,
+    /// The streams whose inflows may be able to continue.
+    due: Vec<u32>,
+    /// Held while the connection is busy.
+    pub(super) pool: Option<Arc<Pool>>,
+}
+
+struct Frames<'a> {
+    engine: &'a mut Engine,
+    now: Time,
+    tokens: &'a SortedMap<u32, u64>,
+}
+
+impl Source for Frames<'_> {
+    fn take(&mut self, stream: u32, sink: Sink<'_>) {
+        if let Some(token) = self.tokens.get(&stream) {
+            self.engine.take_group_frames(*token, sink);
+        }
+    }
+
+    fn written(&mut self, stream: u32) {
+        if let Some(token) = self.tokens.get(&stream) {
+            self.engine.group_frames_written(self.now, *token);
+        }
+    }
+}
+
+impl<'a> Streams<'a> {
+    pub(super) const fn new(
+        access: Access<'a>,
+        mailbox: &'a Arc<Mailbox>,
+        mux: Mux,
+        own: u64,
+    ) -> Self {
+        Self {
+            access,
+            mailbox,
+            mux,
+            own,
+            hello: None,
+            route: None,
+            tokens: SortedMap::new(),
+            ids: SortedMap::new(),
+            opening: SortedMap::new(),
+            inflows: SortedMap::new(),
+            due: Vec::new(),
+            pool: None,
+        }
+    }
+
+    pub(super) const fn is_empty(&self) -> bool {
+        self.tokens.is_empty()
+    }
+
+    /// Returns whether [`tick`](Self::tick) has something to watch.
+    pub(super) fn has_deadlines(&self) -> bool {
+        !self.opening.is_empty() || self.inflows.values().any(|it| !it.is_held())
+    }
+
+    /// Returns whether no stream waits for anything.
+    pub(super) fn is_idle(&self) -> bool {
+        let engine = self.access.shared.engine.lock();
+        let is_idle = |token: &u64| {
+            engine.is_group_connection_idle(*token)
+                || engine.group_route(*token).is_some_and(|it| it.is_incoming)
+        };
+        self.inflows.is_empty() && self.tokens.values().all(is_idle)
+    }
+
+    /// Directs the engine's actions for a token to this connection. This happens under the engine's lock,
+    /// so that none is missed.
+    fn register(&self, engine: &Engine, token: u64) -> Option<Route> {
+        let route = engine.group_route(token).filter(|it| it.instance == self.mailbox.instance)?;
+        self.access.shared.groups.add_stream(token, self.mailbox, route.is_incoming);
+        Some(route)
+    }
+
+    fn add(&mut self, id: u32, token: u64, route: Route) {
+        self.route.get_or_insert(route);
+        self.tokens.insert(id, token);
+        self.ids.insert(token, id);
+    }
+
+    /// Opens a stream, unless the engine no longer wants it.
+    pub(super) fn open(&mut self, Connect { token, request, .. }: &Connect) -> io::Result<()> {
+        let Some(route) = self.access.feed(|engine, _| self.register(engine, *token))? else {
+            return Ok(());
+        };
+        let groups = &self.access.shared.groups;
+        let id = self.mux.open(request).inspect_err(|_| groups.remove(*token))?;
+        self.add(id, *token, route);
+        self.opening.insert(id, Duration::ZERO);
+        Ok(())
+    }
+
+    fn accept(&mut self, id: u32, request: &[u8]) -> io::Result<()> {
+        let accepted = self.access.feed(|engine, now| {
+            self.mailbox.note_use(now);
+            let (token, response) = engine.accept_group_connection(now, request)?;
+            let route = self.register(engine, token);
+            if route.is_none() {
+                engine.group_disconnected(now, token);
+            }
+            Some((token, response, route?))
+        })?;
+        match accepted {
+            Some((token, response, route)) => {
+                self.add(id, token, route);
+                self.mux.accept(id, &response);
+            }
+            None => self.mux.close(id),
+        }
+        Ok(())
+    }
+
+    fn end(&mut self, id: u32) {
+        let Some(token) = self.tokens.remove(&id) else { return };
+        self.ids.remove(&token);
+        self.inflows.remove(&id);
+        self.mux.close(id);
+        let shared = self.access.shared;
+        shared.groups.remove(token);
+        if self.opening.remove(&id).is_some() {
+            shared.feed(|engine, now| {
+                engine.group_connected(now, token, &Err(StreamFailure::Broken))
+            });
+        } else {
+            shared.feed(|engine, now| engine.group_disconnected(now, token));
+        }
+    }
+
+    pub(super) fn write(&mut self, token: u64) {
+        self.ids.get(&token).into_iter().for_each(|id| self.mux.wake(*id));
+    }
+
+    pub(super) fn read(&mut self, token: u64) {
+        if let Some(id) = self.ids.get(&token)
+            && let Some(inflow) = self.inflows.get_mut(id)
+        {
+            inflow.resume();
+            self.due.push(*id);
+        }
+    }
+
+    /// Returns whether the engine has closed the stream because the peer acknowledged nothing.
+    pub(super) fn close(&mut self, token: u64) -> bool {
+        let Some(&id) = self.ids.get(&token) else { return false };
+        self.end(id);
+        self.access.shared.engine.lock().has_group_stalled(token)
+    }
+
+    /// Handles received bytes. [`deliver`](Self::deliver) passes their frames on.
+    pub(super) fn receive(
+        &mut self,
+        context: &mut Context<'_>,
+        mut input: &[u8],
+    ) -> io::Result<()> {
+        while let Some(segment) = self.mux.receive(&mut input)? {
+            match segment {
+                Segment::Hello(hello)
+                    if (hello.from, hello.to) == (self.mailbox.instance, self.own) =>
+                {
+                    self.hello = Some(hello);
+                }
+                Segment::Hello(_) => return Err(violation("another process has responded")),
+                Segment::Open { stream, request } => self.accept(stream, &request)?,
+                Segment::Accept { stream, response } => {
+                    let Some(&token) = self.tokens.get(&stream) else { continue };
+                    let response = Ok(response);
+                    if !self
+                        .access
+                        .feed(|engine, now| engine.group_connected(now, token, &response))?
+                    {
+                        self.end(stream);
+                    }
+                    self.opening.remove(&stream);
+                }
+                Segment::Data { stream, bytes, rest } => {
+                    let Some(&token) = self.tokens.get(&stream) else { continue };
+                    let new = || Box::new(Inflow::new(self.access.shared, token));
+                    self.inflows.get_or_insert_with(stream, new).push(bytes, rest, &mut self.pool);
+                    if self.due.last() != Some(&stream) {
+                        self.due.push(stream);
+                    }
+                }
+                Segment::Credit { .. } => {}
+                Segment::Close { stream } => {
+                    self.deliver(context);
+                    self.end(stream);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Passes complete frames to the engine, and grants credit to the streams that can take more.
+    pub(super) fn deliver(&mut self, context: &mut Context<'_>) {
+        let mut due = std::mem::take(&mut self.due);
+        due.sort_unstable();
+        due.dedup();
+        due.retain(|&id| {
+            let Some(inflow) = self.inflows.get_mut(&id) else { return false };
+            match inflow.poll_deliver(context, &self.access, self.pool.as_ref()) {
+                Poll::Ready(Ok(())) => {
+                    if inflow.is_empty() {
+                        self.inflows.remove(&id);
+                    }
+                    self.mux.grant(id);
+                }
+                Poll::Ready(Err(error)) => {
+                    if error.kind() != io::ErrorKind::ConnectionAborted {
+                        self.access.shared.counters.streams_failed.one();
+                    }
+                    self.end(id);
+                }
+                Poll::Pending => {
+                    self.mux.throttle(id);
+                    return inflow.awaits_room();
+                }
+            }
+            false
+        });
+        self.due = due;
+    }
+
+    pub(super) fn has_output(&self) -> bool {
+        self.mux.has_output()
+    }
+
+    pub(super) fn fill(&mut self, batch: &mut Batch) -> io::Result<()> {
+        self.access.feed(|engine, now| {
+            self.mailbox.note_use(now);
+            self.mux.fill(batch, &mut Frames { engine, now, tokens: &self.tokens });
+        })
+    }
+
+    /// Ends the streams whose time is up. Returns whether one of them got no response to its opening.
+    pub(super) fn tick(&mut self) -> bool {
+        self.opening.values_mut().for_each(|waited| *waited += TICK);
+        let unanswered = self.opening.iter().filter(|(_, waited)| **waited >= limits::STREAM_TIME);
+        let mut late: Vec<_> = unanswered.map(|(id, _)| *id).collect();
+        let is_unanswered = !late.is_empty();
+        let inflows = self.inflows.iter_mut();
+        late.extend(inflows.filter_map(|(id, it)| it.tick(&self.access).is_err().then_some(*id)));
+        for id in late {
+            self.access.shared.counters.streams_failed.one();
+            self.end(id);
+        }
+        is_unanswered
+    }
+
+    /// Reports the end of all streams to the engine.
+    pub(super) fn end_all(&mut self) {
+        let all: Vec<_> = self.tokens.keys().rev().copied().collect();
+        all.into_iter().for_each(|id| self.end(id));
+    }
+}
