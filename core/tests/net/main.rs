@@ -38,6 +38,7 @@ mod machine;
 mod membership;
 mod messages;
 mod multicast;
+mod pairs;
 mod sealed;
 mod seeds;
 mod serve;

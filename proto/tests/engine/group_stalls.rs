@@ -148,3 +148,24 @@ fn a_pause_of_either_process_is_no_stall() {
     sender.run(5000);
     assert_eq!(sender.times(), [0; 0]);
 }
+
+#[test]
+fn the_checks_of_an_idle_connection_resume_with_its_next_frame() {
+    for has_moved in [false, true] {
+        let mut sender = Sender::new(2000);
+        sender.receive(GroupFrameKind::Ack, 1);
+        sender.run(1000);
+        if has_moved {
+            sender.bench.engine.move_to(sender.bench.now, "127.0.0.9:1000".parse().unwrap());
+        }
+        sender.run(10_000);
+        let (token, bench) = (sender.connection, &mut sender.bench);
+        assert!(bench.engine.group_route(token).is_some(), "no check has run");
+        let group = bench.engine.joined_group("chat").unwrap();
+        bench.engine.post_to_group(bench.now, group, &[vec![0; 2000].into()]).unwrap();
+        sender.run(if has_moved { 0 } else { 3450 });
+        sender.bench.wait(Duration::from_millis(50));
+        assert_eq!(sender.bench.engine.group_route(token), None);
+        assert_eq!(sender.bench.engine.has_group_stalled(token), !has_moved);
+    }
+}
