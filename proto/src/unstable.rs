@@ -13,6 +13,7 @@ pub use crate::arbiter::store::{Record, RecordWrite, Snapshot, StoreRequest, Sto
 pub use crate::arbiter::trouble::ArbiterTrouble;
 pub use crate::election::report::{Obstacle, OtherList, VoterReport, VoterStatus};
 pub use crate::election::vote_state::VoteState;
+pub use crate::engine::exit_marks::ExitMark;
 pub use crate::engine::routes::{LocalEnd, Route};
 pub use crate::groups::{SubjectCall, SubjectMessage};
 pub use crate::machine::{LockHost, LockSockets};
@@ -99,6 +100,9 @@ engine_ext! {
         fn set_unreached_seeds(now: Time, reason: Option<Arc<str>>);
         fn take_has_sent() -> bool;
         fn set_name_doubt(now: Time, reason: Option<Arc<str>>);
+        fn enable_exit_marks() -> ExitMark;
+        fn poll_exit_mark() -> Option<ExitMark>;
+        fn handle_exit_mark(now: Time, mark: ExitMark, exists: bool);
         fn survey_voters(now: Time);
         fn share_voter_port(now: Time);
         fn request_voter_change(now: Time, change: &VoterChange) -> Result<u64>;

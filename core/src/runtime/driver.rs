@@ -10,10 +10,11 @@ use std::sync::atomic::Ordering;
 use std::task::Poll;
 use std::time::Duration;
 
-use seafoam_os::{Alarm, Datagrams, Inbox, TIMER_DELAY, is_truncated};
+use seafoam_os::{Alarm, Datagrams, Inbox, NamedSocket, TIMER_DELAY, is_truncated};
 use tokio::sync::futures::Notified;
 
 use super::dial::Dialer;
+use super::exit_marks;
 use super::follow::Follower;
 use super::multicast::Multicast;
 use super::pair::Pairs;
@@ -78,6 +79,7 @@ pub(super) struct Driver {
     pub(super) watches: Arc<WatchConnections>,
     watch_out: Vec<WatchAction>,
     pub(super) pairs: Arc<Pairs>,
+    _exit_mark: Option<NamedSocket>,
 }
 
 /// The UDP socket of a node, and the alarm for its timers.
@@ -99,6 +101,7 @@ impl Driver {
     ) -> Self {
         Self {
             pairs: Pairs::new(&shared, &dialer),
+            _exit_mark: exit_marks::take(&shared),
             shared,
             udp,
             scope,
@@ -155,6 +158,7 @@ impl Driver {
             }
             self.follow_host(now);
             if self.shared.outbox.is_open() || self.shared.engine.lock().has_transmits() {
+                exit_marks::check(&self.shared);
                 self.turn(|_, _| ()); // sends the messages and packets of the program's commands
             }
             for connect in self.shared.groups.take_connects() {

@@ -7,6 +7,7 @@ mod claims;
 mod custodian;
 mod dial;
 mod driver;
+mod exit_marks;
 mod files;
 mod follow;
 mod hosts;

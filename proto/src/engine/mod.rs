@@ -11,6 +11,7 @@ mod blocked_udp;
 mod components;
 mod datacenters;
 mod discovery;
+pub(crate) mod exit_marks;
 mod flap_damping;
 mod forget;
 mod full_table;
@@ -117,6 +118,7 @@ pub struct Engine {
     heartbeats: Heartbeats,
     tcp_probes: TcpProbes,
     watch_connections: WatchConnections,
+    exit_marks: exit_marks::ExitMarks,
     links: LinkMonitor,
     gossip: Gossip,
     join_wave: JoinWave,
@@ -206,6 +208,7 @@ impl Engine {
             heartbeats: Heartbeats::default(),
             tcp_probes: TcpProbes::default(),
             watch_connections: WatchConnections::default(),
+            exit_marks: exit_marks::ExitMarks::default(),
             links: LinkMonitor::default(),
             gossip: Gossip::default(),
             join_wave: JoinWave::default(),
@@ -415,6 +418,7 @@ impl Engine {
     pub fn has_transmits(&self) -> bool {
         !self.ctx.transmits.is_empty()
             || self.watch_connections.has_actions()
+            || self.exit_marks.has_checks()
             || self.channel.as_ref().is_some_and(|channel| channel.has_out())
     }
 

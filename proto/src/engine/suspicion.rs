@@ -401,6 +401,7 @@ impl Engine {
             return;
         }
         self.ctx.members.update(id, |member| member.incarnation = incarnation);
+        self.exit_marks.recheck(id);
         self.learn_suspicion(now, id, record.witnesses, record.source);
         if !self.monitors(id) {
             self.claim_death(id); // its own datacenter has the word
@@ -511,7 +512,7 @@ impl Engine {
         longest * self.ctx.members.healthy().max(2).ilog2()
     }
 
-    fn declare_dead(&mut self, now: Time, id: MemberId) {
+    pub(super) fn declare_dead(&mut self, now: Time, id: MemberId) {
         let Some(member) = self.ctx.members.existing(id) else {
             return;
         };

@@ -136,6 +136,7 @@ impl Engine {
 
     /// Starts an ordinary probe whose TCP probe comes early. If one is in progress, it gets that.
     fn probe_after_loss(&mut self, now: Time, peer: Peer) {
+        self.exit_marks.recheck(peer.id);
         self.probe(now, peer.id, ProbeKind::Periodic);
         let is_it = |it: &Probe| it.kind == ProbeKind::Periodic && it.short_id == peer.short_id;
         for sequence in self.probing.waiting.keys_of(is_it) {
@@ -151,6 +152,7 @@ impl Engine {
     pub(super) fn early_ping_timer(&mut self, now: Time, sequence: u32) {
         let Some(probe) = self.probing.waiting.get(sequence).copied() else { return };
         let Some(id) = probe.target else { return };
+        self.exit_marks.recheck(id); // the kernel closes the sockets of a process one by one
         self.send_ping(now, sequence, &probe);
         self.ctx.timers.arm(now + self.early_step(id), Timer::EarlyTcpProbe(sequence));
     }

@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use crate::support::{Bench, me, member};
+use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::wire::{
     Carrier, FrameWriter, Identity, MemberRecord, Message, Packet, Record, Status,
 };
-use seafoam_proto::{WatchAction, WatchEnd, hash};
+use seafoam_proto::{NodeStatus, WatchAction, WatchEnd, hash};
 
 fn own_identity() -> Identity {
     let me = me();
@@ -23,6 +24,7 @@ fn bench() -> (Bench, [MemberRecord; 2]) {
     members.sort_by_key(|member| own.wrapping_sub(hash::ring_position(&member.identity)));
     let mut bench = Bench::new();
     bench.engine.enable_watch_connections();
+    bench.engine.enable_exit_marks();
     members.iter().for_each(|member| bench.meet(member));
     (bench, members)
 }
@@ -107,4 +109,56 @@ fn a_node_connects_only_to_a_member_that_has_agreed() {
         let connections = std::iter::from_fn(|| bench.engine.poll_watch()).count();
         assert_eq!((connections, requests > 1), (usize::from(agrees), !agrees));
     }
+}
+
+/// Responds to all checks of exit marks, and returns their number.
+fn find_marks(bench: &mut Bench, exists: bool) -> usize {
+    let marks: Vec<_> = std::iter::from_fn(|| bench.engine.poll_exit_mark()).collect();
+    marks.iter().for_each(|mark| bench.engine.handle_exit_mark(bench.now, *mark, exists));
+    bench.drain();
+    marks.len()
+}
+
+#[test]
+fn only_a_mark_that_was_seen_and_is_gone_proves_an_exit() {
+    for (before, after) in [(true, false), (true, true), (false, false)] {
+        for is_watcher in [true, false] {
+            let (mut bench, [near, far]) = bench();
+            assert_eq!(find_marks(&mut bench, before), 2);
+            if is_watcher {
+                let token = accept(&mut bench, &near).unwrap();
+                bench.engine.handle_watch_end(bench.now, token, WatchEnd::Lost);
+            } else {
+                let dead = Record::Member(MemberRecord { status: Status::Dead, ..near.clone() });
+                let gossip = Message::Gossip { from: far.identity.short_id() };
+                bench.hear(&far.address.to_string(), &gossip, &[dead]);
+            }
+            find_marks(&mut bench, after);
+            assert_eq!(bench.nodes[&*near.identity.name] == NodeStatus::Dead, before && !after);
+            assert_eq!(bench.nodes[&*far.identity.name], NodeStatus::Alive);
+        }
+    }
+}
+
+#[test]
+fn the_mark_of_a_member_that_leaves_is_not_checked() {
+    let (mut bench, [near, _]) = bench();
+    find_marks(&mut bench, true);
+    let token = accept(&mut bench, &near).unwrap();
+    bench.engine.handle_watch_end(bench.now, token, WatchEnd::Declined);
+    assert_eq!(find_marks(&mut bench, false), 0);
+}
+
+#[test]
+fn the_mark_of_an_earlier_process_proves_nothing_about_its_successor() {
+    let (mut bench, [near, _]) = bench();
+    find_marks(&mut bench, true);
+    let token = accept(&mut bench, &near).unwrap();
+    bench.engine.handle_watch_end(bench.now, token, WatchEnd::Lost);
+    let mark = bench.engine.poll_exit_mark().unwrap();
+    let identity = Identity::new(&near.identity.name, 950, 6).unwrap();
+    bench.meet(&MemberRecord { identity, ..near.clone() });
+    bench.engine.handle_exit_mark(bench.now, mark, false);
+    assert_eq!(find_marks(&mut bench, false), 1);
+    assert_eq!(bench.nodes[&*near.identity.name], NodeStatus::Alive);
 }

@@ -1,0 +1,22 @@
+//! The local sockets by which members on one host see that a process has exited
+//! (docs/internals/protocol.md, "Exit marks").
+
+use seafoam_os::{HAS_NAMED_SOCKETS, NamedSocket};
+use seafoam_proto::unstable::EngineExt;
+
+use crate::shared::Shared;
+
+/// Takes the mark of this node. Without one, its exit is detected as on another host.
+pub(super) fn take(shared: &Shared) -> Option<NamedSocket> {
+    let mark = HAS_NAMED_SOCKETS.then(|| shared.engine.lock().enable_exit_marks())?;
+    NamedSocket::mark(&mark.name()).ok()
+}
+
+/// Looks for the marks that the engine asks for.
+pub(super) fn check(shared: &Shared) {
+    for mark in std::iter::from_fn(|| shared.engine.lock().poll_exit_mark()) {
+        if let Ok(exists) = NamedSocket::is_listening(&mark.name()) {
+            shared.feed(|engine, now| engine.handle_exit_mark(now, mark, exists));
+        }
+    }
+}

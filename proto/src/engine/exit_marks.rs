@@ -1,0 +1,125 @@
+//! Exit marks: the kernel's proof that a member on the same host has exited.
+//!
+//! Each node holds a name that the kernel frees with its process. If this node has seen the mark of an
+//! instance and no longer finds it, that instance cannot refute a suspicion. No firewall, proxy or pause
+//! removes a mark.
+//!
+//! A member that leaves also gives up its mark, possibly before its LEFT arrives. So the mark is checked
+//! only after a lost watch connection or a DEAD record, neither of which follows from a leave.
+
+use std::collections::BTreeSet;
+
+use super::Engine;
+use crate::api::validity::Hint;
+use crate::members::{Member, MemberId, SELF};
+use crate::sorted::SortedMap;
+use crate::time::Time;
+use crate::wire::Evidence;
+
+/// A mark that the driver must look for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct ExitMark {
+    member: MemberId,
+    instance: u64,
+    number: u64,
+    was_seen: bool,
+}
+
+impl ExitMark {
+    /// Returns the name of the local socket.
+    #[must_use]
+    pub fn name(&self) -> String {
+        format!("seafoam-node-{:016x}", self.number)
+    }
+}
+
+#[derive(Default)]
+pub(super) struct ExitMarks {
+    is_enabled: bool,
+    /// The marks of the healthy members that may be on this host.
+    known: SortedMap<MemberId, ExitMark>,
+    due: BTreeSet<MemberId>,
+}
+
+impl ExitMarks {
+    pub(super) fn has_checks(&self) -> bool {
+        !self.due.is_empty()
+    }
+
+    /// Looks for the mark of a member again, if it was there.
+    pub(super) fn recheck(&mut self, id: MemberId) {
+        self.due.extend(self.known.get(&id).filter(|it| it.was_seen).map(|_| id));
+    }
+}
+
+impl Engine {
+    /// Returns the mark of this node. The driver takes it before the first packet and keeps it until after
+    /// the last one.
+    pub(crate) fn enable_exit_marks(&mut self) -> ExitMark {
+        self.exit_marks.is_enabled = true;
+        self.exit_mark(SELF, self.local_end().instance)
+    }
+
+    /// With a key, other users of the host cannot compute the mark of a member that runs elsewhere.
+    fn exit_mark(&self, member: MemberId, instance: u64) -> ExitMark {
+        let secret =
+            self.ring().first().map(|key| key.derive(&format!("seafoam mark 1 {instance}")));
+        let number =
+            secret.and_then(|it| it.first_chunk().copied()).map_or(instance, u64::from_be_bytes);
+        ExitMark { member, instance, number, was_seen: false }
+    }
+
+    /// Looks for the mark of a new member with an address of this host.
+    pub(super) fn follow_exit_mark(&mut self, id: MemberId) {
+        if !self.exit_marks.is_enabled || id == SELF {
+            return;
+        }
+        let own = self.ctx.members.get(SELF).map(|me| me.address().ip());
+        let is_local =
+            |it: &Member| it.address().ip().is_loopback() || Some(it.address().ip()) == own;
+        let member = self.ctx.members.get(id).filter(|it| it.is_healthy() && is_local(it));
+        let Some(instance) = member.map(|it| it.identity.instance) else {
+            self.exit_marks.known.remove(&id);
+            return;
+        };
+        if self.exit_marks.known.get(&id).is_none_or(|it| it.instance != instance) {
+            self.exit_marks.known.insert(id, self.exit_mark(id, instance));
+            self.exit_marks.due.insert(id);
+        }
+    }
+
+    /// Returns the next mark to look for. [`has_transmits`](Self::has_transmits) is true while there is one.
+    pub(crate) fn poll_exit_mark(&mut self) -> Option<ExitMark> {
+        let ExitMarks { known, due, .. } = &mut self.exit_marks;
+        std::iter::from_fn(|| due.pop_first()).find_map(|id| known.get(&id).copied())
+    }
+
+    /// Handles the kernel's response. The driver reports nothing if the kernel has returned an error.
+    pub(crate) fn handle_exit_mark(&mut self, now: Time, mark: ExitMark, exists: bool) {
+        let id = mark.member;
+        let Some(known) = self.exit_marks.known.get_mut(&id).filter(|it| **it == mark) else {
+            return;
+        };
+        known.was_seen = exists;
+        let is_healthy = |engine: &Self| {
+            engine
+                .ctx
+                .members
+                .get(id)
+                .is_some_and(|it| it.is_healthy() && it.identity.instance == mark.instance)
+        };
+        if exists || !mark.was_seen || self.leaving.is_some() || !is_healthy(self) {
+            return;
+        }
+        // Members on other hosts count this node as a witness.
+        self.suspect(now, id, Evidence::Gone);
+        self.ctx.members.update(id, |member| {
+            if let Some(report) = &mut member.fault_state().report {
+                (report.own_failed, report.own_hint) = (true, Hint::Gone);
+            }
+        });
+        if is_healthy(self) {
+            self.declare_dead(now, id);
+        }
+    }
+}
