@@ -103,6 +103,7 @@ engine_ext! {
         fn enable_exit_marks() -> ExitMark;
         fn poll_exit_mark() -> Option<ExitMark>;
         fn handle_exit_mark(now: Time, mark: ExitMark, exists: bool);
+        fn offer_shared_connections();
         fn survey_voters(now: Time);
         fn share_voter_port(now: Time);
         fn request_voter_change(now: Time, change: &VoterChange) -> Result<u64>;

@@ -124,6 +124,7 @@ impl Launch {
         if resources.store.is_some() {
             engine.use_arbiter(Time::ZERO);
         }
+        engine.offer_shared_connections();
         engine.set_about(&describe(&settings, started));
         if engine.is_sealed() && aes::available().is_some() {
             engine.offer_aes();

@@ -31,6 +31,11 @@ pub struct Route {
 }
 
 impl Engine {
+    /// Tells the other members that the driver accepts shared connections. Call it before joining a group.
+    pub(crate) const fn offer_shared_connections(&mut self) {
+        self.ctx.roles.shares_connections = true;
+    }
+
     /// Returns how this node introduces itself on a shared connection.
     pub(crate) fn local_end(&self) -> LocalEnd {
         let instance = self.ctx.members.get(SELF).map_or(0, |me| me.identity.instance);
@@ -41,10 +46,11 @@ impl Engine {
     pub(crate) fn group_route(&self, token: u64) -> Option<Route> {
         let (channel, is_incoming) = self.groups.channel_of(ConnectionId(token))?;
         let address = |id| self.ctx.members.get(id).map(Member::address);
+        let tag = self.ctx.members.get(channel.peer().member)?.tags.groups();
         Some(Route {
             instance: channel.instance(),
             addresses: [address(SELF)?, address(channel.peer().member)?],
-            is_shared: channel.has_revision_2,
+            is_shared: channel.has_revision_2 && !tag.lacks_shared_connections,
             is_incoming,
         })
     }

@@ -72,6 +72,8 @@ pub(crate) struct RoleRecords {
     own: Arc<Roles>,
     others: SortedMap<MemberId, Source>,
     has_warned: bool,
+    /// Whether the driver of this node accepts shared connections.
+    pub(crate) shares_connections: bool,
 }
 
 impl RoleRecords {
@@ -121,7 +123,7 @@ impl Context {
             );
             self.log(LogLevel::Warn, text);
         }
-        Some(tag)
+        Some(if self.roles.shares_connections { tag.with_shared_connections() } else { tag })
     }
 
     /// Returns the response to a request for the roles of this node.

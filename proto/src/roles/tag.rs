@@ -12,6 +12,7 @@
 //! Readers ignore other characters there. The entry `~` ([`NEWER_FRAMES`]) says that the member
 //! understands the frames 8 to 10, and `&` ([`REVISION_2`]) that it understands all of version 0.2.0. The entry
 //! `#` ([`INCOMPLETE`]) says both, and that groups or marks are missing, because the value can have only 200 bytes.
+//! A member whose driver accepts shared connections writes `%` instead of `&`, and `$` instead of `#`.
 //!
 //! The digest is the sum of the scores of the keys with the empty name, modulo 2^24. The answer to
 //! a frame of kind 10 contains these scores, each as u64.
@@ -31,6 +32,11 @@ const REVISION_2: &str = "&";
 /// An entry of a member whose roles must be fetched. Earlier versions ignore it too.
 const INCOMPLETE: &str = "#";
 
+/// The forms of [`REVISION_2`] and [`INCOMPLETE`] for a driver that accepts shared connections. Those of
+/// applications that run the engine themselves do not.
+const REVISION_2_SHARED: &str = "%";
+const INCOMPLETE_SHARED: &str = "$";
+
 /// The tag of a member, decoded.
 #[derive(Debug, Default)]
 pub(crate) struct Tag {
@@ -39,20 +45,32 @@ pub(crate) struct Tag {
     pub(super) has_newer_frames: bool,
     pub(crate) has_revision_2: bool,
     pub(super) is_incomplete: bool,
+    /// Whether the member has revision 2, but needs a connection for each group.
+    pub(crate) lacks_shared_connections: bool,
 }
 
 impl Tag {
     pub(crate) fn parse(text: &str) -> Self {
         let has = |mark| text.split(' ').any(|entry| entry == mark);
-        let is_incomplete = has(INCOMPLETE);
+        let is_incomplete = has(INCOMPLETE) || has(INCOMPLETE_SHARED);
         let roles = Arc::new(text.rsplit(' ').filter_map(parse_entry).collect());
         Self {
             text: text.into(),
             roles,
             has_newer_frames: is_incomplete || has(NEWER_FRAMES),
-            has_revision_2: is_incomplete || has(REVISION_2),
+            has_revision_2: is_incomplete || has(REVISION_2) || has(REVISION_2_SHARED),
+            lacks_shared_connections: has(REVISION_2) || has(INCOMPLETE),
             is_incomplete,
         }
+    }
+
+    pub(super) fn with_shared_connections(&self) -> Self {
+        Self::parse(
+            &self
+                .text
+                .replace(REVISION_2, REVISION_2_SHARED)
+                .replace(INCOMPLETE, INCOMPLETE_SHARED),
+        )
     }
 
     /// Returns the tag for these roles. If not all groups fit, it has the first ones.
@@ -160,6 +178,17 @@ mod tests {
         assert!(tag.has_newer_frames && tag.has_revision_2 && !tag.is_incomplete);
         assert_eq!(Tag::parse("a!+*9999").roles.get("a").map(|role| role.weight), Some(0));
         assert!(Tag::of(&[]).text.is_empty() && Tag::parse("").roles.is_empty());
+    }
+
+    #[test]
+    fn the_marks_for_shared_connections_change_nothing_else() {
+        for count in [1, 100] {
+            let own = Tag::of(&named((0..count).map(|it| format!("g{it}")), Role::default()));
+            let shared = own.with_shared_connections();
+            assert!(own.lacks_shared_connections && !shared.lacks_shared_connections);
+            assert!(shared.has_revision_2 && shared.has_newer_frames);
+            assert_eq!((shared.roles, shared.is_incomplete), (own.roles, own.is_incomplete));
+        }
     }
 
     #[test]
