@@ -246,3 +246,15 @@ fn a_node_with_a_key_closes_connections_that_do_not_authenticate() {
         eventually("it is counted", || node.stats().unwrap().streams_failed == failed);
     }
 }
+
+#[test]
+fn a_busy_member_is_retried_and_not_blamed_for_a_wrong_key() {
+    let nodes = two(&configs()[1]);
+    let [sender, reader] = &groups(&nodes, 1)[0];
+    let slots = 0..seafoam::limits::GREETINGS_WAITING_PER_ADDRESS;
+    let _silent: Vec<_> = slots.map(|_| TcpStream::connect(address(&nodes[1])).unwrap()).collect();
+    sender.post(&MESSAGE).unwrap();
+    assert_eq!(next_message(reader), MESSAGE);
+    assert!(nodes[1].stats().unwrap().streams_refused > 0);
+    assert_eq!(nodes[0].stats().unwrap().dropped_forged, 0);
+}

@@ -25,7 +25,7 @@ use seafoam_proto::secure::{Key, KeyId, StreamError};
 use seafoam_proto::unstable::{EngineExt, LocalEnd};
 
 /// The first bytes of a shared connection. No greeting and no sequence of frames begins with them.
-pub(in crate::runtime) const MAGIC: [u8; 4] = *b"SFC2";
+pub(crate) const MAGIC: [u8; 4] = *b"SFC2";
 /// Length of the preface: [`MAGIC`], key id u16, cluster tag u32.
 const PREFACE_BYTES: usize = 10;
 /// Time for which a member waits for the connection that the chooser has preferred.
@@ -38,7 +38,7 @@ pub(super) fn replaces(offered: u64, current: Option<u64>) -> bool {
 }
 
 /// A connection during or after its handshake.
-pub(in crate::runtime) struct Opened {
+pub(crate) struct Opened {
     pub(super) socket: Socket,
     /// The plaintext that was read, from the hello on.
     pub(super) arrived: Vec<u8>,
@@ -78,7 +78,7 @@ impl Opened {
 }
 
 /// An authenticated connection that another member has opened.
-pub(in crate::runtime) struct Offer {
+pub(crate) struct Offer {
     pub(super) opened: Opened,
     pub(super) hello: Hello,
 }
@@ -142,6 +142,9 @@ impl Handshaker {
             [&MAGIC[..], &id.0.to_le_bytes(), &self.own.cluster_tag.to_le_bytes()].concat();
         let tls = key.map(|key| Tls::client(self.credential(shared, key)?, to.ip())).transpose()?;
         let mut opened = Opened::new(Socket::new(stream, to, tls, preface), &mut [])?;
+        if opened.socket.tls.is_some() {
+            opened.socket.await_response().await?; // TLS would report a rejection as a forgery
+        }
         while opened.socket.tls.as_ref().is_some_and(Tls::is_handshaking) {
             opened.exchange().await?;
         }

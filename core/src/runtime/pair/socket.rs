@@ -1,6 +1,7 @@
 //! A TCP connection, with or without TLS, that has no buffers while it is idle.
 
 use std::cell::Cell;
+use std::future::poll_fn;
 use std::io::{self, IoSlice};
 use std::net::{Shutdown, SocketAddr};
 use std::pin::Pin;
@@ -12,6 +13,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 
 use super::tls::{ENCRYPTED_BYTES, RECORD_BYTES, Reader, Tls};
+use crate::runtime::channel::await_response;
 
 /// Idle time after which the kernel probes a connection. The probes keep the state of firewalls alive.
 const KEEPALIVE: Duration = Duration::from_secs(30);
@@ -30,8 +32,8 @@ fn with_buffer<T>(work: impl FnOnce(&mut [u8]) -> T) -> T {
     outcome
 }
 
-/// The writing side. After an error it drops all bytes, and the reading side reports the end: the peer's
-/// last bytes may still be unread.
+/// The writing side. After an error it drops all bytes, and the reading side reports the end, because the
+/// peer's last bytes may still be unread.
 struct Output {
     stream: TcpStream,
     /// Bytes for which the kernel had no capacity.
@@ -85,6 +87,12 @@ impl Socket {
         let keepalive = TcpKeepalive::new().with_time(KEEPALIVE);
         let _ = SockRef::from(&stream).set_tcp_keepalive(&keepalive); // it also works without
         Self { output: Output { stream, unsent: preface }, peer, tls }
+    }
+
+    /// Waits for the first bytes of the peer, and fails with `ResourceBusy` if they are a rejection.
+    pub(super) async fn await_response(&mut self) -> io::Result<()> {
+        poll_fn(|context| self.poll_flush(context)).await;
+        await_response(&self.output.stream, Ok(())).await
     }
 
     /// Handles bytes that were read from the stream.
