@@ -40,12 +40,17 @@ impl Credential {
     pub(super) fn derive(key: Key, cluster_name: &str) -> Result<Self, Error> {
         let own = key_pair(&key, cluster_name)?;
         let expected = own.end_entity_cert()?.to_vec();
-        Self::new(key, own, expected)
+        Self::new(key, own, expected, provider())
     }
 
     /// `expected` is the public key that the other end must have.
-    pub(super) fn new(key: Key, own: CertifiedKey, expected: Vec<u8>) -> Result<Self, Error> {
-        let (own, provider) = (Arc::new(own), Arc::new(provider()));
+    pub(super) fn new(
+        key: Key,
+        own: CertifiedKey,
+        expected: Vec<u8>,
+        provider: CryptoProvider,
+    ) -> Result<Self, Error> {
+        let (own, provider) = (Arc::new(own), Arc::new(provider));
         let algorithms = provider.signature_verification_algorithms;
         let verifier = Arc::new(SameKey { expected: expected.into(), algorithms });
         let mut client = ClientConfig::builder_with_provider(Arc::clone(&provider))
@@ -75,7 +80,7 @@ pub(super) fn key_pair(key: &Key, cluster_name: &str) -> Result<CertifiedKey, Er
 }
 
 /// AES is chosen only if both processors have instructions for it.
-fn provider() -> CryptoProvider {
+pub(super) fn provider() -> CryptoProvider {
     let aes = aes::available().map(|_| TLS13_AES_256_GCM_SHA384);
     // The provider with post-quantum algorithms is a second large library, which needs CMake.
     #[allow(deprecated)]

@@ -5,10 +5,12 @@ use std::io;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
+use rustls::crypto::{CipherSuiteCommon, CryptoProvider};
 use rustls::sign::CertifiedKey;
+use rustls::{SupportedCipherSuite, Tls13CipherSuite};
 
 use super::batch::Batch;
-use super::credential::{Credential, key_pair};
+use super::credential::{Credential, key_pair, provider};
 use super::handshake::replaces;
 use super::mux::{Mux, Sink, Source};
 use super::segment::{Head, Hello, Kind, Segment};
@@ -296,6 +298,31 @@ fn a_record_is_accepted_once_and_only_on_its_connection() {
     }
 }
 
+/// With AES, rustls updates a key after 2^24 records. This test lowers that limit.
+#[test]
+fn each_cipher_continues_across_key_updates() {
+    for suite in provider().cipher_suites.iter().filter_map(SupportedCipherSuite::tls13) {
+        let common = CipherSuiteCommon { confidentiality_limit: 8, ..suite.common };
+        let suite =
+            SupportedCipherSuite::Tls13(Box::leak(Box::new(Tls13CipherSuite { common, ..*suite })));
+        let provider = CryptoProvider { cipher_suites: vec![suite], ..provider() };
+        let own = key_pair(&key(1), "reef").expect("a key pair");
+        let client = Credential::new(key(1), own.clone(), own.cert[0].to_vec(), provider);
+        let (mut client, mut server) =
+            handshake(client.expect("a credential"), member()).expect("the same key");
+        let (mut record, mut lengths) = (vec![0; ENCRYPTED_BYTES], BTreeSet::new());
+        for number in 0..=255 {
+            let is_response = number % 50 == 49;
+            let (from, to) =
+                if is_response { (&mut server, &mut client) } else { (&mut client, &mut server) };
+            let length = from.encrypt(&[number; 50], &mut record).expect("a record");
+            assert_eq!(pass(to, &record[..length]).expect("authentic"), (vec![], vec![number; 50]));
+            lengths.insert((is_response, length));
+        }
+        assert!(lengths.len() > 2, "some records have followed an update");
+    }
+}
+
 /// The strangers accept the member, so only the member's own checks can fail the handshake.
 #[test]
 fn both_ends_reject_a_peer_without_the_private_key() {
@@ -308,8 +335,10 @@ fn both_ends_reject_a_peer_without_the_private_key() {
         (pair(1, "bay"), false),
         (impostor, false),
     ] {
-        let peer =
-            || Credential::new(key(1), own.clone(), public[0].to_vec()).expect("a credential");
+        let peer = || {
+            Credential::new(key(1), own.clone(), public[0].to_vec(), provider())
+                .expect("a credential")
+        };
         for outcome in [handshake(peer(), member()), handshake(member(), peer())] {
             let expected = (!is_member).then_some(io::ErrorKind::PermissionDenied);
             assert_eq!(outcome.err().map(|error| error.kind()), expected);
