@@ -14,11 +14,27 @@ use super::aes;
 use crate::limits;
 use crate::log::logged;
 use crate::shared::Shared;
-use seafoam_proto::secure::{Greeting, StreamOpener, StreamSealer};
+use seafoam_proto::secure::{Greeting, HELLO_BYTES, StreamOpener, StreamSealer};
 use seafoam_proto::wire::SequenceEnd;
 
 /// Maximum number of bytes that are read from a connection at once.
 const CHUNK_BYTES: usize = 16 << 10;
+
+/// Bytes that a TCP probe sends: the beginning of a frame (docs/internals/wire.md, "Streams"). Some proxies
+/// connect to the process behind them only after they have received data.
+pub(super) const CHECK: [u8; 8] = [14, 0, 0, 0, 1, 0, 0, 0];
+
+/// Reads the first bytes of an encrypted connection. Returns `None` if the peer closed it without
+/// sending anything, or after a TCP probe.
+pub(super) async fn greeting_of(stream: &mut TcpStream) -> io::Result<Option<Greeting>> {
+    let mut bytes = Vec::with_capacity(HELLO_BYTES);
+    stream.take(HELLO_BYTES as u64).read_to_end(&mut bytes).await?;
+    if bytes.is_empty() || bytes == CHECK {
+        return Ok(None);
+    }
+    let bytes = bytes.try_into().map_err(|_| io::ErrorKind::UnexpectedEof)?;
+    Ok(Some(Greeting { bytes }))
+}
 
 /// Encryption state of one connection.
 pub(super) struct Seal {

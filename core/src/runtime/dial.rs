@@ -13,9 +13,8 @@ use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{sleep, timeout};
 
-use super::channel::{Channel, Seal, await_response};
+use super::channel::{CHECK, Channel, Seal, await_response, greeting_of};
 use super::idle::IdleConnections;
-use super::stream::{CHECK, greeting_of};
 use crate::limits;
 use crate::log::{LogLimiter, logged};
 use crate::shared::Shared;

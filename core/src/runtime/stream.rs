@@ -1,11 +1,9 @@
 //! TCP exchanges that other nodes start.
 
-use std::future::{Future, poll_fn};
+use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
-use std::pin::pin;
 use std::sync::Arc;
-use std::task::Poll;
 
 use seafoam_os::is_exhausted;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -13,10 +11,11 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-use super::channel::{Channel, Seal, reject_as_busy};
+use super::channel::{CHECK, Channel, Seal, greeting_of, reject_as_busy};
 use super::pair::{MAGIC, Pairs};
 use super::per_group;
 use super::slots::{Greetings, Slot, Slots};
+use super::task::first_of;
 use super::udp::{CloseOnFork, HeldPort};
 use super::watch::WatchConnections;
 use crate::limits::{
@@ -25,26 +24,9 @@ use crate::limits::{
 use crate::log::{LogLimiter, logged};
 use crate::shared::Shared;
 use crate::system::address::plain;
-use seafoam_proto::secure::{Greeting, HELLO_BYTES};
-
-/// Bytes that a TCP probe sends: the beginning of a frame (docs/internals/wire.md, "Streams"). Some proxies
-/// connect to the process behind them only after they have received data.
-pub(super) const CHECK: [u8; 8] = [14, 0, 0, 0, 1, 0, 0, 0];
 
 /// Maximum length of the first read from an unencrypted connection.
 const FIRST_READ_BYTES: usize = 2 << 10;
-
-/// Reads the first bytes of an encrypted connection. Returns `None` if the peer closed it without
-/// sending anything, or after a TCP probe.
-pub(super) async fn greeting_of(stream: &mut TcpStream) -> io::Result<Option<Greeting>> {
-    let mut bytes = Vec::with_capacity(HELLO_BYTES);
-    stream.take(HELLO_BYTES as u64).read_to_end(&mut bytes).await?;
-    if bytes.is_empty() || bytes == CHECK {
-        return Ok(None);
-    }
-    let bytes = bytes.try_into().map_err(|_| io::ErrorKind::UnexpectedEof)?;
-    Ok(Some(Greeting { bytes }))
-}
 
 /// Limits for the accepted connections of one cluster.
 struct ConnectionLimits {
@@ -316,20 +298,4 @@ async fn accept_sealed(
         channel.reject_as_busy();
     }
     Ok(accepted?.map(|(request, slot)| (channel, request, slot)))
-}
-
-/// Waits for `work`, or until `end` returns the reason to abort it.
-///
-/// This replaces Tokio's `select!`, whose macro crates would noticeably slow down the compilation
-/// of every program that uses seafoam.
-pub(super) async fn first_of<T>(
-    work: impl Future<Output = io::Result<T>>,
-    end: impl Future<Output = io::Error>,
-) -> io::Result<T> {
-    let (mut work, mut end) = (pin!(work), pin!(end));
-    poll_fn(|context| match work.as_mut().poll(context) {
-        Poll::Ready(done) => Poll::Ready(done),
-        Poll::Pending => end.as_mut().poll(context).map(Err),
-    })
-    .await
 }

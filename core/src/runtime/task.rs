@@ -1,7 +1,10 @@
 //! The tasks of a cluster on the engine thread.
 
-use std::future::Future;
+use std::future::{Future, poll_fn};
+use std::io;
+use std::pin::pin;
 use std::sync::Arc;
+use std::task::Poll;
 
 use crate::shared::{Shared, defect};
 use crate::system::executor::Task;
@@ -26,4 +29,20 @@ fn guarded(shared: &Arc<Shared>, task: Task) -> Task {
         let _guard = guard;
         task.await;
     }))
+}
+
+/// Waits for `work`, or until `end` returns the reason to abort it.
+///
+/// This replaces Tokio's `select!`, whose macro crates would noticeably slow down the compilation
+/// of every program that uses seafoam.
+pub(super) async fn first_of<T>(
+    work: impl Future<Output = io::Result<T>>,
+    end: impl Future<Output = io::Error>,
+) -> io::Result<T> {
+    let (mut work, mut end) = (pin!(work), pin!(end));
+    poll_fn(|context| match work.as_mut().poll(context) {
+        Poll::Ready(done) => Poll::Ready(done),
+        Poll::Pending => end.as_mut().poll(context).map(Err),
+    })
+    .await
 }

@@ -83,7 +83,7 @@ impl Pairs {
         let route = self.shared.engine.lock().group_route(connect.token);
         match route {
             Some(route) if route.is_shared => {
-                self.post(route.instance, Arrival::Connect(connect, route))
+                self.post(route.instance, Arrival::Connect(connect, route));
             }
             Some(_) => {
                 let (shared, dialer) = (Arc::clone(&self.shared), Arc::clone(&self.dialer));

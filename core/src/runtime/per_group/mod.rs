@@ -16,7 +16,7 @@ use tokio::time::timeout;
 
 use super::channel::{Channel, Parts};
 use super::dial::Dialer;
-use super::stream::first_of;
+use super::task::first_of;
 use crate::limits;
 use crate::shared::Shared;
 use crate::shared::connections::{Connect, Signals};
