@@ -46,6 +46,8 @@ struct State {
     deadline: Option<Instant>,
     /// Whether the timer checks the progress of the handlers.
     is_checking: bool,
+    /// Whether the loop over the events lets an event loop run between two handlers.
+    is_yielding: bool,
     has_timer: bool,
 }
 
@@ -115,6 +117,17 @@ impl Dispatcher<'_> {
         // If this fails, the sender's timeout applies.
         let _ = self.0.refuse(id, reason.unwrap_or("this program answers no requests"));
         self.update(|state| state.schedule.finish(id));
+    }
+
+    /// Reports that the loop over the events begins or ends a pause in which it lets the event loop run. Such a
+    /// pause must not look like a handler that awaits, because requests would then overtake synchronous handlers.
+    pub fn set_yielding(&self, is_yielding: bool) {
+        self.update(|state| {
+            state.is_yielding = is_yielding;
+            if !is_yielding && state.is_checking {
+                state.overdue.iter().for_each(|queue| queue.probe()); // a response during the pause does not count
+            }
+        });
     }
 
     /// Logs missed messages for an application that has no handler for them.
@@ -203,6 +216,7 @@ impl Serving {
             loops: 0,
             deadline: None,
             is_checking: false,
+            is_yielding: false,
             has_timer: false,
         };
         Self { state: Mutex::new(state), changed: Notify::new() }
@@ -295,7 +309,7 @@ impl Timer {
             };
             // A check counts only if the application has run since the last one. Otherwise a blocked
             // event loop or a garbage collection would change the order.
-            let has_run = !overdue.inner.lock().is_probed;
+            let has_run = !state.is_yielding && !overdue.inner.lock().is_probed;
             let pace = if has_run { state.schedule.check(&mut queue) } else { Pace::Slow };
             if pace != Pace::Quick {
                 overdue.probe();
