@@ -10,43 +10,21 @@ const cluster = await shared({ clusterName: 'shop' })
 const server = new WebSocketServer({ host: '127.0.0.1', port: Number(process.env.PORT ?? 8080) })
 
 const group = cluster.group('online')
-const own = new Map() // the user of each websocket of this process
-const others = new Map() // the users of each other process
-const ownUsers = () => JSON.stringify([...own.values()])
-
-function update(node, bytes) {
-  if (bytes) others.set(node.name, [...JSON.parse(bytes)])
-  else others.delete(node.name)
-  show()
+async function show() {
+  const users = new Set((await group.presence('users')).map(({ value }) => value.toString()))
+  for (const socket of server.clients) socket.send(JSON.stringify([...users].sort()))
 }
-
-function show() {
-  const users = [...new Set([...own.values(), ...[...others.values()].flat()])].sort()
-  for (const socket of own.keys()) socket.send(JSON.stringify(users))
-}
-
-function announce() {
-  show()
-  group.publish(ownUsers()).catch(console.error)
-}
+group.watchPresence('users')
+group.serve({ presence: show }, { ref: false })
 
 server.on('connection', (socket, request) => {
-  own.set(socket, request.url.slice(1))
-  socket.on('error', console.error).on('close', () => own.delete(socket) && announce())
-  announce()
+  const key = crypto.randomUUID() // a user can have several connections
+  group.announce('users', key, request.url.slice(1)).catch((error) => socket.close(1008, error.code))
+  socket.on('error', console.error).on('close', () => group.withdraw('users', key))
 })
-const handlers = {
-  message: update,
-  member: (node, joined) => (joined ? group.post(ownUsers(), { to: [node] }) : update(node, null)),
-  request: ownUsers,
-  lagged: async () => {
-    for await (const { node, bytes, error } of group.ask('')) if (!error) update(node, bytes)
-  },
-}
-group.serve(handlers, { ref: false })
 
 server.on('listening', () => console.log(`listens at ws://127.0.0.1:${server.address().port}`))
 process.once('SIGTERM', () => {
   server.close()
-  for (const socket of own.keys()) socket.close()
+  for (const socket of server.clients) socket.close()
 })

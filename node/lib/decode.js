@@ -15,7 +15,7 @@ const { constants, eventKinds, words } = require('./tables.js')
 const LITTLE = new Uint8Array(new Uint16Array([1]).buffer)[0] === 1
 const [LOW, HIGH] = LITTLE ? [0, 4] : [4, 0]
 
-const { BROADCAST, MESSAGE } = constants.EventKind
+const { BROADCAST, MESSAGE, PRESENCE, REQUEST, SUBJECT_MESSAGE } = constants.EventKind
 const statuses = words('NodeStatus')
 const ranks = words('NodeRank')
 const errorCodes = words('ErrorCode')
@@ -111,6 +111,13 @@ class Batch {
     const kind = this.i32(at)
     if (kind === BROADCAST) return readBroadcast(this, at)
     if (kind === MESSAGE) return { type: 'message', sender: this.node(at + 4), bytes: this.bytes(at + 32) }
+    if (kind === SUBJECT_MESSAGE) {
+      const subject = this.text(at + 24)
+      return { type: 'subject_message', sender: this.node(at + 4), subject, bytes: this.bytes(at + 32) }
+    }
+    if (kind === REQUEST)
+      return { type: 'request', sender: this.node(at + 4), id: this.u64(at + 8), bytes: this.bytes(at + 32) }
+    if (kind === PRESENCE) return readPresence(this, at)
     return eventKinds[kind] && readEvent(this, at, eventKinds[kind])
   }
 }
@@ -129,6 +136,13 @@ function readBroadcast(batch, at) {
   }
   const label = batch.u32(at + 28) === 0 ? `${batch.endpoint}:${index}` : batch.text(at + 24)
   return { type: 'broadcast', origin, index, label, bytes: batch.bytes(at + 32) }
+}
+
+/** Decodes a presence event, whose text has two lines. The value is a copy, because applications keep it. */
+function readPresence(batch, at) {
+  const [subject, key] = batch.text(at + 24).split('\n')
+  const value = Buffer.from(batch.bytes(at + 32))
+  return { type: 'presence', node: batch.node(at + 4), subject, key, value, joined: batch.i32(at + 16) !== 0 }
 }
 
 /**

@@ -25,6 +25,8 @@ const DONE = Object.freeze({ value: undefined, done: true })
  * run after each time slice.
  */
 class EventStream {
+  /** Optional. Gets true before the stream lets the event loop run, and false afterwards. */
+  onYield
   #native
   #batch = null
   /** Waiting readers, in the order of their calls. */
@@ -67,10 +69,7 @@ class EventStream {
   /** Returns the next event without a promise, or undefined if the reader must call `next`. */
   nextNow() {
     if (this.#readers.length > 0 || this.#finished) return undefined
-    if (this.#isTurnDue()) {
-      this.#unlooked = 0 // `next` looks again
-      return undefined
-    }
+    if (this.#isTurnDue()) return undefined
     const event = this.#take()
     if (event?.type === 'closed') this.#finish()
     return event
@@ -144,6 +143,8 @@ class EventStream {
 
   /** Returns whether the time slice is over, and determines when to read the clock again. */
   #isTurnDue() {
+    // A second look at the clock would take a slow reader for a fast one.
+    if (this.#looked - this.#since >= SLICE_MILLIS) return true
     this.#unlooked -= 1
     if (this.#unlooked > 0) return false
     const now = performance.now()
@@ -157,9 +158,11 @@ class EventStream {
   /** Lets the event loop run before the next event. */
   #afterTurn(signal) {
     this.#yielding = true
+    this.onYield?.(true)
     const promise = this.#enqueue(signal)
     setImmediate(() => {
       this.#yielding = false
+      this.onYield?.(false)
       if (this.#finished) return
       this.#arm()
       this.#serve()

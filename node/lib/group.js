@@ -2,18 +2,29 @@
 
 const args = require('./args.js')
 const { decodeNode, decodeNodes } = require('./decode.js')
-const { run } = require('./errors.js')
+const { SeafoamError, refused, run } = require('./errors.js')
 const { EventStream } = require('./events.js')
 const { onAbort, settle } = require('./loop.js')
 const { Outbox } = require('./outbox.js')
-const { Server } = require('./serve.js')
+const { Server, entryOf } = require('./serve.js')
 
 const READY_MILLIS = 30_000
 const ANSWER_MILLIS = 5_000
 /** Maximum time that the disposal of a group waits for `serve`. */
 const END_MILLIS = 10_000
 
-const HANDLERS = ['message', 'request', 'state', 'merge', 'work', 'member', 'lagged']
+const HANDLERS = [
+  'message',
+  'request',
+  'state',
+  'merge',
+  'work',
+  'member',
+  'lagged',
+  'subjectMessage',
+  'subjectRequest',
+  'presence',
+]
 
 /** This program's membership in a group. */
 class Group {
@@ -59,9 +70,9 @@ class Group {
     try {
       const bytes = args.bytes('payload', payload)
       if (options === undefined) return this.#outbox.publish(bytes, this.publish)
-      const { to, ...others } = args.options(options, ['to', 'timeoutMillis', 'signal'])
-      const names = to === undefined ? undefined : args.nodeNames('to', to)
-      return this.#outbox.publishNow(bytes, this.publish, { names, ...waitOptions(others) })
+      const { to, subject, ...others } = args.options(options, ['to', 'subject', 'timeoutMillis', 'signal'])
+      const names = receivers(to, subject)
+      return this.#outbox.publishNow(bytes, this.publish, { names, subject, ...waitOptions(others) })
     } catch (error) {
       return Promise.reject(error)
     }
@@ -69,10 +80,14 @@ class Group {
 
   post(payload, options) {
     const bytes = args.bytes('payload', payload)
-    const { to } = args.options(options, ['to'])
-    const names = to === undefined ? undefined : args.nodeNames('to', to)
+    const { to, subject } = args.options(options, ['to', 'subject'])
+    const names = receivers(to, subject)
     this.#outbox.pass()
-    run(this.post, () => (names === undefined ? this.#native.post(bytes) : this.#native.postTo(names, bytes)))
+    run(this.post, () => {
+      if (subject !== undefined) this.#native.postSubject(subject, bytes)
+      else if (names !== undefined) this.#native.postTo(names, bytes)
+      else this.#native.post(bytes)
+    })
   }
 
   async send(node, payload, options) {
@@ -99,6 +114,54 @@ class Group {
     const timeout = args.number('timeoutMillis', timeoutMillis ?? ANSWER_MILLIS)
     this.#outbox.pass()
     return answers(new EventStream(run(this.ask, () => this.#native.ask(bytes, timeout))))
+  }
+
+  async requestSubject(subject, payload, options) {
+    const bytes = args.bytes('payload', payload)
+    const { timeout = ANSWER_MILLIS, signal } = waitOptions(options)
+    const call = () => this.#native.requestSubject(args.text('subject', subject), bytes, timeout)
+    this.#outbox.pass()
+    return this.#settle(this.requestSubject, call, signal)
+  }
+
+  async subscribe(subject, options) {
+    const call = () => this.#native.subscribe(args.text('subject', subject))
+    await this.#settle(this.subscribe, call, signalOf(options))
+  }
+
+  async announce(subject, key, value = '', options = undefined) {
+    const bytes = args.bytes('value', value)
+    const call = () => this.#native.announce(args.text('subject', subject), args.text('key', key), bytes)
+    this.#outbox.pass()
+    await this.#settle(this.announce, call, signalOf(options))
+  }
+
+  async presence(subject, options) {
+    const signal = signalOf(options)
+    const events = run(this.presence, () => this.#native.presence(args.text('subject', subject)))
+    const entries = []
+    for await (const event of new EventStream(events, signal)) {
+      if (event.type === 'presence') entries.push(entryOf(event))
+      else if (event.error != null) throw new SeafoamError('closed', event.error)
+    }
+    return entries
+  }
+
+  unsubscribe(subject) {
+    run(this.unsubscribe, () => this.#native.unsubscribe(args.text('subject', subject)))
+  }
+
+  withdraw(subject, key) {
+    this.#outbox.pass()
+    run(this.withdraw, () => this.#native.withdraw(args.text('subject', subject), args.text('key', key)))
+  }
+
+  watchPresence(subject) {
+    run(this.watchPresence, () => this.#native.watchPresence(args.text('subject', subject)))
+  }
+
+  unwatchPresence(subject) {
+    run(this.unwatchPresence, () => this.#native.unwatchPresence(args.text('subject', subject)))
   }
 
   reply(id, payload) {
@@ -183,6 +246,11 @@ class Group {
     given?.throwIfAborted()
   }
 
+  /** For the integrations, which can belong to another copy of this package. */
+  [Symbol.for('seafoam.includeOlderMembers')]() {
+    run(undefined, () => this.#native.includeOlderMembers())
+  }
+
   /** Declares that the work on exclusive keys has stopped as soon as no loop reads the events any more. */
   static skipIfIdle(group) {
     group.#isEnding = true
@@ -204,12 +272,22 @@ class Group {
   }
 }
 
+/** Checks the options that choose the receivers of a message, and returns the names in `to`. */
+function receivers(to, subject) {
+  if (subject === undefined) return to === undefined ? undefined : args.nodeNames('to', to)
+  args.text('subject', subject)
+  if (to !== undefined) throw refused('subject', subject, 'no value if `to` has one')
+  return undefined
+}
+
 /** Returns the options of a call that waits for members only if it has a timeout. */
 function waitOptions(options) {
   const { timeoutMillis, signal } = args.options(options, ['timeoutMillis', 'signal'])
   const timeout = timeoutMillis === undefined ? undefined : args.number('timeoutMillis', timeoutMillis)
   return { timeout, signal: args.signal(signal) }
 }
+
+const signalOf = (options) => args.signal(args.options(options, ['signal']).signal)
 
 /** Yields the answers of a request, without the event that ends them. */
 async function* answers(stream) {

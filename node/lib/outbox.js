@@ -42,13 +42,14 @@ class Outbox {
     return batch.receipt.then((receipt) => receiptOf(receipt, batch.count - 1 - index))
   }
 
-  /** Publishes a message by itself, after the collected ones. `names` limits it to some members. */
-  async publishNow(bytes, from, { names, timeout, signal } = {}) {
+  /** Publishes a message by itself, after the collected ones. `names` or `subject` limits it to some members. */
+  async publishNow(bytes, from, { names, subject, timeout, signal } = {}) {
     this.pass()
-    const call = () =>
-      names === undefined
-        ? this.#native.publish(bytes, timeout)
-        : this.#native.publishTo(names, bytes, timeout)
+    const call = () => {
+      if (subject !== undefined) return this.#native.publishSubject(subject, bytes, timeout)
+      if (names !== undefined) return this.#native.publishTo(names, bytes, timeout)
+      return this.#native.publish(bytes, timeout)
+    }
     return receiptOf(await this.#send(call, callSite(from), signal), 0)
   }
 

@@ -8,6 +8,9 @@ const { EventStream } = require('./events.js')
 const { log } = require('./log.js')
 const { passAll } = require('./outbox.js')
 
+const isRequest = ({ type }) => type === 'request' || type === 'subject_request'
+const entryOf = ({ node, subject, key, value }) => ({ node, subject, key, value })
+
 class Server {
   #native
   #handlers
@@ -24,12 +27,13 @@ class Server {
   /** Serves until the group has ended and all requests have a response. */
   async run(events, stopOnError) {
     let failure
+    events.onYield = (isYielding) => this.#native.setYielding(isYielding)
     this.#handleAll(events, stopOnError)
       .catch((error) => {
         failure = { error }
       })
       .then(() => this.#end(() => this.#native.end(failure !== undefined)))
-    for await (const event of this.#overdue) if (event.type === 'request') this.#start(event)
+    for await (const event of this.#overdue) if (isRequest(event)) this.#start(event)
     this.#isOver = true
     if (failure !== undefined) throw failure.error
   }
@@ -46,7 +50,7 @@ class Server {
   }
 
   async #handleAll(events, stopOnError) {
-    const { message } = this.#handlers
+    const { message, subjectMessage } = this.#handlers
     while (!this.#isOver) {
       const event = events.nextNow() ?? (await events.next()).value
       if (event === undefined) return
@@ -56,7 +60,10 @@ class Server {
         if (event.type === 'message') {
           const done = message?.(event.sender, event.bytes)
           if (typeof done?.then === 'function') await done // `await` alone would cost as much as the event
-        } else if (event.type === 'request') this.#start(event)
+        } else if (event.type === 'subject_message') {
+          const done = subjectMessage?.(event.sender, event.subject, event.bytes)
+          if (typeof done?.then === 'function') await done
+        } else if (isRequest(event)) this.#start(event)
         else await this.#handle(event)
       } catch (error) {
         this.#report(event, error)
@@ -66,23 +73,33 @@ class Server {
   }
 
   async #handle(event) {
-    const { request, state, merge, work, member, lagged } = this.#handlers
-    if (event.type === 'request') {
-      if (request === undefined) this.#native.reject(event.id)
-      else this.#respond(event, await request(event.sender, event.bytes))
-    } else if (event.type === 'state') {
+    const { state, merge, work, member, lagged, presence } = this.#handlers
+    if (event.type === 'state') {
       if (event.node !== null) await merge?.(event.node, event.bytes)
       this.#respond(event, event.wanted ? ((await state?.()) ?? '') : '')
     } else if (event.type === 'work') {
       await work?.(event.added, event.removed)
       this.#respond(event, '')
     } else if (event.type === 'member') await member?.(event.node, event.joined)
+    else if (event.type === 'presence') await presence?.(entryOf(event), event.joined)
     else if (event.type === 'lagged')
       await (lagged ? lagged(event.missed) : this.#native.warnOfLag(event.missed))
   }
 
-  #start(request) {
-    this.#handle(request).catch((error) => this.#report(request, error))
+  /** Calls the handler of a request. A response that is no promise is sent immediately. */
+  #start(event) {
+    const { sender, subject, bytes } = event
+    const handler = subject === undefined ? this.#handlers.request : this.#handlers.subjectRequest
+    if (handler === undefined) return this.#native.reject(event.id)
+    try {
+      const response = subject === undefined ? handler(sender, bytes) : handler(sender, subject, bytes)
+      if (typeof response?.then !== 'function') return this.#respond(event, response)
+      Promise.resolve(response)
+        .then((payload) => this.#respond(event, payload))
+        .catch((error) => this.#report(event, error))
+    } catch (error) {
+      this.#report(event, error)
+    }
   }
 
   #respond({ id }, payload) {
@@ -95,4 +112,4 @@ class Server {
   }
 }
 
-module.exports = { Server }
+module.exports = { Server, entryOf }

@@ -209,5 +209,19 @@ fn group_samples(node: &Arc<Node>) -> Vec<GroupEvent> {
             bytes: Arc::from(&b"all"[..]),
         },
         GroupEvent::Work { id: 7, added: ["one".into()].into(), removed: ["two".into()].into() },
+        GroupEvent::SubjectMessage { sender: node(), subject: "a.b".into(), bytes: [1].into() },
+        GroupEvent::SubjectRequest {
+            sender: node(),
+            id: 8,
+            subject: "a.b".into(),
+            bytes: [2].into(),
+        },
+        GroupEvent::Presence {
+            node: node(),
+            subject: "a.b".into(),
+            key: "ada".into(),
+            value: [3].into(),
+            joined: true,
+        },
     ]
 }

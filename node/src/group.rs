@@ -62,6 +62,11 @@ impl NativeGroup {
     }
 
     #[napi]
+    pub fn set_yielding(&self, is_yielding: bool) {
+        self.group.dispatcher().set_yielding(is_yielding);
+    }
+
+    #[napi]
     pub fn cancel(&self) {
         self.group.dispatcher().cancel();
     }
@@ -176,6 +181,84 @@ impl NativeGroup {
             let timeout = parse::millis("timeoutMillis", timeout)?;
             Ok(NativePending::answer(self.group.request(&name, bytes, timeout), &self.bell))
         })
+    }
+
+    #[napi]
+    pub fn publish_subject(
+        &self,
+        subject: String,
+        bytes: &[u8],
+        timeout: Option<f64>,
+    ) -> Result<NativePending, Failure> {
+        guard(|| {
+            let timeout = timeout.map(|it| parse::millis("timeoutMillis", it)).transpose()?;
+            let receipt = self.group.publish_subject(&subject, bytes, timeout);
+            Ok(NativePending::receipt(receipt, &self.bell))
+        })
+    }
+
+    #[napi]
+    pub fn post_subject(&self, subject: String, bytes: &[u8]) -> Result<(), Failure> {
+        guard(|| self.group.post_subject(&subject, bytes))
+    }
+
+    #[napi]
+    pub fn request_subject(
+        &self,
+        subject: String,
+        bytes: &[u8],
+        timeout: f64,
+    ) -> Result<NativePending, Failure> {
+        guard(|| {
+            let timeout = parse::millis("timeoutMillis", timeout)?;
+            let response = self.group.request_subject(&subject, bytes, timeout);
+            Ok(NativePending::answer(response, &self.bell))
+        })
+    }
+
+    #[napi]
+    pub fn subscribe(&self, subject: String) -> Result<NativePending, Failure> {
+        guard(|| Ok(NativePending::done(self.group.subscribe(&subject), &self.bell)))
+    }
+
+    #[napi]
+    pub fn announce(
+        &self,
+        subject: String,
+        key: String,
+        value: &[u8],
+    ) -> Result<NativePending, Failure> {
+        guard(|| Ok(NativePending::done(self.group.announce(&subject, &key, value), &self.bell)))
+    }
+
+    #[napi]
+    pub fn presence(&self, subject: String) -> Result<NativeEvents, Failure> {
+        guard(|| Ok(NativeEvents::new(self.group.presence_events(&subject)?, &self.bell)))
+    }
+
+    #[napi]
+    pub fn unsubscribe(&self, subject: String) -> Result<(), Failure> {
+        guard(|| self.group.unsubscribe(&subject))
+    }
+
+    #[napi]
+    pub fn withdraw(&self, subject: String, key: String) -> Result<(), Failure> {
+        guard(|| self.group.withdraw(&subject, &key))
+    }
+
+    #[napi]
+    pub fn watch_presence(&self, subject: String) -> Result<(), Failure> {
+        guard(|| self.group.watch_presence(&subject))
+    }
+
+    #[napi]
+    pub fn unwatch_presence(&self, subject: String) -> Result<(), Failure> {
+        guard(|| self.group.unwatch_presence(&subject))
+    }
+
+    #[napi]
+    pub fn include_older_members(&self) -> Result<(), Failure> {
+        guard(|| self.group.include_older_members())
     }
 
     #[napi]

@@ -1,11 +1,12 @@
 // Groups: ordered messages, requests, shared state and shared work.
 
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { test } from 'node:test'
 
 import { Cluster } from 'seafoam'
 
-import { cluster, first, freshName, LONG, local, within } from './helpers.mjs'
+import { cluster, first, freshName, LONG, local, until, within } from './helpers.mjs'
 
 const timeoutMillis = LONG
 const nameOf = (node) => node.localNode().name
@@ -182,4 +183,51 @@ test('without a number, only the ready of a group times out', async (t) => {
   const [one] = await cluster(t, 1, { multicastEnabled: true, heartbeatMillis: 60_000 })
   await one.ready({ timeoutMillis: 0 })
   await assert.rejects(one.group('chat').ready({ timeoutMillis: 0 }), { code: 'timeout' })
+})
+
+test('serve calls the handlers of subjects and presence, and a request overtakes them', async (t) => {
+  const [[node], [one, other]] = await joined(t, 2, 'chat')
+  const [seen, gate] = [[], new EventTarget()]
+  const opened = once(gate, 'open')
+  const echo = (sender, subject, bytes) =>
+    `${sender.name} ${subject} ${bytes.length > 0 ? bytes : assert.fail('on purpose')}`
+  other.serve({
+    subjectMessage: (...given) => opened.then(() => seen.push(echo(...given))),
+    subjectRequest: echo,
+    presence: (entry, hasJoined) => seen.push({ ...entry, node: entry.node.name }, hasJoined),
+  })
+  other.watchPresence('room.*')
+  await other.subscribe('room.*')
+  one.post('first', { subject: 'room.1' })
+  assert.equal(
+    String(await one.requestSubject('room.2', 'ask', { timeoutMillis })),
+    `${nameOf(node)} room.2 ask`,
+  )
+  await assert.rejects(one.requestSubject('room.2', '', { timeoutMillis }), /on purpose/)
+  await one.announce('room.1', 'ada', 'away')
+  one.withdraw('room.1', 'ada')
+  gate.dispatchEvent(new Event('open'))
+  await until('all events', () => seen.length === 5)
+  const entry = { node: nameOf(node), subject: 'room.1', key: 'ada', value: Buffer.from('away') }
+  assert.deepEqual(seen, [`${nameOf(node)} room.1 first`, entry, true, entry, false])
+})
+
+test('the calls of subjects check their arguments', async (t) => {
+  const [, [group]] = await joined(t, 1, 'chat')
+  assert.throws(() => group.post('', { subject: 'a', to: [] }), /no value if `to` has one/)
+  await assert.rejects(group.publish('', { subject: 7 }), /subject = 7/)
+  await assert.rejects(group.announce('a'), /key = undefined/)
+  const signal = AbortSignal.abort()
+  await assert.rejects(group.announce('a', 'key', '', { signal }), { name: 'AbortError' })
+  assert.deepEqual(await group.presence('>'), [])
+})
+
+test('the sender of each message has its current tags', async (t) => {
+  const [[node, receiver], [one, other]] = await joined(t, 2, 'chat')
+  for (const role of ['a', 'b']) {
+    node.setTags({ role })
+    await until('the tags', () => receiver.node(nameOf(node)).tags.role === role)
+    one.post('')
+    assert.equal((await within('the message', messages(other, 1)))[0].sender.tags.role, role)
+  }
 })

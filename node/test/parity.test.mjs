@@ -267,7 +267,7 @@ test('fields of events are declared', () => {
       assert.deepEqual(fields, manifest.validity_fields)
       continue
     }
-    const head = `export interface ${name[0].toUpperCase()}${name.slice(1)}Event {`
+    const head = `export interface ${name[0].toUpperCase()}${camel(name).slice(1)}Event {`
     assert.deepEqual(members(head), ['type', ...fields.map((field) => camel(field.name))])
     assert.match(body(head), new RegExp(`readonly type: '${name}'`))
   }

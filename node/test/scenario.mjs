@@ -23,6 +23,7 @@ const LONGEST = 1024 // bytes of a payload that are written in full
 /** A payload as the list writes it. */
 const digits = (bytes) => (bytes.length > LONGEST ? `${bytes.length} bytes` : bytes.toString('hex') || '-')
 
+const entryOf = ({ key, subject, node, value }) => `${key} ${subject} ${node.name} ${digits(value)}`
 const codeOf = (error) => error.split(':')[0]
 const namesOf = (nodes) => nodes.map(({ name }) => name)
 
@@ -37,6 +38,11 @@ function lineOf(event) {
       return `message ${event.sender.name} ${digits(event.bytes)}`
     case 'request':
       return `request ${event.sender.name} ${digits(event.bytes)}`
+    case 'subject_message':
+    case 'subject_request':
+      return `${event.type} ${event.sender.name} ${event.subject} ${digits(event.bytes)}`
+    case 'presence':
+      return `presence ${entryOf(event)} ${event.joined ? 'joined' : 'gone'}`
     case 'answer':
       return `answer ${event.node.name} ${event.error === null ? digits(event.bytes) : codeOf(event.error)}`
     case 'state':
@@ -71,17 +77,17 @@ function lineOf(event) {
 }
 
 /** Whom a line is about: LAGGED sorts before all nodes, CLOSED behind them. */
-function subjectOf(line) {
-  const [kind, subject] = line.split(' ')
-  return { lagged: '', closed: '~' }[kind] ?? subject
+function topicOf(line) {
+  const [kind, topic] = line.split(' ')
+  return { lagged: '', closed: '~' }[kind] ?? topic
 }
 
-/** Removes the lines that depend on timing, and groups the others by subject. */
+/** Removes the lines that depend on timing, and groups the others by topic. */
 export function normalised(lines) {
   const held = new Map()
   const kept = []
   for (const line of lines) {
-    const [kind, subject, change] = line.split(' ')
+    const [kind, topic, change] = line.split(' ')
     if (kind === 'validity' || kind === 'leader') continue
     if (kind !== 'status') {
       kept.push(line)
@@ -90,16 +96,16 @@ export function normalised(lines) {
     const [previous, now] = change.split('>')
     let before = previous
     if (previous === 'suspected') {
-      before = held.get(subject) ?? previous
-      held.delete(subject)
+      before = held.get(topic) ?? previous
+      held.delete(topic)
     }
-    if (now === 'suspected') held.set(subject, before)
-    else if (now !== before) kept.push(`status ${subject} ${before}>${now}`)
+    if (now === 'suspected') held.set(topic, before)
+    else if (now !== before) kept.push(`status ${topic} ${before}>${now}`)
   }
   // The sort is stable, and names are ASCII: by units is byte by byte.
   const [low, high] = [-1, 1]
   return kept.sort((a, b) => {
-    const [one, other] = [subjectOf(a), subjectOf(b)]
+    const [one, other] = [topicOf(a), topicOf(b)]
     if (one === other) return 0
     return one < other ? low : high
   })
@@ -152,15 +158,15 @@ class Stream {
     while (await this.read(turns(5)));
   }
 
-  /** Waits for a line behind the last one that was found about the same subject. */
+  /** Waits for a line behind the last one that was found about the same topic. */
   async find(line) {
-    const subject = subjectOf(line)
-    const begin = this.#seen.get(subject) ?? 0
+    const topic = topicOf(line)
+    const begin = this.#seen.get(topic) ?? 0
     const at = () => this.lines.indexOf(line, begin)
     if (!(await this.until(() => at() >= 0))) {
       assert.fail(`"${line}" did not come; seen: ${JSON.stringify(this.lines)}`)
     }
-    this.#seen.set(subject, at() + 1)
+    this.#seen.set(topic, at() + 1)
   }
 }
 
@@ -255,18 +261,7 @@ export class Run {
         this.#groups.set(step.as, joined)
         this.#streams.set(step.as, new Stream(joined[Symbol.asyncIterator]()))
       },
-      publish: async () => {
-        const options = { to: step.to, timeoutMillis: step.within_millis }
-        const { missing } = await group.publish(payload(step), (step.to ?? step.within_millis) && options)
-        assert.deepEqual(namesOf(missing), step.missing ?? [])
-      },
-      post: () => group.post(payload(step), { to: step.to }),
       owner: () => assert.equal(group.owner(step.key)?.name, step.target),
-      request: () => {
-        const answer = group.request(step.target, payload(step), limit)
-        answer.catch(() => {}) // the step `answer` reports it
-        this.#requests.set(step.as, answer)
-      },
       answer: async () => assert.equal(String(await this.#requests.get(step.on)), step.text),
       ask: () => {
         this.#streams.set(step.as, new Stream(withEnd(group.ask(payload(step), limit))))
@@ -302,11 +297,39 @@ export class Run {
       ping_node: async () => assert.ok((await node.pingNode(step.target)) >= 0),
       update_node_status: () => node.updateNodeStatus(step.target, step.status),
       call: () => node[camel(step.call)](),
+      ...this.#sendingSteps(group, step, limit),
       ...this.#memberSteps(node, step, limit),
       ...this.#quorumSteps(node, step),
     }
     assert.ok(step.do in steps, `there is no step ${step.do}`)
     return steps[step.do]()
+  }
+
+  #sendingSteps(group, step, limit) {
+    const { to, subject, within_millis: timeoutMillis } = step
+    return {
+      publish: async () => {
+        const options =
+          (to ?? subject ?? timeoutMillis) === undefined ? undefined : { to, subject, timeoutMillis }
+        const { missing } = await group.publish(payload(step), options)
+        assert.deepEqual(namesOf(missing), step.missing ?? [])
+      },
+      post: () => group.post(payload(step), { to, subject }),
+      request: () => {
+        const call = subject === undefined ? 'request' : 'requestSubject'
+        const answer = group[call](subject ?? step.target, payload(step), limit)
+        answer.catch(() => {}) // the step `answer` reports it
+        this.#requests.set(step.as, answer)
+      },
+      subscribe_subject: () => group.subscribe(subject),
+      unsubscribe_subject: () => group.unsubscribe(subject),
+      announce: () => group.announce(subject, step.key, payload(step)),
+      withdraw: () => group.withdraw(subject, step.key),
+      presence: async () =>
+        assert.deepEqual((await group.presence(subject)).map(entryOf), step.entries ?? []),
+      watch_presence: () => group.watchPresence(subject),
+      unwatch_presence: () => group.unwatchPresence(subject),
+    }
   }
 
   #memberSteps(node, step, limit) {

@@ -131,3 +131,19 @@ test('publish and send take a timeout, and post returns at once', async (t) => {
   await receiver[Symbol.asyncDispose]()
   await within('the end', served)
 })
+
+const block = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 6)
+
+for (const [kind, work, overtakes] of [
+  ['block', block, false],
+  ['block in an async function', async () => block(), false],
+  ['await', () => pause(6), true],
+]) {
+  test(`a request ${overtakes ? 'overtakes' : 'waits for'} a series of slow handlers that ${kind}`, async (t) => {
+    const [, two, sender, receiver] = await joined(t, 'chat')
+    let begun = 0
+    receiver.serve({ message: () => work(begun++), request: () => String(begun) })
+    for (let count = 0; count < 100; count += 1) sender.post('')
+    assert.equal(Number(await sender.request(nameOf(two), '', { timeoutMillis })) < 100, overtakes)
+  })
+}

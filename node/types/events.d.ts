@@ -201,6 +201,48 @@ export interface ClosedEvent {
   readonly error: string | null
 }
 
+/** Another member sent a message to a subject to which this one has subscribed. */
+export interface SubjectMessageEvent {
+  /** Kind of the event. */
+  readonly type: 'subject_message'
+  /** The node that sent the message. */
+  readonly sender: Node
+  /** The subject to which it was sent. */
+  readonly subject: string
+  /** The payload. */
+  readonly bytes: Buffer
+}
+
+/** Another member sent a request to a subject, and this subscriber was chosen to respond. */
+export interface SubjectRequestEvent {
+  /** Kind of the event. */
+  readonly type: 'subject_request'
+  /** The node that sent the request. */
+  readonly sender: Node
+  /** Id of the request, for `reply` and `refuse`. */
+  readonly id: number
+  /** The subject to which it was sent. */
+  readonly subject: string
+  /** The payload. */
+  readonly bytes: Buffer
+}
+
+/** A watched presence entry has appeared, changed or vanished. */
+export interface PresenceEvent {
+  /** Kind of the event. */
+  readonly type: 'presence'
+  /** The member that announced the entry. */
+  readonly node: Node
+  /** The subject of the entry. */
+  readonly subject: string
+  /** The key of the entry. */
+  readonly key: string
+  /** The last value of the entry. */
+  readonly value: Buffer
+  /** True if the entry is new or has a new value, false if it has vanished. */
+  readonly joined: boolean
+}
+
 /**
  * An event of the cluster. The field `type` tells the kinds apart. Ignore types that you do not
  * know, because later versions may add some.

@@ -7,8 +7,11 @@ import type {
   LaggedEvent,
   MemberEvent,
   MessageEvent,
+  PresenceEvent,
   RequestEvent,
   StateEvent,
+  SubjectMessageEvent,
+  SubjectRequestEvent,
   WorkEvent,
 } from './events.js'
 import type { Node, NodeArgument, Receipt } from './snapshots.js'
@@ -32,7 +35,12 @@ export interface GroupOptions {
 export interface RecipientOptions {
   /** The members that get the message. This node and nodes that are no members are skipped. Default: all. */
   to?: Iterable<NodeArgument> | undefined
+  /** The subject of the message, in place of `to`. Only members with a matching subscription get it. */
+  subject?: string | undefined
 }
+
+/** An entry that a member of a group has announced. */
+export type PresenceEntry = Omit<PresenceEvent, 'type' | 'joined'>
 
 /** Options of calls that wait for other members of a group. */
 export interface GroupWaitOptions extends WaitOptions {
@@ -52,6 +60,9 @@ export interface ServeOptions extends WaitOptions {
 export type GroupEvent =
   | MessageEvent
   | RequestEvent
+  | SubjectMessageEvent
+  | SubjectRequestEvent
+  | PresenceEvent
   | StateEvent
   | WorkEvent
   | MemberEvent
@@ -64,6 +75,14 @@ export interface GroupHandlers {
   message?: ((sender: Node, bytes: Buffer) => unknown) | undefined
   /** Returns the answer to a request. An exception becomes the error of the member that asked. */
   request?: ((sender: Node, bytes: Buffer) => string | Uint8Array | Promise<string | Uint8Array>) | undefined
+  /** Receives a message to a subject. */
+  subjectMessage?: ((sender: Node, subject: string, bytes: Buffer) => unknown) | undefined
+  /** Returns the response to a request to a subject. Otherwise like `request`. */
+  subjectRequest?:
+    | ((sender: Node, subject: string, bytes: Buffer) => string | Uint8Array | Promise<string | Uint8Array>)
+    | undefined
+  /** Receives watched entries that are new or have a new value (`joined`), or have vanished. */
+  presence?: ((entry: PresenceEntry, joined: boolean) => unknown) | undefined
   /** Returns the state of this program. */
   state?: (() => string | Uint8Array | Promise<string | Uint8Array>) | undefined
   /** Merges the state of another member. */
@@ -122,7 +141,7 @@ export interface Group {
    * Sends up to 64 MiB to all other members, in order, and returns a receipt.
    *
    * With `to`, only those members get the message; this node and nodes outside of the group are
-   * skipped.
+   * skipped. With `subject`, only its subscribers get it.
    *
    * The call applies backpressure: it completes when each member has queued the message for its
    * application, or is gone. It waits only 0.1 s for a member whose application does not read. The
@@ -139,7 +158,7 @@ export interface Group {
   /**
    * Sends a message as `publish` does, without waiting.
    *
-   * With `to`, only those members get the message.
+   * With `to`, only those members get the message. With `subject`, only its subscribers get it.
    *
    * @throws {SeafoamError} the same as `publish`.
    */
@@ -183,10 +202,88 @@ export interface Group {
     options?: { timeoutMillis?: number | undefined },
   ): AsyncGenerator<AnswerEvent, void, undefined>
   /**
+   * Subscribes to the messages and requests that other members send to a subject.
+   *
+   * A subject has 1 to 16 tokens separated by dots, such as `room.42`, with at most 255 bytes and
+   * no whitespace. The wildcard token `*` matches one token, and a last token `>` matches one or
+   * more. A message arrives once, as a `subject_message` event, however many subscriptions match.
+   * Subscribing twice changes nothing.
+   *
+   * When the call has completed, later messages of every healthy member arrive. It does not wait
+   * for a member that has been suspected for 1 s or has acknowledged nothing for 5 s. A `lagged`
+   * event follows if that can have lost a message.
+   *
+   * @throws {SeafoamError} `invalid_config` for an invalid subject; `conflict` if this application
+   * only sends; `busy` beyond 1,000,000 subscriptions, or 64 arrangements of wildcards.
+   */
+  subscribe(subject: string, options?: WaitOptions): Promise<void>
+  /**
+   * Removes the subscription that was made with exactly this subject, if there is one.
+   *
+   * Events that are already queued still arrive.
+   *
+   * @throws {SeafoamError} `invalid_config` for an invalid subject.
+   */
+  unsubscribe(subject: string): void
+  /**
+   * Sends a request to one other member that has subscribed to a subject, and returns its response.
+   *
+   * It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
+   * `subject_request` event. A request that fails is not retried.
+   *
+   * @throws {SeafoamError} `not_available`, immediately, if there is no subscriber; `not_available`
+   * if the subscriber rejected the request; `timeout` if the subscriber has died or did not respond
+   * in time; `invalid_config` for an invalid subject, or one with a wildcard; `payload_too_large`,
+   * `busy`.
+   */
+  requestSubject(subject: string, payload: string | Uint8Array, options?: GroupWaitOptions): Promise<Buffer>
+  /**
+   * Adds a presence entry of this node under a subject, or replaces its value.
+   *
+   * The entry vanishes when this node leaves the group or dies, and returns when a partition heals.
+   * The call waits for the other members as `subscribe` does.
+   *
+   * @throws {SeafoamError} `invalid_config` for an invalid subject, or a key that is empty or has
+   * control characters or more than 255 bytes; `payload_too_large` for a value of more than 1024
+   * bytes; `busy` beyond 100,000 entries.
+   */
+  announce(subject: string, key: string, value?: string | Uint8Array, options?: WaitOptions): Promise<void>
+  /**
+   * Removes a presence entry of this node, if it exists.
+   *
+   * @throws {SeafoamError} `invalid_config` for an invalid subject or key.
+   */
+  withdraw(subject: string, key: string): void
+  /**
+   * Returns the presence entries of all members under a subject, which can have wildcards.
+   *
+   * They include those of this node, and are sorted by subject, key and node name. The call waits
+   * only while the entries of a new member are arriving.
+   *
+   * @throws {SeafoamError} `invalid_config` for an invalid subject.
+   */
+  presence(subject: string, options?: WaitOptions): Promise<PresenceEntry[]>
+  /**
+   * Reports the presence entries under a subject, which can have wildcards, as events.
+   *
+   * There is a `presence` event for each entry that was not watched before, and then for changes.
+   * Changes of an entry in quick succession can arrive as one.
+   *
+   * @throws {SeafoamError} `invalid_config` for an invalid subject; `conflict` if this application
+   * only sends; `busy` at the limits of `subscribe`.
+   */
+  watchPresence(subject: string): void
+  /**
+   * Removes the watch that was made with exactly this subject, if there is one.
+   *
+   * @throws {SeafoamError} `invalid_config` for an invalid subject.
+   */
+  unwatchPresence(subject: string): void
+  /**
    * Replies to a request or to an exchange of state.
    *
-   * The `id` is that of the `request` event or the `state` event. The call does nothing if the
-   * application has replied already, or if the other member is gone.
+   * The `id` is that of the `request` event, the `subject_request` event or the `state` event. The
+   * call does nothing if the application has replied already, or if the other member is gone.
    *
    * With the id of a `work` event and an empty payload, it confirms that this application has
    * stopped working on the removed keys of `shareExclusively`.

@@ -23,6 +23,9 @@ export type EventKindWord =
   | 'answer'
   | 'state'
   | 'work'
+  | 'subject_message'
+  | 'subject_request'
+  | 'presence'
 /** Kind of a failure. {@link ErrorCode} describes the values. */
 export type ErrorCodeWord =
   | 'invalid_config'
@@ -121,6 +124,12 @@ export declare const EventKind: {
   readonly STATE: 16
   /** The work of a group was divided again. */
   readonly WORK: 17
+  /** Another member sent a message to a subject to which this one has subscribed. */
+  readonly SUBJECT_MESSAGE: 18
+  /** Another member sent a request to a subject, and this subscriber was chosen to respond. */
+  readonly SUBJECT_REQUEST: 19
+  /** A watched presence entry has appeared, changed or vanished. */
+  readonly PRESENCE: 20
 }
 
 /** Kind of a failure, with the numbers that other languages use. JavaScript uses the words. */

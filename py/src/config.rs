@@ -1,5 +1,6 @@
 //! Converts Python values to the text that the configuration table of the engine parses.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use pyo3::exceptions::PyTypeError;
@@ -95,7 +96,7 @@ pub(crate) fn config(py: Python<'_>, given: Option<&Bound<'_, PyDict>>) -> PyRes
                 let text = format!("{META} of {length} bytes is refused: it takes up to {most}");
                 return Err(refused(py, text));
             }
-            config = config.meta(bytes);
+            config = config.meta(&*bytes);
             continue;
         }
         let text = text(&key, &value)?;
@@ -204,19 +205,19 @@ fn no_word<T>(key: &str, value: &Bound<'_, PyAny>) -> PyResult<T> {
 pub(crate) type Tags = BTreeMap<String, String>;
 
 /// Returns the bytes of a payload or key. Accepts bytes-like objects, and text, which is encoded as
-/// UTF-8.
-pub(crate) fn bytes_of(label: &str, value: &Bound<'_, PyAny>) -> PyResult<Vec<u8>> {
-    if let Ok(text) = value.cast::<PyString>() {
-        return Ok(text.extract::<String>()?.into_bytes());
-    }
+/// UTF-8. Only mutable objects are copied.
+pub(crate) fn bytes_of<'a>(label: &str, value: &'a Bound<'_, PyAny>) -> PyResult<Cow<'a, [u8]>> {
     if let Ok(bytes) = value.cast::<PyBytes>() {
-        return Ok(bytes.as_bytes().to_vec());
+        return Ok(bytes.as_bytes().into());
+    }
+    if let Ok(text) = value.cast::<PyString>() {
+        return Ok(text.to_str()?.as_bytes().into());
     }
     if let Ok(bytes) = value.cast::<PyByteArray>() {
-        return Ok(bytes.to_vec());
+        return Ok(bytes.to_vec().into());
     }
     if value.is_instance_of::<PyMemoryView>() {
-        return value.call_method0("tobytes")?.extract();
+        return value.call_method0("tobytes")?.extract().map(Cow::Owned);
     }
     let class = value.get_type().name()?;
     Err(PyTypeError::new_err(format!("{label} takes bytes or str, not {class}")))

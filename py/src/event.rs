@@ -271,4 +271,40 @@ events! {{
         /// Keys on which this program no longer works.
         removed: Vec<String> = texts(removed);
     }
+
+    /// Another member sent a message to a subject to which this one has subscribed.
+    SubjectMessageEvent as "SubjectMessageEvent", SubjectMessage { sender, subject, bytes } |py| {
+        /// The node that sent the message.
+        sender: Node = Node::of(sender);
+        /// The subject to which it was sent.
+        subject: &str = subject;
+        /// The payload. Each access copies it.
+        bytes: Py<PyBytes> = PyBytes::new(py, bytes).unbind();
+    }
+
+    /// Another member sent a request to a subject, and this subscriber was chosen to respond.
+    SubjectRequestEvent as "SubjectRequestEvent", SubjectRequest { sender, id, subject, bytes } |py| {
+        /// The node that sent the request.
+        sender: Node = Node::of(sender);
+        /// Id of the request, for `reply` and `refuse`.
+        id: u64 = *id;
+        /// The subject to which it was sent.
+        subject: &str = subject;
+        /// The payload. Each access copies it.
+        bytes: Py<PyBytes> = PyBytes::new(py, bytes).unbind();
+    }
+
+    /// A watched presence entry has appeared, changed or vanished.
+    PresenceEvent as "PresenceEvent", Presence { node, subject, key, value, joined } |py| {
+        /// The member that announced the entry.
+        node: Node = Node::of(node);
+        /// The subject of the entry.
+        subject: &str = subject;
+        /// The key of the entry.
+        key: &str = key;
+        /// The last value of the entry. Each access copies it.
+        value: Py<PyBytes> = PyBytes::new(py, value).unbind();
+        /// True if the entry is new or has a new value, False if it has vanished.
+        joined: bool = *joined;
+    }
 }}

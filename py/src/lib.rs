@@ -99,6 +99,7 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<cluster::ClusterBase>()?;
     module.add_class::<config::ConfigKey>()?;
     module.add_class::<group::NativeGroup>()?;
+    module.add_class::<group::PresenceEntry>()?;
     module.add_class::<job::NativeJob>()?;
     module.add_class::<keyring::NativeKeyring>()?;
     module.add_class::<log::LogReader>()?;

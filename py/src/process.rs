@@ -14,11 +14,11 @@ pub(crate) struct Home(u32);
 
 impl Home {
     pub(crate) fn here() -> Self {
-        Self(std::process::id())
+        Self(seafoam_os::forks())
     }
 
     pub(crate) fn is_here(&self) -> bool {
-        self.0 == std::process::id()
+        self.0 == seafoam_os::forks()
     }
 
     pub(crate) fn check(&self, py: Python<'_>) -> PyResult<()> {

@@ -8,8 +8,8 @@ use seafoam_sim::cluster::Group;
 
 use crate::config::bytes_of;
 use crate::event::of_group;
-use crate::group::check_role;
-use crate::node::{Node, names_of};
+use crate::group::{PresenceEntry, Receivers, check_role};
+use crate::node::Node;
 use crate::sim::{SimCluster, SimTicket, span};
 
 /// The membership of a simulated node in a group.
@@ -68,15 +68,77 @@ impl SimGroup {
         self.call(py, |cluster, group| cluster.send_to_group(group, to, &payload)).map(SimTicket)
     }
 
-    fn publish_to(
+    fn publish(
         &self,
         py: Python<'_>,
-        to: &Bound<'_, PyAny>,
         bytes: &Bound<'_, PyAny>,
+        to: Option<&Bound<'_, PyAny>>,
+        subject: Option<&str>,
     ) -> PyResult<SimTicket> {
-        let (names, payload) = (names_of(to)?, bytes_of("bytes", bytes)?);
-        let names: Vec<_> = names.iter().map(String::as_str).collect();
-        self.call(py, |cluster, group| cluster.publish_to(group, &names, &payload)).map(SimTicket)
+        let (to, payload) = (Receivers::parse(to, subject)?, bytes_of("bytes", bytes)?);
+        let ticket = self.call(py, |cluster, group| match &to {
+            Receivers::All => cluster.send_to_group(group, None, &payload),
+            Receivers::Subscribers(subject) => cluster.publish_subject(group, subject, &payload),
+            Receivers::Named(names) => {
+                let names: Vec<_> = names.iter().map(String::as_str).collect();
+                cluster.publish_to(group, &names, &payload)
+            }
+        });
+        ticket.map(SimTicket)
+    }
+
+    fn entries(&self, py: Python<'_>, ticket: &SimTicket) -> PyResult<Vec<PresenceEntry>> {
+        self.call(py, |cluster, _| {
+            Ok(cluster.answers(ticket.0).iter().filter_map(PresenceEntry::of).collect())
+        })
+    }
+
+    fn subscribe(&self, py: Python<'_>, subject: &str) -> PyResult<SimTicket> {
+        self.call(py, |cluster, group| cluster.subscribe(group, subject)).map(SimTicket)
+    }
+
+    fn unsubscribe(&self, py: Python<'_>, subject: &str) -> PyResult<()> {
+        self.call(py, |cluster, group| cluster.unsubscribe(group, subject))
+    }
+
+    fn announce(
+        &self,
+        py: Python<'_>,
+        subject: &str,
+        key: &str,
+        value: &Bound<'_, PyAny>,
+    ) -> PyResult<SimTicket> {
+        let value = bytes_of("value", value)?;
+        self.call(py, |cluster, group| cluster.announce(group, subject, key, &value)).map(SimTicket)
+    }
+
+    fn withdraw(&self, py: Python<'_>, subject: &str, key: &str) -> PyResult<()> {
+        self.call(py, |cluster, group| cluster.withdraw(group, subject, key))
+    }
+
+    fn presence(&self, py: Python<'_>, subject: &str) -> PyResult<SimTicket> {
+        self.call(py, |cluster, group| cluster.presence(group, subject)).map(SimTicket)
+    }
+
+    fn watch_presence(&self, py: Python<'_>, subject: &str) -> PyResult<()> {
+        self.call(py, |cluster, group| cluster.watch_presence(group, subject))
+    }
+
+    fn unwatch_presence(&self, py: Python<'_>, subject: &str) -> PyResult<()> {
+        self.call(py, |cluster, group| cluster.unwatch_presence(group, subject))
+    }
+
+    fn request_subject(
+        &self,
+        py: Python<'_>,
+        subject: &str,
+        bytes: &Bound<'_, PyAny>,
+        timeout: f64,
+    ) -> PyResult<SimTicket> {
+        let bytes = bytes_of("bytes", bytes)?;
+        let timeout = span("timeout", timeout)?;
+        self.call(py, |cluster, group| cluster.request_subject(group, subject, &bytes, timeout))
+            .map(SimTicket)
     }
 
     fn owner(&self, py: Python<'_>, key: &Bound<'_, PyAny>) -> PyResult<Option<Node>> {

@@ -1,9 +1,11 @@
 //! Subscriptions: one class for event loops, which never waits, and one for threads, which does.
 
+use std::cell::Cell;
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+use std::vec::Drain;
 
 use pyo3::exceptions::PyStopIteration;
 use pyo3::prelude::*;
@@ -44,11 +46,7 @@ impl Subscription {
         self.home.check(py)?;
         let most = most.min(BATCH);
         give_back(&self.events);
-        let mut events = Vec::with_capacity(most); // not while the queue is locked
-        match self.events.drain(&mut events, most, Duration::ZERO) {
-            Ok(_) => list(py, events).map(Some),
-            Err(_) => Ok(None),
-        }
+        take_batch(&self.events, most, |batch| list(py, batch)).transpose()
     }
 
     /// Marks `token` as ready in the hub each time that events start to wait, or at once if events
@@ -73,7 +71,28 @@ impl Subscription {
     }
 }
 
-fn list<'py>(py: Python<'py>, events: Vec<AnyEvent>) -> PyResult<Bound<'py, PyList>> {
+thread_local! {
+    /// Empty, with the capacity for a batch. Allocating that costs more than a single event.
+    static MEMORY: Cell<Vec<AnyEvent>> = const { Cell::new(Vec::new()) };
+}
+
+/// Passes up to `most` waiting events to `read`. Returns `None` if no event will follow.
+fn take_batch<T>(
+    events: &AnyEvents,
+    most: usize,
+    read: impl FnOnce(Drain<'_, AnyEvent>) -> T,
+) -> Option<T> {
+    let mut batch = MEMORY.take();
+    batch.reserve(most); // not while the queue is locked
+    let result = events.drain(&mut batch, most, Duration::ZERO).ok().map(|_| read(batch.drain(..)));
+    MEMORY.set(batch);
+    result
+}
+
+fn list(
+    py: Python<'_>,
+    events: impl ExactSizeIterator<Item = AnyEvent>,
+) -> PyResult<Bound<'_, PyList>> {
     let mut objects = Vec::with_capacity(events.len());
     for event in events {
         objects.push(to_python(py, event)?);
@@ -98,6 +117,8 @@ pub(crate) struct BlockingEvents {
     bells: Arc<Mutex<Vec<Arc<Bell>>>>,
     /// Maximum time that an iteration waits for an event.
     timeout: Option<Duration>,
+    /// Maximum time between two checks for signals.
+    slice: Duration,
 }
 
 fn locked(bells: &Mutex<Vec<Arc<Bell>>>) -> MutexGuard<'_, Vec<Arc<Bell>>> {
@@ -132,7 +153,13 @@ impl BlockingEvents {
             readers: AtomicUsize::new(0),
             bells: Arc::default(),
             timeout,
+            slice: SLICE,
         }
+    }
+
+    /// Creates a subscription for one thread of the package, which need not wake up for signals.
+    pub(crate) fn in_background(events: impl Into<AnyEvents>) -> Self {
+        Self { slice: seafoam::limits::WAIT, ..Self::new(events, None) }
     }
 
     fn ready(&self) -> MutexGuard<'_, VecDeque<AnyEvent>> {
@@ -164,19 +191,19 @@ impl BlockingEvents {
         timeout: Option<Duration>,
         share: &Share<T>,
     ) -> PyResult<Waited<T>> {
-        let begun = Instant::now();
+        let limit = timeout.map(|limit| (limit, Instant::now()));
         loop {
             if let Some(waited) = self.take(share) {
                 return Ok(waited);
             }
-            let left = timeout.map(|limit| limit.saturating_sub(begun.elapsed()));
+            let left = limit.map(|(limit, begun)| limit.saturating_sub(begun.elapsed()));
             if left.is_some_and(|left| left.is_zero()) {
                 return Ok(Waited::TimedOut);
             }
             if let Some(select) = GreenSelect::find(py)? {
                 self.wait_green(&select, left)?;
             } else {
-                let slice = left.map_or(SLICE, |left| left.min(SLICE));
+                let slice = left.map_or(self.slice, |left| left.min(self.slice));
                 // This only waits. How many events to take depends on the number of readers after
                 // the wait.
                 let _ = py.detach(|| self.events.drain(&mut Vec::new(), 0, slice));
@@ -213,11 +240,9 @@ impl BlockingEvents {
         // Other readers are awake now and take the next events.
         let is_shared = !share.whole && self.readers.load(Ordering::Acquire) > 1;
         let most = if is_shared { 1 } else { BATCH };
-        let mut moved = Vec::with_capacity(most); // not while the queue is locked
-        if self.events.drain(&mut moved, most, Duration::ZERO).is_err() {
+        if take_batch(&self.events, most, |batch| ready.extend(batch)).is_none() {
             return Some(Waited::Ended);
         }
-        ready.extend(moved);
         (share.take)(&mut ready).map(Waited::Ready)
     }
 
@@ -272,7 +297,7 @@ impl BlockingEvents {
     ) -> PyResult<Bound<'py, PyList>> {
         let timeout = limit(py, timeout)?;
         match self.fill(py, timeout, &ALL)? {
-            Waited::Ready(events) => list(py, events.into()),
+            Waited::Ready(events) => list(py, events.into_iter()),
             Waited::Ended | Waited::TimedOut => Ok(PyList::empty(py)),
         }
     }

@@ -17,9 +17,16 @@ use crate::green::GreenSelect;
 /// could write to it.
 pub(crate) struct Bell {
     signal: Signal,
-    ready: Mutex<BTreeSet<u64>>,
+    ready: Mutex<Ready>,
     /// Wakes threads that wait without the descriptor.
     rung: Condvar,
+}
+
+#[derive(Default)]
+struct Ready {
+    tokens: BTreeSet<u64>,
+    /// Number of threads that wait for `rung`. A notification costs a system call even without one.
+    waiters: usize,
 }
 
 impl Bell {
@@ -28,7 +35,8 @@ impl Bell {
         Ok(Arc::new(Self { signal, ready: Mutex::default(), rung: Condvar::new() }))
     }
 
-    /// Returns the file descriptor, which is readable while tokens are ready.
+    /// Returns the file descriptor, which is readable while tokens are ready. It can also be
+    /// readable after they were taken.
     pub(crate) fn descriptor(&self) -> i32 {
         self.signal.descriptor()
     }
@@ -37,31 +45,34 @@ impl Bell {
     /// interpreter.
     pub(crate) fn ring(&self, token: u64) {
         let mut ready = self.ready();
-        let silent = ready.is_empty();
-        ready.insert(token);
-        if silent {
+        let (was_silent, has_waiters) = (ready.tokens.is_empty(), ready.waiters > 0);
+        ready.tokens.insert(token);
+        drop(ready); // the woken thread needs the lock first
+        if was_silent {
             self.signal.raise();
-            self.rung.notify_all();
+            if has_waiters {
+                self.rung.notify_all();
+            }
         }
     }
 
     /// Returns the tokens that became ready since the last call.
     pub(crate) fn take(&self) -> Vec<u64> {
-        self.take_from(self.ready())
+        self.signal.clear(); // first, so that the signal of a later token is not lost
+        let tokens = std::mem::take(&mut self.ready().tokens);
+        tokens.into_iter().collect()
     }
 
     /// Like `take`, but waits for the first token.
     fn wait(&self) -> Vec<u64> {
-        let ready = self.rung.wait_while(self.ready(), |ready| ready.is_empty());
-        self.take_from(ready.unwrap_or_else(PoisonError::into_inner))
+        let mut ready = self.ready();
+        ready.waiters += 1;
+        let woken = self.rung.wait_while(ready, |ready| ready.tokens.is_empty());
+        woken.unwrap_or_else(PoisonError::into_inner).waiters -= 1;
+        self.take()
     }
 
-    fn take_from(&self, mut ready: MutexGuard<'_, BTreeSet<u64>>) -> Vec<u64> {
-        self.signal.clear();
-        std::mem::take(&mut *ready).into_iter().collect()
-    }
-
-    fn ready(&self) -> MutexGuard<'_, BTreeSet<u64>> {
+    fn ready(&self) -> MutexGuard<'_, Ready> {
         self.ready.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -93,8 +104,12 @@ impl WakeHub {
     /// Like `take`, but waits for the first token. Ctrl-C does not interrupt the wait, so call it
     /// only on threads that receive no signals.
     fn wait(&self, py: Python<'_>) -> PyResult<Vec<u64>> {
-        if let Some(select) = GreenSelect::find(py)? {
+        while let Some(select) = GreenSelect::find(py)? {
             select.wait(&self.bell, None)?;
+            let tokens = self.bell.take();
+            if !tokens.is_empty() {
+                return Ok(tokens);
+            }
         }
         Ok(py.detach(|| self.bell.wait()))
     }

@@ -52,6 +52,10 @@ def names_of(nodes: Iterable[seafoam.Node]) -> list[str]:
     return [node.name for node in nodes]
 
 
+def entry_of(entry: seafoam.PresenceEntry | seafoam.PresenceEvent) -> str:
+    return f"{entry.key} {entry.subject} {entry.node.name} {digits(entry.value)}"
+
+
 def line_of(event: seafoam.Event) -> str | None:
     """Return the event as the list writes it, or None for kinds that it leaves out.
 
@@ -66,6 +70,10 @@ def line_of(event: seafoam.Event) -> str | None:
             return f"message {sender.name} {digits(data)}"
         case seafoam.RequestEvent(sender=sender, bytes=data):
             return f"request {sender.name} {digits(data)}"
+        case seafoam.SubjectMessageEvent() | seafoam.SubjectRequestEvent():
+            return f"{event.kind} {event.sender.name} {event.subject} {digits(event.bytes)}"
+        case seafoam.PresenceEvent(joined=joined):
+            return f"presence {entry_of(event)} {'joined' if joined else 'gone'}"
         case seafoam.AnswerEvent(node=node, bytes=data, error=error):
             return f"answer {node.name} {code_of(error) if error else digits(data)}"
         case seafoam.StateEvent(node=node, bytes=data):
@@ -97,14 +105,14 @@ def line_of(event: seafoam.Event) -> str | None:
             return None
 
 
-def subject_of(line: str) -> str:
+def topic_of(line: str) -> str:
     """Return whom a line is about: LAGGED sorts before all nodes, CLOSED behind them."""
     kind, _, rest = line.partition(" ")
     return {"lagged": "", "closed": "~"}.get(kind) or rest.partition(" ")[0]
 
 
 def normalised(lines: Iterable[str]) -> list[str]:
-    """Remove the lines that depend on timing, and group the others by subject."""
+    """Remove the lines that depend on timing, and group the others by topic."""
     held: dict[str, str] = {}
     kept: list[str] = []
     for line in lines:
@@ -113,14 +121,14 @@ def normalised(lines: Iterable[str]) -> list[str]:
         if not line.startswith("status "):
             kept.append(line)
             continue
-        _, subject, change = line.split(" ")
+        _, topic, change = line.split(" ")
         previous, _, now = change.partition(">")
-        before = held.pop(subject, previous) if previous == "suspected" else previous
+        before = held.pop(topic, previous) if previous == "suspected" else previous
         if now == "suspected":
-            held[subject] = before
+            held[topic] = before
         elif now != before:
-            kept.append(f"status {subject} {before}>{now}")
-    return sorted(kept, key=subject_of)
+            kept.append(f"status {topic} {before}>{now}")
+    return sorted(kept, key=topic_of)
 
 
 def seconds_of(step: Step) -> float:
@@ -283,15 +291,15 @@ class Stream:
         return True
 
     def find(self, line: str) -> None:
-        """Wait for a line behind the last one that was found about the same subject."""
-        subject = subject_of(line)
-        begin = self._seen.get(subject, 0)
+        """Wait for a line behind the last one that was found about the same topic."""
+        topic = topic_of(line)
+        begin = self._seen.get(topic, 0)
 
         def found() -> bool:
             return line in self.lines[begin:]
 
         assert self.until(found), f"{line!r} did not come; seen: {self.lines}"
-        self._seen[subject] = self.lines.index(line, begin) + 1
+        self._seen[topic] = self.lines.index(line, begin) + 1
 
 
 class Answers(Stream):
@@ -475,19 +483,50 @@ class Run:
 
     def do_publish(self, step: Step) -> None:
         limit = {"timeout": seconds_of(step)} if "within_millis" in step else {}
-        receipt = self.made(step, "publish", payload_of(step), to=step.get("to"), **limit)
+        receipt = self.made(
+            step,
+            "publish",
+            payload_of(step),
+            to=step.get("to"),
+            subject=step.get("subject"),
+            **limit,
+        )
         assert names_of(receipt.missing) == step.get("missing", [])
 
     def do_post(self, step: Step) -> None:
-        self.made(step, "post", payload_of(step), to=step.get("to"))
+        self.made(step, "post", payload_of(step), to=step.get("to"), subject=step.get("subject"))
+
+    def do_subscribe_subject(self, step: Step) -> None:
+        self.made(step, "subscribe", step["subject"])
+
+    def do_unsubscribe_subject(self, step: Step) -> None:
+        self.made(step, "unsubscribe", step["subject"])
+
+    def do_announce(self, step: Step) -> None:
+        self.made(step, "announce", step["subject"], step["key"], payload_of(step))
+
+    def do_withdraw(self, step: Step) -> None:
+        self.made(step, "withdraw", step["subject"], step["key"])
+
+    def do_watch_presence(self, step: Step) -> None:
+        self.made(step, "watch_presence", step["subject"])
+
+    def do_unwatch_presence(self, step: Step) -> None:
+        self.made(step, "unwatch_presence", step["subject"])
+
+    def do_presence(self, step: Step) -> None:
+        entries = self.made(step, "presence", step["subject"])
+        assert list(map(entry_of, entries)) == step.get("entries", [])
 
     def do_owner(self, step: Step) -> None:
         owner = self.made(step, "owner", step["key"])
         assert (owner and owner.name) == step.get("target")
 
     def do_request(self, step: Step) -> None:
-        given = (step["target"], payload_of(step), seconds_of(step))
-        self.requests[step["as"]] = self.driver.begin(self.groups[step["on"]].request, *given)
+        group = self.groups[step["on"]]
+        call = group.request_subject if "subject" in step else group.request
+        given = (step.get("subject", step.get("target")), payload_of(step), seconds_of(step))
+        self.requests[step["as"]] = self.driver.begin(call, *given)
 
     def do_answer(self, step: Step) -> None:
         answer = self.requests[step["on"]].result(2 * DEADLINE)

@@ -55,7 +55,7 @@ MORE_ARGUMENTS = {
     "try_lock": {"at_least", "at_most", "timeout"},
     "run_as_leader": {"job", "progress_timeout"},
 }
-MORE_GROUP_ARGUMENTS = {"publish": {"to"}, "post": {"to"}}
+MORE_GROUP_ARGUMENTS = {"publish": {"to", "subject"}, "post": {"to", "subject"}}
 
 
 def fields(rows: list[dict[str, str]]) -> tuple[str, ...]:
@@ -99,7 +99,7 @@ def test_every_word_equals_its_text_and_its_number(table: str) -> None:
 def test_every_event_kind_has_its_class_and_fields() -> None:
     classes = {}
     for row in MANIFEST["event_kinds"]:
-        name = f"{row['name'].title()}Event"
+        name = f"{row['name'].title().replace('_', '')}Event"
         classes[name] = fields(row["fields"])
     made = {name: cls.__match_args__ for name, cls in vars(_native).items() if name in classes}
     assert made == classes

@@ -208,6 +208,35 @@ def test_a_blocked_event_loop_lets_no_request_overtake() -> None:
     run(main())
 
 
+@pytest.mark.parametrize("kind", ["blocks", "blocks in a coroutine", "awaits"])
+def test_a_request_overtakes_a_series_of_slow_handlers_only_if_they_await(kind: str) -> None:
+    handled = list[bytes]()
+
+    def block(_: object, data: bytes) -> None:
+        time.sleep(0.006)
+        handled.append(data)
+
+    async def handle(sender: object, data: bytes) -> None:
+        if kind == "awaits":
+            handled.append(await asyncio.sleep(0.006, data))
+        else:
+            block(sender, data)
+
+    async def main() -> None:
+        async with joined(2) as nodes, nodes[0].group("g") as one, nodes[1].group("g") as other:
+            message = block if kind == "blocks" else handle
+            serving = asyncio.create_task(
+                other.serve(message=message, request=lambda *_: str(len(handled)))
+            )
+            await one.ready(2)
+            for _ in range(100):
+                one.post("")
+            assert (int(await one.request("n1", "", SECONDS)) < 100) == (kind == "awaits")
+        await serving
+
+    run(main())
+
+
 def test_threads_answer_requests_while_a_function_runs() -> None:
     with ExitStack() as stack:
         sender, receiver = join_threads(stack, 2, "order")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import textwrap
 
-from codegen.text import NOTICE, with_region
+from codegen.text import NOTICE, pascal, with_region
 from codegen.tree import VOCABULARIES, Row, Sources
 
 PACKAGE = "py/python/seafoam"
@@ -142,7 +142,7 @@ def events(api: Row) -> dict[str, dict[str, str]]:
         {field["name"]: SHAPES.get(field["shape"], field["shape"]) for field in kind["fields"]}
         for kind in kinds
     ]
-    return {f"{kind['name'].title()}Event": each for kind, each in zip(kinds, types, strict=True)}
+    return {f"{pascal(kind['name'])}Event": each for kind, each in zip(kinds, types, strict=True)}
 
 
 def stub(api: Row) -> str:

@@ -4,87 +4,58 @@ A client connects to `/online/NAME`, and gets the sorted names of all users at e
 """
 
 import asyncio
-import json
-from collections import Counter
-from collections.abc import AsyncIterator, Coroutine
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
+from uuid import uuid4
 
 import seafoam
 from fastapi import FastAPI, WebSocket, WebSocketDisconnect
 
-here = Counter[str]()
-"""The number of connections of each user of this process."""
-elsewhere: dict[str, list[str]] = {}
-"""The users of each other process."""
 changes: set[asyncio.Event] = set()
 """One event for each connection, so that a slow client delays only itself."""
 
 
-def changed() -> None:
+def changed(_entry: seafoam.PresenceEntry, _joined: bool) -> None:
     """Wake all connections of this process."""
     for change in changes:
         change.set()
 
 
-def start(work: Coroutine[None, None, None]) -> asyncio.Task[None]:
-    """Start a task that nobody awaits. The event loop logs its exception immediately."""
-    task = asyncio.create_task(work)
-    task.add_done_callback(lambda done: done.cancelled() or done.result())
-    return task
-
-
 @asynccontextmanager
 async def lifespan(app: FastAPI) -> AsyncIterator[None]:
-    """Keep `elsewhere` current. Each message has all users of its sender."""
-
-    def message(sender: seafoam.Node, users: bytes) -> None:
-        elsewhere[sender.name] = [str(user) for user in json.loads(users)]
-        changed()
-
-    def member(node: seafoam.Node, joined: bool) -> None:
-        if joined:
-            group.post(json.dumps(list(here)), to=[node.name])
-        elif elsewhere.pop(node.name, None):
-            changed()
-
+    """Watch the users of all processes."""
     cluster = seafoam.shared(cluster_name="shop").asyncio
     async with cluster, cluster.group("online") as group:
-        app.state.group = group
-        app.state.serving = start(group.serve(message=message, member=member))
+        group.watch_presence("users")
+        serving = group.serve(presence=changed)
+        app.state.group, task = group, asyncio.create_task(serving)
+        task.add_done_callback(lambda it: it.cancelled() or it.result())  # logs an error
         yield
 
 
 app = FastAPI(lifespan=lifespan)
 
 
-def count(user: str, connections: int) -> None:
-    """Change the number of a user's connections, and tell all processes."""
-    here[user] += connections
-    if not here[user]:
-        del here[user]
-    app.state.group.post(json.dumps(list(here)))
-    changed()
-
-
 async def push(socket: WebSocket, change: asyncio.Event) -> None:
-    """Send the list of users whenever it may have changed."""
+    """Send the list of users after each change."""
     with suppress(WebSocketDisconnect):
         while await change.wait():
             change.clear()
-            await socket.send_json(sorted(set(here).union(*elsewhere.values())))
+            entries = await app.state.group.presence("users")
+            await socket.send_json(sorted({entry.value.decode() for entry in entries}))
 
 
 @app.websocket("/online/{user}")
 async def online(socket: WebSocket, user: str) -> None:
-    """Count a user as online while the connection is open."""
+    """Announce one entry for each connection, because a user can have several."""
     await socket.accept()
     changes.add(change := asyncio.Event())
-    pushing = start(push(socket, change))
-    count(user, 1)
+    key, pushing = uuid4().hex, asyncio.create_task(push(socket, change))
     try:
+        await app.state.group.announce("users", key, user)
         async for _ in socket.iter_text():
             pass
     finally:
         pushing.cancel()
         changes.discard(change)
-        count(user, -1)
+        app.state.group.withdraw("users", key)

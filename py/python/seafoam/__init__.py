@@ -26,6 +26,7 @@ from seafoam._native import (
     JoinFailure,
     Lease,
     Node,
+    PresenceEntry,
     Receipt,
     Validity,
     Why,
@@ -131,6 +132,7 @@ __all__ = [
     "NodeRank",
     "NodeStatus",
     "Options",
+    "PresenceEntry",
     "Profile",
     "Receipt",
     "Run",
@@ -173,9 +175,12 @@ from seafoam._native import (  # noqa: E402
     MergedEvent,
     MessageEvent,
     NodeEvent,
+    PresenceEvent,
     RequestEvent,
     StateEvent,
     StatusEvent,
+    SubjectMessageEvent,
+    SubjectRequestEvent,
     ValidityEvent,
     WorkEvent,
 )
@@ -198,6 +203,9 @@ Event: TypeAlias = (
     | AnswerEvent
     | StateEvent
     | WorkEvent
+    | SubjectMessageEvent
+    | SubjectRequestEvent
+    | PresenceEvent
 )
 """Any event that a subscription yields."""
 
@@ -214,9 +222,12 @@ __all__ += [
     "MergedEvent",
     "MessageEvent",
     "NodeEvent",
+    "PresenceEvent",
     "RequestEvent",
     "StateEvent",
     "StatusEvent",
+    "SubjectMessageEvent",
+    "SubjectRequestEvent",
     "ValidityEvent",
     "WorkEvent",
 ]

@@ -10,7 +10,7 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any
 
 from seafoam._loop import LoopHub, running_hub
-from seafoam._native import Subscription
+from seafoam._native import NativeGroup, Subscription
 
 if TYPE_CHECKING:
     from seafoam import Event
@@ -57,15 +57,27 @@ class Reader:
         if self._hub is not None:
             self._hub.discard(self._token)
 
-    async def fill(self, *, iterates: bool = True, has_small_batches: bool = False) -> bool:
-        """Wait until events are ready. Return False after the last event."""
-        task = asyncio.current_task()
+    async def fill(self, *, iterates: bool = True, served: NativeGroup | None = None) -> bool:
+        """Wait until events are ready. Return False after the last event.
+
+        `served` is the group whose dispatcher makes the batches, which are small.
+        """
+        loop = asyncio.get_running_loop()
+        task = asyncio.current_task(loop)
         self.task, self.iterates = None if task is None else weakref.ref(task), iterates
-        if self._since is not None and monotonic() >= self._since + _SLICE * has_small_batches:
+        if (
+            self._since is not None
+            and monotonic() >= self._since + _SLICE * (served is not None)
+            and self.subscription.has_events()
+        ):
             # Reading events that have already arrived does not suspend the task. Without this
             # pause, a busy subscription would block all other tasks of the loop.
             self._since = None
+            if served is not None:
+                served.set_yielding(True)
             await asyncio.sleep(0)
+            if served is not None:
+                served.set_yielding(False)
         while not self.ended:
             events = self.subscription.drain()
             if events is None:
@@ -76,16 +88,16 @@ class Reader:
                 return True
             else:
                 self._since = None
-                await self._wait()
+                await self._wait(loop)
         return False
 
-    async def _wait(self) -> None:
+    async def _wait(self, loop: asyncio.AbstractEventLoop) -> None:
         if self._arrived is not None:
             raise RuntimeError(
                 "another task waits for these events: open a subscription for each reader"
             )
-        hub = running_hub()
-        self._arrived = asyncio.get_running_loop().create_future()
+        hub = running_hub(loop)
+        self._arrived = loop.create_future()
         try:
             if hub is not self._hub:
                 self._listen(hub)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from seafoam._events import Events
 from seafoam._handlers import Handlers
 from seafoam._loop import current_task, result
-from seafoam._native import AnswerEvent, Node, Receipt
+from seafoam._native import AnswerEvent, Node, PresenceEntry, Receipt
 from seafoam._serve import Server
 from seafoam._serve_threads import Server as ThreadServer
 
@@ -49,8 +49,8 @@ class GroupCalls:
     def reply(self, id: int, bytes: Payload) -> None:
         """Reply to a request or to an exchange of state.
 
-        The `id` is that of the RequestEvent or the StateEvent. The call does nothing if the
-        application has replied already, or if the other member is gone.
+        The `id` is that of the RequestEvent, the SubjectRequestEvent or the StateEvent. The call
+        does nothing if the application has replied already, or if the other member is gone.
 
         With the id of a WorkEvent and an empty payload, it confirms that this application has
         stopped working on the removed keys of `share_exclusively`.
@@ -80,14 +80,50 @@ class GroupCalls:
         """
         return self._native.owner(key)
 
-    def post(self, bytes: Payload, *, to: Receivers | None = None) -> None:
+    def post(
+        self, bytes: Payload, *, to: Receivers | None = None, subject: str | None = None
+    ) -> None:
         """Send a message as `publish` does, without waiting.
 
-        With `to`, only those members get the message.
+        With `to`, only those members get the message. With `subject`, only its subscribers get it.
 
         Raises the same as `publish`.
         """
-        self._native.post(bytes, to)
+        self._native.post(bytes, to, subject)
+
+    def unsubscribe(self, subject: str) -> None:
+        """Remove the subscription that was made with exactly this subject, if there is one.
+
+        Events that are already queued still arrive.
+
+        Raises `invalid_config` for an invalid subject.
+        """
+        self._native.unsubscribe(subject)
+
+    def withdraw(self, subject: str, key: str) -> None:
+        """Remove a presence entry of this node, if it exists.
+
+        Raises `invalid_config` for an invalid subject or key.
+        """
+        self._native.withdraw(subject, key)
+
+    def watch_presence(self, subject: str) -> None:
+        """Report the presence entries under a subject, which can have wildcards, as events.
+
+        There is a PresenceEvent for each entry that was not watched before, and then for changes.
+        Changes of an entry in quick succession can arrive as one.
+
+        Raises `invalid_config` for an invalid subject; `conflict` if this application only sends;
+        `busy` at the limits of `subscribe`.
+        """
+        self._native.watch_presence(subject)
+
+    def unwatch_presence(self, subject: str) -> None:
+        """Remove the watch that was made with exactly this subject, if there is one.
+
+        Raises `invalid_config` for an invalid subject.
+        """
+        self._native.unwatch_presence(subject)
 
     def count_failure(self) -> None:
         """Count an event that this application could not handle.
@@ -258,12 +294,17 @@ class Group(GroupCalls):
         await result(self._ready(min_members, timeout))
 
     async def publish(
-        self, bytes: Payload, timeout: float | None = None, *, to: Receivers | None = None
+        self,
+        bytes: Payload,
+        timeout: float | None = None,
+        *,
+        to: Receivers | None = None,
+        subject: str | None = None,
     ) -> Receipt:
         """Send up to 64 MiB to all other members, in order, and return a receipt.
 
         With `to`, only those members get the message; this node and nodes outside of the group are
-        skipped.
+        skipped. With `subject`, only its subscribers get it.
 
         The call applies backpressure: it completes when each member has queued the message for its
         application, or is gone. It waits only 0.1 s for a member whose application does not read.
@@ -275,7 +316,7 @@ class Group(GroupCalls):
         Raises `payload_too_large`; `busy` if the send queue for a member is full (64 MiB). Nothing
         was sent in these cases.
         """
-        receipt: Receipt = await result(self._native.publish(bytes, timeout, to))
+        receipt: Receipt = await result(self._native.publish(bytes, timeout, to, subject))
         return receipt
 
     async def send(self, node: Node | str, bytes: Payload, timeout: float | None = None) -> None:
@@ -322,6 +363,67 @@ class Group(GroupCalls):
             if isinstance(event, AnswerEvent):
                 yield event
 
+    async def subscribe(self, subject: str) -> None:
+        """Subscribe to the messages and requests that other members send to a subject.
+
+        A subject has 1 to 16 tokens separated by dots, such as `room.42`, with at most 255 bytes
+        and no whitespace. The wildcard token `*` matches one token, and a last token `>` matches
+        one or more. A message arrives once, as a SubjectMessageEvent, however many subscriptions
+        match. Subscribing twice changes nothing.
+
+        When the call has completed, later messages of every healthy member arrive. It does not wait
+        for a member that has been suspected for 1 s or has acknowledged nothing for 5 s. A
+        LaggedEvent follows if that can have lost a message.
+
+        Raises `invalid_config` for an invalid subject; `conflict` if this application only sends;
+        `busy` beyond 1,000,000 subscriptions, or 64 arrangements of wildcards.
+        """
+        await result(self._native.subscribe(subject))
+
+    async def request_subject(
+        self, subject: str, bytes: Payload, timeout: float | None = 5.0
+    ) -> bytes:
+        """Send a request to one other member that has subscribed to a subject, and return its
+        response.
+
+        It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
+        SubjectRequestEvent. A request that fails is not retried.
+
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises `not_available`, immediately, if there is no subscriber; `not_available` if the
+        subscriber rejected the request; `timeout` if the subscriber has died or did not respond in
+        time; `invalid_config` for an invalid subject, or one with a wildcard; `payload_too_large`,
+        `busy`.
+        """
+        response: builtins.bytes = await result(
+            self._native.request_subject(subject, bytes, timeout)
+        )
+        return response
+
+    async def announce(self, subject: str, key: str, value: Payload = b"") -> None:
+        """Add a presence entry of this node under a subject, or replaces its value.
+
+        The entry vanishes when this node leaves the group or dies, and returns when a partition
+        heals. The call waits for the other members as `subscribe` does.
+
+        Raises `invalid_config` for an invalid subject, or a key that is empty or has control
+        characters or more than 255 bytes; `payload_too_large` for a value of more than 1024 bytes;
+        `busy` beyond 100,000 entries.
+        """
+        await result(self._native.announce(subject, key, value))
+
+    async def presence(self, subject: str) -> list[PresenceEntry]:
+        """Return the presence entries of all members under a subject, which can have wildcards.
+
+        They include those of this node, and are sorted by subject, key and node name. The call
+        waits only while the entries of a new member are arriving.
+
+        Raises `invalid_config` for an invalid subject.
+        """
+        entries: list[PresenceEntry] = await result(self._native.presence(subject))
+        return entries
+
     async def serve(
         self,
         *,
@@ -332,6 +434,9 @@ class Group(GroupCalls):
         work: Callable[[list[str], list[str]], object] | None = None,
         member: Callable[[Node, bool], object] | None = None,
         lagged: Callable[[int], object] | None = None,
+        subject_message: Callable[[Node, str, bytes], object] | None = None,
+        subject_request: Callable[[Node, str, bytes], Payload | Awaitable[Payload]] | None = None,
+        presence: Callable[[PresenceEntry, bool], object] | None = None,
         stop_on_error: bool = False,
     ) -> None:
         """Call these functions for what arrives, until the group or the cluster ends.
@@ -341,6 +446,9 @@ class Group(GroupCalls):
         `merge(node, bytes)` merges that of another one, `work(added, removed)` gets keys,
         `member(node, joined)` members that join or leave, and `lagged(missed)` the number of
         messages that this program missed, or 0 if it is unknown.
+
+        `subject_message(sender, subject, bytes)` and `subject_request(sender, subject, bytes)` get
+        what was sent to a subject, and `presence(entry, joined)` the changes of watched entries.
 
         The functions run one after the other. Only requests do not wait for each other, and for
         other functions no longer than 20 ms.
@@ -356,7 +464,17 @@ class Group(GroupCalls):
         Raises `closed` if the cluster closes itself, for example because its name is taken.
         """
         handlers = Handlers(
-            message, request, state, merge, work, member, lagged, stop_on_error=stop_on_error
+            message,
+            request,
+            state,
+            merge,
+            work,
+            member,
+            lagged,
+            subject_message,
+            subject_request,
+            presence,
+            stop_on_error,
         )
         server = self._server = Server(self._native, self._events._reader, handlers)
         await server.run()
@@ -440,12 +558,17 @@ class BlockingGroup(GroupCalls):
         self._ready(min_members, timeout).wait()
 
     def publish(
-        self, bytes: Payload, timeout: float | None = None, *, to: Receivers | None = None
+        self,
+        bytes: Payload,
+        timeout: float | None = None,
+        *,
+        to: Receivers | None = None,
+        subject: str | None = None,
     ) -> Receipt:
         """Send up to 64 MiB to all other members, in order, and return a receipt.
 
         With `to`, only those members get the message; this node and nodes outside of the group are
-        skipped.
+        skipped. With `subject`, only its subscribers get it.
 
         The call applies backpressure: it completes when each member has queued the message for its
         application, or is gone. It waits only 0.1 s for a member whose application does not read.
@@ -457,7 +580,7 @@ class BlockingGroup(GroupCalls):
         Raises `payload_too_large`; `busy` if the send queue for a member is full (64 MiB). Nothing
         was sent in these cases.
         """
-        receipt: Receipt = self._native.publish(bytes, timeout, to).wait()
+        receipt: Receipt = self._native.publish(bytes, timeout, to, subject).wait()
         return receipt
 
     def send(self, node: Node | str, bytes: Payload, timeout: float | None = None) -> None:
@@ -503,6 +626,63 @@ class BlockingGroup(GroupCalls):
         answers = self._native.ask_blocking(bytes, timeout)
         return (event for event in answers if isinstance(event, AnswerEvent))
 
+    def subscribe(self, subject: str) -> None:
+        """Subscribe to the messages and requests that other members send to a subject.
+
+        A subject has 1 to 16 tokens separated by dots, such as `room.42`, with at most 255 bytes
+        and no whitespace. The wildcard token `*` matches one token, and a last token `>` matches
+        one or more. A message arrives once, as a SubjectMessageEvent, however many subscriptions
+        match. Subscribing twice changes nothing.
+
+        When the call has completed, later messages of every healthy member arrive. It does not wait
+        for a member that has been suspected for 1 s or has acknowledged nothing for 5 s. A
+        LaggedEvent follows if that can have lost a message.
+
+        Raises `invalid_config` for an invalid subject; `conflict` if this application only sends;
+        `busy` beyond 1,000,000 subscriptions, or 64 arrangements of wildcards.
+        """
+        self._native.subscribe(subject).wait()
+
+    def request_subject(self, subject: str, bytes: Payload, timeout: float | None = 5.0) -> bytes:
+        """Send a request to one other member that has subscribed to a subject, and return its
+        response.
+
+        It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
+        SubjectRequestEvent. A request that fails is not retried.
+
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises `not_available`, immediately, if there is no subscriber; `not_available` if the
+        subscriber rejected the request; `timeout` if the subscriber has died or did not respond in
+        time; `invalid_config` for an invalid subject, or one with a wildcard; `payload_too_large`,
+        `busy`.
+        """
+        response: builtins.bytes = self._native.request_subject(subject, bytes, timeout).wait()
+        return response
+
+    def announce(self, subject: str, key: str, value: Payload = b"") -> None:
+        """Add a presence entry of this node under a subject, or replaces its value.
+
+        The entry vanishes when this node leaves the group or dies, and returns when a partition
+        heals. The call waits for the other members as `subscribe` does.
+
+        Raises `invalid_config` for an invalid subject, or a key that is empty or has control
+        characters or more than 255 bytes; `payload_too_large` for a value of more than 1024 bytes;
+        `busy` beyond 100,000 entries.
+        """
+        self._native.announce(subject, key, value).wait()
+
+    def presence(self, subject: str) -> list[PresenceEntry]:
+        """Return the presence entries of all members under a subject, which can have wildcards.
+
+        They include those of this node, and are sorted by subject, key and node name. The call
+        waits only while the entries of a new member are arriving.
+
+        Raises `invalid_config` for an invalid subject.
+        """
+        entries: list[PresenceEntry] = self._native.presence(subject).wait()
+        return entries
+
     def serve(
         self,
         *,
@@ -513,6 +693,9 @@ class BlockingGroup(GroupCalls):
         work: Callable[[list[str], list[str]], object] | None = None,
         member: Callable[[Node, bool], object] | None = None,
         lagged: Callable[[int], object] | None = None,
+        subject_message: Callable[[Node, str, bytes], object] | None = None,
+        subject_request: Callable[[Node, str, bytes], Payload] | None = None,
+        presence: Callable[[PresenceEntry, bool], object] | None = None,
         stop_on_error: bool = False,
     ) -> None:
         """Call these functions for what arrives, one after the other, until the group ends.
@@ -521,6 +704,9 @@ class BlockingGroup(GroupCalls):
         `state()` returns the state of the program and `merge(node, bytes)` merges that of another
         one, `work(added, removed)` gets keys, `member(node, joined)` members that join or leave,
         and `lagged(missed)` the number of messages that this program missed, or 0 if it is unknown.
+
+        `subject_message(sender, subject, bytes)` and `subject_request(sender, subject, bytes)` get
+        what was sent to a subject, and `presence(entry, joined)` the changes of watched entries.
 
         While a function runs for longer than 20 ms, other threads answer requests.
 
@@ -535,7 +721,17 @@ class BlockingGroup(GroupCalls):
         Raises `closed` if the cluster closes itself, for example because its name is taken.
         """
         handlers = Handlers(
-            message, request, state, merge, work, member, lagged, stop_on_error=stop_on_error
+            message,
+            request,
+            state,
+            merge,
+            work,
+            member,
+            lagged,
+            subject_message,
+            subject_request,
+            presence,
+            stop_on_error,
         )
         server = self._server = ThreadServer(self._native, self.events(), handlers)
         server.run()

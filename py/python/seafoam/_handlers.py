@@ -8,12 +8,24 @@ from typing import TYPE_CHECKING, Any
 
 from seafoam._errors import SeafoamError
 from seafoam._log import records
-from seafoam._native import ClosedEvent, LaggedEvent, MemberEvent, StateEvent, WorkEvent
+from seafoam._native import (
+    ClosedEvent,
+    LaggedEvent,
+    MemberEvent,
+    PresenceEvent,
+    RequestEvent,
+    StateEvent,
+    SubjectRequestEvent,
+    WorkEvent,
+)
 from seafoam._words import ErrorCode
 
 if TYPE_CHECKING:
     from seafoam import Event
     from seafoam._native import NativeGroup
+
+Request = RequestEvent | SubjectRequestEvent
+UNHANDLED = object()
 
 END_SECONDS = 10.0
 """Maximum time that the end of a `with` block waits for `serve`."""
@@ -30,7 +42,19 @@ class Handlers:
     work: Callable[..., object] | None
     member: Callable[..., object] | None
     lagged: Callable[[int], object] | None
+    subject_message: Callable[..., object] | None
+    subject_request: Callable[..., Any] | None
+    presence: Callable[..., object] | None
     stop_on_error: bool
+
+    def call(self, request: Request) -> Any:  # noqa: ANN401 - a payload or an awaitable
+        """Return the result of the handler for a request, or `UNHANDLED` if there is no handler."""
+        if type(request) is RequestEvent:
+            if self.request is not None:
+                return self.request(request.sender, request.bytes)
+        elif self.subject_request is not None:
+            return self.subject_request(request.sender, request.subject, request.bytes)
+        return UNHANDLED
 
 
 def steps(group: NativeGroup, handlers: Handlers, event: Event) -> Generator[Any, Any, None]:
@@ -50,6 +74,8 @@ def steps(group: NativeGroup, handlers: Handlers, event: Event) -> Generator[Any
         group.respond(event.id, b"")
     elif isinstance(event, MemberEvent) and handlers.member is not None:
         yield handlers.member(event.node, event.joined)
+    elif isinstance(event, PresenceEvent) and handlers.presence is not None:
+        yield handlers.presence(group.entry_of(event), event.joined)
     elif isinstance(event, LaggedEvent):
         yield (handlers.lagged or group.warn_of_lag)(event.missed)
     elif isinstance(event, ClosedEvent) and event.error is not None:

@@ -95,9 +95,9 @@ class _Relay:
 _hubs: WeakKeyDictionary[asyncio.AbstractEventLoop, LoopHub] = WeakKeyDictionary()
 
 
-def running_hub() -> LoopHub:
-    """Return the hub of the running loop."""
-    loop = asyncio.get_running_loop()
+def running_hub(loop: asyncio.AbstractEventLoop | None = None) -> LoopHub:
+    """Return the hub of the running loop. Before Python 3.12, finding that is a system call."""
+    loop = loop or asyncio.get_running_loop()
     hub = _hubs.get(loop)
     if hub is None:
         hub = _hubs[loop] = LoopHub(loop)
@@ -126,8 +126,8 @@ async def arrival_within(pending: Pending, seconds: float) -> tuple[Any] | None:
 
 
 async def _arrival(pending: Pending, seconds: float | None = None) -> None:
-    hub, loop = running_hub(), asyncio.get_running_loop()
-    arrived = loop.create_future()
+    loop = asyncio.get_running_loop()
+    hub, arrived = running_hub(loop), loop.create_future()
 
     def rung() -> None:
         if not arrived.done():

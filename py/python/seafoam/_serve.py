@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import inspect
+from collections.abc import Awaitable
+from contextvars import copy_context
 from typing import TYPE_CHECKING, Any
 
 from seafoam._events import Reader
-from seafoam._handlers import END_SECONDS, Handlers, fail, report, steps
-from seafoam._native import MessageEvent, RequestEvent
+from seafoam._handlers import END_SECONDS, UNHANDLED, Handlers, Request, fail, report, steps
+from seafoam._native import MessageEvent, RequestEvent, SubjectMessageEvent, SubjectRequestEvent
 
 if TYPE_CHECKING:
     from seafoam import Event
@@ -22,7 +24,7 @@ class Server:
         """Begin to serve."""
         self._group, self._handlers = group, handlers
         self._overdue = Reader(group.serve())
-        self._responses = set[asyncio.Task[None]]()
+        self._responses: dict[asyncio.Task[None], Awaitable[Any]] = {}
         self._over = asyncio.get_running_loop().create_future()
         self.task = asyncio.create_task(self._handle_all(reader))
         self.task.add_done_callback(lambda it: group.end(it.cancelled() or bool(it.exception())))
@@ -50,27 +52,33 @@ class Server:
     async def _start_overdue(self) -> None:
         while await self._overdue.fill():
             for event in self._overdue.ready:
-                if isinstance(event, RequestEvent):
-                    self._start(event)
+                if isinstance(event, Request):
+                    copy_context().run(self._start, event)
 
     async def _handle_all(self, reader: Reader) -> None:
         message, has_events = self._handlers.message, True
+        subject_message = self._handlers.subject_message
         while has_events:
             for event in reader.ready:
                 try:
-                    if isinstance(event, MessageEvent):  # the most frequent kind
+                    if type(event) is MessageEvent:  # a failing `isinstance` is much slower
                         made = None if message is None else message(event.sender, event.bytes)
                         if made is not None and inspect.isawaitable(made):
                             await made
-                    elif isinstance(event, RequestEvent):
-                        self._start(event)
+                    elif type(event) is SubjectMessageEvent:
+                        if subject_message is not None:
+                            made = subject_message(event.sender, event.subject, event.bytes)
+                            if made is not None and inspect.isawaitable(made):
+                                await made
+                    elif type(event) is RequestEvent or type(event) is SubjectRequestEvent:
+                        copy_context().run(self._start, event)
                     else:
                         await self._handle(event)
                 except (Exception, asyncio.CancelledError) as error:
                     if isinstance(error, asyncio.CancelledError) and self._is_cancelled():
                         raise
                     fail(self._group, self._handlers, event, error)
-            has_events = await reader.fill(has_small_batches=reader.subscription.has_events())
+            has_events = await reader.fill(served=self._group)
 
     async def _handle(self, event: Event) -> None:
         calls = steps(self._group, self._handlers, event)
@@ -87,20 +95,31 @@ class Server:
         # Python 3.10 cannot tell who cancelled the task.
         return self._over.done() or getattr(self.task, "cancelling", int)() > 0
 
-    def _start(self, request: RequestEvent) -> None:
-        task = asyncio.create_task(self._respond(request))
-        self._responses.add(task)
-        task.add_done_callback(self._responses.discard)
-
-    async def _respond(self, request: RequestEvent) -> None:
+    def _start(self, request: Request) -> None:
+        """Call the handler of a request. Only an awaitable needs a task and a turn of the loop."""
         try:
-            if self._handlers.request is None:
+            made = self._handlers.call(request)
+            if made is UNHANDLED:
                 self._group.reject(request.id, None)
+            elif isinstance(made, (bytes, str)) or not inspect.isawaitable(made):
+                self._group.respond(request.id, made)
             else:
-                made = self._handlers.request(request.sender, request.bytes)
-                self._group.respond(request.id, await made if inspect.isawaitable(made) else made)
+                task = asyncio.create_task(self._respond(request, made))
+                self._responses[task] = made
+                task.add_done_callback(self._forget)
+        except (Exception, asyncio.CancelledError) as error:  # noqa: BLE001 - from a handler
+            report(self._group, request, error)
+
+    async def _respond(self, request: Request, response: Awaitable[Any]) -> None:
+        try:
+            self._group.respond(request.id, await response)
         except asyncio.CancelledError:
             self._group.reject(request.id, "the function was cancelled")
             raise
         except Exception as error:  # noqa: BLE001 - a handler can raise anything
             report(self._group, request, error)
+
+    def _forget(self, task: asyncio.Task[None]) -> None:
+        response = self._responses.pop(task)
+        if task.cancelled() and inspect.iscoroutine(response):
+            response.close()  # it may not have started, which Python would warn of

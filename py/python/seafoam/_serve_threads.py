@@ -4,16 +4,13 @@ from __future__ import annotations
 
 import threading
 from contextlib import suppress
-from itertools import chain
 from typing import TYPE_CHECKING
 from weakref import WeakSet
 
-from seafoam._handlers import END_SECONDS, Handlers, fail, report, steps
-from seafoam._native import MessageEvent, RequestEvent
+from seafoam._handlers import END_SECONDS, UNHANDLED, Handlers, Request, fail, report, steps
+from seafoam._native import MessageEvent, RequestEvent, SubjectMessageEvent, SubjectRequestEvent
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
-
     from seafoam import Event
     from seafoam._native import Events, NativeGroup
 
@@ -27,7 +24,8 @@ class Server:
         self.thread = threading.current_thread()
         self._responders = WeakSet[threading.Thread]()
         self._over = threading.Event()
-        self._ready: Iterator[Event] = iter(())
+        self._is_over = False
+        """The same as `_over`, and cheap enough to read after each event."""
 
     def run(self) -> None:
         """Serve until the group ends. After Ctrl-C, leave the group and serve to its end."""
@@ -51,22 +49,22 @@ class Server:
             self._over.wait(END_SECONDS)
 
     def _handle_all(self) -> None:
-        message = self._handlers.message
-        # The first batch is the rest of one that Ctrl-C has interrupted.
-        for batch in chain([self._ready], iter(self._events.next_batch, [])):
-            self._ready = iter(batch)
-            for event in self._ready:
-                try:
-                    if isinstance(event, MessageEvent):  # the most frequent kind
-                        if message is not None:
-                            message(event.sender, event.bytes)
-                    elif isinstance(event, RequestEvent):
-                        self._respond(event, Exception)
-                    else:
-                        self._handle(event)
-                except Exception as error:  # noqa: BLE001 - a handler can raise anything
-                    fail(self._group, self._handlers, event, error)
-            if self._over.is_set():
+        message, subject_message = self._handlers.message, self._handlers.subject_message
+        for event in self._events:  # keeps the rest of a batch that Ctrl-C interrupts
+            try:
+                if type(event) is MessageEvent:  # a failing `isinstance` is much slower
+                    if message is not None:
+                        message(event.sender, event.bytes)
+                elif type(event) is SubjectMessageEvent:
+                    if subject_message is not None:
+                        subject_message(event.sender, event.subject, event.bytes)
+                elif type(event) is RequestEvent or type(event) is SubjectRequestEvent:
+                    self._respond(event, Exception)
+                else:
+                    self._handle(event)
+            except Exception as error:  # noqa: BLE001 - a handler can raise anything
+                fail(self._group, self._handlers, event, error)
+            if self._is_over:
                 return
 
     def _handle(self, event: Event) -> None:
@@ -77,22 +75,22 @@ class Server:
 
     def _start_all(self, overdue: Events) -> None:
         for event in overdue:
-            if isinstance(event, RequestEvent):
+            if isinstance(event, Request):
                 thread = threading.Thread(None, self._respond, "seafoam-answer", (event,))
                 self._responders.add(thread)
                 try:
                     thread.start()  # a daemon, as this thread is
                 except RuntimeError as error:
                     report(self._group, event, error)
+        self._is_over = True
         self._over.set()
 
-    def _respond(self, request: RequestEvent, caught: type[BaseException] = BaseException) -> None:
+    def _respond(self, request: Request, caught: type[BaseException] = BaseException) -> None:
         """Respond to a request. On a thread of its own, even SystemExit must reject it."""
-        handler = self._handlers.request
         try:
-            if handler is None:
+            if (response := self._handlers.call(request)) is UNHANDLED:
                 self._group.reject(request.id, None)
             else:
-                self._group.respond(request.id, handler(request.sender, request.bytes))
+                self._group.respond(request.id, response)
         except caught as error:
             report(self._group, request, error)

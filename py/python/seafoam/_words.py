@@ -69,6 +69,12 @@ class EventKind(Word):
     """A group exchanges the state of its members."""
     WORK = 17
     """The work of a group was divided again."""
+    SUBJECT_MESSAGE = 18
+    """Another member of a group sent a message to a subject."""
+    SUBJECT_REQUEST = 19
+    """Another member of a group sent a request to a subject."""
+    PRESENCE = 20
+    """A watched presence entry was added, changed or removed."""
 
 
 class LinkDirection(Word):

@@ -24,7 +24,7 @@ from types import TracebackType
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from seafoam import _native
-from seafoam._native import AnswerEvent, Lease, Node, SimTicket, Validity, Why
+from seafoam._native import AnswerEvent, Lease, Node, PresenceEntry, SimTicket, Validity, Why
 from seafoam._sim_work import (
     GroupWork,
     Holder,
@@ -47,6 +47,7 @@ __all__ = [
     "Answers",
     "Claim",
     "Cluster",
+    "Entries",
     "Group",
     "GroupWork",
     "Holder",
@@ -114,6 +115,23 @@ class Answers(Pending):
         return self._group.answers(self._ticket)
 
 
+class Entries(Pending):
+    """A list of presence entries. It waits only while the entries of a new member are arriving."""
+
+    __slots__ = ("_group",)
+
+    def __init__(
+        self, native: _native.SimCluster, ticket: SimTicket, group: _native.SimGroup
+    ) -> None:
+        """Create a pending list. `Group.presence` returns these objects."""
+        super().__init__(native, ticket)
+        self._group = group
+
+    def entries(self) -> list[PresenceEntry]:
+        """Return the entries, or an empty list until `done` returns true."""
+        return self._group.entries(self._ticket)
+
+
 class Claim(Pending):
     """A claim of a name. `Member.claim` begins one."""
 
@@ -179,14 +197,49 @@ class Group:
         """Return the owner of `key` among the members that read, as this node sees them."""
         return self._native.owner(key)
 
-    def publish(self, bytes: Payload, *, to: Members | None = None) -> Pending:
-        """Send a message to all other members, or to those in `to`.
+    def publish(
+        self, bytes: Payload, *, to: Members | None = None, subject: str | None = None
+    ) -> Pending:
+        """Send a message to all other members, to those in `to`, or to subscribers of `subject`.
 
         Completes when they have it, or are gone. Raises `payload_too_large` and `busy`.
         """
-        if to is not None:
-            return Pending(self._cluster, self._native.publish_to(_names(to), bytes))
-        return Pending(self._cluster, self._native.send(None, bytes))
+        names = None if to is None else _names(to)
+        return Pending(self._cluster, self._native.publish(bytes, names, subject))
+
+    def subscribe(self, subject: str) -> Pending:
+        """Subscribe to a subject. Completes when the other members have the subscription."""
+        return Pending(self._cluster, self._native.subscribe(subject))
+
+    def unsubscribe(self, subject: str) -> None:
+        """Remove a subscription."""
+        self._native.unsubscribe(subject)
+
+    def announce(self, subject: str, key: str, value: Payload = b"") -> Pending:
+        """Add a presence entry, or replace its value. Completes when the other members have it."""
+        return Pending(self._cluster, self._native.announce(subject, key, value))
+
+    def withdraw(self, subject: str, key: str) -> None:
+        """Remove a presence entry."""
+        self._native.withdraw(subject, key)
+
+    def presence(self, subject: str) -> Entries:
+        """List the presence entries under a subject."""
+        return Entries(self._cluster, self._native.presence(subject), self._native)
+
+    def watch_presence(self, subject: str) -> None:
+        """Report the presence entries under a subject, and their changes, in `events`."""
+        self._native.watch_presence(subject)
+
+    def unwatch_presence(self, subject: str) -> None:
+        """Remove a watch."""
+        self._native.unwatch_presence(subject)
+
+    def request_subject(self, subject: str, bytes: Payload, *, timeout: float = 30.0) -> Answers:
+        """Send a request to one other subscriber. Raises `not_available` if there is none."""
+        return Answers(
+            self._cluster, self._native.request_subject(subject, bytes, timeout), self._native
+        )
 
     def send(self, node: Member | Node | str, bytes: Payload) -> Pending:
         """Send a message to one member. `done` raises `timeout` if the member is gone.
