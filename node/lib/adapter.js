@@ -9,6 +9,8 @@ const { Adapter } = require('socket.io-adapter')
 
 /** Time for the answers of other servers if the call has no timeout, as in the adapters of Socket.IO. */
 const ANSWER_MILLIS = 5000
+/** Time after which a client gets its packets even though it keeps joining rooms. */
+const HOLD_MILLIS = 500
 
 const packed = ({ rooms, except = [], flags }) => [[...rooms], [...except], flags ?? {}]
 const unpacked = ([rooms, except, flags]) => ({ rooms: new Set(rooms), except: new Set(except), flags })
@@ -24,6 +26,7 @@ class GroupAdapter extends Adapter {
   constructor(nsp, servers) {
     super(nsp)
     this.#servers = servers
+    this.on('delete-room', (room) => servers.unsubscribe(nsp.name, room))
     servers.add(nsp.name, {
       broadcast: (_, packet, to) => {
         const [rooms] = to
@@ -47,6 +50,23 @@ class GroupAdapter extends Adapter {
 
   close() {
     return this.#servers.remove(this.nsp.name)
+  }
+
+  /** Returns a promise, which `socket.join` passes on, if other servers may not send the events of a room yet. */
+  addAll(id, rooms) {
+    const pending = Array.from(rooms, (room) => this.#servers.subscribe(this.nsp.name, room)).filter(Boolean)
+    const joined = pending.length === 0 ? undefined : Promise.all(pending).then(() => {})
+    if (joined !== undefined) {
+      const socket = this.nsp.sockets.get(id) ?? this.nsp._preConnectSockets?.get(id)
+      holdPackets(socket?.conn, joined)
+    }
+    super.addAll(id, rooms)
+    return joined
+  }
+
+  async allRooms() {
+    const sockets = await this.fetchSockets({ rooms: new Set(), except: new Set() })
+    return new Set(sockets.flatMap(({ rooms }) => [...rooms]))
   }
 
   serverCount() {
@@ -121,6 +141,31 @@ class GroupAdapter extends Adapter {
     if (opts.flags?.local) return Promise.resolve([])
     return this.#servers.ask([this.nsp.name, ...message], timeoutOf(opts))
   }
+}
+
+/** By connection: the joins for which its packets wait, and since when. */
+const holds = new WeakMap()
+
+/**
+ * Leaves the packets for a client in the write buffer of Engine.IO until a join is complete. Few applications await
+ * `socket.join`, and a client that learns of its join can cause an event on another server.
+ */
+function holdPackets(connection, joined) {
+  if (typeof connection?.flush !== 'function') return
+  if (!holds.has(connection)) {
+    holds.set(connection, { joins: 0, since: performance.now(), flush: connection.flush })
+    connection.flush = () => {}
+  }
+  const hold = holds.get(connection)
+  hold.joins += 1
+  joined.then(() => {
+    if (--hold.joins === 0) {
+      holds.delete(connection)
+      connection.flush = hold.flush
+    } else if (performance.now() - hold.since < HOLD_MILLIS) return
+    hold.since = performance.now()
+    hold.flush.call(connection)
+  })
 }
 
 /** Returns what a `RemoteSocket` needs. express-session adds a store to the handshake, which has cycles. */

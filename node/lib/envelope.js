@@ -6,18 +6,20 @@
 //   version (1 byte) | length of the JSON (u32, little-endian) | JSON | attachments
 //
 // The JSON is `[value, attachments]`. Each attachment has its path in the value, its length, and whether it is text.
+// A third element can list the path and time of each date. Version 0.1.0 ignores it, and keeps them as text.
 
-const { isAnyArrayBuffer } = require('node:util').types
+const { isAnyArrayBuffer, isDate } = require('node:util').types
 
 const VERSION = 1
 const HEAD_BYTES = 5
 /** Length from which a text is an attachment, because copying is faster than escaping and parsing. */
 const LONG_TEXT = 1024
 
-function encode(value) {
-  const found = []
-  const [bare] = detach([value], [], found)
-  const json = JSON.stringify([bare, found.map(({ path, length, part }) => [path, length, isText(part)])])
+function encode(value, keepsDates = false) {
+  const [found, dates] = [[], []]
+  const [bare] = detach([value], [], found, dates)
+  const parts = found.map(({ path, length, part }) => [path, length, isText(part)])
+  const json = JSON.stringify(keepsDates && dates.length > 0 ? [bare, parts, dates] : [bare, parts])
   const length = Buffer.byteLength(json)
   const bytes = Buffer.allocUnsafe(found.reduce((sum, each) => sum + each.length, HEAD_BYTES + length))
   bytes[0] = VERSION
@@ -30,18 +32,22 @@ function encode(value) {
 const isText = (value) => typeof value === 'string'
 
 /** Returns the value with null in place of its attachments, and adds these to `found`. Does not change it. */
-function detach(value, path, found) {
+function detach(value, path, found, dates) {
   const part = attachment(value)
   if (part !== null) {
     found.push({ path: [...path], length: Buffer.byteLength(part), part })
     return null
   }
-  if (typeof value !== 'object' || value === null || typeof value.toJSON === 'function') return value
+  if (typeof value !== 'object' || value === null) return value
+  if (typeof value.toJSON === 'function') {
+    if (isDate(value) && value.toJSON() === new Date(+value).toJSON()) dates.push([[...path], +value])
+    return value
+  }
   let copy = value
   for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {
     const [item, before] = [value[key], found.length]
     path.push(key)
-    const bare = detach(item, path, found)
+    const bare = detach(item, path, found, dates)
     path.pop()
     if (found.length === before) continue
     if (copy === value) copy = Array.isArray(value) ? [...value] : { ...value }
@@ -61,7 +67,7 @@ function attachment(value) {
 function decode(bytes) {
   if (bytes.length < HEAD_BYTES || bytes[0] !== VERSION) throw malformed()
   let at = HEAD_BYTES + bytes.readUInt32LE(1)
-  const [value, attachments] = JSON.parse(bytes.toString('utf8', HEAD_BYTES, at))
+  const [value, attachments, dates = []] = JSON.parse(bytes.toString('utf8', HEAD_BYTES, at))
   const top = [value]
   for (const [path, length, text] of attachments) {
     if (!Number.isInteger(length) || length < 0 || at + length > bytes.length) throw malformed()
@@ -70,6 +76,7 @@ function decode(bytes) {
     at += length
   }
   if (at !== bytes.length) throw malformed()
+  for (const [path, millis] of dates) attach(top, path, new Date(millis ?? Number.NaN))
   return top[0]
 }
 

@@ -46,12 +46,14 @@ class Link {
   #waitingBytes = 0
   #unconfirmed = 0
   #stopWaiting = new AbortController()
+  #hasPosted = false
   #isClosed = false
   #isFailing = false
 
   /**
    * Takes the option `cluster`, the name of the group, and the handlers for `Membership`. The handler `joining` gets
-   * the cluster first, and can throw to reject `ready`. `found` gets the membership before the waiting calls are made.
+   * the cluster first, and can throw to reject `ready`. `joined` gets the membership, and `found` gets it again before
+   * the waiting calls are made.
    */
   constructor(cluster, name, handlers) {
     this.#name = name
@@ -79,12 +81,28 @@ class Link {
     return this.call(action, size).then(this.#sent, this.#failed)
   }
 
+  /** Sends a message to a subject, within an action of `send`. Asks for a receipt only if the queue is full. */
+  post(bytes, subject) {
+    const { group } = this.#open()
+    // No receipt will show that the message has arrived, so an exit must deliver it.
+    if (!this.#hasPosted) this.#unconfirmed += 1
+    this.#hasPosted = true
+    try {
+      return group.post(bytes, { subject })
+    } catch (error) {
+      if (error.code !== 'busy') throw error
+      return group.publish(bytes, { subject })
+    }
+  }
+
   /** Sends what waits, and leaves the group. Resolves when the last event has been handled. */
   async close() {
     if (this.#waiting?.length === 0) this.#stopWaiting.abort()
     await this.ready.catch(() => {}) // `ready` has reported the error
     this.#isClosed = true
     await this.#membership?.leave(this.#handlers)
+    if (this.#hasPosted) this.#sent()
+    this.#hasPosted = false
   }
 
   async #join() {
@@ -95,6 +113,7 @@ class Link {
       const cluster = await (this.#given ?? shared())
       this.#handlers.joining?.(cluster)
       this.#membership = Membership.join(cluster, this.#name, this.#handlers)
+      this.#handlers.joined?.(this.#membership)
       const { signal } = this.#stopWaiting
       await this.#membership.group.ready({ signal }).catch((error) => {
         if (error.code === 'timeout') this.#log('warn', error.message)

@@ -4,6 +4,7 @@
 
 const { log } = require('./log.js')
 const { checkProject, markProject } = require('./project.js')
+const { Rooms } = require('./rooms.js')
 
 /** By cluster and name of the group. */
 const memberships = new WeakMap()
@@ -11,6 +12,7 @@ const memberships = new WeakMap()
 class Membership {
   group
   cluster
+  rooms
   /** The names of the members from which a message with content has arrived. */
   #senders = new Set()
   /**
@@ -33,11 +35,14 @@ class Membership {
     markProject(cluster)
     this.cluster = cluster
     this.group = cluster.group(name)
+    this.group[Symbol.for('seafoam.includeOlderMembers')]()
+    this.rooms = new Rooms(this.group)
     const handlers = {
       message: (sender, bytes) => {
         if (bytes.length > 0) this.#senders.add(sender.name)
         return this.#tellAll((user) => user.message(sender, bytes))
       },
+      subjectMessage: (sender, _, bytes) => handlers.message(sender, bytes),
       request: (sender, bytes) => this.#respond(sender, bytes),
       member: (node, joined) => this.#memberChanged(node, joined),
       lagged: (missed) => this.#lagged(missed),

@@ -5,16 +5,28 @@
 const { decode, encode } = require('./envelope.js')
 const { Link } = require('./link.js')
 const { log } = require('./log.js')
+const { hashOf } = require('./rooms.js')
 
 /** A process that lacks the namespace of a request answers without bytes. */
 const NO_NAMESPACE = ''
+
+/** Types of messages with values from or for clients, whose parser may support dates. */
+const WITH_DATES = new Set(['broadcast', 'broadcastWithAck', 'ack'])
 
 /** Sends messages of the form `[namespace, type, ...arguments]`, and passes those of others to the adapters. */
 class Servers {
   #link
   /** By namespace: the functions for what arrives, by type. */
   #namespaces = new Map()
+  /** By namespace: the hash of each routed room that has clients. */
+  #hashes = new Map()
+  /** The subscriptions of the process, once it has joined the group. */
+  #rooms = null
   #handlers = {
+    joined: ({ rooms }) => {
+      this.#rooms = rooms
+      for (const hashes of this.#hashes.values()) for (const hash of hashes.values()) rooms.add(hash)
+    },
     message: (sender, bytes) => this.#receive(sender, bytes)[0],
     request: (sender, bytes) => Promise.all(this.#receive(sender, bytes)),
     respond,
@@ -30,22 +42,47 @@ class Servers {
 
   add(namespace, functions) {
     this.#namespaces.set(namespace, functions)
+    if (!this.#hashes.has(namespace)) this.#hashes.set(namespace, new Map())
   }
 
   /** Removes a namespace, and leaves the group after the last one. */
   async remove(namespace) {
+    for (const room of this.#hashes.get(namespace)?.keys() ?? []) this.unsubscribe(namespace, room)
+    this.#hashes.delete(namespace)
     this.#namespaces.delete(namespace)
-    if (this.isEmpty) await this.#link.close()
+    if (this.isEmpty) await this.close()
   }
 
-  /** Sends a message to all other servers, or to those of one process. Does not wait for them. */
+  close() {
+    return this.#link.close()
+  }
+
+  /** Receives the events of a room from now on. Returns a promise if other servers may not send them yet. */
+  subscribe(namespace, room) {
+    const [hashes, hash] = [this.#hashes.get(namespace), hashOf(namespace, room)]
+    if (hashes === undefined || hash === undefined) return undefined
+    if (!hashes.has(room)) this.#rooms?.add(hash)
+    hashes.set(room, hash)
+    if (this.#rooms !== null) return this.#rooms.pending(hash)
+    return this.#link.call(({ rooms }) => rooms.pending(hash)).catch(() => {}) // the link reports the error
+  }
+
+  unsubscribe(namespace, room) {
+    if (this.#hashes.get(namespace)?.delete(room)) this.#rooms?.remove(hashOf(namespace, room))
+  }
+
+  /** Sends a message to the other servers that can need it, or to those of one process. Does not wait for them. */
   tell(message, node) {
-    const bytes = encode(message)
+    const bytes = encode(message, WITH_DATES.has(message[1]))
+    const hash = destinationOf(message)
     this.#link.send((membership) => {
+      noteJoin(membership.rooms, message)
       for (const server of membership.others(this.#handlers)) {
         const own = membership.cluster.localNode()
         if (node === undefined || node.name === own.name) deliver(server, own, bytes)
       }
+      const subject = hash === undefined ? undefined : membership.rooms.route(hash)
+      if (subject !== undefined) return this.#link.post(bytes, subject)
       return membership.group.publish(bytes, node && { to: [node] })
     }, bytes.length)
   }
@@ -61,7 +98,7 @@ class Servers {
    * the list of its answers, which is empty if it is gone or lacks the namespace.
    */
   ask(message, timeoutMillis) {
-    const bytes = encode(message)
+    const bytes = encode(message, WITH_DATES.has(message[1]))
     const askOne = async (group, { name }) => {
       try {
         const answer = await group.request(name, bytes, { timeoutMillis })
@@ -83,11 +120,27 @@ class Servers {
 
   /** Returns `[result]` of the function for a message, or `[]` if this server lacks its namespace. */
   #receive(sender, bytes) {
-    const [namespace, type, ...rest] = decode(bytes)
+    const message = decode(bytes)
+    const [namespace, type, ...rest] = message
+    if (this.#rooms !== null) noteJoin(this.#rooms, message)
     const functions = this.#namespaces.get(namespace)
     if (functions === undefined) return []
     if (!Object.hasOwn(functions, type)) throw new Error(`${JSON.stringify(type)} is not a type of message`)
     return [functions[type](sender, ...rest)]
+  }
+}
+
+/** Returns the hash of the only room of an event. One for several rooms goes to all servers, so it arrives once. */
+function destinationOf([namespace, type, , to]) {
+  return type === 'broadcast' && to[0].length === 1 ? hashOf(namespace, to[0][0]) : undefined
+}
+
+/** Prepares for new subscribers if a message adds clients to rooms. */
+function noteJoin(rooms, [namespace, type, , joined]) {
+  if (type !== 'join') return
+  for (const room of joined) {
+    const hash = hashOf(namespace, room)
+    if (hash !== undefined) rooms.expectJoin(hash)
   }
 }
 

@@ -6,7 +6,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { describe, test } from 'node:test'
 
-import { createAdapter } from 'seafoam/socket.io'
+import { createAdapter, createEmitter } from 'seafoam/socket.io'
 import { Server } from 'socket.io'
 import { io as connect } from 'socket.io-client'
 
@@ -83,6 +83,77 @@ describe('the adapter', { concurrency: true }, () => {
   })
 })
 
+describe('rooms', { concurrency: true }, () => {
+  const socketOf = ({ io, client }) => io.sockets.sockets.get(client.id)
+
+  test('bring a server only its own events, each once', async (t) => {
+    const [a, b] = await servers(t, 2)
+    const rooms = ['a b.*.>\n', 'ü'.repeat(300), '\ud800', '', 7]
+    await socketOf(b).join([...rooms, 'left'])
+    socketOf(b).leave('left')
+    const wanted = [...rooms, rooms, b.client.id, 7]
+    const [before, heard] = [b.node.stats().messagesReceived, next(b.client, 'to', wanted.length)]
+    for (const room of ['left', 'unknown']) a.io.to(room).emit('to', 'unwanted')
+    for (const [index, room] of wanted.entries()) a.io.to(room).emit('to', index)
+    assert.deepEqual(await heard, [...wanted.keys()])
+    assert.equal(b.node.stats().messagesReceived - before, wanted.length)
+    assert.deepEqual(await a.io.of('/').adapter.allRooms(), new Set([...rooms, a.client.id, b.client.id]))
+  })
+
+  test('are subscribed before a packet that follows the join leaves for the client', async (t) => {
+    const [a, b] = await servers(t, 2)
+    const socket = socketOf(b)
+    for (let room = 0; room < 20; room += 1) {
+      const heard = next(b.client, 'to', 2)
+      socket.conn.once('flush', () => a.io.to(`room ${room}`).emit('to', room))
+      socket.join(`room ${room}`)
+      socket.emit('to', 'joined')
+      assert.deepEqual(await heard, ['joined', room])
+    }
+    const last = next(b.client, 'to')
+    socket.join('last')
+    socket.emit('to', 'bye')
+    socket.disconnect(true)
+    assert.deepEqual(await last, ['bye'])
+  })
+
+  test('get the events of an emitter, whose dates reach the parser', async (t) => {
+    const [one, two] = await cluster(t, 2)
+    const [server] = await servers(t, 1, [one])
+    const [{ io, client }, emitter, outgoing] = [server, createEmitter(two), []]
+    await until('the emitter', async () => (await io.of('/').adapter.serverCount()) === 2)
+    socketOf(server).onAnyOutgoing((_, value) => outgoing.push(value))
+    const [told, ended] = [next(io, 'told'), once(client, 'disconnect')]
+    emitter.in(client.id).socketsJoin('room')
+    emitter
+      .to('room')
+      .compress(false)
+      .emit('to', { at: new Date(5) })
+    emitter.except('room').emit('to', 'excluded')
+    emitter.of('admin').emit('to', 'elsewhere')
+    emitter.socketsLeave(['room'])
+    emitter.to('room').emit('to', 'left')
+    emitter.volatile.emit('to', 'all')
+    emitter.serverSideEmit('told', new Date(5))
+    emitter.disconnectSockets()
+    assert.throws(() => emitter.emit('disconnect'), /not reserved/)
+    assert.throws(() => emitter.emit('to', () => {}), /only a server gets acknowledgements/)
+    await within('the disconnection', Promise.all([ended, emitter.close()]))
+    assert.deepEqual([outgoing, await told], [[{ at: new Date(5) }, 'all'], [new Date(5).toJSON()]])
+  })
+
+  test('get the last event of a job that calls process.exit', async (t) => {
+    const [server] = await servers(t, 1)
+    await socketOf(server).join('room')
+    const heard = next(server.client, 'done')
+    const { code, err } = await program('emitter.mjs', [
+      server.node.get('clusterName'),
+      server.node.localNode().address,
+    ])
+    assert.deepEqual([code, err, (await heard)[0].length], [0, '', 4 << 20])
+  })
+})
+
 test('several servers can run in one process', async (t) => {
   const [one, two] = await cluster(t, 2)
   const all = await servers(t, 2, [one, one, two])
@@ -116,6 +187,11 @@ describe('a job that emits', { concurrency: true }, () => {
       assert.equal((await within('the event', heard)).length, 4 << 20)
     })
   }
+
+  test('warns that connection state recovery is not supported', async (t) => {
+    const [node] = await cluster(t)
+    assert.match((await run('recovery', node)).err, /connectionStateRecovery is not supported/)
+  })
 
   test('warns if it exits before its cluster has started', async (t) => {
     const [node] = await cluster(t)

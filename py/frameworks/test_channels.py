@@ -15,7 +15,7 @@ import pytest
 import seafoam
 from channels.exceptions import ChannelFull, MessageTooLarge
 from processes import Peer, peer
-from seafoam import _channel_groups, _channel_router, _mailbox, blocking
+from seafoam import _channel_groups, _channel_router, _mailbox, _rooms, blocking
 from seafoam.channels import ChannelLayer, lifespan
 from support import SECONDS, python, until, until_true
 
@@ -91,6 +91,40 @@ async def test_any_process_changes_a_membership(layer: ChannelLayer, other: Peer
     await layer.group_send("room", {"type": "discarded"})
     await layer.send(channel, LAST)
     assert [other.call("receive", channel)["type"] for _ in range(2)] == ["first", "last"]
+
+
+async def test_only_a_process_with_a_member_gets_a_group_message(
+    layer: ChannelLayer, other: Peer
+) -> None:
+    channel = await layer.new_channel()
+    other.call("new_channel")
+    # These two names have the same subject.
+    assert _rooms.subject_of("plumless") == _rooms.subject_of("buckeroo")
+    for group in ("left", "plumless", "buckeroo"):
+        await layer.group_add(group, channel)
+    for group in ("left", "plumless"):
+        await layer.group_discard(group, channel)
+    before = seafoam.shared().stats()["messages_received"]
+    for group in ["left", "unknown"] * 20 + ["plumless", "buckeroo"]:
+        other.call("group_send", group, {"type": group})
+    assert await received(layer, channel) == {"type": "buckeroo"}
+    assert 2 <= seafoam.shared().stats()["messages_received"] - before < 10
+
+
+async def test_group_add_waits_until_the_others_have_the_subscription(
+    layer: ChannelLayer, other: Peer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(_rooms.Rooms, "_patience", lambda _: SECONDS)
+    channel = await layer.new_channel()
+    other.process.send_signal(signal.SIGSTOP)
+    await asyncio.to_thread(os.waitpid, other.process.pid, os.WUNTRACED)
+    adding = asyncio.create_task(layer.group_add("fresh", channel))
+    done, _ = await asyncio.wait([adding], timeout=0.05)
+    other.process.send_signal(signal.SIGCONT)
+    assert not done
+    await adding
+    other.call("group_send", "fresh", LAST)
+    assert await received(layer, channel) == LAST
 
 
 async def test_flush_empties_all_processes(layer: ChannelLayer, other: Peer) -> None:
@@ -219,11 +253,13 @@ async def test_a_sender_waits_once_for_a_stopped_server_and_never_for_a_job(
     router = await layer._ready()
     with peer() as server, peer() as job:
         before = set(router.others())
-        server.call("new_channel")
+        server.call("group_add", "room", server.call("new_channel"))
         job.call("start")
         await until_true(lambda: len(set(router._is_server) - before) == 2)
         await until_true(lambda: any(router._is_server[n] for n in set(router._is_server) - before))
         monkeypatch.setattr(router, "is_server", False)
+        monkeypatch.setattr(router, "_unrouted_until", 0.0)
+        monkeypatch.setattr(router.rooms, "_unrouted_until", {})
         waits = list[set[str]]()
         note = router._note
 
@@ -364,6 +400,8 @@ async def test_close_ends_readers_and_the_next_call_joins_again(layer: ChannelLa
     ("settings", "message"),
     [
         ({"hosts": ["redis://"]}, "hosts"),
+        ({"prefix": "shop"}, "cluster_name keeps projects apart"),
+        ({"symmetric_encryption_keys": ["a"]}, "keys or keys_file encrypts"),
         ({"capacity": 0}, "capacity = 0 is refused"),
         ({"expiry": "60"}, "expiry = '60' is refused"),
         ({"channel_capacity": {"a*": 1.5}}, r"channel_capacity\['a\*'\] = 1.5 is refused"),

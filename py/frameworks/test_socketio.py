@@ -72,6 +72,48 @@ async def emit_elsewhere(channel: str, data: str) -> None:
     assert (done.returncode, done.stderr) == (0, "")
 
 
+async def test_a_server_gets_only_the_events_of_its_rooms(channel: str) -> None:
+    client, neighbour = await Client(channel).connect(), await Client(channel).connect()
+    rooms = ["a b.*.>\n", "ü" * 300, "\ud800", 7, 0.5]
+    for room in [*rooms, "left"]:
+        await client.server.enter_room(client.sid, room)
+    await client.server.leave_room(client.sid, "left")
+    await neighbour.server.enter_room(neighbour.sid, 7)
+    await neighbour.server.manager.disconnect(neighbour.sid, "/", ignore_queue=True)
+    wanted = [*rooms, 7.0, rooms, [7], client.sid]
+    program = f"""
+        from seafoam.socketio import Manager
+        manager = Manager({channel!r}, write_only=True)
+        for room in ["left", "unknown", {neighbour.sid!r}] * 20:
+            manager.emit("line", "unwanted", room=room)
+        for number, room in enumerate({wanted!a}):
+            manager.emit("line", number, room=room)
+        manager.enter_room({client.sid!r}, "/", "entered")
+        manager.emit("line", {len(wanted)}, room="entered")
+    """
+    before = seafoam.shared().stats()["messages_received"]
+    done = python(program)  # blocks the loop, so the server cannot subscribe to the last room
+    assert (done.returncode, done.stderr) == (0, "")
+    for number in range(len(wanted) + 1):
+        assert await client.next() == f'2["line",{number}]'
+    assert len(wanted) < seafoam.shared().stats()["messages_received"] - before < 20
+
+
+async def test_rooms_are_subscribed_again_in_a_new_cluster(channel: str) -> None:
+    client = await Client(channel).connect()
+    await client.server.enter_room(client.sid, "room")
+    await client.server.manager.close()
+    await client.server.manager.start()
+    await emit_elsewhere(channel, "'again', room='room'")
+    assert await client.next() == '2["line","again"]'
+
+
+def test_a_url_as_the_channel_is_reported(caplog: pytest.LogCaptureFixture) -> None:
+    Manager("redis://:secret@localhost:6379/0")
+    assert "not a URL" in caplog.text
+    assert "secret" not in caplog.text
+
+
 async def test_the_only_event_of_a_short_command_arrives(channel: str) -> None:
     client = await Client(channel).connect()
     await emit_elsewhere(channel, r"b'\xff'")

@@ -17,9 +17,15 @@ const caches = new Map(process.env.CACHES.split(' ').map((name) => [name, open(n
 const io = new Server().adapter(createAdapter())
 io.on('line', (text) => say('heard', text)).on('count', (reply) => reply(1))
 
+const { adapter, sockets } = io.of('/')
+const id = `client-${process.pid}`
+const client = { writeToEngine: ([packet]) => say('heard', JSON.parse(packet.slice(1))[1]) }
+
 const commands = {
   invalidate: (name, key) => caches.get(name).invalidate(key),
-  emit: (text) => void io.serverSideEmit('line', text),
+  emit: (text, room) => void (room ? io.to(room).emit('line', text, new Date()) : io.serverSideEmit('line', text)),
+  client: () => id,
+  enter: (target, room) => io.in(target).socketsJoin(room),
   count: async () => (await io.serverSideEmitWithAck('count')).length,
 }
 const obey = (command, ...words) => commands[command](...words)
@@ -27,6 +33,8 @@ const obey = (command, ...words) => commands[command](...words)
 if (process.argv.length > 2) await obey(...process.argv.slice(2))
 else {
   await Promise.all([...caches.values()].map((cache) => cache.ready()))
+  sockets.set(id, { id, client, join: (rooms) => adapter.addAll(id, new Set(rooms)) })
+  await sockets.get(id).join([id, 'room'])
   say('started', require.resolve('seafoam'))
   for await (const line of createInterface(process.stdin)) {
     const words = line.trim().split(' ')

@@ -4,7 +4,8 @@ It prints events and reads commands in the format of `member.c`, and `peer.mjs` 
 Node. With arguments, it is a script that runs this one command and exits.
 
 Events: `evicted CACHE KEY`, `cleared CACHE`, `received TEXT` (Channels), `heard TEXT` (Socket.IO).
-Commands: `invalidate CACHE KEY`, `channel`, `send CHANNEL TEXT`, `group TEXT`, `emit TEXT`.
+Commands: `invalidate CACHE KEY`, `channel`, `send CHANNEL TEXT`, `group TEXT`, `emit TEXT [ROOM]`,
+`client` (its id), `enter CLIENT ROOM`, `add CHANNEL GROUP`. `group` also takes a name.
 """
 
 from __future__ import annotations
@@ -45,9 +46,13 @@ async def obey(command: str, *words: str) -> None:
     elif command == "send":
         await layer.send(words[0], {"text": words[1]})
     elif command == "group":
-        await layer.group_send("room", {"text": words[0]})
+        await layer.group_send(words[1] if words[1:] else "room", {"text": words[0]})
     elif command == "emit":
-        await server.emit("line", words[0])
+        await server.emit("line", *words)
+    elif command == "enter":
+        await server.enter_room(*words)
+    elif command == "add":
+        await layer.group_add(words[1], words[0])
     else:
         raise ValueError(f"{command} is not a command")
 
@@ -70,12 +75,13 @@ async def serve() -> None:
     reader = asyncio.create_task(receive(channel))
     server.eio.send_packet = deliver
     server.manager.initialize()
-    await server.manager.connect("client", "/")
+    client = await server.manager.connect("client", "/")
+    await server.enter_room(client, "room")
     say("started", seafoam.__file__)
     while words := (await asyncio.to_thread(sys.stdin.readline)).split():
-        if words[0] != "channel":
+        if words[0] not in ("channel", "client"):
             await obey(*words)
-        say("done", words[0], channel)
+        say("done", words[0], client if words[0] == "client" else channel)
     reader.cancel()
 
 

@@ -30,12 +30,16 @@ class Site:
     fleet: Fleet
     released: Packages
     seed: str = ""
+    program: str = "peer.py"
+    keys: str = ""
 
     def launch(self, name: str, *arguments: str) -> Member:
         """Start a process."""
         packages = self.released if name.startswith("old") else CURRENT_PACKAGES
         is_python = "python" in name
-        command = [sys.executable, HERE / "peer.py"] if is_python else ["node", HERE / "peer.mjs"]
+        command = (
+            [sys.executable, HERE / self.program] if is_python else ["node", HERE / "peer.mjs"]
+        )
         variables = {
             "PYTHONPATH": str(packages.python),
             "PACKAGE": str(packages.node),
@@ -43,6 +47,7 @@ class Site:
         }
         port = "0" if self.seed else str(self.fleet.ports["a"])
         settings = {"listen_port": port, "initial_hosts": self.seed, "log_level": "error"}
+        settings |= {"keys": self.keys} if self.keys else {}
         self.seed = self.seed or f"127.0.0.1:{port}"
         return self.fleet.spawn(name, [*command, *arguments], variables, settings)
 
@@ -140,3 +145,60 @@ def test_socketio_servers_in_node_exchange_events_and_acknowledgements(site: Sit
         sender.until("count", "", "1")
         sender.ask("emit", sender.name)
         site.expect(receiver.name, "heard", sender.name)
+
+
+@pytest.mark.parametrize(
+    ("language", "command", "event"),
+    [("python", "group", "received"), ("python", "emit", "heard"), ("node", "emit", "heard")],
+)
+def test_rooms_lose_nothing_during_a_rolling_upgrade(
+    site: Site, language: str, command: str, event: str
+) -> None:
+    site.program = "subjects.py"  # a seed that stays, and has no rooms
+    site.start("old-python-seed")
+    site.program = "peer.py"
+    servers = [site.start(f"old-{language}-{number}") for number in range(2)]
+    address, join = ("channel", "add") if command == "group" else ("client", "enter")
+    expected = []
+    for turn in range(2):
+        servers.append(site.start(f"new-{language}-{turn}"))
+        for sender in servers if language == "node" else ():
+            sender.until("count", "", "2")
+        for version in ("old", "new"):
+            name = f"{version}-{language}-script-{turn}"
+            site.expect(site.launch(name, command, name, "room").name, "ended", "0")
+            expected += [(each.name, name) for each in servers]
+        for sender, receiver in permutations(servers, 2):
+            room = f"{turn}-{sender.name}-{receiver.name}"
+            sender.ask(join, f"{receiver.ask(address)} {room}")
+            sender.ask(command, f"{room} {room}")
+            sender.ask(command, f"all-{room} room")
+            expected += [(receiver.name, room), *((each.name, f"all-{room}") for each in servers)]
+        for name, text in expected:
+            site.expect(name, event, text)
+        servers.pop(0).kill()
+    arrived = [line for line in site.fleet.history if line.kind == event]
+    assert len(arrived) == len(expected)
+
+
+def test_a_group_with_a_released_member_uses_subjects_and_presence(site: Site, keys: str) -> None:
+    site.program, site.keys = "subjects.py", keys
+    old, one, other = members = [site.start(f"{name}-python") for name in ("old", "one", "other")]
+    for member in members:
+        member.until("members", "", "3")
+    assert one.ask("request_subject", "room.1 who") == "not_available"
+    other.ask("subscribe", "room.*")
+    other.ask("announce", "room.1 ada away")
+    assert one.ask("presence", "room.>") == "ada"
+    assert {one.ask("request_subject", "room.1 who") for _ in range(4)} == {other.name}
+    assert one.ask("publish", "room.1 wanted") == one.ask("publish", "hall unwanted") == "True"
+    for sender in members:
+        sender.ask("post", sender.name)
+    for sender, receiver in permutations(members, 2):
+        site.expect(receiver.name, "message", sender.name)
+        assert sender.ask("request", f"{receiver.name} who") == receiver.name
+    unusual = [it for it in site.fleet.history if it.kind == "lagged" or "wanted" in str(it.words)]
+    assert unusual == [Line(other.name, "subject_message", ("wanted",))]
+    other.kill()
+    one.until("presence", "room.>", "-")
+    old.until("members", "", "2")

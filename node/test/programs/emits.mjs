@@ -11,7 +11,9 @@ const settings = { clusterName, initialHosts, listenPort: 0, multicastEnabled: f
 if (way === 'elsewhere') process.chdir(tmpdir())
 if (way === 'shared') await shared(settings)
 const cluster = way === 'shared' || way === 'early' ? undefined : await Cluster.start(settings)
-const io = new Server().adapter(createAdapter({ cluster }))
+const io = new Server(way === 'recovery' ? { connectionStateRecovery: {} } : {}).adapter(
+  createAdapter({ cluster }),
+)
 if (way === 'own and ready' || way === 'elsewhere') await io.fetchSockets()
 io.serverSideEmit('done', Buffer.alloc(4 << 20)) // too long to leave the process by chance
 process.exit(0)

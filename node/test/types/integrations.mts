@@ -1,13 +1,19 @@
 // The integrations, as users call them.
 
-import { shared } from 'seafoam'
+import { type PresenceEntry, shared } from 'seafoam'
 import { Invalidator } from 'seafoam/caches'
-import { createAdapter } from 'seafoam/socket.io'
+import { createAdapter, createEmitter } from 'seafoam/socket.io'
 import { Server } from 'socket.io'
 
 new Server().adapter(createAdapter())
 new Server({ adapter: createAdapter({ cluster: shared(), group: 'chat' }) })
 new Server({ adapter: createAdapter(await shared()) })
+createEmitter().of('/admin').to(['a', 'b']).volatile.emit('line', 1)
+
+const group = (await shared()).group('chat')
+group.post('hello', { subject: 'room.1' })
+const entries: PresenceEntry[] = await group.presence('room.*')
+await group.serve({ subjectRequest: (_, subject) => subject, presence: (entry) => entries.push(entry) })
 
 const cache = new Map<string, number>()
 await using prices = new Invalidator('prices', {

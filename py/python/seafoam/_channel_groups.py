@@ -6,6 +6,7 @@ from time import monotonic
 from typing import NamedTuple
 
 from seafoam._errors import SeafoamError
+from seafoam._rooms import Rooms
 from seafoam._words import ErrorCode
 
 MAX_MEMBERSHIPS = 1_000_000
@@ -32,8 +33,12 @@ class _Membership(NamedTuple):
 class Memberships:
     """The channels of each group. The caller provides the locking."""
 
-    def __init__(self, remember_seconds: float) -> None:
-        """Keep ended memberships for this time, so that an older change cannot restore them."""
+    def __init__(self, remember_seconds: float, rooms: Rooms | None = None) -> None:
+        """Keep ended memberships for this time, so that an older change cannot restore them.
+
+        `rooms` subscribes to the groups that have channels.
+        """
+        self._rooms = rooms
         self._remember = remember_seconds
         self._groups: dict[str, dict[str, _Membership]] = {}
         self._count = 0
@@ -52,6 +57,8 @@ class Memberships:
                 error.code = ErrorCode.BUSY
                 raise error
             self._count += 1
+        if self._rooms is not None and group not in self._groups:
+            self._rooms.add(group)
         membership = _Membership(monotonic() + seconds, capacity, version)
         self._groups.setdefault(group, {})[channel] = membership
 
@@ -85,6 +92,9 @@ class Memberships:
 
     def clear(self) -> None:
         """Remove all memberships."""
+        if self._rooms is not None:
+            for group in self._groups:
+                self._rooms.remove(group)
         self._groups.clear()
         self._count = 0
 
@@ -94,3 +104,5 @@ class Memberships:
             self._count -= 1
             if not members:
                 del self._groups[group]
+                if self._rooms is not None:
+                    self._rooms.remove(group)

@@ -1,7 +1,8 @@
 """Routes the messages of channel layers between processes.
 
 A process-specific channel, which has a `!` in its name, belongs to the process that created it.
-That process also stores its group memberships, so a group message goes to every process once.
+That process also stores its group memberships, and subscribes to these groups. A group message goes
+once to each subscriber.
 
 A normal channel belongs to no process. Its readers announce themselves, and a sender picks one.
 Without a reader that answers, the message waits in the sender, or in a server if the sender is
@@ -64,7 +65,7 @@ class Router(Link):
         super().__init__(cluster, name, reads)
         self.token = _token(self.node)
         self._boxes: dict[str, Mailbox] = {}
-        self._own = Memberships(0.0)
+        self._own = Memberships(0.0, self.rooms)
         self._common = Memberships(_REMEMBER_SECONDS)
         self._reading: set[str] = set()
         """The normal channels that this process reads."""
@@ -146,7 +147,7 @@ class Router(Link):
                 self._pass_on(channel, (now + seconds, body), capacity, woken)
         if woken:
             wake(woken)
-        await self.post(packb(("group", group, body, seconds)))
+        await self.post(packb(("group", group, body, seconds)), room=group)
 
     async def set_membership(self, group: str, channel: str, seconds: float, capacity: int) -> None:
         """Add a channel to a group for some time, or remove it if the time is 0."""
@@ -156,14 +157,21 @@ class Router(Link):
                 nodes = self._route(channel)
                 if nodes is None:
                     self._own.apply(change)
-                    return
             else:
                 version = max(time.time(), self._common.version(group, channel) + 0.001)
                 change = Change(group, channel, version, seconds, capacity)
                 self._common.apply(change)
                 nodes = self.others()
-        frame = packb(("member", change))
-        await asyncio.gather(*(self._ask(node, frame) for node in nodes))
+        if nodes is None:
+            if seconds > 0:
+                await self.rooms.confirm(group)
+            return
+        frames = dict.fromkeys(nodes, packb(("member", change)))
+        if nodes and "!" in channel and seconds > 0:
+            # The process of the channel responds before the others have its subscription.
+            self.rooms.expect_join(group)
+            frames = dict.fromkeys(self._is_server.copy(), packb(("joining", group))) | frames
+        await asyncio.gather(*(self._ask(node, frame) for node, frame in frames.items()))
 
     async def flush(self) -> None:
         """Remove all messages and memberships in all processes."""
@@ -344,6 +352,8 @@ class Router(Link):
                     self._pass_on(channel, (monotonic() + seconds, body), BURST, woken)
             case ["member", change, *_]:
                 self._apply(change)
+            case ["joining", str(group), *_]:
+                self.rooms.expect_join(group)
             case ["reads", str(channel), bool(reads), *_]:
                 self._set_reader(sender, channel, reads)
             case ["hello", list(channels), list(changes), bool(wants_reply), *more]:

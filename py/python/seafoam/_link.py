@@ -16,7 +16,15 @@ from seafoam._forked import call_in_child
 from seafoam._handlers import report
 from seafoam._log import records
 from seafoam._mailbox import Waiter, wake
-from seafoam._native import ClosedEvent, LaggedEvent, MemberEvent, MessageEvent, RequestEvent
+from seafoam._native import (
+    ClosedEvent,
+    LaggedEvent,
+    MemberEvent,
+    MessageEvent,
+    RequestEvent,
+    SubjectMessageEvent,
+)
+from seafoam._rooms import Rooms
 from seafoam._words import ErrorCode
 
 if TYPE_CHECKING:
@@ -53,6 +61,8 @@ class Link(ABC):
 
     def __init__(self, cluster: Cluster, name: str, reads: bool) -> None:
         self.group = cluster.group(name, reads=reads)
+        self.group._native.include_older_members()
+        self.rooms = Rooms(self.group._native)
         self.node = cluster.local_node().name
         self.is_ready = False
         """Whether the others were found. False again after the cluster has ended or forked."""
@@ -64,6 +74,8 @@ class Link(ABC):
         self._greeted: set[str] = set()
         self._unawaited: dict[str, float] = {}
         """The members whose confirmation no call waits for, and until when."""
+        self._unrouted_until = 0.0
+        """Until when calls that wait name their receivers, so that they can skip a silent one."""
         self._thread = threading.Thread(target=self._run, name=f"seafoam-{name}", daemon=True)
 
     @classmethod
@@ -129,35 +141,47 @@ class Link(ABC):
         """Return the names of the other members."""
         return [node.name for node in self.group.members() if node.name != self.node]
 
-    async def post(self, frame: bytes, to: list[str] | None = None) -> bool:
+    async def post(
+        self, frame: bytes, to: list[str] | None = None, room: str | None = None
+    ) -> bool:
         """Send a message, and let other tasks run. Return False if it was dropped.
 
-        Unless this process is a server, the call waits until the receivers have the message.
+        It goes to the processes in `to`, to those that have the `room`, or to all. Unless this
+        process is a server, the call waits until the receivers have the message.
         """
-        is_sent = False
-        with self._dropping():
-            if not self.is_server:
-                awaited = self._post_to_unawaited(frame, to)
-                self._note(await self.group.asyncio.publish(frame, CONFIRM_SECONDS, to=awaited))
-            elif not self._post_at_once(frame, to):
-                await self.group.asyncio.publish(frame, PATIENCE_SECONDS, to=to)
-            is_sent = True
+        subject = self._subject(room)
+        is_sent = self.is_server and self._post_at_once(frame, to, subject)
+        if not is_sent:
+            publish = self.group.asyncio.publish
+            with self._dropping():
+                if self.is_server:
+                    await publish(frame, PATIENCE_SECONDS, to=to, subject=subject)
+                else:
+                    awaited = None if subject else self._post_to_unawaited(frame, to)
+                    self._note(await publish(frame, CONFIRM_SECONDS, to=awaited, subject=subject))
+                is_sent = True
         await asyncio.sleep(0)
         return is_sent
 
-    def post_blocking(self, frame: bytes) -> None:
+    def post_blocking(self, frame: bytes, room: str | None = None) -> None:
         """Like `post`, for threads."""
+        subject = self._subject(room)
         if not self.is_server:
-            self.confirm(frame, None)
-        elif not self._post_at_once(frame, None):
+            self.confirm(frame, None, subject)
+        elif not self._post_at_once(frame, None, subject):
             with self._dropping():
-                self.group.publish(frame, PATIENCE_SECONDS)
+                self.group.publish(frame, PATIENCE_SECONDS, subject=subject)
 
-    def confirm(self, frame: bytes, to: list[str] | None) -> None:
+    def confirm(self, frame: bytes, to: list[str] | None, subject: str | None = None) -> None:
         """Send a message, and block until its receivers have it and all earlier ones."""
         with self._dropping():
-            awaited = self._post_to_unawaited(frame, to)
-            self._note(self.group.publish(frame, CONFIRM_SECONDS, to=awaited))
+            awaited = None if subject else self._post_to_unawaited(frame, to)
+            self._note(self.group.publish(frame, CONFIRM_SECONDS, to=awaited, subject=subject))
+
+    def _subject(self, room: str | None) -> str | None:
+        if room is None or time.monotonic() < self._unrouted_until:
+            return None
+        return self.rooms.route(room)
 
     def _post_to_unawaited(self, frame: bytes, to: list[str] | None) -> list[str] | None:
         """Post a message to the receivers that no call waits for, and return the other ones."""
@@ -173,14 +197,14 @@ class Link(ABC):
 
     def _note(self, receipt: Receipt) -> None:
         if receipt.missing:
-            until = time.monotonic() + _SILENT_SECONDS
+            until = self._unrouted_until = time.monotonic() + _SILENT_SECONDS
             for name in {node.name for node in receipt.missing}.intersection(self.others()):
                 self._unawaited[name] = max(until, self._unawaited.get(name, 0.0))
 
-    def _post_at_once(self, frame: bytes, to: list[str] | None) -> bool:
+    def _post_at_once(self, frame: bytes, to: list[str] | None, subject: str | None = None) -> bool:
         """Post a message. Return False if the queue is full; `publish` still accepts it then."""
         try:
-            self.group.post(frame, to=to)
+            self.group.post(frame, to=to, subject=subject)
         except SeafoamError as error:
             if error.code is not ErrorCode.BUSY:
                 raise
@@ -202,7 +226,7 @@ class Link(ABC):
         self._thread.join(1.0)
 
     def _run(self) -> None:
-        events, woken = self.group.events(), list[Waiter]()
+        events, woken = self.group._native.events_in_background(), list[Waiter]()
         tick_at = 0.0
         while True:
             batch = events.next_batch(_TICK_SECONDS)
@@ -235,7 +259,9 @@ class Link(ABC):
                 report(self.group._native, event, error)
 
     def _handle(self, event: Event, woken: list[Waiter]) -> None:
-        if isinstance(event, MessageEvent):
+        if isinstance(event, SubjectMessageEvent):
+            self._receive(event.sender.name, event.bytes, woken, is_request=False)
+        elif isinstance(event, MessageEvent):
             sender = event.sender.name
             self._receive(sender, event.bytes, woken, is_request=False)
             self._greeted.add(sender)

@@ -21,8 +21,9 @@ from msgpack import packb, unpackb
 
 from seafoam import _shared
 from seafoam._channel_router import Router, token_in
-from seafoam._errors import SeafoamError
+from seafoam._errors import SeafoamError, SeafoamValueError
 from seafoam._log import records
+from seafoam._words import ErrorCode
 from seafoam.blocking import Cluster
 
 if TYPE_CHECKING:
@@ -33,6 +34,12 @@ if TYPE_CHECKING:
 __all__ = ["ChannelLayer", "lifespan"]
 
 MAX_MESSAGE_BYTES = 16 << 20
+
+_REDIS_KEYS = {
+    "hosts": "remove it, or name other machines in initial_hosts",
+    "prefix": "cluster_name keeps projects apart",
+    "symmetric_encryption_keys": "keys or keys_file encrypts the messages",
+}
 
 
 class ChannelLayer(BaseChannelLayer):  # type: ignore[misc]  # Channels has no types
@@ -73,6 +80,11 @@ class ChannelLayer(BaseChannelLayer):  # type: ignore[misc]  # Channels has no t
                 for pattern, value in (channel_capacity or {}).items()
             }
         )
+        for key, advice in _REDIS_KEYS.items():
+            if key in config:
+                error = SeafoamValueError(f"{key} is a setting of channels_redis: {advice}")
+                error.code = ErrorCode.INVALID_CONFIG
+                raise error
         Cluster(**config)
         self._group = group
         self._config = config

@@ -19,6 +19,7 @@ from types import BuiltinFunctionType
 from typing import TYPE_CHECKING, Any
 
 from socketio.async_pubsub_manager import AsyncPubSubManager
+from socketio.base_manager import BaseManager
 from socketio.pubsub_manager import PubSubManager
 
 from seafoam import _shared
@@ -33,12 +34,37 @@ if TYPE_CHECKING:
 
 __all__ = ["AsyncManager", "Manager"]
 
+_ADDRESS_FIELDS = {"emit": "room", "close_room": "room", "disconnect": "sid", "leave_room": "sid"}
+
+
+def _room_name(namespace: str | None, room: object) -> str | None:
+    """Return the name by which a room is routed, or None if its messages go to all servers."""
+    if isinstance(room, int) or (isinstance(room, float) and room.is_integer()):
+        room = str(int(room))  # equal numbers are the same room
+    return " ".join((namespace or "/", room)) if isinstance(room, str) else None
+
 
 class _Relay(Link):
     """Passes the messages of other processes to the managers of one channel."""
 
     def _greeting(self) -> bytes:
         return b""
+
+    def note_join(self, message: dict[str, Any]) -> None:
+        """Prepare for a new subscriber if a message adds a client to a room."""
+        if message.get("method") == "enter_room" and (
+            name := _room_name(message.get("namespace"), message.get("room"))
+        ):
+            self.rooms.expect_join(name)
+
+    def room_of(self, message: dict[str, Any]) -> str | None:
+        """Return the only room whose servers need a message, or None if it goes to all."""
+        self.note_join(message)
+        field = _ADDRESS_FIELDS.get(message.get("method", ""))
+        room = None if field is None else message.get(field)
+        if isinstance(room, (list, tuple)) and len(room) == 1:
+            room = room[0]
+        return _room_name(message.get("namespace"), room)
 
     def _receive(self, sender: str, frame: bytes, woken: list[Waiter], is_request: bool) -> bytes:
         if is_request:
@@ -56,11 +82,18 @@ class _Port:
         self, manager: AsyncManager | Manager, channel: str, config: dict[str, Any]
     ) -> None:
         Cluster(**config)  # raises for an unknown key or an invalid value
+        if "://" in channel:  # the warning omits the URL, which can contain a password
+            records.warning(
+                "the first argument of a Socket.IO manager is the name of its channel, not a URL: "
+                "remove the URL, and connect the servers with cluster_name and initial_hosts"
+            )
         self._manager = weakref.ref(manager)
         self._channel = channel
         self._config = config
         self._reads = not manager.write_only
         self._relay: _Relay | None = None
+        self._rooms: dict[tuple[str, object], str] = {}
+        """The routed rooms that have clients, with their names."""
         self._is_overloaded = False
         self._lock = threading.RLock()
         self.box = Mailbox(self._lock)
@@ -72,8 +105,29 @@ class _Port:
         relay = self._relay
         if relay is None or not relay.is_ready:
             reads = any(port._reads and port._channel == self._channel for port in list(_ports))
-            relay = self._relay = _Relay.open(self._channel, self._config, reads)
+            relay = _Relay.open(self._channel, self._config, reads)
+            with self._lock:
+                if relay is not self._relay:
+                    self._relay = relay
+                    for name in self._rooms.values():
+                        relay.rooms.add(name)
         return relay
+
+    def update(self, rooms: dict[str, dict[object, Any]], namespace: str, room: object) -> None:
+        """Subscribe to a room or unsubscribe, after the manager has changed its `rooms`."""
+        key, name = (namespace, room), _room_name(namespace, room)
+        if name is None or not self._reads:
+            return
+        with self._lock:
+            has_clients = room in rooms.get(namespace, ())
+            if has_clients and key not in self._rooms:
+                self._rooms[key] = name
+                if self._relay is not None:
+                    self._relay.rooms.add(name)
+            elif not has_clients and key in self._rooms:
+                del self._rooms[key]
+                if self._relay is not None:
+                    self._relay.rooms.remove(name)
 
     def listen(self) -> None:
         """Begin to collect messages."""
@@ -112,6 +166,8 @@ class _Port:
             message = json.loads(frame.decode())
             if not isinstance(message, dict):
                 raise TypeError(f"a message is an object, not {type(message).__name__}")
+            if self._relay is not None:
+                self._relay.note_join(message)
         except Exception as error:  # noqa: BLE001 - the application can choose the JSON module
             records.error("group %s: a message was dropped: %r", self._channel, error)
             if self._relay is not None:
@@ -126,12 +182,29 @@ class _Port:
         receive each other's events.
         """
         self._lock = threading.RLock()
+        self._relay = None
         self.box = Mailbox(self._lock)
         if (manager := self._manager()) is not None:
             manager.host_id = uuid.uuid4().hex
 
 
-class AsyncManager(AsyncPubSubManager):  # type: ignore[misc]  # python-socketio has no types
+class _Subscribing(BaseManager):  # type: ignore[misc]  # python-socketio has no types
+    """Subscribes to the rooms that have clients. All changes of rooms pass these two methods."""
+
+    _port: _Port
+
+    def basic_enter_room(
+        self, sid: str, namespace: str, room: object, eio_sid: str | None = None
+    ) -> None:
+        super().basic_enter_room(sid, namespace, room, eio_sid=eio_sid)
+        self._port.update(self.rooms, namespace, room)
+
+    def basic_leave_room(self, sid: str, namespace: str, room: object) -> None:
+        super().basic_leave_room(sid, namespace, room)
+        self._port.update(self.rooms, namespace, room)
+
+
+class AsyncManager(AsyncPubSubManager, _Subscribing):  # type: ignore[misc]
     """A client manager for `socketio.AsyncServer`, on the cluster that `seafoam.shared` returns.
 
     The process joins at the first client or the first event, so a server can load the application
@@ -177,6 +250,24 @@ class AsyncManager(AsyncPubSubManager):  # type: ignore[misc]  # python-socketio
         sid: str | None = await super().connect(eio_sid, namespace)
         return sid
 
+    async def pre_connect(self, eio_sid: str, namespace: str) -> str | None:
+        """Create the id of a client, and wait until other servers can send events to it."""
+        await self._ready()
+        sid: str | None = await super().pre_connect(eio_sid, namespace)
+        await self._confirm(namespace, sid)
+        return sid
+
+    async def enter_room(
+        self, sid: str, namespace: str, room: object, eio_sid: str | None = None
+    ) -> None:
+        """Add a client to a room, and wait until other servers send the events of the room here."""
+        await super().enter_room(sid, namespace, room, eio_sid=eio_sid)
+        await self._confirm(namespace, room)
+
+    async def _confirm(self, namespace: str, room: object) -> None:
+        if name := _room_name(namespace, room):
+            await (await self._ready()).rooms.confirm(name)
+
     async def _ready(self) -> _Relay:
         relay = self._port.relay()
         if not relay.is_ready:
@@ -185,7 +276,7 @@ class AsyncManager(AsyncPubSubManager):  # type: ignore[misc]  # python-socketio
 
     async def _publish(self, data: dict[str, Any]) -> None:
         relay = await self._ready()
-        await relay.post(self._port.encode(self.json, data))
+        await relay.post(self._port.encode(self.json, data), room=relay.room_of(data))
 
     async def _listen(self) -> AsyncIterator[dict[str, Any]]:
         port = self._port
@@ -194,7 +285,7 @@ class AsyncManager(AsyncPubSubManager):  # type: ignore[misc]  # python-socketio
                 yield message
 
 
-class Manager(PubSubManager):  # type: ignore[misc]  # python-socketio has no types
+class Manager(PubSubManager, _Subscribing):  # type: ignore[misc]
     """A client manager for `socketio.Server` and Flask-SocketIO, with threads or greenlets.
 
     Otherwise like `AsyncManager`. Both kinds of servers can share a channel.
@@ -244,6 +335,24 @@ class Manager(PubSubManager):  # type: ignore[misc]  # python-socketio has no ty
         sid: str | None = super().connect(eio_sid, namespace)
         return sid
 
+    def pre_connect(self, eio_sid: str, namespace: str) -> str | None:
+        """Create the id of a client, and wait until other servers can send events to it."""
+        self._ready()
+        sid: str | None = super().pre_connect(eio_sid, namespace)
+        self._confirm(namespace, sid)
+        return sid
+
+    def enter_room(
+        self, sid: str, namespace: str, room: object, eio_sid: str | None = None
+    ) -> None:
+        """Add a client to a room, and wait until other servers send the events of the room here."""
+        super().enter_room(sid, namespace, room, eio_sid=eio_sid)
+        self._confirm(namespace, room)
+
+    def _confirm(self, namespace: str, room: object) -> None:
+        if name := _room_name(namespace, room):
+            self._ready().rooms.confirm_blocking(name)
+
     def _ready(self) -> _Relay:
         relay = self._port.relay()
         if not relay.is_ready:
@@ -252,7 +361,7 @@ class Manager(PubSubManager):  # type: ignore[misc]  # python-socketio has no ty
 
     def _publish(self, data: dict[str, Any]) -> None:
         relay = self._ready()
-        relay.post_blocking(self._port.encode(self.json, data))
+        relay.post_blocking(self._port.encode(self.json, data), room=relay.room_of(data))
 
     def _listen(self) -> Iterator[dict[str, Any]]:
         port = self._port

@@ -1,0 +1,103 @@
+'use strict'
+
+// The subscriptions by which a process receives only the events of its own Socket.IO rooms.
+
+const { log } = require('./log.js')
+
+/** Maximum time that a join waits until all processes have its subscription. */
+const JOIN_MILLIS = 500
+/** The same while an earlier subscription is overdue, because a process may be stopped. */
+const HURRIED_MILLIS = 20
+/** Time that another process has to subscribe after it was told to add clients to a room. */
+const REMOTE_JOIN_MILLIS = 10_000
+const SLOTS = 4096
+
+/** Each socket has a room with its id. Subscribing to these would make every connection cost all processes. */
+const SOCKET_ID = /^[\w-]{20}$/
+
+/**
+ * Returns the FNV-1a hash of a room, or undefined if its events go to all servers. Rooms can share a hash, because
+ * each message names its room.
+ */
+function hashOf(namespace, room) {
+  if (typeof room === 'string' ? SOCKET_ID.test(room) : !Number.isFinite(room)) return undefined
+  const name = `${namespace} ${room}`
+  let hash = 0x811c9dc5
+  for (let at = 0; at < name.length; at += 1) hash = Math.imul(hash ^ name.charCodeAt(at), 0x01000193)
+  return hash >>> 0
+}
+
+const subjectOf = (hash) => hash.toString(16)
+
+class Rooms {
+  #group
+  /** By hash: the number of rooms, and the promise of the subscription while joins wait for it. */
+  #subscriptions = new Map()
+  #overdue = 0
+  #unroutedUntil = new Map()
+
+  constructor(group) {
+    this.#group = group
+  }
+
+  add(hash) {
+    const subscription = this.#subscriptions.get(hash) ?? this.#subscribe(hash)
+    subscription.count += 1
+  }
+
+  /** Undoes one call of `add`. */
+  remove(hash) {
+    if (--this.#subscriptions.get(hash).count > 0) return
+    this.#subscriptions.delete(hash)
+    try {
+      this.#group.unsubscribe(subjectOf(hash))
+    } catch (error) {
+      this.#report(error)
+    }
+  }
+
+  /** Returns a promise if other processes may not send the events of a room here yet. It never rejects. */
+  pending(hash) {
+    return this.#subscriptions.get(hash)?.pending
+  }
+
+  /** Sends the events of a room to all processes while one of them may be subscribing. */
+  expectJoin(hash) {
+    this.#unroutedUntil.set(hash % SLOTS, performance.now() + REMOTE_JOIN_MILLIS)
+  }
+
+  /** Returns the subject for an event, or undefined if all processes must get it. */
+  route(hash) {
+    const until = this.#unroutedUntil.get(hash % SLOTS)
+    return until !== undefined && until > performance.now() ? undefined : subjectOf(hash)
+  }
+
+  #subscribe(hash) {
+    const subscription = { count: 0 }
+    subscription.pending = new Promise((resolve) => {
+      const millis = this.#overdue > 0 ? HURRIED_MILLIS : JOIN_MILLIS
+      let isOverdue = false
+      const timer = setTimeout(() => {
+        isOverdue = millis === JOIN_MILLIS
+        if (isOverdue) this.#overdue += 1
+        resolve()
+      }, millis)
+      const subscribed = this.#group.subscribe(subjectOf(hash)).catch((error) => this.#report(error))
+      subscribed.then(() => {
+        clearTimeout(timer)
+        if (isOverdue) this.#overdue -= 1
+        resolve()
+      })
+    }).then(() => {
+      subscription.pending = undefined
+    })
+    this.#subscriptions.set(hash, subscription)
+    return subscription
+  }
+
+  #report({ code, message }) {
+    if (code !== 'closed') log('error', `group ${this.#group.name}: a room misses events: ${message}`)
+  }
+}
+
+module.exports = { Rooms, hashOf }
