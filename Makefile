@@ -18,7 +18,7 @@ DEMO_READY := $(if $(wildcard $(VENV)/.ready),,$(DEMO)/.ready)
 PYTHON_READY := $(VENV)/.ready
 NODE_READY := $(if $(wildcard node/package.json),node/node_modules/.ready)
 
-.PHONY: help setup system build test nightly nightly-table model fuzz demo from-source lab soak gate bench bench-bindings bench-frameworks bench-peers sim seeds traces docs lint deny compat fmt header bless key names packages wheels install uninstall clean
+.PHONY: help setup system build test nightly nightly-table model fuzz demo from-source lab soak gate bench bench-bindings bench-frameworks bench-peers bench-rivals sim seeds traces docs lint deny compat fmt header bless key names packages wheels install uninstall clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -136,6 +136,10 @@ bench-frameworks: setup ## Measure Channels and python-socketio on seafoam besid
 bench-peers: setup ## Measure seafoam beside its peers, in turns (docs/internals/benchmarks.md; root; hours; QUICK=1 PEERS= NODES= RUNS= ...)
 	@$(PYTHON) tools/bench_peers.py $(if $(PEERS),--peers $(PEERS)) $(if $(NODES),--nodes $(NODES)) $(if $(RUNS),--runs $(RUNS)) \
 	  $(if $(KINDS),--kinds $(KINDS)) $(if $(FEW),--few $(FEW)) $(if $(QUICK),--quick) $(if $(MINUTES),--minutes $(MINUTES)) $(ARGS)
+
+bench-rivals: setup ## Measure messages and coordination beside Zenoh, NATS, Redis and etcd (docs/internals/benchmarks.md); ARGS=--brief, ARGS=--help
+	@for build in 'library for C' 'python module' 'node addon'; do $(RUN) --only "builds/$$build"; done
+	@$(MAKE) --no-print-directory -C testing/bench/rivals run
 
 fmt: setup ## Rewrite the sources in the project's format
 	@cargo fmt --all

@@ -185,6 +185,7 @@ _RELEASE_BUILDS = (
     Step("jar for java", "builds", _make("java", "jar"), after=_LIBRARY, needs=(java(),)),
 )
 
+_RIVALS = "testing/bench/rivals"
 _LINT = (
     _lint("tidy", "python3 tools/tidy.py", "*"),
     _lint("rust format", "cargo fmt --all --check", *_RUST),
@@ -203,6 +204,8 @@ _LINT = (
     _types("ffi-c", "--exclude", "^ffi-c/cpp/"),
     _types("examples/fenced/run_job.py", "examples/fenced/run_crawler.py"),
     replace(_types(f"{_PAGE}/test"), env={"MYPYPATH": f"{_PAGE}/test"}),
+    replace(_types(_RIVALS), env={"MYPYPATH": _RIVALS}),
+    replace(_lint("benchmark style", _make(_RIVALS, "lint"), f"{_RIVALS}/*"), needs=_GO_NEEDS),
     _lint("generated sources", "python3 tools/generate.py --check", "*"),
     replace(_lint("java style", "make -C java lint", "*.java"), needs=_JAVA_NEEDS),
     _lint("types of node", "npm --prefix node run typecheck", "node/*", "examples/node/*"),

@@ -1,19 +1,12 @@
-//! What programs do in groups, on loopback: `groups --redis 127.0.0.1:6379` also measures a Redis
-//! server that does the same. `--bytes 100` measures only the rates of such messages, for a profiler.
-//!
-//! Start the server with `--client-output-buffer-limit "pubsub 0 0 0"`. It does not slow a publisher
-//! down, and would otherwise disconnect subscribers that fall 32 MB behind.
+//! The times of a request, a request to 99 members and a transfer of state, on loopback.
 
 #![allow(clippy::print_stdout)] // a command
 #![allow(clippy::wildcard_enum_match_arm)] // each part waits for one kind of event
-
-mod rates;
 
 use std::process::ExitCode;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use lexopt::{Arg, ValueExt};
 use seafoam::{Cluster, Config, Group, GroupEvent, GroupOptions};
 
 type Outcome<T> = Result<T, Box<dyn std::error::Error + Send + Sync>>;
@@ -140,39 +133,16 @@ fn state() -> Outcome<()> {
     })
 }
 
-fn measure(server: Option<&str>, only: Option<usize>, runs: usize) -> Outcome<()> {
-    if only.is_some() {
-        return rates::print(server, only, runs);
-    }
+fn measure() -> Outcome<()> {
     requests("")?;
     requests(KEY)?;
     state()?;
-    question(100)?;
-    rates::print(server, None, runs)
+    question(100)
 }
 
 fn main() -> ExitCode {
-    let mut arguments = lexopt::Parser::from_env();
-    let (mut server, mut only, mut runs) = (None, None, 5);
-    let mut parse = || -> Result<(), lexopt::Error> {
-        while let Some(argument) = arguments.next()? {
-            match argument {
-                Arg::Long("redis") => server = Some(arguments.value()?.string()?),
-                Arg::Long("runs") => runs = arguments.value()?.parse()?,
-                Arg::Long("bytes") => only = Some(arguments.value()?.parse()?),
-                other @ (Arg::Short(_) | Arg::Long(_) | Arg::Value(_)) => {
-                    return Err(other.unexpected());
-                }
-            }
-        }
-        Ok(())
-    };
-    if let Err(error) = parse() {
-        eprintln!("{error}\nusage: groups [--redis HOST:PORT] [--runs COUNT] [--bytes LENGTH]");
-        return ExitCode::from(2);
-    }
     seafoam::set_log_level(seafoam::LogLevel::Warn);
-    match measure(server.as_deref(), only, runs) {
+    match measure() {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("{error}");

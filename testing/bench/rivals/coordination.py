@@ -1,0 +1,144 @@
+"""Failover of a leader, and claims, on seafoam, etcd and Redis."""
+
+from __future__ import annotations
+
+import itertools
+import json
+import random
+import sys
+import time
+import urllib.request
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from time import monotonic_ns as now
+from typing import NamedTuple
+
+from processes import HERE, WORK, MeasurementError, Process, collect, cpu, start_redis
+from results import Table, footprint
+
+ETCD_PORT = 23_790
+_numbers = itertools.count()
+
+
+class Service(NamedTuple):
+    """The servers or voters of a system, and the settings of their clients."""
+
+    system: str
+    servers: list[Process]
+    settings: dict[str, object]
+
+    def start(self, role: str, **more: object) -> Process:
+        """Start a client or a voter."""
+        settings = json.dumps(self.settings | more)
+        command = [sys.executable, HERE / "coordinator.py", self.system, role, settings]
+        return Process(f"{self.system}-{role}-{next(_numbers)}", command)
+
+
+def _voters(port: int, disk: bool = True, lead: bool = False, **settings: object) -> Service:
+    voters = [f"v{i}=127.0.0.1:{port + i}" for i in range(3)]
+    settings |= {"cluster_name": f"c{port}", "lighthouses": voters, "listen_port": 0}
+    service = Service("seafoam", [], settings)
+    for i in range(3):
+        own = {"name": f"v{i}", "listen_port": port + i, "leader_eligible": lead}
+        state = {"state_dir": str(WORK / f"voter-{port + i}")} if disk else {}
+        service.servers.append(service.start("voter", **own, **state))
+    return service
+
+
+def _redis(port: int, *options: str) -> Service:
+    return Service("redis", [start_redis(port, *options)], {"port": port})
+
+
+def _etcd() -> Service:
+    peers, servers = [f"http://127.0.0.1:{ETCD_PORT + 10 + i}" for i in range(3)], []
+    members = ",".join(f"e{i}={peer}" for i, peer in enumerate(peers))
+    for i, peer in enumerate(peers):
+        client = f"http://127.0.0.1:{ETCD_PORT + i}"
+        command = (
+            f"etcd --name e{i} --listen-client-urls {client} --advertise-client-urls {client} "
+            f"--listen-peer-urls {peer} --initial-advertise-peer-urls {peer} "
+            f"--initial-cluster {members} --data-dir"
+        )
+        servers.append(Process(f"etcd-{i}", [*command.split(), WORK / f"etcd{i}"], reports=False))
+    return Service("etcd", servers, {"port": ETCD_PORT + (_raft_leader() + 1) % 3})
+
+
+def _raft_leader() -> int:
+    for attempt in range(150):
+        url = f"http://127.0.0.1:{ETCD_PORT + attempt % 3}/v3/maintenance/status"
+        with suppress(OSError), urllib.request.urlopen(url, b"{}", 2) as response:
+            status = json.load(response)
+            if status.get("leader") == status["header"]["member_id"]:
+                return attempt % 3
+        time.sleep(0.1)
+    raise MeasurementError("etcd has no leader")
+
+
+def _failover(table: Table, turns: int, variant: str, service: Service) -> None:
+    row = f"leader killed, lease of 3 s{variant}"
+    candidates = [service.start("candidate") for _ in range(3)]
+    with table.trying(f"{service.system}, {row}"):
+        collect(candidates, "up", seconds=30)
+        (leader,) = collect(candidates, "leads", seconds=30, first=True)
+        for turn in range(turns):
+            time.sleep(1 + random.random())
+            candidates.remove(leader)
+            killed = now()
+            leader.kill()
+            ((leader, (at,)),) = collect(candidates, "leads", seconds=15, first=True).items()
+            table.note(row, service.system, turn, {"ms": (at - killed) / 1e6})
+            candidates.append(service.start("candidate"))
+            collect(candidates[-1:], "up", seconds=15)
+    for process in candidates:
+        process.kill()
+
+
+def _claims(table: Table, turns: int, where: str, services: list[Service]) -> None:
+    claimers = {service.start("claimer"): service for service in services}
+    collect(claimers, "up", seconds=30)
+    for turn, callers, claimer in itertools.product(range(turns), (1, 64), claimers):
+        system, servers, _ = claimers[claimer]
+        before = cpu([claimer, *servers])
+        claimer.tell("claims", callers, 200)
+        number, nanos, _ = collect([claimer], "claimed")[claimer]
+        micros = (cpu([claimer, *servers]) - before) / 1000 / number
+        values = {"claims/s": number / nanos * 1e9, "processor µs/claim": micros}
+        table.note(f"claims {where}, {callers} at a time", system, turn, values)
+
+
+def _lose_server(table: Table, service: Service) -> None:
+    table.note("a voter or server", service.system, 0, footprint(service.servers))
+    victim = _raft_leader() if service.system == "etcd" else 0
+    survivor = {"port": ETCD_PORT + (victim + 1) % 3} if service.system == "etcd" else {}
+    claimer = service.start("claimer", **survivor)
+    collect([claimer], "up", seconds=30)
+    claimer.tell("claims", 1, 1000)
+    time.sleep(0.3)
+    service.servers[victim].kill()
+    longest = collect([claimer], "claimed", seconds=10)[claimer][2]
+    row = "longest claim while a voter or the Raft leader is killed"
+    table.note(row, service.system, 0, {"ms": longest / 1e6})
+
+
+def measure(table: Table, turns: int) -> None:
+    """Run all rows. The failovers mostly wait, so they run concurrently."""
+    etcd, redis = _etcd(), _redis(26_000)
+    seeds = [f"127.0.0.1:{25_050 + i}" for i in range(3)]
+    machine = Service("seafoam", [], {"listen_port": "25050-25059", "initial_hosts": seeds})
+    kinds = [
+        ("", _voters(25_000, last_will=False)),
+        ("", etcd),
+        ("", redis),
+        (" [job]", _voters(25_010, lead=True, last_will=False, job="j", leader_eligible=False)),
+        (" [job_leases]", _voters(25_060, lead=True, last_will=False, job="j", job_leases=True)),
+        (" [last will]", _voters(25_020)),
+        (" [one machine]", machine),
+    ]
+    with ThreadPoolExecutor(len(kinds)) as pool:
+        list(pool.map(lambda kind: _failover(table, turns, *kind), kinds))
+    durable = _voters(25_030, lead=True)
+    synced = _redis(26_001, "--appendonly", "yes", "--appendfsync", "always")
+    _claims(table, turns, "on disk", [durable, etcd, synced])
+    _claims(table, turns, "in memory", [_voters(25_040, disk=False), redis])
+    for service in (durable, etcd):
+        _lose_server(table, service)

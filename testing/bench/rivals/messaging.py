@@ -1,0 +1,223 @@
+"""Rates, delays and costs of messages, with one sender and many receivers for each system."""
+
+from __future__ import annotations
+
+import itertools
+import sys
+import time
+from argparse import Namespace
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+from statistics import median
+from time import monotonic_ns as now
+from typing import NamedTuple
+
+from processes import (
+    HERE,
+    TOOLS,
+    WORK,
+    MeasurementError,
+    Process,
+    collect,
+    cpu,
+    start_nats,
+    start_redis,
+)
+from results import Table, footprint
+
+SLICE_SECONDS = 0.2
+FRAMEWORKS = ("channels", "socketio")
+SYSTEMS = {
+    "python": ["seafoam", "zenoh", "nats", "redis", "sockets"],
+    "go": ["seafoam", "nats", "sockets"],
+    "node": ["seafoam", "nats", "redis"],
+    "channels": ["seafoam", "redis"],
+    "socketio": ["seafoam", "redis"],
+}
+_PYTHON, _NODE = (sys.executable, HERE / "worker.py"), ("node", HERE / "worker.mjs")
+_WORKERS: dict[str, tuple[object, ...]] = {
+    "python": _PYTHON,
+    "go": (TOOLS / "bin" / "worker-go",),
+    "node": _NODE,
+    "channels": _PYTHON,
+    "socketio": _NODE,
+}
+_ports = itertools.count(10_000, 256)
+
+Values = dict[str, float]
+
+
+class Fleet:
+    """One sender and the receivers of one system, and its server if it has one."""
+
+    def __init__(self, part: str, system: str, secure: bool, size: int) -> None:
+        """Start the processes, and wait until every subscription has reached the sender."""
+        self.system = system
+        self._kind = (*_WORKERS[part], f"{part}-{system}" if part in FRAMEWORKS else system)
+        self._size, self._secure, self._port = size, secure, next(_ports)
+        self._rounds, self._newcomers = itertools.count(1), itertools.count(size + 1)
+        self._servers = []
+        if system == "nats":
+            self._servers.append(start_nats(self._port, secure))
+        if system == "redis":
+            self._servers.append(start_redis(self._port, secure=secure))
+        self._sender = self._worker("sender", size)
+        collect([self._sender], "up", seconds=30)
+        self._receivers = [self._worker("receiver", index) for index in range(size)]
+        collect(self._receivers, "up", seconds=90)
+        for topic in ["own"] if part in FRAMEWORKS else ["all", "t8", "t1", "own"]:
+            self._warm_up(topic)
+        if part == "socketio":  # lets the compiler of Node finish
+            for _ in range(40):
+                self._round("burst", "own", 100, 25 * size)
+
+    def rate(self, topic: str, size: int, number: int) -> Values:
+        """Send bursts."""
+        if topic == "mesh":
+            self._round("burst", topic, size, 1, seconds=30)  # opens the connections
+        times = list[int]()
+        before, end = self._cpu(topic), now() + SLICE_SECONDS * 1e9
+        while now() < end or not times:
+            times.append(self._round("burst", topic, size, number)[0])
+        sent = number * (self._size if topic == "mesh" else 1)
+        micros = (self._cpu(topic) - before) / 1000 / sent / len(times)
+        return {"messages/s": sent / median(times) * 1e9, "processor µs/message": micros}
+
+    def steady(self, topic: str, rate: int, seconds: float = SLICE_SECONDS) -> Values:
+        """Send single messages, which no system can batch."""
+        number = max(1, int(rate * seconds) // self._size) * self._size
+        before = self._cpu(topic)
+        _, delay = self._round("paced", topic, 100, number, 1_000_000 // rate)
+        micros = (self._cpu(topic) - before) / 1000 / number
+        return {"processor µs/message": micros, "delay µs": delay / 1000}
+
+    def requests(self, style: str) -> Values:
+        """Send one request at a time."""
+        if style == "threads" and self.system != "seafoam":
+            return {}
+        processes = [*self._servers, self._sender, *self._receivers[:2]]
+        before = cpu(processes)
+        self._sender.tell("rtt", style, int(SLICE_SECONDS * 1000))
+        number, middle, p99 = collect([self._sender], "rtt")[self._sender]
+        micros = (cpu(processes) - before) / 1000 / number
+        return {"median µs": middle / 1000, "p99 µs": p99 / 1000, "processor µs/message": micros}
+
+    def rest(self) -> Values:
+        """Send nothing for one interval of Zenoh's keep-alives."""
+        before, start = self._cpu("all"), now()
+        time.sleep(2.5)
+        share = (self._cpu("all") - before) / (now() - start) / (self._size + 1)
+        return {"processor µs/s": share * 1e6, **footprint(self._receivers)}
+
+    def newcomer(self) -> Values:
+        """Start a process that sends one message."""
+        index, first = next(self._newcomers), self._receivers[0]
+        process = self._worker("newcomer", index)
+        try:
+            return {"ms": (collect([first], "hello", index)[first][0] - process.started) / 1e6}
+        finally:
+            process.kill()
+
+    def victim(self) -> Values:
+        """Kill the last receiver. Redis does not report lost clients."""
+        if self.system == "redis" or len(self._receivers) == 1:
+            return {}
+        first, killed = self._receivers[0], now()
+        self._receivers.pop().kill()
+        return {"ms": (collect([first], "gone", len(self._receivers))[first][0] - killed) / 1e6}
+
+    def _worker(self, role: str, index: int) -> Process:
+        secrets = [WORK] if self._secure else []
+        command = [*self._kind, role, index, self._port, self._size, *secrets]
+        return Process(f"{self.system}-{self._port + index}", command)
+
+    def _warm_up(self, topic: str) -> None:
+        for _ in range(20):
+            with suppress(MeasurementError):
+                self._round("burst", topic, 100, self._size, seconds=0.5)
+                return
+        self._round("burst", topic, 100, self._size)
+
+    def _receivers_of(self, topic: str) -> list[Process]:
+        return self._receivers[: {"t1": 1, "t8": 8}.get(topic)]
+
+    def _cpu(self, topic: str) -> int:
+        return cpu([*self._servers, self._sender, *self._receivers_of(topic)])
+
+    def _round(
+        self, command: str, topic: str, size: int, number: int, *more: int, seconds: float = 8.0
+    ) -> tuple[int, float]:
+        """Send once, and return the time until all have all and the median delay, in ns."""
+        turn = next(self._rounds)
+        senders = self._receivers if topic == "mesh" else [self._sender]
+        each = {"own": number // self._size, "mesh": number * (self._size - 1)}.get(topic, number)
+        for sender in senders:
+            sender.tell(command, topic, size, number, turn, *more)
+        reports = collect(self._receivers_of(topic), "got", turn, seconds=seconds)
+        counts, ends, delays = zip(*reports.values(), strict=True)
+        start = min(words[0] for words in collect(senders, "sent", turn).values())
+        if set(counts) != {each}:
+            raise MeasurementError(f"receivers got {set(counts)} messages instead of {each}")
+        return max(ends) - start, median(delays)
+
+
+class Row(NamedTuple):
+    """A scenario, and the parts in which `--brief` runs it."""
+
+    name: str
+    measure: Callable[[Fleet], Values]
+    brief: str = "python"
+
+
+def _phases(part: str, n: int) -> list[list[Row]]:
+    """Return the rows. Those of one phase take turns; later phases change the fleets for good."""
+
+    def rate(name: str, topic: str, size: int, number: int, brief: str = "python") -> Row:
+        return Row(name, lambda it: it.rate(topic, size, number), brief)
+
+    if part in FRAMEWORKS:
+        name = f"to a room in 1 of {n}, 200 per second"
+        return [[Row(name, lambda it: it.steady("own", 200, 2), part)]]
+    first = [
+        rate("1 to 1, 100 B", "t1", 100, 20_000),
+        rate("1 to 8, 100 B", "t8", 100, 5000),
+        rate(f"1 to all {n}, 100 B", "all", 100, 2000),
+        rate("1 to 1, 20 kB", "t1", 20_000, 500),
+        rate("1 to 8, 20 kB", "t8", 20_000, 150),
+        rate(f"1 to all {n}, 20 kB", "all", 20_000, 50, "python go"),
+        rate(f"1 of {n} wants it, 100 B", "own", 100, 100 * n),
+        rate(f"1 of {n} wants it, 20 kB", "own", 20_000, 4 * n),
+        Row("1 to 1, 500 per second", lambda it: it.steady("t1", 500), ""),
+        Row(f"1 to all {n}, 200 per second", lambda it: it.steady("all", 200)),
+        Row("request", partial(Fleet.requests, style="usual")),
+    ]
+    if part == "python":
+        first.append(Row("request [blocking]", partial(Fleet.requests, style="threads"), ""))
+    return [
+        first,
+        [rate(f"all {n} send, 100 B", "mesh", 100, 20, "python go")],
+        [Row("a process at rest", Fleet.rest, "")],
+        [Row("process start to first delivery", Fleet.newcomer)],
+        [Row("kill -9 until a peer is told", Fleet.victim)],
+    ]
+
+
+def measure(table: Table, part: str, secure: bool, options: Namespace) -> None:
+    """Run each row on all systems, one right after the other, in an order that rotates."""
+    fleets = []
+    usual = [name for name in SYSTEMS[part] if not (options.brief and name == "sockets")]
+    for system in options.systems or usual:
+        if system.removesuffix("-shm") in SYSTEMS[part]:
+            with table.trying(f"start of {system}"):
+                fleets.append(Fleet(part, system, secure, options.receivers))
+    for phase in _phases(part, options.receivers):
+        rows = [row for row in phase if any(text in row.name for text in options.only)]
+        rows = [row for row in rows if not options.brief or part in row.brief.split()]
+        if rows:
+            time.sleep(1.5)  # the members of seafoam need a second to watch new neighbours
+        for turn in range(options.turns):
+            for row, fleet in itertools.product(rows, fleets):
+                with table.trying(f"{fleet.system}, {row.name}"):
+                    table.note(row.name, fleet.system, turn, row.measure(fleet))
+            fleets = fleets[1:] + fleets[:1]
