@@ -32,12 +32,12 @@ export interface GroupAdapter extends Adapter {
 
 /** A selection of the clients of all servers. The methods have the meaning of those of a Socket.IO server. */
 export interface Emitter {
+  /** The same as `to`. */
+  in(rooms: string | readonly string[]): Emitter
   /** Selects a namespace. Default: `/`. */
   of(namespace: string): Emitter
   /** Selects the clients in these rooms. */
   to(rooms: string | readonly string[]): Emitter
-  /** The same as `to`. */
-  in(rooms: string | readonly string[]): Emitter
   /** Excludes the clients in these rooms. */
   except(rooms: string | readonly string[]): Emitter
   /** Lets clients that are not ready miss the event. */
