@@ -39,11 +39,18 @@ pub(super) struct ExitMarks {
     /// The marks of the healthy members that may be on this host.
     known: SortedMap<MemberId, ExitMark>,
     due: BTreeSet<MemberId>,
+    /// Members whose marks are gone, but whose last messages may still be unread.
+    draining: BTreeSet<MemberId>,
 }
 
 impl ExitMarks {
     pub(super) fn has_checks(&self) -> bool {
         !self.due.is_empty()
+    }
+
+    /// Must be called when the connection of a group has ended.
+    pub(super) fn on_disconnected(&mut self) {
+        self.due.append(&mut self.draining);
     }
 
     /// Looks for the mark of a member again, if it was there.
@@ -80,6 +87,7 @@ impl Engine {
         let member = self.ctx.members.get(id).filter(|it| it.is_healthy() && is_local(it));
         let Some(instance) = member.map(|it| it.identity.instance) else {
             self.exit_marks.known.remove(&id);
+            self.exit_marks.draining.remove(&id);
             return;
         };
         if self.exit_marks.known.get(&id).is_none_or(|it| it.instance != instance) {
@@ -100,6 +108,10 @@ impl Engine {
         let Some(known) = self.exit_marks.known.get_mut(&id).filter(|it| **it == mark) else {
             return;
         };
+        if mark.was_seen && !exists && self.groups.is_connected(id) {
+            self.exit_marks.draining.insert(id);
+            return;
+        }
         known.was_seen = exists;
         let is_healthy = |engine: &Self| {
             engine

@@ -11,7 +11,7 @@ use crate::transport::absent::Returned;
 use crate::transport::datagram::{FIRST_DELAY, first_copy, is_small};
 use crate::transport::frame::{GroupFrame, GroupFrameKind};
 use crate::transport::receiving::{Arrival, Receiving};
-use crate::transport::sending::{Link, Sending};
+use crate::transport::sending::{Link, Sending, cost};
 use crate::transport::{Numbering, Transport};
 use crate::wire::Status;
 
@@ -168,7 +168,13 @@ impl Channel {
             sending.copy_at(now);
         }
         let is_earlier = sending.copies_at.is_none_or(|at| resend.deadline() < at);
-        self.advance(transport, ctx, now);
+        let is_post = ticket.is_none() && kind.is_extension(last) && kind.is_message(last);
+        if !(is_post
+            && sending.is_connected()
+            && transport.burst.holds(ctx, now, self.peer, cost(last.len())))
+        {
+            self.advance(transport, ctx, now);
+        }
         if is_earlier || goes_ahead {
             self.send_copies(ctx, now);
         }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::context::Context;
 use crate::limits;
-use crate::members::MemberId;
+use crate::members::{MemberId, SELF};
 use crate::retransmit::Retransmit;
 use crate::time::Time;
 use crate::transport::frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
@@ -14,6 +14,9 @@ use crate::wire::{MAX_PIECE_BYTES, MIN_PACKET_BYTES};
 ///
 /// Also the delay of the first connection. Only a connection reports that a program has no room.
 pub(super) const FIRST_DELAY: Duration = Duration::from_millis(40);
+/// The delay for a member on this host. No packet is lost there, so a late acknowledgement means that the processors
+/// are busy, and copies would add to that.
+const LOCAL_DELAY: Duration = Duration::from_millis(400);
 /// Maximum interval between two datagrams with the same frame.
 const MAX_INTERVAL: Duration = Duration::from_secs(5);
 /// Bytes around the payload of a piece: the record's kind, and the lengths of record and piece.
@@ -61,8 +64,17 @@ impl Copied {
 pub(super) fn first_copy(ctx: &Context, now: Time, id: MemberId) -> Retransmit {
     let history = ctx.members.get(id).map(|member| member.history);
     let millis = history.filter(|it| it.is_settled()).map_or(0.0, |it| it.timeout_millis());
-    let interval = FIRST_DELAY.max(Duration::from_secs_f64(millis / 1000.0));
+    let interval = (if is_on_this_host(ctx, id) { LOCAL_DELAY } else { FIRST_DELAY })
+        .max(Duration::from_secs_f64(millis / 1000.0));
     Retransmit::doubling(interval, MAX_INTERVAL).starting_at(now + interval)
+}
+
+/// Members of version 0.1.0 do not count, because a new channel to one relies on datagrams.
+fn is_on_this_host(ctx: &Context, id: MemberId) -> bool {
+    let both = ctx.members.get(id).filter(|_| id != SELF).zip(ctx.members.get(SELF));
+    both.is_some_and(|(other, me)| {
+        other.address().ip() == me.address().ip() && other.tags.groups().has_revision_2
+    })
 }
 
 /// Returns whether a payload fits into a datagram together with the longest name of a group.

@@ -10,6 +10,7 @@
 
 mod absent;
 mod batch;
+mod burst;
 mod channel;
 mod connections;
 mod copies;
@@ -33,6 +34,7 @@ use crate::limits;
 use crate::members::SELF;
 use crate::time::Time;
 use absent::AbsentMembers;
+use burst::Burst;
 use connections::Connections;
 use kept_answers::KeptAnswers;
 
@@ -87,6 +89,7 @@ impl ClosedChannels {
 #[derive(Default)]
 pub(crate) struct Transport {
     pub(crate) connections: Connections,
+    pub(crate) burst: Burst,
     closed: ClosedChannels,
     absent: AbsentMembers,
     kept: KeptAnswers,

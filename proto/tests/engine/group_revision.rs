@@ -86,6 +86,32 @@ fn a_receiver_with_a_permit_acknowledges_once_per_interval() {
 }
 
 #[test]
+fn a_tight_loop_of_posts_is_written_when_it_pauses_or_reaches_a_limit() {
+    for (gap_micros, length, writes) in
+        [(60, 0, 600), (40, 0, 8 + 2), (0, 0, 8), (0, 20_000, 8 + 148)]
+    {
+        let (mut bench, group) = chat_with(CURRENT);
+        bench.engine.subject_call(bench.now, group, SubjectCall::Watch { pattern: "a" }).unwrap();
+        let (token, message) =
+            (accept(&mut bench), SubjectMessage::new("a", &vec![0; length]).unwrap());
+        written(&mut bench, token);
+        let step = |bench: &mut Bench, micros| {
+            bench.now = bench.now + Duration::from_micros(micros);
+            bench.engine.handle_timeout(bench.now);
+            bench.engine.poll_group_action()?;
+            Some(written(bench, token).iter().filter(|it| it.kind == Keys).count())
+        };
+        let post = |_| {
+            bench.engine.send_to_subject(bench.now, group, &message, None, None).unwrap();
+            step(&mut bench, gap_micros)
+        };
+        let counts: Vec<_> = (0..600).filter_map(post).collect();
+        assert_eq!(counts.len(), writes, "{gap_micros} µs, {length} bytes");
+        assert_eq!(counts.into_iter().chain(step(&mut bench, 500)).sum::<usize>(), 600);
+    }
+}
+
+#[test]
 fn a_released_member_gets_messages_to_subjects_only_on_demand_and_without_the_subject() {
     let current = [
         frame(Keys, 1, b"\x03\x07"),

@@ -162,3 +162,23 @@ fn the_mark_of_an_earlier_process_proves_nothing_about_its_successor() {
     assert_eq!(find_marks(&mut bench, false), 1);
     assert_eq!(bench.nodes[&*near.identity.name], NodeStatus::Alive);
 }
+
+#[test]
+fn an_exit_is_reported_only_after_the_last_messages_were_read() {
+    let (mut bench, [near, _]) = bench();
+    bench.engine.join_group(bench.now, "chat", false).unwrap();
+    let connection = crate::groups::open(
+        &mut bench,
+        near.identity.short_id(),
+        own_identity().short_id(),
+        "chat",
+    );
+    find_marks(&mut bench, true);
+    let token = accept(&mut bench, &near).unwrap();
+    bench.engine.handle_watch_end(bench.now, token, WatchEnd::Lost);
+    assert_eq!(find_marks(&mut bench, false), 1);
+    assert_ne!(bench.nodes[&*near.identity.name], NodeStatus::Dead);
+    bench.engine.group_disconnected(bench.now, connection.unwrap());
+    assert_eq!(find_marks(&mut bench, false), 1);
+    assert_eq!(bench.nodes[&*near.identity.name], NodeStatus::Dead);
+}

@@ -6,8 +6,9 @@ use std::time::Duration;
 use seafoam_proto::About;
 use seafoam_proto::api::task::{LockOptions, TaskOptions};
 use seafoam_proto::unstable::{EngineExt, RunId};
+use seafoam_proto::wire::{MemberRecord, Message, Record, Status};
 
-use crate::packets::SPEAKERS;
+use crate::packets::{SPEAKERS, encode, home, speaker};
 use crate::source::Source;
 use crate::world::World;
 
@@ -63,11 +64,31 @@ pub fn rare(source: &mut Source<'_>, world: &mut World, connection: u64) {
         7 => world.command(|engine, now| engine.share_voter_port(now)),
         8 => world.command(|engine, now| engine.announce_again(now)),
         9 => world.command(|engine, _| engine.set_tracing(flag)),
-        10 => world.command(|engine, _| engine.offer_aes()),
+        10 if flag => {
+            world.command(|engine, _| (engine.offer_aes(), engine.offer_shared_connections()))
+        }
+        10 => lose_exit_mark(world),
         _ => world.command(|engine, now| {
             let host = "ö".repeat(if flag { 1000 } else { 1 });
             engine.set_about(&About { host, ..About::default() });
             engine.collect_abouts(now);
         }),
+    }
+}
+
+/// The engine finds the exit mark of the member, receives a report of its death, and no longer finds the mark.
+fn lose_exit_mark(world: &mut World) {
+    world.command(|engine, _| engine.enable_exit_marks());
+    for status in [Status::Suspected, Status::Dead] {
+        let record = Record::Member(MemberRecord::bare(speaker(0), home(0), status));
+        world.datagram(
+            home(1),
+            &encode(&Message::Gossip { from: speaker(1).short_id() }, &[record]),
+        );
+        world.command(|engine, now| {
+            while let Some(mark) = engine.poll_exit_mark() {
+                engine.handle_exit_mark(now, mark, status != Status::Dead);
+            }
+        });
     }
 }

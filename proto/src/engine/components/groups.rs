@@ -396,6 +396,7 @@ impl Engine {
     /// Handles the end of an open connection.
     pub fn group_disconnected(&mut self, now: Time, token: u64) {
         self.with_groups(now, |groups, env| groups.disconnected(env, ConnectionId(token)));
+        self.exit_marks.on_disconnected();
         self.continue_leaving(now);
     }
 
