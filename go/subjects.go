@@ -11,9 +11,9 @@ func passSubject(subject string) *arguments { return pass().text("subject", subj
 // message arrives once, as a SubjectMessageEvent, however many subscriptions match. Subscribing
 // twice changes nothing.
 //
-// When the call has completed, later messages of every healthy member arrive. It does not wait for
-// a member that has been suspected for 1 s or has acknowledged nothing for 5 s. A LaggedEvent
-// follows if that can have lost a message.
+// When the call has completed, later messages of every healthy member arrive; a new process first
+// waits for [Group.Ready]. The call does not wait for a member that has been suspected for 1 s or
+// has acknowledged nothing for 5 s. A LaggedEvent follows if that can have lost a message.
 //
 // Note: If ctx ends during the wait, the subscription stays.
 //
@@ -58,8 +58,7 @@ func (g *Group) PostSubject(subject string, payload []byte) error {
 	return g.callWith(seafoamGroupPostSubject, passSubject(subject).bytes(payload))
 }
 
-// RequestSubject sends a request to one other member that has subscribed to a subject, and returns
-// its response.
+// RequestSubject sends a request to one other subscriber of a subject, and returns its response.
 //
 // It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
 // SubjectRequestEvent. A request that fails is not retried.

@@ -3078,9 +3078,10 @@ void seafoam_presence_free(seafoam_presence *presence);
  * A message arrives once, as a `SEAFOAM_EVENT_SUBJECT_MESSAGE` event, however many subscriptions
  * match. Subscribing twice changes nothing.
  *
- * When the call has completed, later messages of every healthy member arrive. It does not wait for
- * a member that has been suspected for 1 s or has acknowledged nothing for 5 s. A
- * `SEAFOAM_EVENT_LAGGED` event follows if that can have lost a message.
+ * When the call has completed, later messages of every healthy member arrive; a new process first
+ * waits for `seafoam_group_ready`. The call does not wait for a member that has been suspected for
+ * 1 s or has acknowledged nothing for 5 s. A `SEAFOAM_EVENT_LAGGED` event follows if that can have
+ * lost a message.
  *
  * Ownership: the subject is copied.
  * Threads: any.
@@ -3159,7 +3160,7 @@ seafoam_code seafoam_group_post_subject(const seafoam_group *group,
                                         seafoam_error **error);
 
 /**
- * Sends a request to one other member that has subscribed to a subject, and returns its response.
+ * Sends a request to one other subscriber of a subject, and returns its response.
  *
  * It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
  * `SEAFOAM_EVENT_SUBJECT_REQUEST` event. A request that fails is not retried.

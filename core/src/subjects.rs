@@ -24,8 +24,9 @@ impl Group {
     /// [`SubjectMessage`](crate::GroupEvent::SubjectMessage) event, however many subscriptions
     /// match. Subscribing twice changes nothing.
     ///
-    /// When the call has completed, later messages of every healthy member arrive. It does not wait
-    /// for a member that has been suspected for 1 s or has acknowledged nothing for 5 s. A
+    /// When the call has completed, later messages of every healthy member arrive; a new process
+    /// first waits for [`ready`](Self::ready). The call does not wait for a member that has been
+    /// suspected for 1 s or has acknowledged nothing for 5 s. A
     /// [`Lagged`](crate::GroupEvent::Lagged) event follows if that can have lost a message.
     ///
     /// # Errors
@@ -76,8 +77,7 @@ impl Group {
             .with_engine(|engine, now| engine.send_to_subject(now, self.id, &message, None, None))
     }
 
-    /// Sends a request to one other member that has subscribed to a subject, and returns its
-    /// response.
+    /// Sends a request to one other subscriber of a subject, and returns its response.
     ///
     /// It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
     /// [`SubjectRequest`](crate::GroupEvent::SubjectRequest) event. A request that fails is not

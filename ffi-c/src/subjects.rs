@@ -15,9 +15,10 @@ use crate::receipt::seafoam_receipt;
 /// A message arrives once, as a `SEAFOAM_EVENT_SUBJECT_MESSAGE` event, however many subscriptions
 /// match. Subscribing twice changes nothing.
 ///
-/// When the call has completed, later messages of every healthy member arrive. It does not wait for
-/// a member that has been suspected for 1 s or has acknowledged nothing for 5 s. A
-/// `SEAFOAM_EVENT_LAGGED` event follows if that can have lost a message.
+/// When the call has completed, later messages of every healthy member arrive; a new process first
+/// waits for `seafoam_group_ready`. The call does not wait for a member that has been suspected for
+/// 1 s or has acknowledged nothing for 5 s. A `SEAFOAM_EVENT_LAGGED` event follows if that can have
+/// lost a message.
 ///
 /// Ownership: the subject is copied.
 /// Threads: any.
@@ -124,7 +125,7 @@ pub unsafe extern "C" fn seafoam_group_post_subject(
     fallible!(error, { handle!(group).group.post_subject(text!(subject), bytes!(bytes, length)) })
 }
 
-/// Sends a request to one other member that has subscribed to a subject, and returns its response.
+/// Sends a request to one other subscriber of a subject, and returns its response.
 ///
 /// It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
 /// `SEAFOAM_EVENT_SUBJECT_REQUEST` event. A request that fails is not retried.

@@ -209,9 +209,9 @@ export interface Group {
    * more. A message arrives once, as a `subject_message` event, however many subscriptions match.
    * Subscribing twice changes nothing.
    *
-   * When the call has completed, later messages of every healthy member arrive. It does not wait
-   * for a member that has been suspected for 1 s or has acknowledged nothing for 5 s. A `lagged`
-   * event follows if that can have lost a message.
+   * When the call has completed, later messages of every healthy member arrive; a new process first
+   * waits for `ready`. The call does not wait for a member that has been suspected for 1 s or has
+   * acknowledged nothing for 5 s. A `lagged` event follows if that can have lost a message.
    *
    * @throws {SeafoamError} `invalid_config` for an invalid subject; `conflict` if this application
    * only sends; `busy` beyond 1,000,000 subscriptions, or 64 arrangements of wildcards.
@@ -226,7 +226,7 @@ export interface Group {
    */
   unsubscribe(subject: string): void
   /**
-   * Sends a request to one other member that has subscribed to a subject, and returns its response.
+   * Sends a request to one other subscriber of a subject, and returns its response.
    *
    * It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
    * `subject_request` event. A request that fails is not retried.

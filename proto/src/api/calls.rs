@@ -207,7 +207,7 @@ pub const GROUP_CALLS: &[Call] = calls! {
     unsubscribe(subject: "text") -> "nothing", now,
         "Removes the subscription that was made with exactly this subject, if there is one.";
     request_subject(subject: "text", bytes: "bytes or text", timeout: "duration") -> "bytes", waits,
-        "Sends a request to one other member that has subscribed to a subject, and returns its response.";
+        "Sends a request to one other subscriber of a subject, and returns its response.";
     announce(subject: "text", key: "text", value: "bytes or text") -> "nothing", waits,
         "Adds a presence entry of this node under a subject, or replaces its value.";
     withdraw(subject: "text", key: "text") -> "nothing", now,

@@ -371,9 +371,9 @@ class Group(GroupCalls):
         one or more. A message arrives once, as a SubjectMessageEvent, however many subscriptions
         match. Subscribing twice changes nothing.
 
-        When the call has completed, later messages of every healthy member arrive. It does not wait
-        for a member that has been suspected for 1 s or has acknowledged nothing for 5 s. A
-        LaggedEvent follows if that can have lost a message.
+        When the call has completed, later messages of every healthy member arrive; a new process
+        first waits for `ready`. The call does not wait for a member that has been suspected for 1 s
+        or has acknowledged nothing for 5 s. A LaggedEvent follows if that can have lost a message.
 
         Raises `invalid_config` for an invalid subject; `conflict` if this application only sends;
         `busy` beyond 1,000,000 subscriptions, or 64 arrangements of wildcards.
@@ -383,8 +383,7 @@ class Group(GroupCalls):
     async def request_subject(
         self, subject: str, bytes: Payload, timeout: float | None = 5.0
     ) -> bytes:
-        """Send a request to one other member that has subscribed to a subject, and return its
-        response.
+        """Send a request to one other subscriber of a subject, and return its response.
 
         It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
         SubjectRequestEvent. A request that fails is not retried.
@@ -634,9 +633,9 @@ class BlockingGroup(GroupCalls):
         one or more. A message arrives once, as a SubjectMessageEvent, however many subscriptions
         match. Subscribing twice changes nothing.
 
-        When the call has completed, later messages of every healthy member arrive. It does not wait
-        for a member that has been suspected for 1 s or has acknowledged nothing for 5 s. A
-        LaggedEvent follows if that can have lost a message.
+        When the call has completed, later messages of every healthy member arrive; a new process
+        first waits for `ready`. The call does not wait for a member that has been suspected for 1 s
+        or has acknowledged nothing for 5 s. A LaggedEvent follows if that can have lost a message.
 
         Raises `invalid_config` for an invalid subject; `conflict` if this application only sends;
         `busy` beyond 1,000,000 subscriptions, or 64 arrangements of wildcards.
@@ -644,8 +643,7 @@ class BlockingGroup(GroupCalls):
         self._native.subscribe(subject).wait()
 
     def request_subject(self, subject: str, bytes: Payload, timeout: float | None = 5.0) -> bytes:
-        """Send a request to one other member that has subscribed to a subject, and return its
-        response.
+        """Send a request to one other subscriber of a subject, and return its response.
 
         It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
         SubjectRequestEvent. A request that fails is not retried.

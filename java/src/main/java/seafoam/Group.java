@@ -365,9 +365,10 @@ public final class Group implements AutoCloseable {
    * {@code >} matches one or more. A message arrives once, as a {@link SubjectMessageEvent},
    * however many subscriptions match. Subscribing twice changes nothing.
    *
-   * <p>When the call has completed, later messages of every healthy member arrive. It does not wait
-   * for a member that has been suspected for 1 s or has acknowledged nothing for 5 s. A {@link
-   * LaggedEvent} follows if that can have lost a message.
+   * <p>When the call has completed, later messages of every healthy member arrive; a new process
+   * first waits for {@link #ready}. The call does not wait for a member that has been suspected for
+   * 1 s or has acknowledged nothing for 5 s. A {@link LaggedEvent} follows if that can have lost a
+   * message.
    *
    * <p>Note: An interrupt or a cancellation ends only the wait. The subscription stays.
    *
@@ -462,7 +463,7 @@ public final class Group implements AutoCloseable {
   }
 
   /**
-   * Sends a request to one other member that has subscribed to a subject, and returns its response.
+   * Sends a request to one other subscriber of a subject, and returns its response.
    *
    * <p>It goes to the healthy subscriber that owes this node the fewest responses, and arrives as a
    * {@link SubjectRequestEvent}. A request that fails is not retried.
