@@ -4,13 +4,18 @@ import type { Adapter } from 'socket.io-adapter'
 
 import type { Cluster } from './types/cluster.js'
 
-/** Options of `createAdapter` and `createEmitter`. */
+/** Options of `createAdapter`. */
 export interface AdapterOptions {
   /** The cluster of the servers. Default: `shared()`. */
   cluster?: Cluster | PromiseLike<Cluster> | undefined
   /** Name of the group. Servers with the same group share their events, even within a process. Default: `socket.io`. */
   group?: string | undefined
+  /** Receives only the events of rooms with clients in this process. Joins then wait for the other servers. Default: false. */
+  routeByRoom?: boolean | undefined
 }
+
+/** Options of `createEmitter`. */
+export type EmitterOptions = Omit<AdapterOptions, 'routeByRoom'>
 
 /**
  * Returns an adapter that connects the Socket.IO servers of all processes: `io.adapter(createAdapter())`.
@@ -69,4 +74,4 @@ export interface Emitter {
  *
  * @throws {SeafoamError} `invalid_config` for an option that is not accepted.
  */
-export declare function createEmitter(options?: AdapterOptions | Cluster | PromiseLike<Cluster>): Emitter
+export declare function createEmitter(options?: EmitterOptions | Cluster | PromiseLike<Cluster>): Emitter

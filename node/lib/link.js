@@ -53,7 +53,7 @@ class Link {
   /**
    * Takes the option `cluster`, the name of the group, and the handlers for `Membership`. The handler `joining` gets
    * the cluster first, and can throw to reject `ready`. `joined` gets the membership, and `found` gets it again before
-   * the waiting calls are made.
+   * the waiting calls are made. These also wait for a promise that `joined` returns.
    */
   constructor(cluster, name, handlers) {
     this.#name = name
@@ -113,11 +113,12 @@ class Link {
       const cluster = await (this.#given ?? shared())
       this.#handlers.joining?.(cluster)
       this.#membership = Membership.join(cluster, this.#name, this.#handlers)
-      this.#handlers.joined?.(this.#membership)
+      const subscribed = this.#handlers.joined?.(this.#membership)
       const { signal } = this.#stopWaiting
       await this.#membership.group.ready({ signal }).catch((error) => {
         if (error.code === 'timeout') this.#log('warn', error.message)
       })
+      await subscribed
       this.#handlers.found?.(this.#membership)
       return cluster
     } finally {

@@ -17,7 +17,8 @@ class Membership {
   #senders = new Set()
   /**
    * The handlers of each user, as for `serve`. `request` returns a list of results, and `respond` encodes those of all
-   * users. `member` also learns whether a member that is gone has sent a message with content.
+   * users. `member` also learns whether a member that is gone has sent a message with content. `allRooms` is true
+   * for a user that needs the events of every room.
    */
   #users = new Set()
   #served
@@ -26,17 +27,18 @@ class Membership {
   static join(cluster, name, handlers) {
     if (!memberships.has(cluster)) memberships.set(cluster, new Map())
     const byName = memberships.get(cluster)
-    if (!byName.has(name) || cluster.isClosed()) byName.set(name, new Membership(cluster, name))
+    if (!byName.has(name) || cluster.isClosed()) byName.set(name, new Membership(cluster, name, handlers))
     byName.get(name).#users.add(handlers)
     return byName.get(name)
   }
 
-  constructor(cluster, name) {
+  constructor(cluster, name, { allRooms }) {
     markProject(cluster)
     this.cluster = cluster
     this.group = cluster.group(name)
-    this.group[Symbol.for('seafoam.includeOlderMembers')]()
     this.rooms = new Rooms(this.group)
+    if (allRooms) this.rooms.addAll() // first, because the next call tells the others what to send here
+    this.group[Symbol.for('seafoam.includeOlderMembers')]()
     const handlers = {
       message: (sender, bytes) => {
         if (bytes.length > 0) this.#senders.add(sender.name)

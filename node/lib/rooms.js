@@ -1,6 +1,6 @@
 'use strict'
 
-// The subscriptions by which a process receives only the events of its own Socket.IO rooms.
+// The subscriptions by which a process receives the events of its own Socket.IO rooms, or of all.
 
 const { log } = require('./log.js')
 
@@ -33,6 +33,8 @@ class Rooms {
   #group
   /** By hash: the number of rooms, and the promise of the subscription while joins wait for it. */
   #subscriptions = new Map()
+  /** The subscription to all rooms, which replaces the others. */
+  #all = null
   #overdue = 0
   #unroutedUntil = new Map()
 
@@ -40,14 +42,25 @@ class Rooms {
     this.#group = group
   }
 
+  /** Subscribes to all rooms until the group ends. Returns a promise as `pending` does. */
+  addAll() {
+    this.#all ??= this.#subscribe('>')
+    for (const hash of this.#subscriptions.keys()) this.#unsubscribe(hash)
+    return this.#all.pending
+  }
+
   add(hash) {
-    const subscription = this.#subscriptions.get(hash) ?? this.#subscribe(hash)
-    subscription.count += 1
+    if (this.#all !== null) return
+    if (!this.#subscriptions.has(hash)) this.#subscriptions.set(hash, this.#subscribe(subjectOf(hash)))
+    this.#subscriptions.get(hash).count += 1
   }
 
   /** Undoes one call of `add`. */
   remove(hash) {
-    if (--this.#subscriptions.get(hash).count > 0) return
+    if (this.#all === null && --this.#subscriptions.get(hash).count === 0) this.#unsubscribe(hash)
+  }
+
+  #unsubscribe(hash) {
     this.#subscriptions.delete(hash)
     try {
       this.#group.unsubscribe(subjectOf(hash))
@@ -58,7 +71,7 @@ class Rooms {
 
   /** Returns a promise if other processes may not send the events of a room here yet. It never rejects. */
   pending(hash) {
-    return this.#subscriptions.get(hash)?.pending
+    return (this.#all ?? this.#subscriptions.get(hash))?.pending
   }
 
   /** Sends the events of a room to all processes while one of them may be subscribing. */
@@ -72,7 +85,7 @@ class Rooms {
     return until !== undefined && until > performance.now() ? undefined : subjectOf(hash)
   }
 
-  #subscribe(hash) {
+  #subscribe(subject) {
     const subscription = { count: 0 }
     subscription.pending = new Promise((resolve) => {
       const millis = this.#overdue > 0 ? HURRIED_MILLIS : JOIN_MILLIS
@@ -82,7 +95,7 @@ class Rooms {
         if (isOverdue) this.#overdue += 1
         resolve()
       }, millis)
-      const subscribed = this.#group.subscribe(subjectOf(hash)).catch((error) => this.#report(error))
+      const subscribed = this.#group.subscribe(subject).catch((error) => this.#report(error))
       subscribed.then(() => {
         clearTimeout(timer)
         if (isOverdue) this.#overdue -= 1
@@ -91,7 +104,6 @@ class Rooms {
     }).then(() => {
       subscription.pending = undefined
     })
-    this.#subscriptions.set(hash, subscription)
     return subscription
   }
 

@@ -26,13 +26,16 @@ class Servers {
     joined: ({ rooms }) => {
       this.#rooms = rooms
       for (const hashes of this.#hashes.values()) for (const hash of hashes.values()) rooms.add(hash)
+      return this.#handlers.allRooms ? rooms.addAll() : undefined
     },
     message: (sender, bytes) => this.#receive(sender, bytes)[0],
     request: (sender, bytes) => Promise.all(this.#receive(sender, bytes)),
     respond,
   }
 
-  constructor(cluster, group) {
+  /** With `allRooms`, the process gets the events of every room, and `subscribe` does nothing. */
+  constructor(cluster, group, { allRooms = false } = {}) {
+    this.#handlers.allRooms = allRooms
     this.#link = new Link(cluster, group, this.#handlers)
   }
 
@@ -59,6 +62,7 @@ class Servers {
 
   /** Receives the events of a room from now on. Returns a promise if other servers may not send them yet. */
   subscribe(namespace, room) {
+    if (this.#handlers.allRooms) return undefined
     const [hashes, hash] = [this.#hashes.get(namespace), hashOf(namespace, room)]
     if (hashes === undefined || hash === undefined) return undefined
     if (!hashes.has(room)) this.#rooms?.add(hash)

@@ -15,10 +15,10 @@ import { cluster, freshName, LONG, program, until, within } from './helpers.mjs'
 import { clientOfEach, next, talk } from './workers.mjs'
 
 /** Starts servers in this process, each with one client, and waits until they know each other. */
-async function servers(t, count, nodes = cluster(t, count)) {
+async function servers(t, count, nodes = cluster(t, count), options = undefined) {
   const start = async (node) => {
     const server = createServer().listen(0, '127.0.0.1')
-    const io = new Server(server).adapter(createAdapter(node))
+    const io = new Server(server).adapter(createAdapter(options ? { cluster: node, ...options } : node))
     await once(server, 'listening')
     const client = connect(`http://127.0.0.1:${server.address().port}`, { transports: ['websocket'] })
     t.after(() => Promise.all([client.close(), io.close()]))
@@ -83,11 +83,33 @@ describe('the adapter', { concurrency: true }, () => {
   })
 })
 
-describe('rooms', { concurrency: true }, () => {
-  const socketOf = ({ io, client }) => io.sockets.sockets.get(client.id)
+const socketOf = ({ io, client }) => io.sockets.sockets.get(client.id)
+const routed = (t, count, nodes) => servers(t, count, nodes, { routeByRoom: true })
 
+test('joins need no waiting by default, also beside servers that route', async (t) => {
+  const [one, two, three] = await cluster(t, 3)
+  const [a, b] = await routed(t, 2, [one, two])
+  await socketOf(b).join('room')
+  const [c, d] = await servers(t, 3, [two, three])
+  const all = [a, b, c, d]
+  for (const { io } of all) await until('all clients', async () => (await io.fetchSockets()).length === 4)
+  const early = [c, d].map(({ client }) => next(client, 'early'))
+  a.io.to('fresh').emit('early', 1)
+  for (const server of [c, d]) assert.equal(socketOf(server).join(['fresh', 'room']), undefined)
+  assert.deepEqual(await Promise.all(early), [[1], [1]])
+  await socketOf(a).join('room')
+  for (const [index, { io }] of all.entries()) {
+    const heard = all.map(({ client }) => next(client, 'to'))
+    io.to('room').emit('to', index)
+    assert.deepEqual((await Promise.all(heard)).flat(), Array(4).fill(index))
+  }
+  assert.throws(() => createAdapter({ routeByRoom: 'yes' }), /routeByRoom.*true or false/)
+  assert.throws(() => createEmitter({ routeByRoom: true }), /not an option/)
+})
+
+describe('rooms', { concurrency: true }, () => {
   test('bring a server only its own events, each once', async (t) => {
-    const [a, b] = await servers(t, 2)
+    const [a, b] = await routed(t, 2)
     const rooms = ['a b.*.>\n', 'ü'.repeat(300), '\ud800', '', 7]
     await socketOf(b).join([...rooms, 'left'])
     socketOf(b).leave('left')
@@ -101,7 +123,7 @@ describe('rooms', { concurrency: true }, () => {
   })
 
   test('are subscribed before a packet that follows the join leaves for the client', async (t) => {
-    const [a, b] = await servers(t, 2)
+    const [a, b] = await routed(t, 2)
     const socket = socketOf(b)
     for (let room = 0; room < 20; room += 1) {
       const heard = next(b.client, 'to', 2)
@@ -119,7 +141,7 @@ describe('rooms', { concurrency: true }, () => {
 
   test('get the events of an emitter, whose dates reach the parser', async (t) => {
     const [one, two] = await cluster(t, 2)
-    const [server] = await servers(t, 1, [one])
+    const [server] = await routed(t, 1, [one])
     const [{ io, client }, emitter, outgoing] = [server, createEmitter(two), []]
     await until('the emitter', async () => (await io.of('/').adapter.serverCount()) === 2)
     socketOf(server).onAnyOutgoing((_, value) => outgoing.push(value))
@@ -143,7 +165,7 @@ describe('rooms', { concurrency: true }, () => {
   })
 
   test('get the last event of a job that calls process.exit', async (t) => {
-    const [server] = await servers(t, 1)
+    const [server] = await routed(t, 1)
     await socketOf(server).join('room')
     const heard = next(server.client, 'done')
     const { code, err } = await program('emitter.mjs', [

@@ -9,6 +9,7 @@ import pickle
 import signal
 from collections.abc import AsyncIterator, Iterator
 from typing import Any
+from uuid import uuid4
 
 import msgpack
 import pytest
@@ -37,6 +38,17 @@ def other(seed: blocking.Cluster) -> Iterator[Peer]:
     with peer() as process:
         process.call("start")
         yield process
+        process.end()
+
+
+@pytest.fixture
+def apart(seed: blocking.Cluster, monkeypatch: pytest.MonkeyPatch) -> Iterator[tuple[str, Peer]]:
+    """Return a group that this process has not joined, and a member without `route_by_room`."""
+    monkeypatch.setattr(_rooms.Rooms, "_patience", lambda _: SECONDS)
+    monkeypatch.setenv("LAYER_GROUP", name := uuid4().hex[:8])
+    with peer() as process:
+        process.call("start")
+        yield name, process
         process.end()
 
 
@@ -93,9 +105,8 @@ async def test_any_process_changes_a_membership(layer: ChannelLayer, other: Peer
     assert [other.call("receive", channel)["type"] for _ in range(2)] == ["first", "last"]
 
 
-async def test_only_a_process_with_a_member_gets_a_group_message(
-    layer: ChannelLayer, other: Peer
-) -> None:
+async def test_only_a_process_with_a_member_gets_a_group_message(apart: tuple[str, Peer]) -> None:
+    layer, other = ChannelLayer(group=apart[0], route_by_room=True), apart[1]
     channel = await layer.new_channel()
     other.call("new_channel")
     # These two names have the same subject.
@@ -111,10 +122,29 @@ async def test_only_a_process_with_a_member_gets_a_group_message(
     assert 2 <= seafoam.shared().stats()["messages_received"] - before < 10
 
 
-async def test_group_add_waits_until_the_others_have_the_subscription(
-    layer: ChannelLayer, other: Peer, monkeypatch: pytest.MonkeyPatch
+@pytest.mark.parametrize("follows_routing", [False, True])
+async def test_the_default_joins_without_waiting_and_mixes_with_routing(
+    apart: tuple[str, Peer], follows_routing: bool
 ) -> None:
-    monkeypatch.setattr(_rooms.Rooms, "_patience", lambda _: SECONDS)
+    name, other = apart
+    routing, plain = ChannelLayer(group=name, route_by_room=True), ChannelLayer(group=name)
+    first = routing if follows_routing else plain
+    early, remote = await in_room(first), other.call("new_channel")
+    other.call("group_add", "room", remote)
+    await first.group_send("room", LAST)
+    assert other.call("receive", remote) == await received(first, early) == LAST
+    channel = await plain.new_channel()
+    with pytest.raises(StopIteration):  # the call completes in its first step
+        plain.group_add("fresh", channel).send(None)
+    for group, layer, member in (("fresh", plain, channel), ("room", routing, early)):
+        other.call("group_send", group, {"type": group})
+        assert await received(layer, member) == {"type": group}
+
+
+async def test_group_add_waits_until_the_others_have_the_subscription(
+    apart: tuple[str, Peer],
+) -> None:
+    layer, other = ChannelLayer(group=apart[0], route_by_room=True), apart[1]
     channel = await layer.new_channel()
     other.process.send_signal(signal.SIGSTOP)
     await asyncio.to_thread(os.waitpid, other.process.pid, os.WUNTRACED)
@@ -402,6 +432,7 @@ async def test_close_ends_readers_and_the_next_call_joins_again(layer: ChannelLa
         ({"hosts": ["redis://"]}, "hosts"),
         ({"prefix": "shop"}, "cluster_name keeps projects apart"),
         ({"symmetric_encryption_keys": ["a"]}, "keys or keys_file encrypts"),
+        ({"route_by_room": "no"}, "route_by_room = 'no' is refused"),
         ({"capacity": 0}, "capacity = 0 is refused"),
         ({"expiry": "60"}, "expiry = '60' is refused"),
         ({"channel_capacity": {"a*": 1.5}}, r"channel_capacity\['a\*'\] = 1.5 is refused"),

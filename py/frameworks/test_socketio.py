@@ -19,8 +19,9 @@ from support import SECONDS, python, until_true
 class Client:
     """The only client of a new server."""
 
-    def __init__(self, channel: str) -> None:
-        self.server = socketio.AsyncServer(async_mode="asgi", client_manager=AsyncManager(channel))
+    def __init__(self, channel: str, **options: Any) -> None:  # noqa: ANN401
+        manager = AsyncManager(channel, **options)
+        self.server = socketio.AsyncServer(async_mode="asgi", client_manager=manager)
         self.server.eio.send_packet = self._deliver
         self._packets = asyncio.Queue[Any]()
         self.sid = ""
@@ -73,7 +74,7 @@ async def emit_elsewhere(channel: str, data: str) -> None:
 
 
 async def test_a_server_gets_only_the_events_of_its_rooms(channel: str) -> None:
-    client, neighbour = await Client(channel).connect(), await Client(channel).connect()
+    client, neighbour = [await Client(channel, route_by_room=True).connect() for _ in range(2)]
     rooms = ["a b.*.>\n", "ü" * 300, "\ud800", 7, 0.5]
     for room in [*rooms, "left"]:
         await client.server.enter_room(client.sid, room)
@@ -99,8 +100,28 @@ async def test_a_server_gets_only_the_events_of_its_rooms(channel: str) -> None:
     assert len(wanted) < seafoam.shared().stats()["messages_received"] - before < 20
 
 
-async def test_rooms_are_subscribed_again_in_a_new_cluster(channel: str) -> None:
-    client = await Client(channel).connect()
+async def test_the_default_joins_without_waiting_and_mixes_with_routing(channel: str) -> None:
+    routing = await Client(channel, route_by_room=True).connect()
+    await routing.server.enter_room(routing.sid, "room")
+    plain = await Client(channel).connect()
+    program = f"""
+        from seafoam.socketio import Manager
+        manager = Manager({channel!r}, route_by_room=True)
+        for room in ("fresh", "room"):
+            manager.emit("line", room, room=room)
+    """
+    done = python(program)  # blocks the loop, so the server handles the events after the join
+    assert (done.returncode, done.stderr) == (0, "")
+    with pytest.raises(StopIteration):  # the call completes in its first step
+        plain.server.enter_room(plain.sid, "fresh").send(None)
+    assert [await plain.next(), await routing.next()] == ['2["line","fresh"]', '2["line","room"]']
+    with pytest.raises(ValueError, match="route_by_room = 1 is refused"):
+        Client(channel, route_by_room=1)
+
+
+@pytest.mark.parametrize("routes", [False, True])
+async def test_rooms_are_subscribed_again_in_a_new_cluster(channel: str, routes: bool) -> None:
+    client = await Client(channel, route_by_room=routes).connect()
     await client.server.enter_room(client.sid, "room")
     await client.server.manager.close()
     await client.server.manager.start()

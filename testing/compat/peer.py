@@ -11,6 +11,7 @@ Commands: `invalidate CACHE KEY`, `channel`, `send CHANNEL TEXT`, `group TEXT`, 
 from __future__ import annotations
 
 import asyncio
+import inspect
 import json
 import os
 import sys
@@ -35,8 +36,10 @@ caches = {
     )
     for name in os.environ["CACHES"].split()
 }
-layer = ChannelLayer()
-server = socketio.AsyncServer(async_mode="asgi", client_manager=AsyncManager())
+can_route = "route_by_room" in inspect.signature(ChannelLayer).parameters
+options: dict[str, Any] = {"route_by_room": True} if can_route else {}
+layer = ChannelLayer(**options)
+server = socketio.AsyncServer(async_mode="asgi", client_manager=AsyncManager(**options))
 
 
 async def obey(command: str, *words: str) -> None:

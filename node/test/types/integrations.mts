@@ -6,7 +6,7 @@ import { createAdapter, createEmitter } from 'seafoam/socket.io'
 import { Server } from 'socket.io'
 
 new Server().adapter(createAdapter())
-new Server({ adapter: createAdapter({ cluster: shared(), group: 'chat' }) })
+new Server({ adapter: createAdapter({ cluster: shared(), group: 'chat', routeByRoom: true }) })
 new Server({ adapter: createAdapter(await shared()) })
 createEmitter().of('/admin').to(['a', 'b']).volatile.emit('line', 1)
 

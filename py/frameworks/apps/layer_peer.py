@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import os
 import sys
 
 from seafoam.channels import ChannelLayer
@@ -11,7 +12,7 @@ from seafoam.channels import ChannelLayer
 
 async def main() -> None:
     """Read `[method, arguments...]` from each line, and print the result as JSON."""
-    layer = ChannelLayer(capacity=3)
+    layer = ChannelLayer(capacity=3, group=os.environ.get("LAYER_GROUP", "channels"))
     while line := await asyncio.to_thread(sys.stdin.readline):
         method, *arguments = json.loads(line)
         print(json.dumps(await getattr(layer, method)(*arguments)), flush=True)

@@ -1,8 +1,8 @@
 """Routes the messages of channel layers between processes.
 
 A process-specific channel, which has a `!` in its name, belongs to the process that created it.
-That process also stores its group memberships, and subscribes to these groups. A group message goes
-once to each subscriber.
+That process also stores its group memberships, and subscribes to these groups or to all. A group
+message goes once to each subscriber.
 
 A normal channel belongs to no process. Its readers announce themselves, and a sender picks one.
 Without a reader that answers, the message waits in the sender, or in a server if the sender is
@@ -77,6 +77,8 @@ class Router(Link):
         """An unanswered request for each process that calls no longer wait for."""
         self._is_server: dict[str, bool] = {}
         """Whether each other process is a server. Version 0.1.0 does not say so."""
+        self._with_all_rooms: set[str] = set()
+        """The other processes that are known to get the messages of all groups."""
         self._numbers = itertools.count(time.time_ns())  # a later process can have this name
         self._rejected: dict[tuple[str, int], None] = {}
         """The sender and the number of the latest requests that found their channel full."""
@@ -167,7 +169,7 @@ class Router(Link):
                 await self.rooms.confirm(group)
             return
         frames = dict.fromkeys(nodes, packb(("member", change)))
-        if nodes and "!" in channel and seconds > 0:
+        if nodes and "!" in channel and seconds > 0 and nodes[0] not in self._with_all_rooms:
             # The process of the channel responds before the others have its subscription.
             self.rooms.expect_join(group)
             frames = dict.fromkeys(self._is_server.copy(), packb(("joining", group))) | frames
@@ -209,6 +211,12 @@ class Router(Link):
         if answer is None and node in self._readers:
             self._late[node] = pending
         return None if answer is None else bytes(answer[0])
+
+    def _subject(self, room: str | None) -> str | None:
+        # A call that waits for the subscribers of a subject cannot skip the jobs among them.
+        if not self.is_server and False in map(self._is_server.get, self._with_all_rooms.copy()):
+            return None
+        return super()._subject(room)
 
     def _is_late(self, node: str) -> bool:
         with self._lock:
@@ -331,8 +339,8 @@ class Router(Link):
 
     def _greeting(self, wants_reply: bool = True) -> bytes:
         # The reply matters after a pause, when only one side has seen the other one return.
-        changes = self._common.changes()
-        return bytes(packb(("hello", list(self._reading), changes, wants_reply, self.is_server)))
+        changes, role = self._common.changes(), (self.is_server, self.rooms.has_all)
+        return bytes(packb(("hello", list(self._reading), changes, wants_reply, *role)))
 
     def _receive(self, sender: str, frame: bytes, woken: list[Waiter], is_request: bool) -> bytes:
         match unpackb(frame):
@@ -378,6 +386,8 @@ class Router(Link):
                 del self._rejected[next(iter(self._rejected))]
 
     def _note_role(self, sender: str, fields: list[object]) -> None:
+        if fields[1:2] != [False]:
+            self._with_all_rooms.add(sender)
         if fields:
             self._is_server[sender] = fields[0] is True
             # A process without readers needs no message, and may be a job that has just exited.
@@ -403,6 +413,7 @@ class Router(Link):
 
     def _member(self, name: str, joined: bool) -> None:
         self._late.pop(name, None)
+        self._with_all_rooms.discard(name)
         if joined:
             self._nodes[_token(name)] = name
             self._readers[name] = set()

@@ -61,7 +61,6 @@ class Link(ABC):
 
     def __init__(self, cluster: Cluster, name: str, reads: bool) -> None:
         self.group = cluster.group(name, reads=reads)
-        self.group._native.include_older_members()
         self.rooms = Rooms(self.group._native)
         self.node = cluster.local_node().name
         self.is_ready = False
@@ -79,21 +78,35 @@ class Link(ABC):
         self._thread = threading.Thread(target=self._run, name=f"seafoam-{name}", daemon=True)
 
     @classmethod
-    def open(cls: type[L], name: str, config: Mapping[str, Any], reads: bool = True) -> L:
+    def open(
+        cls: type[L],
+        name: str,
+        config: Mapping[str, Any],
+        reads: bool = True,
+        *,
+        all_rooms: bool = False,
+    ) -> L:
         """Return the link with this name. Start the cluster and join the group if necessary.
 
         Without `reads`, the others send nothing to this process, unless another caller reads.
+        Once a caller has passed `all_rooms`, the process gets the messages of every room.
         """
         cluster = _shared.shared(**config)
         with _locks.setdefault(None, threading.Lock()):
             link = _links.get(name)
             if isinstance(link, cls) and link._cluster is cluster:
                 if link._reads or not reads:
+                    if all_rooms and not link.rooms.has_all:
+                        link.rooms.add_all()
+                        link.is_ready = False
                     return link
                 link.is_ready = False
                 link.group.leave()
             _project.mark(cluster)
             link = _links[name] = cls(cluster, name, reads)
+            if all_rooms:  # first, because the next call tells the others what to send here
+                link.rooms.add_all()
+            link.group._native.include_older_members()
             link.start()
             _shared.before_leave(link._leaving)
             return link
@@ -127,14 +140,16 @@ class Link(ABC):
             self.is_ready = not self._cluster.is_closed()
 
     def _pauses(self) -> Iterator[float]:
-        """Yield times to sleep while greetings are missing.
+        """Yield times to sleep while greetings are missing, or members still filter by room.
 
         Any member of the cluster may still greet: the seed may not know yet that it has just joined
         the group.
         """
         deadline = time.monotonic() + _GREETING_SECONDS
         others = {node.name for node in self._cluster.healthy_nodes()} - {self.node}
-        while not self._greeted.issuperset(others) and time.monotonic() < deadline:
+        while time.monotonic() < deadline and (
+            self.rooms.is_adding_all() or not self._greeted.issuperset(others)
+        ):
             yield _POLL_SECONDS
 
     def others(self) -> list[str]:

@@ -1,4 +1,4 @@
-"""The subscriptions by which an integration receives only the messages of its own rooms."""
+"""The subscriptions by which an integration receives the messages of its own rooms, or of all."""
 
 from __future__ import annotations
 
@@ -8,8 +8,9 @@ from time import monotonic
 from typing import TYPE_CHECKING
 from zlib import crc32
 
-from seafoam._errors import SeafoamError
+from seafoam._errors import SeafoamError, SeafoamValueError
 from seafoam._loop import arrival_within
+from seafoam._words import ErrorCode
 
 if TYPE_CHECKING:
     from seafoam._native import NativeGroup, Pending
@@ -33,6 +34,15 @@ def subject_of(room: str) -> str:
     return f"{crc32(room.encode('utf-8', 'surrogatepass')):x}"
 
 
+def checked_route_by_room(value: object) -> bool:
+    """Return the value of the option `route_by_room`. Raises `invalid_config`."""
+    if not isinstance(value, bool):
+        error = SeafoamValueError(f"route_by_room = {value!r} is refused: it takes True or False")
+        error.code = ErrorCode.INVALID_CONFIG
+        raise error
+    return value
+
+
 class Rooms:
     """Counts the rooms of this process for each subject. Any thread can use it."""
 
@@ -42,11 +52,33 @@ class Rooms:
         self._counts: dict[str, int] = {}
         self._hurried_until = 0.0
         self._unrouted_until: dict[int, float] = {}
+        self._all_pending: Pending | None = None
+        self.has_all = False
+        """Whether this process gets all rooms. `add`, `remove` and `confirm` then do nothing."""
+
+    def add_all(self) -> None:
+        """Subscribe to all rooms until the group ends, without waiting."""
+        with self._lock:
+            self._all_pending = self._group.subscribe(">")
+            self.has_all = True
+            while self._counts:
+                self._group.unsubscribe(self._counts.popitem()[0])
+
+    def is_adding_all(self) -> bool:
+        """Return whether another process may still lack the subscription of `add_all`."""
+        with self._lock:
+            pending, self._all_pending = self._all_pending, None
+            with suppress(SeafoamError):  # the group has ended
+                if pending is not None and pending.take() is None:
+                    self._all_pending = pending
+            return self._all_pending is not None
 
     def add(self, room: str) -> None:
         """Subscribe to a room, without waiting. `confirm` raises the errors."""
         subject = subject_of(room)
         with self._lock:
+            if self.has_all:
+                return
             count = self._counts[subject] = self._counts.get(subject, 0) + 1
             if count == 1:
                 self._group.subscribe(subject)
@@ -55,6 +87,8 @@ class Rooms:
         """Undo one call of `add`."""
         subject = subject_of(room)
         with self._lock:
+            if self.has_all:
+                return
             self._counts[subject] -= 1
             if self._counts[subject] == 0:
                 del self._counts[subject]

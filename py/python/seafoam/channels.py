@@ -23,6 +23,7 @@ from seafoam import _shared
 from seafoam._channel_router import Router, token_in
 from seafoam._errors import SeafoamError, SeafoamValueError
 from seafoam._log import records
+from seafoam._rooms import checked_route_by_room
 from seafoam._words import ErrorCode
 from seafoam.blocking import Cluster
 
@@ -61,14 +62,16 @@ class ChannelLayer(BaseChannelLayer):  # type: ignore[misc]  # Channels has no t
         capacity: int = 100,
         channel_capacity: Mapping[str | re.Pattern[str], int] | None = None,
         group: str = "channels",
+        route_by_room: bool = False,
         **config: Unpack[Options],
     ) -> None:
         """Check the settings. The node does not start yet.
 
         Unread messages expire after `expiry` seconds, and memberships after `group_expiry`.
         `capacity` messages can wait in a channel, unless a pattern in `channel_capacity` matches
-        its name. Layers with the same `group` share their channels. The other arguments are
-        configuration keys for `seafoam.shared`.
+        its name. Layers with the same `group` share their channels. With `route_by_room`, this
+        process gets only the messages of groups in which it has a channel, and `group_add` waits
+        for the other processes. The other arguments are configuration keys for `seafoam.shared`.
 
         Raises ValueError for an unknown key or an invalid value.
         """
@@ -87,6 +90,7 @@ class ChannelLayer(BaseChannelLayer):  # type: ignore[misc]  # Channels has no t
                 raise error
         Cluster(**config)
         self._group = group
+        self._all_rooms = not checked_route_by_room(route_by_room)
         self._config = config
         self._router: Router | None = None
 
@@ -173,7 +177,9 @@ class ChannelLayer(BaseChannelLayer):  # type: ignore[misc]  # Channels has no t
     async def _ready(self) -> Router:
         router = self._router
         if router is None or not router.is_ready:
-            router = self._router = Router.open(self._group, self._config)
+            router = self._router = Router.open(
+                self._group, self._config, all_rooms=self._all_rooms
+            )
             if not router.is_ready:
                 await router.ready()
         return router

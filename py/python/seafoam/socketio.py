@@ -27,6 +27,7 @@ from seafoam._forked import call_in_child
 from seafoam._link import Link
 from seafoam._log import records
 from seafoam._mailbox import BURST, Mailbox, Waiter, wake
+from seafoam._rooms import checked_route_by_room
 from seafoam.blocking import Cluster
 
 if TYPE_CHECKING:
@@ -79,7 +80,11 @@ class _Port:
     """The connection of one manager to the others, in this process and elsewhere."""
 
     def __init__(
-        self, manager: AsyncManager | Manager, channel: str, config: dict[str, Any]
+        self,
+        manager: AsyncManager | Manager,
+        channel: str,
+        route_by_room: bool,
+        config: dict[str, Any],
     ) -> None:
         Cluster(**config)  # raises for an unknown key or an invalid value
         if "://" in channel:  # the warning omits the URL, which can contain a password
@@ -91,6 +96,8 @@ class _Port:
         self._channel = channel
         self._config = config
         self._reads = not manager.write_only
+        self.routes = checked_route_by_room(route_by_room) and self._reads
+        """Whether the manager subscribes to each of its rooms."""
         self._relay: _Relay | None = None
         self._rooms: dict[tuple[str, object], str] = {}
         """The routed rooms that have clients, with their names."""
@@ -104,8 +111,9 @@ class _Port:
         """Return the link to the other processes, which may not be ready yet."""
         relay = self._relay
         if relay is None or not relay.is_ready:
-            reads = any(port._reads and port._channel == self._channel for port in list(_ports))
-            relay = _Relay.open(self._channel, self._config, reads)
+            readers = [it for it in list(_ports) if it._reads and it._channel == self._channel]
+            all_rooms = not all(port.routes for port in readers)
+            relay = _Relay.open(self._channel, self._config, bool(readers), all_rooms=all_rooms)
             with self._lock:
                 if relay is not self._relay:
                     self._relay = relay
@@ -116,7 +124,7 @@ class _Port:
     def update(self, rooms: dict[str, dict[object, Any]], namespace: str, room: object) -> None:
         """Subscribe to a room or unsubscribe, after the manager has changed its `rooms`."""
         key, name = (namespace, room), _room_name(namespace, room)
-        if name is None or not self._reads:
+        if name is None or not self.routes:
             return
         with self._lock:
             has_clients = room in rooms.get(namespace, ())
@@ -219,16 +227,21 @@ class AsyncManager(AsyncPubSubManager, _Subscribing):  # type: ignore[misc]
         write_only: bool = False,
         logger: logging.Logger | None = None,
         json: object = None,
+        *,
+        route_by_room: bool = False,
         **config: Any,  # noqa: ANN401 - `Options` cannot be used, because it has `logger` too
     ) -> None:
         """Check the settings. The node does not start yet.
 
         Servers with the same `channel` share their clients. With `write_only`, the manager only
-        emits, and needs no server. The other keyword arguments are configuration keys for
-        `seafoam.shared`. Raises `invalid_config` for an unknown key or an invalid value.
+        emits, and needs no server. With `route_by_room`, this process gets only the events of its
+        own rooms and clients, and joins wait for the other servers. The other keyword arguments are
+        configuration keys for `seafoam.shared`.
+
+        Raises `invalid_config` for an unknown key or an invalid value.
         """
         super().__init__(channel=channel, write_only=write_only, logger=logger, json=json)
-        self._port = _Port(self, channel, config)
+        self._port = _Port(self, channel, route_by_room, config)
 
     async def start(self) -> None:
         """Join the other processes now, for `on_startup`. Raises the errors of `seafoam.shared`."""
@@ -251,8 +264,9 @@ class AsyncManager(AsyncPubSubManager, _Subscribing):  # type: ignore[misc]
         return sid
 
     async def pre_connect(self, eio_sid: str, namespace: str) -> str | None:
-        """Create the id of a client, and wait until other servers can send events to it."""
-        await self._ready()
+        """Create the id of a client. With `route_by_room`, wait until others can send to it."""
+        if self._port.routes:
+            await self._ready()
         sid: str | None = await super().pre_connect(eio_sid, namespace)
         await self._confirm(namespace, sid)
         return sid
@@ -260,12 +274,12 @@ class AsyncManager(AsyncPubSubManager, _Subscribing):  # type: ignore[misc]
     async def enter_room(
         self, sid: str, namespace: str, room: object, eio_sid: str | None = None
     ) -> None:
-        """Add a client to a room, and wait until other servers send the events of the room here."""
+        """Add a client to a room. With `route_by_room`, wait until others send its events here."""
         await super().enter_room(sid, namespace, room, eio_sid=eio_sid)
         await self._confirm(namespace, room)
 
     async def _confirm(self, namespace: str, room: object) -> None:
-        if name := _room_name(namespace, room):
+        if self._port.routes and (name := _room_name(namespace, room)):
             await (await self._ready()).rooms.confirm(name)
 
     async def _ready(self) -> _Relay:
@@ -299,11 +313,13 @@ class Manager(PubSubManager, _Subscribing):  # type: ignore[misc]
         write_only: bool = False,
         logger: logging.Logger | None = None,
         json: object = None,
+        *,
+        route_by_room: bool = False,
         **config: Any,  # noqa: ANN401 - `Options` cannot be used, because it has `logger` too
     ) -> None:
         """Check the settings, which are those of `AsyncManager`. The node does not start yet."""
         super().__init__(channel=channel, write_only=write_only, logger=logger, json=json)
-        self._port = _Port(self, channel, config)
+        self._port = _Port(self, channel, route_by_room, config)
 
     def start(self) -> None:
         """Join the other processes now. Raises the errors of `seafoam.shared`."""
@@ -336,8 +352,9 @@ class Manager(PubSubManager, _Subscribing):  # type: ignore[misc]
         return sid
 
     def pre_connect(self, eio_sid: str, namespace: str) -> str | None:
-        """Create the id of a client, and wait until other servers can send events to it."""
-        self._ready()
+        """Create the id of a client. With `route_by_room`, wait until others can send to it."""
+        if self._port.routes:
+            self._ready()
         sid: str | None = super().pre_connect(eio_sid, namespace)
         self._confirm(namespace, sid)
         return sid
@@ -345,12 +362,12 @@ class Manager(PubSubManager, _Subscribing):  # type: ignore[misc]
     def enter_room(
         self, sid: str, namespace: str, room: object, eio_sid: str | None = None
     ) -> None:
-        """Add a client to a room, and wait until other servers send the events of the room here."""
+        """Add a client to a room. With `route_by_room`, wait until others send its events here."""
         super().enter_room(sid, namespace, room, eio_sid=eio_sid)
         self._confirm(namespace, room)
 
     def _confirm(self, namespace: str, room: object) -> None:
-        if name := _room_name(namespace, room):
+        if self._port.routes and (name := _room_name(namespace, room)):
             self._ready().rooms.confirm_blocking(name)
 
     def _ready(self) -> _Relay:
