@@ -65,7 +65,7 @@ pub fn rare(source: &mut Source<'_>, world: &mut World, connection: u64) {
         8 => world.command(|engine, now| engine.announce_again(now)),
         9 => world.command(|engine, _| engine.set_tracing(flag)),
         10 if flag => {
-            world.command(|engine, _| (engine.offer_aes(), engine.offer_shared_connections()))
+            world.command(|engine, _| (engine.offer_aes(), engine.offer_shared_connections()));
         }
         10 => lose_exit_mark(world),
         _ => world.command(|engine, now| {
