@@ -1,5 +1,7 @@
 //! The guarantees of subjects and presence under random calls, deployments and faults.
 
+#![allow(clippy::expect_used, clippy::print_stdout)] // in helpers of tests
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -250,7 +252,7 @@ impl Run {
         for (node, own) in self.all.iter_mut().enumerate() {
             if !own.hangs && own.unread > 0 && !self.world.is_held(node) {
                 self.world.command(node, |it, _| {
-                    it.group_read(own.group, std::mem::take(&mut own.unread))
+                    it.group_read(own.group, std::mem::take(&mut own.unread));
                 });
             }
         }

@@ -1,5 +1,7 @@
 //! Subjects and presence: requests, large tables, and members in trouble.
 
+#![allow(clippy::expect_used)] // in helpers of tests
+
 use std::time::Duration;
 
 use seafoam_proto::unstable::{EngineExt, SubjectCall, SubjectMessage};
