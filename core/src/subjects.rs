@@ -145,8 +145,7 @@ impl Group {
     /// # Errors
     /// `invalid_config` for an invalid subject; `closed`, `forked`.
     pub fn presence(&self, subject: &str) -> Pending<Vec<PresenceEntry>> {
-        let kind = |promise| Call::Presence(promise, Vec::new());
-        self.wait_for(kind, |ticket| SubjectCall::List { pattern: subject, ticket })
+        self.wait_for(Call::presence, |ticket| SubjectCall::List { pattern: subject, ticket })
     }
 
     /// Lists entries as [`presence`](Self::presence) does, with an event for each. The event `Closed` follows,

@@ -39,8 +39,7 @@ impl<K: Ord + Copy + Into<u64>, V> Ordered<K, V> {
         self.row.get(self.find(key).ok()?).map(|(_, value)| value)
     }
 
-    /// Returns the value of a key, to change it.
-    pub fn get_mut(&mut self, key: K) -> Option<&mut V> {
+    pub(crate) fn get_mut(&mut self, key: K) -> Option<&mut V> {
         let place = self.find(key).ok()?;
         self.row.get_mut(place).map(|(_, value)| value)
     }

@@ -59,8 +59,7 @@ pub(super) async fn presence(
     let parse = |text: &str| text.parse().ok().filter(|limit| *limit <= MOST_ENTRIES);
     let limit = query.value("limit", &accepted, parse)?.unwrap_or(USUAL_ENTRIES);
     let pattern = query.get("subject").unwrap_or(">");
-    let kind = |promise| Call::Presence(promise, Vec::new());
-    let listing = cluster.shared.call(kind, |engine, now, ticket| {
+    let listing = cluster.shared.call(Call::presence, |engine, now, ticket| {
         engine.subject_call(now, group, SubjectCall::List { pattern, ticket })
     });
     let all = listing.await?;

@@ -3,6 +3,7 @@
 //! A call gets a ticket, which it passes to the engine with its command and which the engine returns
 //! with the outcome. The engine limits the number of these calls and their duration.
 
+use std::cell::RefCell;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -40,7 +41,7 @@ pub(crate) enum Call {
     /// A new subscription or presence entry.
     Change(Promise<()>),
     /// A list of presence entries, with those that have arrived.
-    Presence(Promise<Vec<PresenceEntry>>, Vec<PresenceEntry>),
+    Presence(Promise<Vec<PresenceEntry>>, RefCell<Vec<PresenceEntry>>),
     Claim(Promise<bool>),
     /// The lookup or release of a claim.
     Lookup(Promise<Option<Duration>>),
@@ -76,6 +77,10 @@ pub(crate) enum Reply {
 }
 
 impl Call {
+    pub(crate) fn presence(promise: Promise<Vec<PresenceEntry>>) -> Self {
+        Self::Presence(promise, RefCell::default())
+    }
+
     pub(crate) fn send(node: &str) -> impl FnOnce(Promise<()>) -> Self {
         move |promise| Self::Send(promise, node.into())
     }
@@ -114,7 +119,8 @@ impl Call {
                 promise.deliver(acknowledged.then_some(()).ok_or_else(left_group));
             }
             (Self::Presence(promise, entries), Reply::Answer { event, .. }) => {
-                promise.deliver(event.map_or(Ok(entries), |_closed| Err(left_group())));
+                promise
+                    .deliver(event.map_or(Ok(entries.into_inner()), |_closed| Err(left_group())));
             }
             (Self::Claim(promise), Reply::Claimed(result)) => promise.deliver(result),
             (Self::Lookup(promise), Reply::Found(Finding::Claim(left))) => {
@@ -207,10 +213,10 @@ impl Calls {
             queue.push(event.map(Arc::new));
             return;
         }
-        if let Some(Call::Presence(_, entries)) = state.waiting.get_mut(ticket)
+        if let Some(Call::Presence(_, entries)) = state.waiting.get(ticket)
             && let Reply::Answer { event, is_last: false } = reply
         {
-            return entries.extend(event.and_then(PresenceEntry::of));
+            return entries.borrow_mut().extend(event.and_then(PresenceEntry::of));
         }
         let call = state.waiting.remove(ticket);
         drop(state);
