@@ -83,9 +83,10 @@ slow('a project with both packages: import, require, types', async (t) => {
     assert.deepEqual(required, { code: 0, said: 'ada says hello\n' })
   })
 
-  await t.test('only seafoam/socket.io needs Socket.IO', async () => {
-    await succeed(consumer, process.execPath, '-e', "require('seafoam/caches')")
-    const { code, said } = await run(consumer, process.execPath, '-e', "require('seafoam/socket.io')")
+  await t.test('only the adapter needs Socket.IO', async () => {
+    await succeed(consumer, process.execPath, '-e', "require('seafoam/caches'); require('seafoam/socket.io')")
+    const adapter = "require('seafoam/socket.io').createAdapter()"
+    const { code, said } = await run(consumer, process.execPath, '-e', adapter)
     assert.equal(code, 1)
     assert.match(said, /Cannot find module 'socket.io-adapter'/)
   })
