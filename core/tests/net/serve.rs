@@ -214,3 +214,31 @@ fn a_process_shares_one_cluster_unless_the_settings_contradict_it() {
     assert_eq!(&*second.local_node().unwrap().name, "one");
     second.close().wait().unwrap();
 }
+
+#[test]
+fn subjects_and_presence_have_handlers() {
+    let (pair, mut messages, mut changes) = (Pair::new(), Vec::new(), Vec::new());
+    pair.server.watch_presence("room.*").unwrap();
+    pair.server.subscribe("room.*").wait().unwrap();
+    let handlers = Handlers::new()
+        .on_subject_request(|_, subject, bytes| Ok([subject.as_bytes(), bytes].concat()))
+        .on_subject_message(|_, subject, _| {
+            messages.push(subject.to_owned());
+            Ok(())
+        })
+        .on_presence(|entry, joined| {
+            changes.push(format!("{} {joined}", entry.key));
+            Ok(())
+        });
+    pair.serve(handlers, || {
+        pair.client.announce("room.1", "ada", b"here").wait().unwrap();
+        let entries = pair.server.presence(">").wait().unwrap();
+        let entries: Vec<_> = entries.iter().map(|it| (&*it.node.name, &*it.value)).collect();
+        assert_eq!(entries, [("a", &b"here"[..])]);
+        pair.client.post_subject("other", b"").unwrap();
+        pair.client.post_subject("room.1", b"").unwrap();
+        let response = pair.client.request_subject("room.2", b"?", LONG).wait().unwrap();
+        assert_eq!(*response, *b"room.2?");
+    });
+    assert_eq!([messages, changes], [["room.1"], ["ada true"]]);
+}
