@@ -161,7 +161,7 @@ impl Schedule {
 pub(super) enum Pace {
     Quick,
     Slow,
-    /// The handlers have been slow for so long that queued requests run before earlier events.
+    /// [`SLOW_CHECKS`] consecutive checks found slow handlers. Queued requests now run before earlier events.
     Overtaken,
 }
 

@@ -1,7 +1,7 @@
 //! Holds messages to subjects back while the application posts them in a tight loop.
 //!
 //! Such a loop spreads its messages over many members. Written immediately, they would arrive a few at a time, and
-//! waking a receiver costs as much as a hundred short messages.
+//! each arrival would wake a receiver.
 
 use std::time::Duration;
 
