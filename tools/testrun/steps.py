@@ -439,6 +439,10 @@ _NIGHTLY = (
             _rust("long tests", "unit", "--test world --test engine -- --ignored", _SIMULATOR),
             after=(),
         ),
+        replace(
+            _rust("long tests on sockets", "network", "--test net -- --ignored pairs::", _RUNTIME),
+            after=(),
+        ),
     ),
     *_part(
         "models",
