@@ -4,7 +4,7 @@
 //
 // A batch is one buffer with records of events and nodes, and their texts. core/src/batch.rs writes
 // it. The structs `seafoam_flat_...` in include/seafoam.h show the offsets of the fields. A node is
-// decoded once per batch, when the first event that refers to it is read. Payloads are views into
+// decoded at most once per batch, when the first event that refers to it is read. Payloads are views into
 // the memory of the batch and keep it alive.
 
 const { SocketAddress } = require('node:net')
@@ -23,12 +23,34 @@ const errorCodes = words('ErrorCode')
 /** The metadata of nodes that have none. */
 const NO_META = Buffer.alloc(0)
 
-class Batch {
+/** A buffer with one or more batches, and what they share. */
+class Block {
+  /** The last decoded node and the place of its record, by a hash of its generation and port. */
+  decoded = new Map()
+
   constructor(buffer) {
     this.buffer = buffer
     this.memory = buffer.buffer
     this.offset = buffer.byteOffset
-    this.view = new DataView(buffer.buffer, buffer.byteOffset, buffer.byteLength)
+    this.view = new DataView(this.memory, this.offset, buffer.byteLength)
+  }
+
+  /** Returns whether the bytes at two offsets are equal. For so few bytes, `Buffer.compare` is slower. */
+  isEqual(one, other, length) {
+    const { view } = this
+    let at = 0
+    while (at + 4 <= length && view.getInt32(one + at) === view.getInt32(other + at)) at += 4
+    while (at < length && view.getUint8(one + at) === view.getUint8(other + at)) at += 1
+    return at === length
+  }
+}
+
+class Batch {
+  /** The batch begins at `start` in the block. All other offsets are relative to that. */
+  constructor(block, start = 0) {
+    this.block = block
+    this.start = start
+    this.view = block.view
     this.left = this.u32(4)
     /** Offset of the record of the next event. */
     this.at = this.u32(8)
@@ -42,19 +64,19 @@ class Batch {
   }
 
   u8(at) {
-    return this.view.getUint8(at)
+    return this.view.getUint8(this.start + at)
   }
 
   u16(at) {
-    return this.view.getUint16(at, LITTLE)
+    return this.view.getUint16(this.start + at, LITTLE)
   }
 
   u32(at) {
-    return this.view.getUint32(at, LITTLE)
+    return this.view.getUint32(this.start + at, LITTLE)
   }
 
   i32(at) {
-    return this.view.getInt32(at, LITTLE)
+    return this.view.getInt32(this.start + at, LITTLE)
   }
 
   /** Reads a number that is exact below 2^53. The protocol has no higher numbers. */
@@ -63,17 +85,25 @@ class Batch {
   }
 
   f64(at) {
-    return this.view.getFloat64(at, LITTLE)
+    return this.view.getFloat64(this.start + at, LITTLE)
+  }
+
+  bytes(at) {
+    return this.slice(this.u32(at), this.u32(at + 4))
   }
 
   /** Returns a view into the buffer. `subarray` does the same, but is slower. */
-  bytes(at) {
-    return Buffer.from(this.memory, this.offset + this.u32(at), this.u32(at + 4))
+  slice(from, length) {
+    return Buffer.from(this.block.memory, this.block.offset + this.start + from, length)
   }
 
   text(at) {
     const start = this.u32(at)
-    return this.buffer.toString('utf8', start, start + this.u32(at + 4))
+    return this.utf8(start, start + this.u32(at + 4))
+  }
+
+  utf8(from, to) {
+    return this.block.buffer.toString('utf8', this.start + from, this.start + to)
   }
 
   /** Returns the node whose index is at this offset, or null if there is none. */
@@ -85,7 +115,8 @@ class Batch {
   nodeAt(index) {
     const known = this.nodes[index]
     if (known !== undefined) return known
-    const node = readNode(this, this.nodesAt + index * this.nodeBytes)
+    const at = this.nodesAt + index * this.nodeBytes
+    const node = this.start === 0 ? readNode(this, at) : reuseOrReadNode(this, at)
     this.nodes[index] = node
     return node
   }
@@ -202,6 +233,35 @@ function readWord(shape, word) {
   return words(shape)[word]
 }
 
+/**
+ * Returns the node of an earlier batch in the block if its record is equal, and otherwise decodes it. In `serve`, a
+ * batch can have as few as two events, which cost less than their sender.
+ */
+function reuseOrReadNode(batch, at) {
+  const hash = (batch.u32(at + LOW) << 14) ^ batch.u16(at + 76)
+  const last = batch.block.decoded.get(hash)
+  if (last !== undefined && isSameNode(batch, at, last)) return last.node
+  const node = readNode(batch, at)
+  if (node.meta === NO_META) batch.block.decoded.set(hash, { batch, at, node }) // a buffer cannot be frozen
+  return node
+}
+
+/** Compares two records of nodes. From 32 to 64, they have the offsets and lengths of their texts and tags. */
+function isSameNode(batch, at, last) {
+  const { block } = batch
+  const one = batch.start + at
+  const other = last.batch.start + last.at
+  if (!block.isEqual(one, other, 32) || !block.isEqual(one + 64, other + 64, batch.nodeBytes - 64))
+    return false
+  for (let field = 32; field < 64; field += 8) {
+    const length = batch.u32(at + field + 4)
+    if (length !== last.batch.u32(last.at + field + 4)) return false
+    const lastText = last.batch.start + last.batch.u32(last.at + field)
+    if (!block.isEqual(batch.start + batch.u32(at + field), lastText, length)) return false
+  }
+  return true
+}
+
 function readNode(batch, at) {
   const node = {
     name: batch.text(at + 32),
@@ -229,7 +289,7 @@ function readNode(batch, at) {
 function readIp(batch, at, length) {
   if (length === 0) return null
   if (length === 4) return `${batch.u8(at)}.${batch.u8(at + 1)}.${batch.u8(at + 2)}.${batch.u8(at + 3)}`
-  const group = (_, index) => batch.view.getUint16(at + 2 * index).toString(16)
+  const group = (_, index) => batch.view.getUint16(batch.start + at + 2 * index).toString(16)
   const groups = Array.from({ length: 8 }, group)
   return new SocketAddress({ address: groups.join(':'), family: 'ipv6' }).address
 }
@@ -241,8 +301,8 @@ function readTags(batch, at) {
   while (next < end) {
     const middle = next + 8 + batch.u32(next)
     const after = middle + batch.u32(next + 4)
-    const name = batch.buffer.toString('utf8', next + 8, middle)
-    const value = batch.buffer.toString('utf8', middle, after)
+    const name = batch.utf8(next + 8, middle)
+    const value = batch.utf8(middle, after)
     // A tag can have the name `__proto__`.
     Object.defineProperty(tags, name, { value, enumerable: true })
     next = after
@@ -255,13 +315,13 @@ function readMeta(batch, at) {
   const length = batch.u32(at + 100)
   if (length === 0) return NO_META
   const start = batch.u32(at + 56) + batch.u32(at + 60)
-  return Buffer.from(batch.buffer.subarray(start, start + length))
+  return Buffer.from(batch.slice(start, length))
 }
 
 /** Returns all nodes of a batch without events. */
-const decodeNodes = (buffer) => new Batch(buffer).allNodes()
+const decodeNodes = (buffer) => new Batch(new Block(buffer)).allNodes()
 
 /** Returns the only node of a batch, or null if there is no batch. */
-const decodeNode = (buffer) => (buffer === null ? null : new Batch(buffer).nodeAt(0))
+const decodeNode = (buffer) => (buffer === null ? null : new Batch(new Block(buffer)).nodeAt(0))
 
-module.exports = { Batch, decodeNodes, decodeNode }
+module.exports = { Batch, Block, decodeNodes, decodeNode }

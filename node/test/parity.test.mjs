@@ -8,7 +8,7 @@ import seafoam, * as exported from 'seafoam'
 
 import { camel, cluster, handleOf, manifest, native } from './helpers.mjs'
 
-const { Batch } = (await import('../lib/decode.js')).default
+const { Batch, Block } = (await import('../lib/decode.js')).default
 const { configKeys, statNames } = (await import('../lib/tables.js')).default
 
 const declarations = [
@@ -324,7 +324,7 @@ function assertFields(value, fields, what) {
 
 test('an event of each kind arrives with all fields', async (t) => {
   const [one] = await cluster(t)
-  const batch = new Batch(native.sampleEvents(handleOf(one)))
+  const batch = new Batch(new Block(native.sampleEvents(handleOf(one))))
   for (const { name, fields } of manifest.event_kinds) {
     const { type, ...event } = batch.next()
     assert.equal(type, name)
@@ -333,9 +333,32 @@ test('an event of each kind arrives with all fields', async (t) => {
   assert.equal(batch.left, 0)
 })
 
+test('a batch reuses the node of an earlier one only if they are equal', async (t) => {
+  const [one] = await cluster(t)
+  one.setTag('role', 'api')
+  const sample = native.sampleEvents(handleOf(one))
+  const alone = (buffer) => new Batch(new Block(buffer))
+  const afterSample = (buffer) => {
+    const block = new Block(Buffer.concat([Buffer.alloc(3), sample, buffer]))
+    return [3, 3 + sample.length].map((start) => new Batch(block, start).nodeAt(0))
+  }
+  assert.equal(...afterSample(sample))
+
+  const batch = alone(sample)
+  const fields = [4, 8, 16, 31, 36, 64, 68, 72, 78, 80, 81, 87].map((at) => batch.nodesAt + at)
+  const lastByte = (at) => batch.u32(batch.nodesAt + at) + batch.u32(batch.nodesAt + at + 4) - 1
+  for (const at of [...fields, ...[32, 40, 56].map(lastByte)]) {
+    const changed = Buffer.from(sample)
+    changed[at] ^= 1
+    const [first, second] = afterSample(changed)
+    assert.notDeepEqual(second, first, `byte ${at}`)
+    assert.deepEqual(second, alone(changed).nodeAt(0), `byte ${at}`)
+  }
+})
+
 test('the values of the sample events', async (t) => {
   const [one] = await cluster(t)
-  const batch = new Batch(native.sampleEvents(handleOf(one)))
+  const batch = new Batch(new Block(native.sampleEvents(handleOf(one))))
   const events = Object.fromEntries(
     manifest.event_kinds.map(() => batch.next()).map((event) => [event.type, event]),
   )
