@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 import seafoam
 from apscheduler.events import EVENT_JOB_ERROR, EVENT_JOB_EXECUTED, EVENT_JOB_MISSED
+from apscheduler.executors.base import MaxInstancesReachedError
 from apscheduler.schedulers.asyncio import AsyncIOScheduler
 from apscheduler.schedulers.background import BackgroundScheduler
 from apscheduler.triggers.combining import OrTrigger
@@ -138,10 +139,65 @@ def test_max_instances_counts_across_processes(schedulers: list[Any], instances:
     for number in range(instances):
         submit(schedulers[0], one, now - timedelta(seconds=9 - number))
         assert started.acquire(timeout=SECONDS)
+    with pytest.raises(MaxInstancesReachedError):
+        submit(schedulers[0], one, now)
     submit(schedulers[1], other, now)
     finish(schedulers[1:])
     may_end.set()
     assert not started.acquire(blocking=False)
+
+
+@pytest.mark.parametrize(
+    ("coalesce", "executed", "missed"), [(False, [9, 8, 7], [99]), (True, [9, 7], [])]
+)
+def test_an_undecided_run_defers_later_ones(
+    schedulers: list[Any],
+    monkeypatch: pytest.MonkeyPatch,
+    coalesce: bool,
+    executed: list[int],
+    missed: list[int],
+) -> None:
+    scheduler, now, events = schedulers[0], datetime.now(timezone.utc), list[Any]()
+    is_claiming, may_win = threading.Event(), threading.Event()
+
+    def claim(*_: object, **__: object) -> bool:
+        is_claiming.set()
+        return may_win.wait(SECONDS)
+
+    def ages(code: int) -> list[int]:
+        return [(now - it.scheduled_run_time).seconds for it in events if it.code == code]
+
+    monkeypatch.setattr(blocking.Cluster, "claim", claim)
+    scheduler.add_listener(events.append)
+    options = {"id": f"undecided {coalesce}", "coalesce": coalesce, "misfire_grace_time": 60}
+    job = scheduler.add_job(int, "cron", hour=1, **options)
+    for age in (9, 99, 8, 7):
+        submit(scheduler, job, now - timedelta(seconds=age))
+        assert is_claiming.wait(SECONDS)
+    with pytest.raises(MaxInstancesReachedError):
+        submit(scheduler, job, *[now] * 100)
+    may_win.set()
+    finish(schedulers)
+    assert (ages(EVENT_JOB_EXECUTED), ages(EVENT_JOB_MISSED)) == (executed, missed)
+
+
+async def test_an_undecided_run_defers_a_later_one_with_asyncio() -> None:
+    scheduler = AsyncIOScheduler(executors={"default": AsyncIOExecutor()})
+    scheduler.start(paused=True)
+    now, events = datetime.now(timezone.utc), asyncio.Queue[Any]()
+    scheduler.add_listener(events.put_nowait, EVENT_JOB_EXECUTED)
+    job = scheduler.add_job(int, "cron", hour=1, id="undecided", misfire_grace_time=60)
+    may_win = asyncio.Event()
+    times = [now - timedelta(seconds=1), now]
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(seafoam.Cluster, "claim", lambda *_, **__: may_win.wait())
+        for time in times:
+            submit(scheduler, job, time)
+            await asyncio.sleep(0)
+        may_win.set()
+        for time in times:
+            assert (await asyncio.wait_for(events.get(), SECONDS)).scheduled_run_time == time
+    scheduler.shutdown()
 
 
 def test_each_run_on_demand_happens(schedulers: list[Any]) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 import re
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
@@ -48,6 +48,14 @@ class Occurrence:
     remember: float
     is_task: bool
     """Whether it is worth a record. Otherwise the claims alone decide."""
+    is_deferred: bool = False
+    """Whether it became due while an earlier run was undecided. It then waits for that run."""
+
+    def deferred(self, job: Job, run_time: datetime) -> Occurrence:
+        """Return this run as a deferred one, which must start within the job's grace time."""
+        grace = job.misfire_grace_time or _UNLIMITED_GRACE_SECONDS
+        deadline = min(self.deadline, run_time.timestamp() + grace)
+        return replace(self, deadline=deadline, is_deferred=True)
 
     def grace(self) -> float:
         """Return the grace period of the task."""

@@ -11,7 +11,8 @@ from __future__ import annotations
 
 import asyncio
 import concurrent.futures
-from contextlib import AsyncExitStack, ExitStack, suppress
+from collections.abc import Generator
+from contextlib import AsyncExitStack, ExitStack, closing, suppress
 from dataclasses import dataclass
 from datetime import datetime, timezone
 from functools import partial
@@ -34,6 +35,9 @@ __all__ = ["AsyncIOExecutor", "ThreadPoolExecutor"]
 
 _WITHOUT_TASK = (ErrorCode.NOT_VALID, ErrorCode.BUSY)
 """The errors after which the claims alone decide: voters of version 0.1.0, or too many tasks."""
+
+_MAX_DEFERRED = 100
+"""Maximum number of runs of a job that wait for the decision about an earlier one."""
 
 
 class _Won:
@@ -94,6 +98,8 @@ class _Claiming(base.BaseExecutor):  # type: ignore[misc]
         """The time to which the application has moved the next run of a job."""
         self._immediate: set[str] = set()
         """The ids of the jobs that were due when they were added."""
+        self._undecided: dict[str, list[tuple[Job, datetime, _Submission]]] = {}
+        """The runs that wait for the decision about an earlier one, by the id of their job."""
 
     def start(self, scheduler: Any, alias: str) -> None:  # noqa: ANN401 - untyped
         """Start the shared cluster, so that it has found the others before the first run."""
@@ -101,6 +107,49 @@ class _Claiming(base.BaseExecutor):  # type: ignore[misc]
         super().start(scheduler, alias)
         events = EVENT_JOB_ADDED | EVENT_JOB_MODIFIED | EVENT_JOB_REMOVED
         scheduler.add_listener(self._on_change, events)
+
+    def submit_job(self, job: Job, run_times: list[datetime]) -> None:
+        """Submit runs. Defer them if the job is at `max_instances` because of an undecided run."""
+        try:
+            super().submit_job(job, run_times)
+        except base.MaxInstancesReachedError:
+            with self._lock:
+                deferred = self._undecided.get(job.id)
+                if deferred is None or len(deferred) + len(run_times) > _MAX_DEFERRED:
+                    raise
+                known = self._prepare(job, run_times)
+                if job.coalesce:
+                    deferred.clear()
+                deferred += [(job, time, known) for time in run_times]
+
+    def _due(
+        self, job: Job, run_times: list[datetime], known: _Submission, events: list[object]
+    ) -> Generator[tuple[Job, datetime, Occurrence]]:
+        """Yield the submitted runs, and then the deferred ones. Add rejections to `events`."""
+        deferred: list[tuple[Job, datetime, _Submission]] = []
+        for time in run_times:
+            if run := self._accept(job, time, known, events):
+                self._undecided[job.id] = deferred
+                try:
+                    yield job, time, run
+                finally:
+                    self._stop_deferring(job)
+        # These defer no further runs, so that a slow job cannot build up a backlog.
+        for later, time, submission in deferred:
+            if run := self._accept(later, time, submission, events):
+                yield later, time, run.deferred(later, time)
+
+    def _accept(
+        self, job: Job, time: datetime, known: _Submission, events: list[object]
+    ) -> Occurrence | None:
+        if (rejection := self._rejection(job, time, known.ambiguity)) is not None:
+            events += rejection
+            return None
+        return runs.occurrence(job, time, is_on_demand=time == known.on_demand)
+
+    def _stop_deferring(self, job: Job) -> None:
+        with self._lock:
+            self._undecided.pop(job.id, None)
 
     def _on_change(self, event: Any) -> None:  # noqa: ANN401 - untyped
         job = None if event.code == EVENT_JOB_REMOVED else self._scheduler.get_job(event.job_id)
@@ -147,7 +196,7 @@ class _Claiming(base.BaseExecutor):  # type: ignore[misc]
         return None
 
     def _runner(self, job: Job, run: Occurrence) -> NativeRunner:
-        overlap = "skip" if job.max_instances == 1 else "allow"
+        overlap = "allow" if job.max_instances > 1 else "wait" if run.is_deferred else "skip"
         return NativeRunner.task(
             self._cluster(), run.task, run.scheduled, (run.grace(), 0, overlap)
         )
@@ -206,12 +255,9 @@ class ThreadPoolExecutor(_Claiming, pool.ThreadPoolExecutor):  # type: ignore[mi
 
     def _run(self, job: Job, run_times: list[datetime], known: _Submission) -> list[object]:
         events: list[object] = []
-        for time in run_times:
-            if (rejection := self._rejection(job, time, known.ambiguity)) is not None:
-                events += rejection
-            else:
-                run = runs.occurrence(job, time, is_on_demand=time == known.on_demand)
-                events += self._run_once(job, time, run)
+        with closing(self._due(job, run_times, known, events)) as due:
+            for each in due:
+                events += self._run_once(*each)
         return events
 
     def _run_once(self, job: Job, time: datetime, run: Occurrence) -> list[object]:
@@ -221,6 +267,7 @@ class ThreadPoolExecutor(_Claiming, pool.ThreadPoolExecutor):  # type: ignore[mi
         def execute() -> None:
             claim = partial(cluster.claim, remember=run.remember, timeout=run.timeout())
             if all(map(claim, run.claims)):
+                self._stop_deferring(job)
                 events.extend(base.run_job(*self._arguments(_Won(job), time)))
 
         def as_task(_: object) -> None:
@@ -265,12 +312,9 @@ class AsyncIOExecutor(_Claiming, asyncio_executors.AsyncIOExecutor):  # type: ig
 
     async def _run(self, job: Job, run_times: list[datetime], known: _Submission) -> list[object]:
         events: list[object] = []
-        for time in run_times:
-            if (rejection := self._rejection(job, time, known.ambiguity)) is not None:
-                events += rejection
-            else:
-                run = runs.occurrence(job, time, is_on_demand=time == known.on_demand)
-                events += await self._run_once(job, time, run)
+        with closing(self._due(job, run_times, known, events)) as due:
+            for each in due:
+                events += await self._run_once(*each)
         return events
 
     async def _run_once(self, job: Job, time: datetime, run: Occurrence) -> list[object]:
@@ -281,6 +325,7 @@ class AsyncIOExecutor(_Claiming, asyncio_executors.AsyncIOExecutor):  # type: ig
             for name in run.claims:
                 if not await cluster.claim(name, remember=run.remember, timeout=run.timeout()):
                     return
+            self._stop_deferring(job)
             arguments = self._arguments(_Won(job), time)
             if iscoroutinefunction_partial(job.func):
                 events.extend(await base.run_coroutine_job(*arguments))
