@@ -7,14 +7,14 @@ import { createInterface } from 'node:readline'
 
 const require = createRequire(join(process.env.PACKAGE, 'index.js'))
 const { Invalidator } = require('seafoam/caches')
-const { createAdapter, createEmitter } = require('seafoam/socket.io')
+const { createAdapter } = require('seafoam/socket.io')
 const { Server } = require('socket.io')
 
 const say = (...words) => console.log(words.join(' '))
 const open = (name) =>
   new Invalidator(name, { evict: (key) => say('evicted', name, key), clear: () => say('cleared', name) })
 const caches = new Map(process.env.CACHES.split(' ').map((name) => [name, open(name)]))
-const options = createEmitter ? { routeByRoom: true } : {} // version 0.1.0 has neither
+const options = process.env.ROUTE_BY_ROOM ? { routeByRoom: true } : {}
 const io = new Server().adapter(createAdapter(options))
 io.on('line', (text) => say('heard', text)).on('count', (reply) => reply(1))
 

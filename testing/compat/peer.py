@@ -11,7 +11,6 @@ Commands: `invalidate CACHE KEY`, `channel`, `send CHANNEL TEXT`, `group TEXT`, 
 from __future__ import annotations
 
 import asyncio
-import inspect
 import json
 import os
 import sys
@@ -36,8 +35,7 @@ caches = {
     )
     for name in os.environ["CACHES"].split()
 }
-can_route = "route_by_room" in inspect.signature(ChannelLayer).parameters
-options: dict[str, Any] = {"route_by_room": True} if can_route else {}
+options: dict[str, Any] = {"route_by_room": True} if os.environ.get("ROUTE_BY_ROOM") else {}
 layer = ChannelLayer(**options)
 server = socketio.AsyncServer(async_mode="asgi", client_manager=AsyncManager(**options))
 

@@ -32,6 +32,8 @@ class Site:
     seed: str = ""
     program: str = "peer.py"
     keys: str = ""
+    route_by_room: bool = False
+    """Whether the current version uses this option, or its default settings."""
 
     def launch(self, name: str, *arguments: str) -> Member:
         """Start a process."""
@@ -44,6 +46,7 @@ class Site:
             "PYTHONPATH": str(packages.python),
             "PACKAGE": str(packages.node),
             "CACHES": " ".join(CACHES),
+            "ROUTE_BY_ROOM": "1" if self.route_by_room and packages is CURRENT_PACKAGES else "",
         }
         port = "0" if self.seed else str(self.fleet.ports["a"])
         settings = {"listen_port": port, "initial_hosts": self.seed, "log_level": "error"}
@@ -73,6 +76,12 @@ class Site:
 def site(release: Release, tmp_path: Path) -> Iterator[Site]:
     with Fleet(Path(), tmp_path) as fleet:
         yield Site(fleet, release.packages())
+
+
+@pytest.fixture(params=[False, True], ids=["default", "route_by_room"])
+def each_routing(site: Site, request: pytest.FixtureRequest) -> None:
+    """Run a test with the default settings, and with routing by room."""
+    site.route_by_room = request.param
 
 
 def test_invalidations_reach_all_versions_and_languages(site: Site) -> None:
@@ -109,6 +118,7 @@ def test_the_death_of_a_writer_clears_the_caches_of_both_versions(site: Site, ki
 @pytest.mark.parametrize(
     ("servers", "scripts", "cache"), [("new", "old", CACHES[0]), ("old", "new", CACHES[-1])]
 )
+@pytest.mark.usefixtures("each_routing")
 def test_a_script_reaches_servers_of_the_other_version(
     site: Site, servers: str, scripts: str, cache: str
 ) -> None:
@@ -128,6 +138,7 @@ def test_a_script_reaches_servers_of_the_other_version(
             site.expect(receiver, *event, str(number))
 
 
+@pytest.mark.usefixtures("each_routing")
 def test_channels_and_python_socketio_exchange_messages(site: Site) -> None:
     members = [site.start(name) for name in ("old-python", "new-python")]
     for sender, receiver in permutations(members):
@@ -139,6 +150,7 @@ def test_channels_and_python_socketio_exchange_messages(site: Site) -> None:
         site.expect(receiver.name, "heard", sender.name)
 
 
+@pytest.mark.usefixtures("each_routing")
 def test_socketio_servers_in_node_exchange_events_and_acknowledgements(site: Site) -> None:
     members = [site.start(name) for name in ("old-node", "new-node")]
     for sender, receiver in permutations(members):
@@ -151,6 +163,7 @@ def test_socketio_servers_in_node_exchange_events_and_acknowledgements(site: Sit
     ("language", "command", "event"),
     [("python", "group", "received"), ("python", "emit", "heard"), ("node", "emit", "heard")],
 )
+@pytest.mark.usefixtures("each_routing")
 def test_rooms_lose_nothing_during_a_rolling_upgrade(
     site: Site, language: str, command: str, event: str
 ) -> None:
