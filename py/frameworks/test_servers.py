@@ -144,6 +144,22 @@ def test_workers_share_a_chat_and_leave(
     assert until(lambda: statuses(seed, workers) == ["left", "left"]), statuses(seed, workers)
 
 
+@pytest.mark.parametrize(
+    ("mode", "worker"), [("threading", "--threads 8"), ("gevent", "-k gevent")]
+)
+def test_flask_socketio_shares_a_room_with_workers_and_a_job(
+    stack: ExitStack, mode: str, worker: str
+) -> None:
+    port = free_port()
+    command = f"{GUNICORN} {worker} sio_flask:app".format(port=port)
+    stack.enter_context(started(*command.split(), ASYNC_MODE=mode))
+    first = client_of(stack, port, lambda _: True, SocketIoClient)
+    second = client_of(stack, port, lambda pid: pid != first.pid, SocketIoClient)
+    check_chat(first, second)
+    assert stack.enter_context(started("sio_flask.py")).wait(START_SECONDS) == 0
+    assert [first.read(), second.read()] == ["done", "done"]
+
+
 def test_daphne_and_runserver_share_a_chat_across_a_reload(
     stack: ExitStack, seed: blocking.Cluster, tmp_path: Path
 ) -> None:
