@@ -35,7 +35,14 @@ io.adapter(createAdapter(cluster)) // from 'seafoam/socket.io'
 io.on('connection', (socket) => {
   socket.on('join', (room) => socket.join(room))
   socket.on('say', (room, text) => io.to(room).emit('said', text))
-  socket.on('count', async (room, reply) => reply((await io.in(room).fetchSockets()).length))
+  socket.on('count', async (room, reply) => {
+    if (typeof reply !== 'function') return
+    try {
+      reply((await io.in(room).fetchSockets()).length)
+    } catch {
+      reply(null) // a server did not respond in time; an unhandled rejection would end this one
+    }
+  })
 })
 process.once('SIGTERM', () => io.close()) // sends the last events; the node leaves at exit
 // end
