@@ -48,7 +48,7 @@ spec:
               valueFrom: { secretKeyRef: { name: shop-keys, key: keys } }
             # Optional:
             - { name: SEAFOAM_CLUSTER_NAME, value: shop } # other services may share the namespace
-            - { name: SEAFOAM_ADMIN_ADDRESS, value: "127.0.0.1:7373" } # for `seafoam status`
+            - { name: SEAFOAM_ADMIN_ADDRESS, value: "127.0.0.1:7373-7404" } # for `seafoam status`
             - name: SEAFOAM_LISTEN_IP # needed if pods have only IPv6
               valueFrom: { fieldRef: { fieldPath: status.podIP } }
 # end
