@@ -113,7 +113,7 @@ impl Cluster {
     /// # Errors
     /// Those of [`group`](Self::group).
     pub fn group_with(&self, name: &str, options: GroupOptions) -> Result<Group> {
-        self.join_group(name, Some(options), true)
+        self.join_group(name, Some(options), true, None)
     }
 
     /// Joins a group only to send messages and requests.
@@ -124,17 +124,24 @@ impl Cluster {
     /// # Errors
     /// The same as [`group`](Self::group).
     pub fn group_for_sending(&self, name: &str) -> Result<Group> {
-        self.join_group(name, None, false)
+        self.join_group(name, None, false, None)
     }
 
     /// Joins a group as a sender that can also subscribe and watch presence. Members send it no requests and no
     /// messages without a subject, so that `seafoam subscribe` does not disturb a service.
     #[doc(hidden)]
     pub fn group_for_observing(&self, name: &str) -> Result<Group> {
-        let group = self.join_group(name, None, true)?;
+        let group = self.join_group(name, None, true, None)?;
         self.shared
             .with_engine(|engine, now| engine.subject_call(now, group.id, SubjectCall::Observe))?;
         Ok(group)
+    }
+
+    /// Joins a group and subscribes to `>` in one step. Between two calls, members could learn that this one has no
+    /// subscriptions, and omit it. The integrations use this.
+    #[doc(hidden)]
+    pub fn group_with_all_subjects(&self, name: &str) -> Result<Group> {
+        self.join_group(name, Some(GroupOptions { shares_state: false }), true, Some(">"))
     }
 
     /// `reader` has the options of an application that reads everything.
@@ -143,6 +150,7 @@ impl Cluster {
         name: &str,
         reader: Option<GroupOptions>,
         has_events: bool,
+        pattern: Option<&str>,
     ) -> Result<Group> {
         let shared = &self.shared;
         let (id, queue) = shared.with_engine(|engine, now| {
@@ -155,6 +163,10 @@ impl Cluster {
             shared.leaving.add_group(id);
             let shares_state = reader.is_some_and(|options| options.shares_state);
             shared.inboxes.open(id, Arc::clone(&queue), has_events, shares_state);
+            if let Some(pattern) = pattern {
+                let ticket = shared.calls.ticket(); // no call waits for the result
+                engine.subject_call(now, id, SubjectCall::Subscribe { pattern, ticket })?;
+            }
             Ok((id, queue))
         })?;
         let events = Arc::new(Events { queue, hub: Arc::clone(&shared.hub) });

@@ -319,7 +319,16 @@ class Cluster {
     const reads = args.flag('reads', given.reads ?? true)
     if (shares && !reads) throw refused('sharesState', shares, 'false in a group with reads = false')
     const join = (handle) => (reads ? handle.group(text, shares) : handle.groupForSending(text))
-    const group = new Group(text, this.#run(this.group, join))
+    return this.#joinGroup(text, join)
+  }
+
+  /** For the integrations, which can belong to another copy of this package. */
+  [Symbol.for('seafoam.groupWithAllSubjects')](name) {
+    return this.#joinGroup(args.text('name', name), (handle) => handle.groupWithAllSubjects(name))
+  }
+
+  #joinGroup(name, join) {
+    const group = new Group(name, this.#run(this.group, join))
     this.#ending.addGroup(group)
     return group
   }

@@ -35,9 +35,9 @@ class Membership {
   constructor(cluster, name, { allRooms }) {
     markProject(cluster)
     this.cluster = cluster
-    this.group = cluster.group(name)
+    this.group = allRooms ? cluster[Symbol.for('seafoam.groupWithAllSubjects')](name) : cluster.group(name)
     this.rooms = new Rooms(this.group)
-    if (allRooms) this.rooms.addAll() // first, because the next call tells the others what to send here
+    if (allRooms) this.rooms.addAll()
     this.group[Symbol.for('seafoam.includeOlderMembers')]()
     const handlers = {
       message: (sender, bytes) => {

@@ -381,6 +381,14 @@ impl NativeCluster {
     }
 
     #[napi]
+    pub fn group_with_all_subjects(&self, name: String) -> Result<NativeGroup, Failure> {
+        guard(|| {
+            let group = self.cluster.group_with_all_subjects(&name)?;
+            Ok(NativeGroup::new(group, Arc::clone(&self.bell)))
+        })
+    }
+
+    #[napi]
     pub fn group_for_sending(&self, name: String) -> Result<NativeGroup, Failure> {
         guard(|| {
             let group = self.cluster.group_for_sending(&name)?;

@@ -7,6 +7,7 @@ import multiprocessing
 import os
 import pickle
 import signal
+import time
 from collections.abc import AsyncIterator, Iterator
 from typing import Any
 from uuid import uuid4
@@ -139,6 +140,28 @@ async def test_the_default_joins_without_waiting_and_mixes_with_routing(
     for group, layer, member in (("fresh", plain, channel), ("room", routing, early)):
         other.call("group_send", group, {"type": group})
         assert await received(layer, member) == {"type": group}
+
+
+async def test_the_default_gets_all_messages_from_the_moment_of_joining(
+    apart: tuple[str, Peer], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    name, other = apart
+    frames: list[bytes] = []
+    add_all = _rooms.Rooms.add_all
+
+    def add_all_late(rooms: _rooms.Rooms) -> None:
+        time.sleep(0.3)  # the engines exchange their subscriptions
+        for _ in range(5):
+            other.call("group_send", "room", {"type": "early"})
+        add_all(rooms)
+
+    other.call("new_channel")
+    monkeypatch.setattr(_rooms.Rooms, "add_all", add_all_late)
+    monkeypatch.setattr(_channel_router.Router, "_receive", lambda *it, **_: frames.append(it[2]))
+    await ChannelLayer(group=name).start()
+    other.call("group_send", "room", LAST)
+    assert until(lambda: any(b"last" in frame for frame in frames))
+    assert sum(b"early" in frame for frame in frames) == 5
 
 
 async def test_group_add_waits_until_the_others_have_the_subscription(

@@ -280,6 +280,11 @@ impl ClusterBase {
         self.call(py, join).map(NativeGroup::new)
     }
 
+    fn _group_with_all_subjects(&self, py: Python<'_>, name: &str) -> PyResult<NativeGroup> {
+        let join = |cluster: &Cluster| cluster.group_with_all_subjects(name);
+        self.call(py, join).map(NativeGroup::new)
+    }
+
     fn _broadcast_with_receipt(
         &self,
         py: Python<'_>,

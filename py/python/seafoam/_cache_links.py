@@ -25,7 +25,7 @@ from seafoam._words import ErrorCode, NodeStatus
 if TYPE_CHECKING:
     from seafoam import Event
     from seafoam._mailbox import Waiter
-    from seafoam.blocking import Cluster
+    from seafoam.blocking import Cluster, Group
 
 GROUP = "sf:caches"
 ALL = b"\0"
@@ -80,8 +80,8 @@ class _Replaying(Link):
     _CLEAR: ClassVar[bytes]
     """The message that replaces those which did not fit into the queue."""
 
-    def __init__(self, cluster: Cluster, name: str, reads: bool) -> None:
-        super().__init__(cluster, name, reads)
+    def __init__(self, cluster: Cluster, group: Group, reads: bool) -> None:
+        super().__init__(cluster, group, reads)
         self._sending = threading.RLock()
         """Guards what follows. The functions of the application never run under it."""
         self._informed: set[str] = set()
@@ -125,8 +125,8 @@ class CacheLink(_Replaying):
 
     _CLEAR = _ALL_CACHES
 
-    def __init__(self, cluster: Cluster, name: str, reads: bool) -> None:
-        super().__init__(cluster, name, reads)
+    def __init__(self, cluster: Cluster, group: Group, reads: bool) -> None:
+        super().__init__(cluster, group, reads)
         # The cluster reports a long absence as missed broadcasts, even if the senders are gone.
         self._absences = cluster.events(kinds=["broadcast"])
         self._histories: dict[str, _History] = {}
@@ -252,7 +252,7 @@ class _Bridge(_Replaying):
     _CLEAR = ALL
 
     def __init__(self, main: CacheLink, cache: str) -> None:
-        super().__init__(main._cluster, f"cache:{cache}", reads=True)
+        super().__init__(main._cluster, main._cluster.group(f"cache:{cache}"), reads=True)
         self._main = main
         self._cache = cache
         self._history = main._histories[cache]

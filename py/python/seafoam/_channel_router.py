@@ -33,7 +33,7 @@ from seafoam._words import ErrorCode
 
 if TYPE_CHECKING:
     from seafoam._native import Pending
-    from seafoam.blocking import Cluster
+    from seafoam.blocking import Cluster, Group
 
 MAX_CHANNELS = 1_000_000
 """Number of channels with messages or readers in one process at which new channels are full."""
@@ -61,8 +61,8 @@ def token_in(channel: str) -> str:
 class Router(Link):
     """The channels and groups of this process."""
 
-    def __init__(self, cluster: Cluster, name: str, reads: bool) -> None:
-        super().__init__(cluster, name, reads)
+    def __init__(self, cluster: Cluster, group: Group, reads: bool) -> None:
+        super().__init__(cluster, group, reads)
         self.token = _token(self.node)
         self._boxes: dict[str, Mailbox] = {}
         self._own = Memberships(0.0, self.rooms)

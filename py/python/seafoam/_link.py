@@ -26,10 +26,10 @@ from seafoam._native import (
 )
 from seafoam._rooms import Rooms
 from seafoam._words import ErrorCode
+from seafoam.blocking import Cluster, Group
 
 if TYPE_CHECKING:
     from seafoam import Event, Receipt
-    from seafoam.blocking import Cluster
 
 PATIENCE_SECONDS = 0.05
 """Maximum time that a call waits for another process, which may be stopped or dead."""
@@ -59,8 +59,8 @@ class Link(ABC):
     greeting proves that its sender knows this process, and includes it in later messages.
     """
 
-    def __init__(self, cluster: Cluster, name: str, reads: bool) -> None:
-        self.group = cluster.group(name, reads=reads)
+    def __init__(self, cluster: Cluster, group: Group, reads: bool) -> None:
+        self.group = group
         self.rooms = Rooms(self.group._native)
         self.node = cluster.local_node().name
         self.is_ready = False
@@ -75,7 +75,8 @@ class Link(ABC):
         """The members whose confirmation no call waits for, and until when."""
         self._unrouted_until = 0.0
         """Until when calls that wait name their receivers, so that they can skip a silent one."""
-        self._thread = threading.Thread(target=self._run, name=f"seafoam-{name}", daemon=True)
+        name = f"seafoam-{group.name}"
+        self._thread = threading.Thread(target=self._run, name=name, daemon=True)
 
     @classmethod
     def open(
@@ -103,8 +104,12 @@ class Link(ABC):
                 link.is_ready = False
                 link.group.leave()
             _project.mark(cluster)
-            link = _links[name] = cls(cluster, name, reads)
-            if all_rooms:  # first, because the next call tells the others what to send here
+            if all_rooms:
+                group = Group(name, cluster._group_with_all_subjects(name), cluster._work)
+            else:
+                group = cluster.group(name, reads=reads)
+            link = _links[name] = cls(cluster, group, reads)
+            if all_rooms:
                 link.rooms.add_all()
             link.group._native.include_older_members()
             link.start()
