@@ -14,7 +14,10 @@ use crate::api::validity::Hint;
 use crate::members::{Member, MemberId, SELF};
 use crate::sorted::SortedMap;
 use crate::time::Time;
-use crate::wire::Evidence;
+use crate::wire::{Evidence, Message};
+
+/// Maximum number of members to which an exit is reported directly.
+const REPORTS: usize = 64;
 
 /// A mark that the driver must look for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -41,6 +44,8 @@ pub(super) struct ExitMarks {
     due: BTreeSet<MemberId>,
     /// Members whose marks are gone, but whose last messages may still be unread.
     draining: BTreeSet<MemberId>,
+    /// The member whose watch connection was lost last. This node reports its exit to the whole host.
+    pub(super) watched: Option<MemberId>,
 }
 
 impl ExitMarks {
@@ -132,6 +137,21 @@ impl Engine {
         });
         if is_healthy(self) {
             self.declare_dead(now, id);
+        }
+        if self.exit_marks.watched.take_if(|it| *it == id).is_some() {
+            self.report_exit(now, id);
+        }
+    }
+
+    /// Sends the record of a member that has exited to the members that can verify it. The first round of gossip
+    /// would miss some of them.
+    fn report_exit(&mut self, now: Time, id: MemberId) {
+        let local = self.exit_marks.known.values().filter(|it| it.was_seen).take(REPORTS);
+        let addresses: Vec<_> =
+            local.filter_map(|it| self.ctx.members.get(it.member)).map(Member::address).collect();
+        let message = Message::Gossip { from: self.ctx.short_id() };
+        for to in addresses {
+            self.send_message(now, to, &message, Some(id), false, false);
         }
     }
 }

@@ -137,6 +137,7 @@ impl Engine {
     /// Starts an ordinary probe whose TCP probe comes early. If one is in progress, it gets that.
     fn probe_after_loss(&mut self, now: Time, peer: Peer) {
         self.exit_marks.recheck(peer.id);
+        self.exit_marks.watched = Some(peer.id);
         self.probe(now, peer.id, ProbeKind::Periodic);
         let is_it = |it: &Probe| it.kind == ProbeKind::Periodic && it.short_id == peer.short_id;
         for sequence in self.probing.waiting.keys_of(is_it) {

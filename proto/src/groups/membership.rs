@@ -116,6 +116,7 @@ impl Group {
     /// gets no further messages, but can finish what it has begun.
     fn on_left(&mut self, io: &mut Io<'_>, id: MemberId, is_running: bool) {
         let Some(peer) = self.known_peer(id) else { return };
+        peer.channel.stop_delaying_acks(io.transport);
         let before = peer.left;
         if before.is_none_or(|left| left.is_running != is_running) {
             let is_reported = before.is_some_and(|left| left.is_reported);
@@ -154,7 +155,7 @@ impl Group {
     /// Removes a member that is dead, has left or was replaced.
     pub(crate) fn remove_peer(&mut self, io: &mut Io<'_>, id: MemberId) {
         let Some(peer) = self.peers.get(&id) else { return };
-        let was_reader = peer.reads();
+        let was_reader = peer.reads() || self.routing.subjects.has_subscriptions(id);
         if peer.left.is_none() {
             self.clear_role(io, id);
         }

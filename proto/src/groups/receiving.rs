@@ -28,7 +28,7 @@ impl Group {
         let (has_room, is_closed) = (self.inbox.has_room(), self.is_closed());
         let channel = &mut self.known_peer(member)?.channel;
         if !frame.kind.is_numbered() {
-            return channel.on_pace(io.transport, &frame).map(|()| GroupFlow::Continue);
+            return channel.on_pace(io.transport, io.ctx, &frame).map(|()| GroupFlow::Continue);
         }
         match channel.arrival(frame.number, has_room) {
             Arrival::Gap => return None,
@@ -138,7 +138,7 @@ impl Group {
             let keys = io.work.key_list(self.id);
             return self.reply(io, id?, keys).ok();
         }
-        if self.only_sends {
+        if self.only_sends && !(self.routing.observes && kind == GroupFrameKind::Missed) {
             // From a member of an earlier version, or one that has an old record of this node.
             let refusal = Err("it has joined the group only to send");
             return id.map_or(Some(()), |id| self.reply(io, id, refusal).ok());

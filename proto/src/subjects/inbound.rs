@@ -131,6 +131,10 @@ impl Inbound {
         *self = Self::new(self.member, now);
     }
 
+    pub(super) const fn has_subscriptions(&self) -> bool {
+        self.subscriptions > 0
+    }
+
     fn remove_subscriptions(&mut self, tables: &mut Tables) {
         if std::mem::take(&mut self.subscriptions) > 0 {
             tables.routes.remove_member(self.member);

@@ -173,6 +173,10 @@ impl Subjects {
         });
     }
 
+    pub(crate) fn has_subscriptions(&self, id: MemberId) -> bool {
+        self.replicas.get(&id).is_some_and(|it| it.inbound.has_subscriptions())
+    }
+
     pub(crate) fn remove_member(&mut self, now: Time, id: MemberId) {
         let Some(mut replica) = self.replicas.remove(&id) else { return };
         replica.inbound.clear(&mut self.tables, now);

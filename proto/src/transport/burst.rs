@@ -11,19 +11,24 @@ use crate::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::Timer;
 
-/// A burst begins after this number of posts with at most [`GAP`] between them.
+/// A burst begins after this number of posts with at most [`GAP`] between them. A longer gap only halves the count,
+/// because on a busy host the woken receivers preempt the sender.
 const POSTS: u32 = 8;
+const COUNTED_POSTS: u32 = 64;
 const GAP: Duration = Duration::from_micros(50);
 /// Time without a post that ends a burst.
 const PAUSE: Duration = Duration::from_micros(500);
-/// Maximum time for which a message is held.
-const LONGEST: Duration = Duration::from_millis(10);
+/// Messages are held for at most 1 ms per member that writing them would wake, within these bounds. The upper one is
+/// below the 40 ms after which a sender retransmits.
+const HOLD_MILLIS: (usize, usize) = (10, 30);
 /// Maximum cost of the held messages of one channel.
 const BYTES: usize = 64 << 10;
 
 #[derive(Default)]
 pub(crate) struct Burst {
     posts: u32,
+    /// Whether the last post belongs to a burst.
+    is_on: bool,
     last_post: Time,
     /// The cost of the held messages of each channel.
     held: SortedMap<PeerRef, usize>,
@@ -33,13 +38,15 @@ pub(crate) struct Burst {
 impl Burst {
     pub(crate) fn note_post(&mut self, now: Time) {
         let continues = now <= self.last_post + if self.held.is_empty() { GAP } else { PAUSE };
-        self.posts = if continues { self.posts.saturating_add(1) } else { 1 };
+        self.posts =
+            if continues { COUNTED_POSTS.min(self.posts + 1) } else { (self.posts / 2).max(1) };
+        self.is_on = continues && self.posts > POSTS;
         self.last_post = now;
     }
 
     /// Returns whether a posted message waits for the [`timer`](Self::timer).
     pub(super) fn holds(&mut self, ctx: &mut Context, now: Time, id: PeerRef, cost: usize) -> bool {
-        if self.posts <= POSTS {
+        if !self.is_on {
             return false;
         }
         if self.held.is_empty() {
@@ -53,11 +60,33 @@ impl Burst {
 
     /// Returns the channels that must write now.
     pub(crate) fn timer(&mut self, ctx: &mut Context, now: Time) -> Vec<PeerRef> {
-        let until = (self.last_post + PAUSE).min(self.held_since + LONGEST);
+        let longest =
+            Duration::from_millis(self.held.len().clamp(HOLD_MILLIS.0, HOLD_MILLIS.1) as u64);
+        let until = (self.last_post + PAUSE).min(self.held_since + longest);
         if now < until {
             ctx.timers.arm(until, Timer::GroupBurst);
             return Vec::new();
         }
         std::mem::take(&mut self.held).keys().copied().collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_burst_resumes_after_a_preemption_and_small_batches_never_become_one() {
+        let (mut burst, mut now) = (Burst::default(), Time::ZERO);
+        let mut immediate = |count: usize| {
+            now = now + 10 * PAUSE;
+            let posts = (0..count).filter(|_| {
+                burst.note_post(now);
+                !burst.is_on
+            });
+            posts.count()
+        };
+        assert_eq!([100, 100, 1, 1, 1].map(&mut immediate), [8, 1, 1, 1, 1]);
+        assert_eq!([5; 9].map(immediate), [5; 9]);
     }
 }

@@ -8,7 +8,7 @@ use crate::ids::{ConnectionId, PeerRef, Ticket};
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::transport::absent::Returned;
-use crate::transport::datagram::{FIRST_DELAY, first_copy, is_small};
+use crate::transport::datagram::{FIRST_DELAY, first_copy, is_on_this_host, is_small};
 use crate::transport::frame::{GroupFrame, GroupFrameKind};
 use crate::transport::receiving::{Arrival, Receiving};
 use crate::transport::sending::{Link, Sending, cost};
@@ -239,11 +239,24 @@ impl Channel {
     }
 
     /// Handles the frame that allows or forbids delayed acknowledgements. Returns `None` for any other one.
-    pub(crate) fn on_pace(&mut self, transport: &mut Transport, frame: &GroupFrame) -> Option<()> {
+    pub(crate) fn on_pace(
+        &mut self,
+        transport: &mut Transport,
+        ctx: &Context,
+        frame: &GroupFrame,
+    ) -> Option<()> {
         (frame.kind == GroupFrameKind::Want && frame.number <= 1).then(|| {
             self.receiving.pace.may_delay = frame.number == 1;
+            self.receiving.pace.is_local = is_on_this_host(ctx, self.peer.member);
             self.flush_ack(transport);
         })
+    }
+
+    /// Acknowledges immediately from now on, because a member that leaves waits for that.
+    pub(crate) fn stop_delaying_acks(&mut self, transport: &mut Transport) {
+        if std::mem::take(&mut self.receiving.pace.may_delay) {
+            self.flush_ack(transport);
+        }
     }
 
     /// Tells the member that there is no room for its next frame.

@@ -70,7 +70,7 @@ pub(super) fn first_copy(ctx: &Context, now: Time, id: MemberId) -> Retransmit {
 }
 
 /// Members of version 0.1.0 do not count, because a new channel to one relies on datagrams.
-fn is_on_this_host(ctx: &Context, id: MemberId) -> bool {
+pub(super) fn is_on_this_host(ctx: &Context, id: MemberId) -> bool {
     let both = ctx.members.get(id).filter(|_| id != SELF).zip(ctx.members.get(SELF));
     both.is_some_and(|(other, me)| {
         other.address().ip() == me.address().ip() && other.tags.groups().has_revision_2

@@ -10,6 +10,8 @@ use crate::time::Time;
 
 /// Far enough below the 40 ms after which a sender retransmits.
 const INTERVAL: Duration = Duration::from_millis(20);
+/// The same for a sender on this host, which retransmits after 400 ms.
+const LOCAL_INTERVAL: Duration = Duration::from_millis(100);
 /// Cost of received frames from which they are acknowledged immediately, so that the sender frees them.
 const BYTES: usize = 256 << 10;
 /// Number of consecutive frames without a waiting call after which delays are allowed.
@@ -37,6 +39,7 @@ impl DelayPermit {
 #[derive(Default)]
 pub(super) struct AckPace {
     pub(super) may_delay: bool,
+    pub(super) is_local: bool,
     /// The earliest time of the next acknowledgement without a response.
     next: Time,
     /// Cost of the frames since the last acknowledgement.
@@ -50,7 +53,8 @@ impl AckPace {
         if self.may_delay && now < self.next && self.cost < BYTES {
             return Some(self.next);
         }
-        (self.next, self.cost) = (now + INTERVAL, 0);
+        let interval = if self.is_local { LOCAL_INTERVAL } else { INTERVAL };
+        (self.next, self.cost) = (now + interval, 0);
         None
     }
 }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::groups::{chat_with, ids, open};
-use crate::support::Bench;
+use crate::groups::{chat_at, chat_with, ids, open};
+use crate::support::{Bench, member};
 use seafoam_proto::GroupFrameKind::{Ack, Keys, Message, Want};
 use seafoam_proto::unstable::{EngineExt, SubjectCall, SubjectMessage};
 use seafoam_proto::wire::{self, FrameWriter, MAX_FRAME_BYTES};
@@ -65,7 +65,29 @@ fn a_sender_allows_delays_only_while_no_call_waits() {
 
 #[test]
 fn a_receiver_with_a_permit_acknowledges_once_per_interval() {
+    check_interval("127.0.0.1:2000", 100);
+    check_interval("127.0.0.2:2000", 20);
+}
+
+#[test]
+fn a_sender_that_leaves_gets_its_acknowledgement_immediately() {
     let (mut bench, _) = chat_with(CURRENT);
+    let token = open(&mut bench, ids().0, ids().1, "chat").unwrap();
+    for (kind, number) in [(Want, 1), (Message, 1), (Message, 2)] {
+        written(&mut bench, token);
+        while bench.engine.poll_group_action().is_some() {}
+        let flow = bench.engine.handle_group_frame(bench.now, token, frame(kind, number, b""));
+        assert_eq!(flow, GroupFlow::Continue);
+    }
+    assert_eq!(bench.engine.poll_group_action(), None);
+    let tags = Some([2, 0, 0, 0, 0, 0, 3, 0, b'&', b' ', b'~'][..].into()); // no group
+    bench.meet(&wire::MemberRecord { tags, ..member("peer", wire::Status::Alive, 1) });
+    assert_eq!(bench.engine.poll_group_action(), Some(GroupAction::Write { token }));
+    assert_eq!(written(&mut bench, token), [frame(Ack, 2, b"")]);
+}
+
+fn check_interval(sender: &str, millis: u64) {
+    let (mut bench, _) = chat_at(sender, CURRENT);
     let token = open(&mut bench, ids().0, ids().1, "chat").unwrap();
     written(&mut bench, token);
     let mut step = |received: Option<GroupFrame>, millis| {
@@ -77,7 +99,7 @@ fn a_receiver_with_a_permit_acknowledges_once_per_interval() {
     assert_eq!(step(Some(frame(Want, 1, b"")), 0), []);
     assert_eq!(step(Some(frame(Message, 1, b"")), 0), [frame(Ack, 1, b"")]);
     assert_eq!(step(Some(frame(Message, 2, b"")), 0), []);
-    assert_eq!(step(Some(frame(Message, 3, b"")), 19), []);
+    assert_eq!(step(Some(frame(Message, 3, b"")), millis - 1), []);
     assert_eq!(step(None, 1), [frame(Ack, 3, b"")]);
     assert_eq!(step(Some(frame(Message, 4, &[0; 1 << 18])), 0), [frame(Ack, 4, b"")]);
     assert_eq!(step(Some(frame(Message, 5, b"")), 0), []);

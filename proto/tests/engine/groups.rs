@@ -14,12 +14,17 @@ pub fn chat() -> (Bench, u64) {
 
 /// The same with a member that publishes these entries of its groups.
 pub fn chat_with(entries: &str) -> (Bench, u64) {
+    chat_at(crate::support::PEER, entries)
+}
+
+pub fn chat_at(address: &str, entries: &str) -> (Bench, u64) {
     let mut bench = Bench::new();
     let group = bench.engine.join_group(bench.now, "chat", false).unwrap();
     // Version 1, the empty key and the entries.
     let tags = [&[1, 0, 0, 0, 0, 0, entries.len() as u8, 0][..], entries.as_bytes()].concat();
     let peer = member("peer", Status::Alive, 0);
-    bench.meet(&MemberRecord { tags: Some(tags.into()), ..peer });
+    let peer = MemberRecord { tags: Some(tags.into()), address: address.parse().unwrap(), ..peer };
+    bench.hear(address, &Message::Gossip { from: ids().0 }, &[Record::Member(peer)]);
     assert_eq!(bench.engine.group_members(group).len(), 2);
     (bench, group)
 }

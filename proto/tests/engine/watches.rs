@@ -133,7 +133,13 @@ fn only_a_mark_that_was_seen_and_is_gone_proves_an_exit() {
                 let gossip = Message::Gossip { from: far.identity.short_id() };
                 bench.hear(&far.address.to_string(), &gossip, &[dead]);
             }
+            bench.drain();
+            bench.sent.clear();
             find_marks(&mut bench, after);
+            bench.sent.retain(|(to, _)| *to == far.address);
+            let report = crate::support::newest(&bench, &near.identity.name)
+                .filter(|it| it.status == Status::Dead);
+            assert_eq!(report.is_some(), is_watcher && before && !after);
             assert_eq!(bench.nodes[&*near.identity.name] == NodeStatus::Dead, before && !after);
             assert_eq!(bench.nodes[&*far.identity.name], NodeStatus::Alive);
         }

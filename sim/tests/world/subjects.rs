@@ -101,7 +101,7 @@ fn requests_take_turns_and_avoid_a_subscriber_that_owes_responses() {
 }
 
 #[test]
-fn an_observer_gets_messages_but_no_requests() {
+fn an_observer_gets_messages_and_lagged_but_no_requests() {
     let mut chat = Chat::new(1);
     let node = chat.world.start(&[0]);
     let group = chat.world.command(node, |engine, now| engine.join_group_for_sending(now, "chat"));
@@ -112,6 +112,11 @@ fn an_observer_gets_messages_but_no_requests() {
     assert!(chat.subscribe(1, ">", MOMENT));
     assert_eq!((chat.post(0, "a", 1), chat.request("a")), (1, Err(ErrorCode::NotAvailable)));
     assert_eq!(chat.events(MOMENT), ["1 subject_message"]);
+    chat.world.network.partition(&[0], &[1]);
+    chat.post(0, "a", 1);
+    chat.world.run(4 * LONG);
+    chat.world.network.heal();
+    assert_eq!(chat.events(LONG), ["1 lagged"]);
 }
 
 #[test]
