@@ -99,9 +99,9 @@ void seafoam_error_message(void);
 void seafoam_event_bytes(void);
 void seafoam_event_free(void);
 void seafoam_events_close(void);
-void seafoam_events_fd(void);
 void seafoam_events_free(void);
 void seafoam_flat_borrow_events(void);
+void seafoam_flat_events_fd(void);
 void seafoam_flat_leave(void);
 void seafoam_flat_leave_async(void);
 void seafoam_flat_leave_unconfirmed(void);
@@ -334,9 +334,9 @@ static const struct {
   {"seafoam_event_bytes", seafoam_event_bytes},
   {"seafoam_event_free", seafoam_event_free},
   {"seafoam_events_close", seafoam_events_close},
-  {"seafoam_events_fd", seafoam_events_fd},
   {"seafoam_events_free", seafoam_events_free},
   {"seafoam_flat_borrow_events", seafoam_flat_borrow_events},
+  {"seafoam_flat_events_fd", seafoam_flat_events_fd},
   {"seafoam_flat_leave", seafoam_flat_leave},
   {"seafoam_flat_leave_async", seafoam_flat_leave_async},
   {"seafoam_flat_leave_unconfirmed", seafoam_flat_leave_unconfirmed},

@@ -123,7 +123,7 @@ func newSubscription(raw uintptr) (*Subscription, error) {
 	s := &Subscription{stream: &stream{raw: raw}, turn: make(chan struct{}, 1), last: &noNode}
 	s.uses.count.Store(1)
 	var err error
-	if s.waiter, err = newPoller(seafoamEventsFd, raw); err != nil {
+	if s.waiter, err = newPoller(seafoamFlatEventsFd, raw); err != nil {
 		seafoamEventsFree.call(s.raw)
 		return nil, err
 	}

@@ -161,6 +161,7 @@ mod thread_mark;
 pub mod unstable;
 #[cfg(feature = "runtime")]
 mod view;
+mod wakeups;
 
 #[doc(inline)]
 pub use api::about::About;

@@ -9,7 +9,9 @@
 //! wake up.
 
 pub(crate) use std::sync::MutexGuard;
-use std::sync::{PoisonError, RwLockReadGuard, RwLockWriteGuard, TryLockError};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, PoisonError, RwLockReadGuard, RwLockWriteGuard, TryLockError};
+use std::task::Wake;
 use std::time::Instant;
 
 /// [`std::sync::Mutex`] that cannot be poisoned.
@@ -57,11 +59,15 @@ impl<T> RwLock<T> {
 
 /// [`std::sync::Condvar`] that waits until a deadline.
 #[derive(Default, Debug)]
-pub(crate) struct Condvar(std::sync::Condvar);
+pub(crate) struct Condvar {
+    inner: std::sync::Condvar,
+    /// Changed under the waiters' mutex. A notification costs a system call even without a waiter.
+    waiters: AtomicUsize,
+}
 
 impl Condvar {
     pub(crate) const fn new() -> Self {
-        Self(std::sync::Condvar::new())
+        Self { inner: std::sync::Condvar::new(), waiters: AtomicUsize::new(0) }
     }
 
     /// Waits until a notification or the deadline. Also returns whether the deadline has passed.
@@ -72,12 +78,27 @@ impl Condvar {
         deadline: Instant,
     ) -> (MutexGuard<'a, T>, bool) {
         let rest = deadline.saturating_duration_since(Instant::now());
-        let waited = self.0.wait_timeout(guard, rest);
+        self.waiters.fetch_add(1, Ordering::Relaxed);
+        let waited = self.inner.wait_timeout(guard, rest);
+        self.waiters.fetch_sub(1, Ordering::Relaxed);
         let (guard, outcome) = waited.unwrap_or_else(PoisonError::into_inner);
         (guard, outcome.timed_out())
     }
 
+    pub(crate) fn has_waiters(&self) -> bool {
+        self.waiters.load(Ordering::Relaxed) > 0
+    }
+
+    /// The caller must have changed the condition under the waiters' mutex.
     pub(crate) fn notify_all(&self) {
-        self.0.notify_all();
+        if self.has_waiters() {
+            self.inner.notify_all();
+        }
+    }
+}
+
+impl Wake for Condvar {
+    fn wake(self: Arc<Self>) {
+        self.notify_all();
     }
 }

@@ -2,3 +2,4 @@
 
 pub use crate::admin::key_access::{KeySource, Realm};
 pub use crate::serve::{Concurrency, Dispatcher, Handled, serve_on_threads};
+pub use crate::wakeups::wake_soon;

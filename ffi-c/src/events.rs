@@ -3,7 +3,9 @@
 use std::cell::Cell;
 use std::ffi::c_int;
 use std::ptr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, Weak};
+use std::task::{Wake, Waker};
 use std::time::Duration;
 
 use seafoam_core::{AnyEvent, AnyEvents, Error, ErrorCode, EventKinds, EventOptions, Result};
@@ -28,9 +30,35 @@ pub struct seafoam_events {
     /// Events that each reading thread borrows until its next call or its end.
     borrowed: Mutex<Vec<(Weak<()>, Vec<seafoam_event>)>>,
     /// The file descriptor. Created on first use.
-    signal: OnceLock<Arc<Signal>>,
+    signal: OnceLock<Arc<Readiness>>,
     /// Serializes the changes that readers make to the signal after they have checked the queue.
     settling: Mutex<()>,
+}
+
+/// A signal that makes no system call to be cleared again.
+struct Readiness {
+    signal: Signal,
+    is_raised: AtomicBool,
+}
+
+impl Readiness {
+    fn raise(&self) {
+        self.signal.raise();
+        self.is_raised.store(true, Ordering::Release);
+    }
+
+    fn clear(&self) {
+        // On Windows, the descriptor can become readable after it was cleared.
+        if self.is_raised.swap(false, Ordering::AcqRel) || cfg!(windows) {
+            self.signal.clear();
+        }
+    }
+}
+
+impl Wake for Readiness {
+    fn wake(self: Arc<Self>) {
+        self.raise();
+    }
 }
 
 /// Maximum number of events that one call of `seafoam_events_next_batch` or
@@ -140,23 +168,25 @@ impl seafoam_events {
         }
     }
 
-    fn descriptor(&self) -> Result<c_int> {
+    /// The engine makes the descriptor readable through the `wake` of the first call.
+    pub(crate) fn descriptor(&self, wake: fn(Waker)) -> Result<c_int> {
         match self.events.drain(&mut Vec::new(), 0, Duration::ZERO) {
             Err(error) if error.code() == ErrorCode::Forked => return Err(error),
             Ok(_) | Err(_) => {} // an ended subscription keeps its descriptor
         }
         let _order = lock(&self.settling);
-        if let Some(signal) = self.signal.get() {
-            return Ok(signal.descriptor());
+        if let Some(readiness) = self.signal.get() {
+            return Ok(readiness.signal.descriptor());
         }
-        let made = Signal::new().map_err(|fault| {
+        let signal = Signal::new().map_err(|fault| {
             let what = format!("no file descriptor for the stream: {fault}");
             Error::new(ErrorCode::Internal, what)
         })?;
-        let signal = self.signal.get_or_init(|| Arc::new(made));
-        let raised = Arc::clone(signal);
-        self.events.set_wake(Some(Box::new(move || raised.raise())));
-        Ok(signal.descriptor())
+        let readiness =
+            self.signal.get_or_init(|| Arc::new(Readiness { signal, is_raised: false.into() }));
+        let waker = Waker::from(Arc::clone(readiness));
+        self.events.set_wake(Some(Box::new(move || wake(waker.clone()))));
+        Ok(readiness.signal.descriptor())
     }
 }
 
@@ -280,7 +310,7 @@ pub unsafe extern "C" fn seafoam_events_fd(
 ) -> seafoam_code {
     fallible!(error, {
         let fd = out!(fd);
-        fd.put(handle!(events).descriptor()?);
+        fd.put(handle!(events).descriptor(Waker::wake)?);
         Ok(())
     })
 }

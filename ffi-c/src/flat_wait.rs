@@ -1,7 +1,10 @@
-//! Waiting for events without a file descriptor, for Java, and for Go where its poller cannot watch a descriptor
+//! Waiting for events in Java and Go. Java uses no file descriptor, nor does Go where its poller cannot watch one
 //! of another library. Not in the header and not part of the ABI.
 
+use std::ffi::c_int;
 use std::sync::mpsc::sync_channel;
+
+use seafoam_core::unstable::wake_soon;
 
 use crate::abi::{fallible, handle, maybe_handle, out, plain, timeout};
 use crate::call::seafoam_call;
@@ -42,6 +45,22 @@ pub unsafe extern "C" fn seafoam_flat_readable_async(
 ) -> seafoam_code {
     fallible!(error, {
         out!(call).give(seafoam_call::new(handle!(events).events.readable()));
+        Ok(())
+    })
+}
+
+/// Returns a descriptor as `seafoam_events_fd` does, for an edge-triggered poller. It is signalled outside the locks
+/// of the engine, so it can be readable without an event.
+///
+/// cbindgen:ignore
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_flat_events_fd(
+    events: *mut seafoam_events,
+    fd: *mut c_int,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        out!(fd).put(handle!(events).descriptor(wake_soon)?);
         Ok(())
     })
 }

@@ -48,7 +48,7 @@ impl Bell {
 
     /// Marks a source as ready. Called on the engine's thread, under its locks: it takes a short
     /// lock of its own and wakes the event loop, nothing else.
-    pub fn mark(&self, source: &Arc<Source>) {
+    pub fn mark(self: &Arc<Self>, source: &Arc<Source>) {
         if source.queued.swap(true, Ordering::AcqRel) {
             return;
         }
@@ -57,7 +57,7 @@ impl Bell {
         ready.push(Arc::clone(source));
         drop(ready);
         if first {
-            self.ring();
+            seafoam::unstable::wake_soon(Arc::clone(self).into());
         }
     }
 
@@ -66,6 +66,12 @@ impl Bell {
             // It fails only while the environment shuts down, where nobody listens any more.
             let _ = ring.call((), ThreadsafeFunctionCallMode::NonBlocking);
         }
+    }
+}
+
+impl std::task::Wake for Bell {
+    fn wake(self: Arc<Self>) {
+        self.ring();
     }
 }
 

@@ -7,8 +7,10 @@
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::task::Wake;
 
 use pyo3::prelude::*;
+use seafoam::unstable::wake_soon;
 use seafoam_os::Signal;
 
 use crate::green::GreenSelect;
@@ -43,13 +45,13 @@ impl Bell {
 
     /// Marks a token as ready. Can be called on any thread. It neither waits nor enters the
     /// interpreter.
-    pub(crate) fn ring(&self, token: u64) {
+    pub(crate) fn ring(self: &Arc<Self>, token: u64) {
         let mut ready = self.ready();
         let (was_silent, has_waiters) = (ready.tokens.is_empty(), ready.waiters > 0);
         ready.tokens.insert(token);
         drop(ready); // the woken thread needs the lock first
         if was_silent {
-            self.signal.raise();
+            wake_soon(Arc::clone(self).into());
             if has_waiters {
                 self.rung.notify_all();
             }
@@ -74,6 +76,12 @@ impl Bell {
 
     fn ready(&self) -> MutexGuard<'_, Ready> {
         self.ready.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Wake for Bell {
+    fn wake(self: Arc<Self>) {
+        self.signal.raise();
     }
 }
 

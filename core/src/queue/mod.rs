@@ -15,6 +15,7 @@ use crate::fork::Home;
 use crate::hook::{Wake, call_hook};
 use crate::limits;
 use crate::sync::{Condvar, Mutex, MutexGuard};
+use crate::wakeups::wake_soon;
 pub(crate) use encoded::Batch;
 use encoded::Batches;
 pub(crate) use requests::Scheduler;
@@ -134,7 +135,7 @@ pub(crate) struct Queue<E = Event> {
     on_read: Option<OnRead>,
     lost: Arc<AtomicU64>,
     pub(crate) inner: Mutex<Inner<E>>,
-    pub(crate) arrived: Condvar,
+    pub(crate) arrived: Arc<Condvar>,
 }
 
 struct Queued<E> {
@@ -404,7 +405,7 @@ impl<E: EventType> Queue<E> {
             on_read: None,
             lost,
             inner: Mutex::new(Inner::new(kinds, capacity)),
-            arrived: Condvar::new(),
+            arrived: Arc::default(),
         }
     }
 
@@ -551,9 +552,9 @@ impl<E: EventType> Queue<E> {
 
     /// A thread that is woken under the lock would only block again.
     fn unlock_and_wake(&self, mut inner: MutexGuard<'_, Inner<E>>) {
-        if inner.wake_tasks() {
+        if inner.wake_tasks() && self.arrived.has_waiters() {
             drop(inner);
-            self.arrived.notify_all();
+            wake_soon(Arc::clone(&self.arrived).into());
         }
     }
 }

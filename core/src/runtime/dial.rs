@@ -223,7 +223,7 @@ impl Dialer {
             let stream = self.connect(shared, to, Attempts::Several).await?;
             handshake(stream).await.map_err(|_| StreamFailure::Broken)
         };
-        started_in_turn(&self.opening, open).await
+        started_in_turn(&self.opening, PROMPT, open).await
     }
 
     /// Opens a connection and checks whether the peer keeps it open. A proxy whose process has
@@ -390,12 +390,16 @@ async fn in_turn<T>(
     Ok((found, turn().await?))
 }
 
-/// Begins `work` while holding one of the `turns`. If it takes longer than [`PROMPT`], for example
+/// Begins `work` while holding one of the `turns`. If it takes longer than `patience`, for example
 /// because the host does not answer, the turn is released, so that others do not wait for it.
-async fn started_in_turn<T>(turns: &Semaphore, work: impl Future<Output = T>) -> T {
+pub(super) async fn started_in_turn<T>(
+    turns: &Semaphore,
+    patience: Duration,
+    work: impl Future<Output = T>,
+) -> T {
     let mut work = pin!(work);
     let turn = turns.acquire().await;
-    if let Ok(done) = timeout(PROMPT, &mut work).await {
+    if let Ok(done) = timeout(patience, &mut work).await {
         return done;
     }
     drop(turn);
@@ -414,11 +418,11 @@ mod tests {
             for _ in 0..4 {
                 let turns = Arc::clone(&turns);
                 tokio::spawn(async move {
-                    started_in_turn(&turns, std::future::pending::<()>()).await;
+                    started_in_turn(&turns, PROMPT, std::future::pending::<()>()).await;
                 });
             }
             tokio::task::yield_now().await;
-            started_in_turn(&turns, async { "open" }).await
+            started_in_turn(&turns, PROMPT, async { "open" }).await
         });
         assert_eq!(outcome, "open");
     }

@@ -14,6 +14,9 @@ use crate::limits;
 use crate::queue::{EventType, Inner};
 
 const BATCH_TIME: Duration = Duration::from_millis(2);
+/// Approximate size of a batch of long messages. It is handled while its copies are in the processor's cache, and the
+/// next one reuses their memory.
+const BATCH_BYTES: usize = 128 << 10;
 /// Maximum ratio between the sizes of two batches. A few quick events say little about the next ones.
 const BATCH_GROWTH: usize = 8;
 /// Interval between two checks of the handlers' progress. Timers round up by as much as 1 ms.
@@ -92,6 +95,7 @@ impl Schedule {
             let fitting = BATCH_TIME.as_nanos() * count as u128 / (now - since).as_nanos().max(1);
             self.batch_limit = fitting.clamp(1, (BATCH_GROWTH * count) as u128) as usize;
         }
+        let most = most.min((BATCH_BYTES.saturating_mul(queue.len()) / queue.cost().max(1)).max(1));
         let most_requests = if self.concurrency.is_inline { 1 } else { most };
         while !queue.is_empty() {
             let leading = queue.leading_requests().take(most_requests);
@@ -261,6 +265,18 @@ mod tests {
             served.read().len()
         });
         assert_eq!(sizes, [1, 8, 64, 100, 4, 1]);
+    }
+
+    #[test]
+    fn batches_of_long_messages_are_short() {
+        for (length, size) in [(BATCH_BYTES / 4, 3), (2 * BATCH_BYTES, 1)] {
+            let mut served = Served::new(Concurrency::TASKS, "");
+            let (sender, bytes) = (node("a", NodeStatus::Alive), vec![0; length].into());
+            served
+                .queue
+                .push(std::iter::repeat_n(Arc::new(GroupEvent::Message { sender, bytes }), 9));
+            assert_eq!([(); 3].map(|()| served.read().len()), [1, size, size]);
+        }
     }
 
     #[test]

@@ -1,12 +1,13 @@
 //! Passes the outputs of the engine to the view, the subscriptions, waiting calls and tasks.
 
 use std::net::SocketAddr;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use super::Shared;
 use super::calls::Reply;
 use super::run_calls::Decided;
+use super::{Shared, defect};
 use crate::api::event::{Event, GroupEvent};
 use crate::api::label::Label;
 use crate::api::receipt::Receipt;
@@ -23,6 +24,7 @@ const REFUSAL_GRACE: Duration = Duration::from_millis(250);
 /// Outputs of the engine that are delivered after its lock is released.
 #[derive(Default)]
 pub(super) struct EngineOutput {
+    now: Time,
     /// Whether a state has changed that calls may wait for.
     changed: bool,
     /// Whether the driver has packets to send, or must wake up earlier than it planned, or is late.
@@ -53,7 +55,7 @@ impl Shared {
         reply: Option<(u64, Reply)>,
     ) -> EngineOutput {
         let decided_runs = self.run_calls.collect(engine, now);
-        let mut output = EngineOutput { decided_runs, ..self.publish(engine) };
+        let mut output = EngineOutput { now, decided_runs, ..self.publish(engine) };
         output.replies.extend(reply);
         output.has_sent = engine.take_has_sent();
         self.search.set_exchanging(engine.awaits_seed());
@@ -192,6 +194,20 @@ impl Shared {
         None
     }
 
+    fn act_on_connections(&self, actions: Vec<GroupAction>, now: Time) {
+        if let [GroupAction::Write { token }] = actions[..]
+            && let Some(mailbox) = self.groups.direct_writer(token, now)
+        {
+            let written = catch_unwind(AssertUnwindSafe(|| mailbox.write_now(token)));
+            return written.unwrap_or_else(|_| self.shut(Some(defect())));
+        }
+        for action in actions {
+            if self.groups.act(action) {
+                self.wake.notify_one();
+            }
+        }
+    }
+
     /// Delivers results to waiting calls. Must run without the engine's lock.
     pub(super) fn deliver(&self, output: EngineOutput) {
         if output.concerns_driver {
@@ -209,11 +225,7 @@ impl Shared {
         for (promise, result) in output.decided_runs {
             promise.deliver(result);
         }
-        for action in output.group_actions {
-            if self.groups.act(action) {
-                self.wake.notify_one();
-            }
-        }
+        self.act_on_connections(output.group_actions, output.now);
         if output.late {
             self.resign_expired_lease();
         }

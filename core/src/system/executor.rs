@@ -1,5 +1,6 @@
 //! The engine thread of the process. It starts with the first cluster and ends with the last one.
 
+use std::cell::Cell;
 use std::future::Future;
 use std::io;
 use std::pin::Pin;
@@ -14,6 +15,7 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::fork::{ForkLocal, Home};
 use crate::log::{LogLimiter, carried, logged};
 use crate::sync::Mutex;
+use crate::wakeups;
 
 /// Maximum number of threads that wait for the system's resolver.
 const LOOKUP_THREADS: usize = 16;
@@ -29,6 +31,14 @@ static LOOKUPS: ForkLocal<Arc<Semaphore>> =
 static DISK: ForkLocal<Arc<Semaphore>> = ForkLocal::new(|| Arc::new(Semaphore::new(DISK_THREADS)));
 /// Limits the warnings about refused threads.
 static REFUSED: ForkLocal<LogLimiter> = ForkLocal::new(LogLimiter::default);
+
+thread_local! {
+    static IS_ENGINE_THREAD: Cell<bool> = const { Cell::new(false) };
+}
+
+pub(crate) fn is_engine_thread() -> bool {
+    IS_ENGINE_THREAD.get()
+}
 
 /// Runs `look_up`, which waits for the system's resolver, on a new thread.
 ///
@@ -148,7 +158,10 @@ fn start() -> std::io::Result<Running> {
     let end = Arc::clone(&running.end);
     std::thread::Builder::new().name("seafoam".to_owned()).spawn(move || {
         leave_signals(); // threads that this one starts inherit the signal mask
+        IS_ENGINE_THREAD.set(true);
+        runtime.spawn(wakeups::deliver());
         runtime.block_on(end.notified());
+        wakeups::flush();
         runtime.shutdown_background();
     })?;
     Ok(running)

@@ -2,11 +2,15 @@
 #![cfg(target_os = "linux")]
 
 use std::io::{Read, Write};
+use std::mem::MaybeUninit;
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::os::fd::BorrowedFd;
+use std::sync::mpsc::channel;
 use std::time::Duration;
 
-use seafoam::{Cluster, Config, Group, GroupEvent, generate_key};
+use seafoam::{
+    Cluster, Config, EventKind, EventKinds, EventOptions, Group, GroupEvent, generate_key,
+};
 use socket2::{SockFilter, Socket};
 
 use crate::net_support::{
@@ -81,6 +85,51 @@ fn members_that_dial_concurrently_keep_one_connection_for_all_groups() {
         eventually("one connection is left", || sockets().len() == 2);
         // A failed connection would have delayed the messages.
         assert_eq!(nodes.each_ref().map(|it| it.stats().unwrap().streams_failed), [0, 0]);
+        nodes.into_iter().for_each(crash);
+    }
+}
+
+/// Runs `work` while the engine thread hangs in a wake function of another cluster.
+fn without_engine_thread(work: impl FnOnce()) {
+    let nodes = two(&config(&cluster_name()));
+    let events = nodes[1]
+        .events(EventOptions {
+            kinds: EventKinds::of(&[EventKind::Broadcast]),
+            ..EventOptions::default()
+        })
+        .unwrap();
+    let ((hangs, has_hung), (release, released)) = (channel(), channel::<()>());
+    events.set_wake(Some(Box::new(move || _ = (hangs.send(()), released.recv()))));
+    nodes[0].ready(2, false, LONG).wait().unwrap();
+    nodes[0].broadcast(b"hang").unwrap();
+    has_hung.recv_timeout(LONG).unwrap();
+    work();
+    drop(release);
+}
+
+#[test]
+#[allow(unsafe_code)]
+fn the_caller_writes_a_single_message_and_gets_no_sigpipe() {
+    if ran_in_own_process() {
+        return;
+    }
+    // SAFETY: the default action runs no code of this process. Applications in C have it.
+    unsafe { libc::signal(libc::SIGPIPE, libc::SIG_DFL) };
+    let has_input = || sockets().iter().any(|it| it.peek(&mut [MaybeUninit::uninit()]).is_ok());
+    for config in configs() {
+        let nodes = two(&config);
+        let groups = groups(&nodes, 1);
+        let [sender, receiver] = &groups[0];
+        exchange(&groups);
+        eventually("one connection is left", || sockets().len() == 2);
+        without_engine_thread(|| {
+            assert!(!has_input());
+            sender.post(&MESSAGE).unwrap();
+            eventually("the message is written", has_input);
+            sockets().iter().for_each(|it| drop(it.shutdown(Shutdown::Write)));
+            receiver.post(&MESSAGE).unwrap(); // of another cluster, so this is no burst
+        });
+        assert_eq!([sender, receiver].map(next_message), [MESSAGE; 2]);
         nodes.into_iter().for_each(crash);
     }
 }

@@ -129,15 +129,18 @@ impl<'a> Connection<'a> {
 
     /// Writes and reads once. Returns the number of bytes, or is pending if there is nothing to do.
     pub(super) fn poll_step(&mut self, context: &mut Context<'_>) -> Poll<io::Result<usize>> {
-        let written = self.poll_write(context)?;
+        let mut batch = BATCH.take();
+        let written = self.poll_write(context, &mut batch)?;
+        BATCH.set(batch);
         let mut inner = Context::from_waker(context.waker());
         let read =
             self.socket.poll_read(context, &mut |bytes| self.streams.receive(&mut inner, bytes));
-        self.streams.deliver(context);
-        let read = read?;
         if read.is_ready() {
             self.received_at = Instant::now();
+            self.streams.access.shared.groups.note_received();
         }
+        self.streams.deliver(context);
+        let read = read?;
         if !self.streams.is_empty() {
             (self.slot, self.empty) = (None, Duration::ZERO);
         }
@@ -153,18 +156,34 @@ impl<'a> Connection<'a> {
         }
     }
 
-    fn poll_write(&mut self, context: &mut Context<'_>) -> Poll<io::Result<usize>> {
+    /// Writes the frames of a stream. Returns whether nothing is left to write.
+    pub(super) fn write_stream(
+        &mut self,
+        context: &mut Context<'_>,
+        token: u64,
+    ) -> io::Result<bool> {
+        self.streams.write(token);
+        let batch = &mut Batch::default();
+        // The second batch is usually empty, and tells the engine that the first was written.
+        let has_more = self.poll_write(context, batch)?.is_ready()
+            && self.poll_write(context, batch)?.is_ready();
+        Ok(!has_more && !self.streams.has_output() && self.socket.poll_flush(context).is_ready())
+    }
+
+    fn poll_write(
+        &mut self,
+        context: &mut Context<'_>,
+        batch: &mut Batch,
+    ) -> Poll<io::Result<usize>> {
         if !self.streams.has_output() || self.socket.poll_flush(context).is_pending() {
             return Poll::Pending;
         }
-        let mut batch = BATCH.take();
-        self.streams.fill(&mut batch)?;
+        self.streams.fill(batch)?;
         let length = batch.len();
         if length > 0 {
             self.socket.write(context, &mut batch.parts())?;
         }
         batch.clear();
-        BATCH.set(batch);
         if length > 0 { Poll::Ready(Ok(length)) } else { Poll::Pending }
     }
 

@@ -9,6 +9,7 @@ mod credential;
 mod handshake;
 mod inflow;
 mod mux;
+mod pacing;
 mod segment;
 mod socket;
 mod streams;
@@ -34,9 +35,12 @@ use crate::limits;
 use crate::shared::Shared;
 use crate::shared::connections::{Command, Connect, Mailbox};
 use crate::sync::Mutex;
+use crate::system::executor::is_engine_thread;
+use crate::wakeups;
 use connection::Connection;
 pub(super) use handshake::MAGIC;
 use handshake::{Handshaker, Offer, Opened, count_forgery, replaces};
+use pacing::{Pacing, UNPACED_MEMBERS};
 use seafoam_proto::unstable::{EngineExt, Route};
 use seafoam_proto::{SortedMap, StreamFailure};
 use segment::Hello;
@@ -63,6 +67,7 @@ pub(super) struct Pairs {
     shared: Arc<Shared>,
     dialer: Arc<Dialer>,
     handshaker: Handshaker,
+    pacing: Pacing,
     /// The running tasks, by the instance ids of their peers.
     tasks: Mutex<SortedMap<u64, Entry>>,
 }
@@ -72,6 +77,7 @@ impl Pairs {
         let (shared, dialer) = (Arc::clone(shared), Arc::clone(dialer));
         Arc::new(Self {
             handshaker: Handshaker::new(&shared),
+            pacing: Pacing::new(),
             shared,
             dialer,
             tasks: Mutex::default(),
@@ -123,7 +129,8 @@ impl Pairs {
         let mut tasks = self.tasks.lock();
         let entry = tasks.get_or_insert_with(peer, || {
             let mailbox = Arc::new(Mailbox::new(peer));
-            super::spawn(&self.shared, Arc::clone(self).run(Arc::clone(&mailbox)));
+            let task = Box::pin(Arc::clone(self).run(Arc::clone(&mailbox)));
+            super::spawn(&self.shared, Arc::clone(&mailbox).host(task));
             Entry { mailbox, arrivals: Vec::new() }
         });
         entry.arrivals.push(arrival);
@@ -132,11 +139,23 @@ impl Pairs {
 
     async fn run(self: Arc<Self>, mailbox: Arc<Mailbox>) {
         let (pairs, mailbox) = (&*self, &mailbox);
-        let mut task = Task { pairs, mailbox, connection: None, dial: None, waiting: Vec::new() };
+        let mut task =
+            Task { pairs, mailbox, connection: None, dial: None, waiting: Vec::new(), spent: 0 };
         let mut commands = Vec::new();
         while poll_fn(|context| task.poll(context, &mut commands)).await.is_continue() {
             tokio::task::yield_now().await;
         }
+    }
+
+    async fn dial_in_turn(&self, route: Route) -> Result<Opened, StreamFailure> {
+        let Route { instance, addresses: [own, to], .. } = route;
+        // Allocated in its turn, because the future is large.
+        let dial = async { Box::pin(self.dial(to, instance)).await };
+        let is_local = to.ip().is_loopback() || to.ip() == own.ip();
+        if is_local && self.shared.view.read().healthy_count() > UNPACED_MEMBERS {
+            return self.pacing.run(instance.wrapping_sub(self.handshaker.instance()), dial).await;
+        }
+        dial.await
     }
 
     async fn dial(&self, to: SocketAddr, peer: u64) -> Result<Opened, StreamFailure> {
@@ -165,6 +184,8 @@ struct Task<'a> {
     dial: Option<Dial<'a>>,
     /// The streams that wait for the dial.
     waiting: Vec<Connect>,
+    /// Counts towards [`YIELD_BYTES`].
+    spent: usize,
 }
 
 impl<'a> Task<'a> {
@@ -174,9 +195,14 @@ impl<'a> Task<'a> {
         context: &mut Context<'_>,
         commands: &mut Vec<Command>,
     ) -> Poll<ControlFlow<()>> {
-        let mut spent = 0;
-        while spent < YIELD_BYTES {
-            spent += STEP_BYTES;
+        if !is_engine_thread() {
+            if !self.write_for_caller(context, commands) || !self.mailbox.sleep(context.waker()) {
+                context.waker().wake_by_ref();
+            }
+            return Poll::Pending;
+        }
+        while self.spent < YIELD_BYTES {
+            self.spent += STEP_BYTES;
             self.mailbox.take(commands);
             for command in commands.drain(..) {
                 if command == Command::Collect {
@@ -186,16 +212,32 @@ impl<'a> Task<'a> {
                 }
             }
             self.poll_dial(context);
-            let step = self.with_connection(|it| Ok(it.poll_step(context)?));
+            let (step, has_woken) =
+                wakeups::collect(|| self.with_connection(|it| Ok(it.poll_step(context)?)));
             if let Some(Poll::Ready(bytes)) = step {
-                spent += bytes;
+                self.spent += bytes;
+                if has_woken && self.mailbox.has_commands() {
+                    context.waker().wake_by_ref(); // the application comes before the acknowledgement
+                    return Poll::Pending;
+                }
             } else if self.connection.is_none() && self.dial.is_none() && self.retire() {
                 return Poll::Ready(ControlFlow::Break(()));
             } else if self.mailbox.sleep(context.waker()) {
+                self.spent = 0;
                 return Poll::Pending;
             }
         }
+        self.spent = 0;
         Poll::Ready(ControlFlow::Continue(()))
+    }
+
+    /// Writes on a thread of the application ([`Mailbox::write_now`]), which has no runtime for timers and dials.
+    /// Returns false if something is left for the engine thread.
+    fn write_for_caller(&mut self, context: &mut Context<'_>, commands: &mut Vec<Command>) -> bool {
+        self.mailbox.take(commands);
+        let [Command::Write(token)] = commands[..] else { return false };
+        commands.clear();
+        self.with_connection(|it| it.write_stream(context, token)) == Some(true)
     }
 
     /// Returns false if something has arrived for the task meanwhile.
@@ -242,7 +284,7 @@ impl<'a> Task<'a> {
             return;
         }
         if self.dial.as_ref().is_none_or(|it| has_moved(it.route)) {
-            let opened = Box::pin(self.pairs.dial(route.addresses[1], route.instance));
+            let opened = Box::pin(self.pairs.dial_in_turn(route));
             self.dial = Some(Dial { route, opened });
         }
         self.waiting.push(connect);

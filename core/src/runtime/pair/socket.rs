@@ -14,6 +14,7 @@ use tokio::net::TcpStream;
 
 use super::tls::{ENCRYPTED_BYTES, RECORD_BYTES, Reader, Tls};
 use crate::runtime::channel::await_response;
+use crate::system::executor::is_engine_thread;
 
 /// Idle time after which the kernel probes a connection. The probes keep the state of firewalls alive.
 const KEEPALIVE: Duration = Duration::from_secs(30);
@@ -26,6 +27,10 @@ thread_local! {
 }
 
 fn with_buffer<T>(work: impl FnOnce(&mut [u8]) -> T) -> T {
+    if !is_engine_thread() {
+        // The application can have thousands of threads, which only write.
+        return work(&mut vec![0; RECORD_BYTES + 2 * ENCRYPTED_BYTES]);
+    }
     let mut buffer = BUFFER.take().unwrap_or_else(|| vec![0; BUFFER_BYTES]);
     let outcome = work(&mut buffer);
     BUFFER.set(Some(buffer));
@@ -46,7 +51,8 @@ impl Output {
             let stream = Pin::new(&mut self.stream);
             let written = match parts {
                 [only] => stream.poll_write(context, only),
-                _ => stream.poll_write_vectored(context, parts),
+                _ if is_engine_thread() => stream.poll_write_vectored(context, parts),
+                _ => break, // `writev` can raise SIGPIPE, so `poll_flush` writes a copy
             };
             match written {
                 Poll::Ready(Ok(count @ 1..)) => IoSlice::advance_slices(&mut parts, count),
