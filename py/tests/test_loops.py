@@ -8,10 +8,12 @@ import sys
 import threading
 from collections.abc import Callable
 from contextlib import closing
+from contextvars import ContextVar
 from pathlib import Path
 
 import seafoam
 from seafoam import EventKind
+from seafoam._loop import Arrival
 from support import SECONDS, joined, needs_proc, next_of, python, run, until
 
 
@@ -125,3 +127,32 @@ def test_loops_leave_no_descriptors_behind() -> None:
 
 def _descriptors() -> int:
     return len(list(Path("/proc/self/fd").iterdir()))
+
+
+def test_an_arrival_resumes_its_task_once_and_in_the_context_of_the_task() -> None:
+    name = ContextVar("name", default="loop")
+
+    async def wait(arrival: Arrival) -> str:
+        name.set("task")
+        await arrival
+        return name.get()
+
+    async def main(resumes: bool, cancels: bool) -> object:
+        loop = asyncio.get_running_loop()
+        arrival, was_done = Arrival(loop=loop), loop.create_future()
+        task = asyncio.create_task(wait(arrival))
+
+        def ring() -> None:
+            if cancels:
+                task.cancel()
+            arrival.arrive(resumes)
+            arrival.arrive(True)
+            was_done.set_result(task.done())
+
+        loop.call_soon(ring)
+        await asyncio.wait([task])
+        return await was_done, task.cancelled() or task.result()
+
+    assert run(main(True, False)) == (True, "task")
+    assert run(main(False, False)) == (False, "task")
+    assert run(main(True, True)) == (False, True)

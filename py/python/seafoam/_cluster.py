@@ -575,7 +575,7 @@ def _begin(hub: LoopHub, subscription: Subscription, handle: CallbackHandle) -> 
             loop.call_soon(turn)
 
     # The hub serves all subscriptions of the loop, so the program's code runs in a separate step.
-    token = hub.add(lambda: loop.call_soon(turn))
+    token = hub.add(lambda _: loop.call_soon(turn))
     subscription.wake(hub.native, token)
 
 

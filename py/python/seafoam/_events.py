@@ -9,7 +9,7 @@ from time import monotonic
 from types import TracebackType
 from typing import TYPE_CHECKING, Any
 
-from seafoam._loop import LoopHub, running_hub
+from seafoam._loop import Arrival, LoopHub, running_hub
 from seafoam._native import NativeGroup, Subscription
 
 if TYPE_CHECKING:
@@ -30,6 +30,7 @@ class Reader:
         "__weakref__",
         "_arrived",
         "_hub",
+        "_serving_loop",
         "_since",
         "_token",
         "ended",
@@ -49,9 +50,11 @@ class Reader:
         """Whether that task runs a loop. Otherwise it may only fetch one event for another task."""
         self._since: float | None = None
         """When the reader got its first events after the loop had last run."""
-        self._arrived: asyncio.Future[None] | None = None
+        self._arrived: Arrival | None = None
         self._hub: LoopHub | None = None
         self._token = 0
+        self._serving_loop: asyncio.AbstractEventLoop | None = None
+        """The loop of `serve`, whose task reads until the group ends."""
 
     def __del__(self) -> None:
         if self._hub is not None:
@@ -62,13 +65,16 @@ class Reader:
 
         `served` is the group whose dispatcher makes the batches, which are small.
         """
-        loop = asyncio.get_running_loop()
-        task = asyncio.current_task(loop)
-        self.task, self.iterates = None if task is None else weakref.ref(task), iterates
+        # This runs for each single message, with cold caches, so it avoids calls.
+        loop = self._serving_loop
+        if loop is None or served is None:
+            loop, self._serving_loop = asyncio.get_running_loop(), None
+            task = asyncio.current_task(loop)
+            self.task, self.iterates = None if task is None else weakref.ref(task), iterates
         if (
             self._since is not None
-            and monotonic() >= self._since + _SLICE * (served is not None)
             and self.subscription.has_events()
+            and monotonic() >= self._since + _SLICE * (served is not None)
         ):
             # Reading events that have already arrived does not suspend the task. Without this
             # pause, a busy subscription would block all other tasks of the loop.
@@ -88,33 +94,32 @@ class Reader:
                 return True
             else:
                 self._since = None
-                await self._wait(loop)
+                if self._arrived is not None:
+                    raise RuntimeError(
+                        "another task waits for these events: open a subscription for each reader"
+                    )
+                if loop is not self._serving_loop:
+                    self._listen(running_hub(loop))
+                    self._serving_loop = None if served is None else loop
+                self._arrived = Arrival(loop=loop)
+                try:
+                    await self._arrived
+                finally:
+                    self._arrived = None
         return False
 
-    async def _wait(self, loop: asyncio.AbstractEventLoop) -> None:
-        if self._arrived is not None:
-            raise RuntimeError(
-                "another task waits for these events: open a subscription for each reader"
-            )
-        hub = running_hub(loop)
-        self._arrived = loop.create_future()
-        try:
-            if hub is not self._hub:
-                self._listen(hub)
-            await self._arrived
-        finally:
-            self._arrived = None
-
     def _listen(self, hub: LoopHub) -> None:
+        if hub is self._hub:
+            return
         if self._hub is not None:
             self._hub.discard(self._token)
         self._hub = hub
         reader = weakref.ref(self)  # the hub must not keep the subscription alive
 
-        def rung() -> None:
+        def rung(resumes: bool) -> None:
             alive = reader()
-            if alive is not None:
-                alive.rung()
+            if alive is not None and alive._arrived is not None:
+                alive._arrived.arrive(resumes)
 
         self._token = hub.add(rung)
         self.subscription.wake(hub.native, self._token)
@@ -124,12 +129,8 @@ class Reader:
         self.ended = True
         self.ready = iter(())
         self.subscription.close()
-        self.rung()
-
-    def rung(self) -> None:
-        """Wake the waiting task."""
-        if self._arrived is not None and not self._arrived.done():
-            self._arrived.set_result(None)
+        if self._arrived is not None:
+            self._arrived.arrive()
 
 
 class Events:

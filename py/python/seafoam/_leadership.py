@@ -96,7 +96,7 @@ class _Inside:
         self._token = self._hub.add(self._rung)
         pending.wake(self._hub.native, self._token)
 
-    def _rung(self) -> None:
+    def _rung(self, _resumes: bool) -> None:
         if not self._cancelled:
             self._cancelled = True
             self._task.cancel(f"the lead of term {self.tenure.term} was lost")

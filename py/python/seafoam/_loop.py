@@ -10,11 +10,39 @@ import asyncio
 import threading
 import weakref
 from collections.abc import Callable
+from contextvars import Context
 from typing import Any
 from weakref import WeakKeyDictionary
 
 from seafoam import _exit
 from seafoam._native import Pending, WakeHub
+
+
+_add_done_callback = asyncio.Future.add_done_callback  # cheaper than `super()`
+
+
+class Arrival(asyncio.Future[None]):
+    """A future for one task, which can resume that task without another turn of the loop."""
+
+    _waiter: tuple[Callable[[Any], object], Context] | None = None
+
+    def add_done_callback(
+        self, fn: Callable[[Any], object], /, *, context: Context | None = None
+    ) -> None:
+        """Note the callback of the task that awaits this future."""
+        self._waiter = None if context is None else (fn, context)
+        _add_done_callback(self, fn, context=context)
+
+    def arrive(self, resumes: bool = False) -> None:
+        """Complete the future. With `resumes`, run the task immediately: no task may be running."""
+        if self.done():
+            return
+        waiter, self._waiter = self._waiter, None
+        if resumes and waiter is not None and self.remove_done_callback(waiter[0]):
+            self.set_result(None)
+            waiter[1].run(waiter[0], self)
+        else:
+            self.set_result(None)
 
 
 class LoopHub:
@@ -23,17 +51,17 @@ class LoopHub:
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         """Watch the descriptor until the loop is closed."""
         self.native = WakeHub()
-        self._calls: dict[int, Callable[[], object]] = {}
+        self._calls: dict[int, Callable[[bool], object]] = {}
         self._next = 0
         try:
-            loop.add_reader(self.native.fileno(), self._rung)
+            loop.add_reader(self.native.fileno(), self.call)
         except NotImplementedError:  # asyncio's default loop on Windows
             _Relay(self, loop).start()
 
-    def add(self, call: Callable[[], object]) -> int:
+    def add(self, call: Callable[[bool], object]) -> int:
         """Return a new token. The loop calls `call` each time that the token is ready.
 
-        `call` must not raise.
+        Its argument says whether it may resume a task. Otherwise it must not raise.
         """
         self._next += 1
         self._calls[self._next] = call
@@ -43,15 +71,14 @@ class LoopHub:
         """Remove a token. Its function is not called any more."""
         self._calls.pop(token, None)
 
-    def call(self, tokens: list[int]) -> None:
-        """Call the functions of these tokens, on the loop."""
+    def call(self, tokens: list[int] | None = None) -> None:
+        """Call the functions of these tokens, or of the ready ones, on the loop."""
+        tokens = self.native.take() if tokens is None else tokens
+        is_alone = len(tokens) == 1  # a task can raise SystemExit, which would lose other tokens
         for token in tokens:
             call = self._calls.get(token)
             if call is not None:
-                call()
-
-    def _rung(self) -> None:
-        self.call(self.native.take())
+                call(is_alone)
 
 
 class _Relay:
@@ -127,14 +154,9 @@ async def arrival_within(pending: Pending, seconds: float) -> tuple[Any] | None:
 
 async def _arrival(pending: Pending, seconds: float | None = None) -> None:
     loop = asyncio.get_running_loop()
-    hub, arrived = running_hub(loop), loop.create_future()
-
-    def rung() -> None:
-        if not arrived.done():
-            arrived.set_result(None)
-
-    token = hub.add(rung)
-    timer = None if seconds is None else loop.call_later(seconds, rung)
+    hub, arrived = running_hub(loop), Arrival(loop=loop)
+    token = hub.add(arrived.arrive)
+    timer = None if seconds is None else loop.call_later(seconds, arrived.arrive)
     try:
         pending.wake(hub.native, token)
         await arrived
