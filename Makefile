@@ -138,8 +138,7 @@ bench-peers: setup ## Measure seafoam beside its peers, in turns (docs/internals
 	  $(if $(KINDS),--kinds $(KINDS)) $(if $(FEW),--few $(FEW)) $(if $(QUICK),--quick) $(if $(MINUTES),--minutes $(MINUTES)) $(ARGS)
 
 bench-rivals: setup ## Measure messages and coordination beside Zenoh, NATS, Redis and etcd (docs/internals/benchmarks.md); ARGS=--brief, ARGS=--help
-	@for build in 'library for C' 'python module' 'node addon'; do $(RUN) --only "builds/$$build"; done
-	@$(MAKE) --no-print-directory -C testing/bench/rivals run
+	@$(MAKE) --no-print-directory -C testing/bench/rivals packages run
 
 fmt: setup ## Rewrite the sources in the project's format
 	@cargo fmt --all

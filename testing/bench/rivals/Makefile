@@ -1,13 +1,26 @@
-# Installs the clients of the other systems into RIVALS, and builds the worker for Go. `make bench-rivals` calls this.
+# Installs seafoam and the clients of the other systems into RIVALS, and builds the worker for Go. `make bench-rivals` calls this.
 
 .DELETE_ON_ERROR:
 PYTHON ?= python3
 export RIVALS ?= $(abspath ../../../.tools/rivals)
 
-.PHONY: run clients worker lint
+TREE := ../../..
+BUILT := $(or $(CARGO_TARGET_DIR),target)/dist
+
+.PHONY: run packages clients worker lint
 
 run: clients worker
 	@$(RIVALS)/venv/bin/python run.py $(ARGS)
+
+# With the profile of the published packages, as the rivals have theirs.
+packages:
+	@cd $(TREE) && PYO3_BUILD_EXTENSION_MODULE=1 cargo build --locked --profile dist -p seafoam-py -p seafoam-ffi -p seafoam-node
+	@rm -rf $(RIVALS)/seafoam && mkdir -p $(RIVALS)/seafoam
+	@cd $(TREE) && git ls-files py/python node | xargs cp --parents -t $(RIVALS)/seafoam
+	@cd $(TREE) && cp $(BUILT)/libseafoam.so $(RIVALS)/seafoam
+	@cd $(TREE) && cp $(BUILT)/lib_native.so $(RIVALS)/seafoam/py/python/seafoam/_native.abi3.so
+	@cd $(TREE) && cp $(BUILT)/libseafoam_node.so $(RIVALS)/seafoam/node/seafoam.$$(node -p 'require("./node/lib/platform.js").platform()').node
+	@ln -s $(abspath $(TREE))/node/node_modules $(RIVALS)/seafoam/node
 
 clients: $(RIVALS)/venv/.ready $(RIVALS)/node_modules/.ready
 

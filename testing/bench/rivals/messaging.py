@@ -29,7 +29,7 @@ from results import Table, footprint
 SLICE_SECONDS = 0.2
 FRAMEWORKS = ("channels", "socketio")
 SYSTEMS = {
-    "python": ["seafoam", "zenoh", "nats", "redis", "sockets"],
+    "python": ["seafoam", "zenoh", "nats", "redis", "sockets", "asyncio"],
     "go": ["seafoam", "nats", "sockets"],
     "node": ["seafoam", "nats", "redis"],
     "channels": ["seafoam", "redis"],
@@ -102,6 +102,14 @@ class Fleet:
         number, middle, p99 = collect([self._sender], "rtt")[self._sender]
         micros = (cpu(processes) - before) / 1000 / number
         return {"median µs": middle / 1000, "p99 µs": p99 / 1000, "processor µs/message": micros}
+
+    def changes(self, concurrency: int) -> Values:
+        """Replace subscriptions in a receiver that has 100,000, and wait for each new one."""
+        if self.system != "seafoam":
+            return {}
+        process = self._receivers[2]
+        process.tell("change", "own", concurrency)
+        return {"changes/s": collect([process], "changed", seconds=60)[process][0]}
 
     def rest(self) -> Values:
         """Send nothing for one interval of Zenoh's keep-alives."""
@@ -192,7 +200,12 @@ def _phases(part: str, n: int) -> list[list[Row]]:
         Row(f"1 to all {n}, 200 per second", lambda it: it.steady("all", 200)),
         Row("request", partial(Fleet.requests, style="usual")),
     ]
+    last = []
     if part == "python":
+        last = [
+            Row(f"subscriptions, {k} at a time", partial(Fleet.changes, concurrency=k))
+            for k in (1, 100)
+        ]
         first.append(Row("request [blocking]", partial(Fleet.requests, style="threads"), ""))
     return [
         first,
@@ -200,14 +213,14 @@ def _phases(part: str, n: int) -> list[list[Row]]:
         [Row("a process at rest", Fleet.rest, "")],
         [Row("process start to first delivery", Fleet.newcomer)],
         [Row("kill -9 until a peer is told", Fleet.victim)],
+        last,
     ]
 
 
 def measure(table: Table, part: str, secure: bool, options: Namespace) -> None:
     """Run each row on all systems, one right after the other, in an order that rotates."""
     fleets = []
-    usual = [name for name in SYSTEMS[part] if not (options.brief and name == "sockets")]
-    for system in options.systems or usual:
+    for system in options.systems or SYSTEMS[part]:
         if system.removesuffix("-shm") in SYSTEMS[part]:
             with table.trying(f"start of {system}"):
                 fleets.append(Fleet(part, system, secure, options.receivers))

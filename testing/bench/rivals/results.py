@@ -10,9 +10,11 @@ from statistics import median
 
 from processes import MeasurementError, Process
 
-RATES = ("messages/s", "claims/s")
+RATES = ("messages/s", "claims/s", "changes/s")
 """The units for which a higher value is better."""
-COLUMNS = ("seafoam", "zenoh", "zenoh-shm", "nats", "etcd", "redis", "sockets")
+FLOORS = ("sockets", "asyncio")
+"""No rivals: plain TCP, with blocking calls and in an event loop."""
+COLUMNS = ("seafoam", "zenoh", "zenoh-shm", "nats", "etcd", "redis", *FLOORS)
 
 Turns = dict[int, float]
 
@@ -66,6 +68,6 @@ def _against_best(columns: dict[str, Turns], is_rate: bool) -> str:
     ours, ratios = columns.get("seafoam", {}), []
     for name, turns in columns.items():
         pairs = [(ours[turn], value) for turn, value in turns.items() if ours.get(turn) and value]
-        if pairs and name not in ("seafoam", "sockets"):
+        if pairs and name not in ("seafoam", *FLOORS):
             ratios.append((median(a / b if is_rate else b / a for a, b in pairs), name))
     return "{:.2f} {}".format(*min(ratios)) if ratios else ""

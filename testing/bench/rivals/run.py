@@ -18,7 +18,7 @@ from pathlib import Path
 import coordination
 import messaging
 import scale
-from processes import TOOLS, TREE, WORK, kill_children, make_secrets
+from processes import TOOLS, WORK, kill_children, make_secrets
 from results import Table
 
 PARTS = [*messaging.SYSTEMS, "scale", "coordination"]
@@ -29,7 +29,7 @@ def parse() -> argparse.Namespace:
     """Read the command line."""
     parser = argparse.ArgumentParser(description=__doc__)
     add = parser.add_argument
-    add("--brief", action="store_true", help="only the main rows; no node, coordination or sockets")
+    add("--brief", action="store_true", help="only the main rows; without node and coordination")
     add("--parts", nargs="+", choices=PARTS)
     add("--modes", nargs="+", choices=MODES, default=list(MODES))
     add("--systems", nargs="+", choices=[*messaging.SYSTEMS["python"], "zenoh-shm"])
@@ -48,13 +48,12 @@ def enter_namespaces() -> None:
     user = [] if os.geteuid() == 0 else ["--map-root-user"]
     enter = ["unshare", *user, "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
     script = 'ip link set lo up; mount -t tmpfs tmpfs /dev/shm; ulimit -n $(ulimit -Hn); exec "$@"'
-    target = TREE / os.environ.get("CARGO_TARGET_DIR", "target")
     variables = {
         "PATH": f"{TOOLS / 'bin'}:{os.environ['PATH']}",
-        "PYTHONPATH": str(TREE / "py" / "python"),
+        "PYTHONPATH": str(TOOLS / "seafoam" / "py" / "python"),
         "RIVALS": str(TOOLS),
         "RIVALS_INSIDE": "1",
-        "SEAFOAM_LIBRARY": str(target / "release" / "libseafoam.so"),
+        "SEAFOAM_LIBRARY": str(TOOLS / "seafoam" / "libseafoam.so"),
         "SEAFOAM_LOG_LEVEL": "warn",
         "SEAFOAM_MULTICAST_ENABLED": "false",
     }
