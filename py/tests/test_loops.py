@@ -11,9 +11,10 @@ from contextlib import closing
 from contextvars import ContextVar
 from pathlib import Path
 
+import pytest
 import seafoam
 from seafoam import EventKind
-from seafoam._loop import Arrival
+from seafoam._loop import Arrival, LoopHub
 from support import SECONDS, joined, needs_proc, next_of, python, run, until
 
 
@@ -156,3 +157,22 @@ def test_an_arrival_resumes_its_task_once_and_in_the_context_of_the_task() -> No
     assert run(main(True, False)) == (True, "task")
     assert run(main(False, False)) == (False, "task")
     assert run(main(True, True)) == (False, True)
+
+
+def test_tasks_are_not_resumed_if_they_could_nest_loops(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def resumes(loop: asyncio.AbstractEventLoop) -> list[bool]:
+        with closing(loop):
+            hub, calls = LoopHub(loop), list[bool]()
+            hub.call([hub.add(calls.append)])
+            return calls
+
+    class OtherLoop(asyncio.SelectorEventLoop):
+        pass
+
+    assert resumes(asyncio.SelectorEventLoop()) == [True]
+    assert resumes(OtherLoop()) == [False]
+    (tmp_path / "nest_asyncio.py").touch()
+    monkeypatch.syspath_prepend(tmp_path)
+    assert resumes(asyncio.SelectorEventLoop()) == [False]

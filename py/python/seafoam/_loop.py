@@ -7,16 +7,17 @@ function that belongs to the token. Threads of the engine never enter the interp
 from __future__ import annotations
 
 import asyncio
+import sys
 import threading
 import weakref
 from collections.abc import Callable
 from contextvars import Context
+from importlib.machinery import PathFinder
 from typing import Any
 from weakref import WeakKeyDictionary
 
 from seafoam import _exit
 from seafoam._native import Pending, WakeHub
-
 
 _add_done_callback = asyncio.Future.add_done_callback  # cheaper than `super()`
 
@@ -45,6 +46,17 @@ class Arrival(asyncio.Future[None]):
             self.set_result(None)
 
 
+def _may_nest(loop: asyncio.AbstractEventLoop) -> bool:
+    """Return whether a task might run the loop again, as with nest_asyncio or a dialog of Qt.
+
+    The hub cannot be called there if it has resumed that task, because its context is in use.
+    """
+    return not type(loop).__module__.startswith(("asyncio.", "uvloop")) or any(
+        name in sys.modules or PathFinder.find_spec(name)
+        for name in ("nest_asyncio", "nest_asyncio2")
+    )
+
+
 class LoopHub:
     """The tokens of one event loop. It does not keep the loop alive."""
 
@@ -53,6 +65,7 @@ class LoopHub:
         self.native = WakeHub()
         self._calls: dict[int, Callable[[bool], object]] = {}
         self._next = 0
+        self._resumes = not _may_nest(loop)
         try:
             loop.add_reader(self.native.fileno(), self.call)
         except NotImplementedError:  # asyncio's default loop on Windows
@@ -74,11 +87,12 @@ class LoopHub:
     def call(self, tokens: list[int] | None = None) -> None:
         """Call the functions of these tokens, or of the ready ones, on the loop."""
         tokens = self.native.take() if tokens is None else tokens
-        is_alone = len(tokens) == 1  # a task can raise SystemExit, which would lose other tokens
+        # A task can raise SystemExit, which would lose other tokens.
+        resumes = self._resumes and len(tokens) == 1
         for token in tokens:
             call = self._calls.get(token)
             if call is not None:
-                call(is_alone)
+                call(resumes)
 
 
 class _Relay:
