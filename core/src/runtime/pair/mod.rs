@@ -23,7 +23,9 @@ use std::net::SocketAddr;
 use std::ops::ControlFlow;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll};
+use std::time::Instant;
 
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -152,7 +154,8 @@ impl Pairs {
         // Allocated in its turn, because the future is large.
         let dial = async { Box::pin(self.dial(to, instance)).await };
         let is_local = to.ip().is_loopback() || to.ip() == own.ip();
-        if is_local && self.shared.view.read().healthy_count() > UNPACED_MEMBERS {
+        let is_crowded = is_local || self.pacing.is_overloaded(Instant::now());
+        if is_crowded && self.shared.view.read().healthy_count() > UNPACED_MEMBERS {
             return self.pacing.run(instance.wrapping_sub(self.handshaker.instance()), dial).await;
         }
         dial.await
@@ -161,13 +164,19 @@ impl Pairs {
     async fn dial(&self, to: SocketAddr, peer: u64) -> Result<Opened, StreamFailure> {
         let shared = &*self.shared;
         shared.counters.streams_opened.one();
+        let is_connected = &AtomicBool::new(false);
         let handshake = |stream| async move {
+            is_connected.store(true, Ordering::Relaxed);
             let opened = self.handshaker.dial(shared, stream, to, peer).await;
             opened.inspect_err(|error| count_forgery(shared, to, error))
         };
         let opened =
             timeout(limits::STREAM_TIME, self.dialer.open_with(shared, to, handshake)).await;
-        opened.unwrap_or(Err(StreamFailure::TimedOut))
+        let opened = opened.unwrap_or(Err(StreamFailure::TimedOut));
+        if opened.is_err() && is_connected.load(Ordering::Relaxed) {
+            self.pacing.note_failure(peer, Instant::now());
+        }
+        opened
     }
 }
 
