@@ -7,7 +7,6 @@ import multiprocessing
 import os
 import pickle
 import signal
-import time
 from collections.abc import AsyncIterator, Iterator
 from typing import Any
 from uuid import uuid4
@@ -17,7 +16,7 @@ import pytest
 import seafoam
 from channels.exceptions import ChannelFull, MessageTooLarge
 from processes import Peer, peer
-from seafoam import _channel_groups, _channel_router, _mailbox, _rooms, blocking
+from seafoam import _channel_groups, _channel_router, _mailbox, _rooms, _shared, blocking
 from seafoam.channels import ChannelLayer, lifespan
 from support import SECONDS, python, until, until_true
 
@@ -150,7 +149,10 @@ async def test_the_default_gets_all_messages_from_the_moment_of_joining(
     add_all = _rooms.Rooms.add_all
 
     def add_all_late(rooms: _rooms.Rooms) -> None:
-        time.sleep(0.3)  # the engines exchange their subscriptions
+        group = blocking.Group(name, rooms._group, _shared.shared()._work)
+        group.ready(2, timeout=SECONDS)
+        for subject in ("one", "two", "three"):  # afterwards, the other process filters
+            group.subscribe(subject)
         for _ in range(5):
             other.call("group_send", "room", {"type": "early"})
         add_all(rooms)
