@@ -106,6 +106,8 @@ pub(crate) enum Timer {
     GroupAnswers,
     /// Continues to leave groups: checks what they still wait for.
     LeaveGroups,
+    /// Ends the wait of a leave for table exchanges.
+    Leave,
     /// Updates the quorum: beacons may have expired, or have been present for long enough.
     Validity,
     /// Ends the wait for another process that may have this node's name.

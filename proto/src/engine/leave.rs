@@ -10,6 +10,7 @@ use crate::output::Notice;
 use crate::sorted::SortedMap;
 use crate::tasks::Tasks;
 use crate::time::Time;
+use crate::timers::Timer;
 use crate::wire::{Evidence, Status};
 
 /// Number of members that are told at once.
@@ -22,12 +23,16 @@ const TRIES: u8 = 3;
 /// Upper bound of an attempt's ping timeout. Late acknowledgements count, so slow members do not
 /// matter.
 const TIMEOUT: Duration = Duration::from_millis(250);
+/// Time for which the node waits for table exchanges, which can add a member that must be told. It equals the
+/// time for a silent member. Seeds and stored peers often name hosts that no longer exist.
+const SYNC_TIMEOUT: Duration = TIMEOUT.saturating_mul(2 * TRIES as u32);
 
 /// A leave in progress.
 #[derive(Debug, Default)]
 pub(super) struct Leaving {
     /// Number of failed attempts by short id, or `None` after an acknowledgement.
     told: SortedMap<u32, Option<u8>>,
+    awaits_syncs_until: Time,
     done: bool,
 }
 
@@ -54,7 +59,9 @@ impl Engine {
         let incarnation = self.ctx.me().incarnation.saturating_add(1);
         self.set_status(now, SELF, Status::Left, incarnation, 0);
         self.emit_status(SELF, crate::api::node::NodeStatus::Alive);
-        self.leaving = Some(Leaving::default());
+        let awaits_syncs_until = now + SYNC_TIMEOUT;
+        self.leaving = Some(Leaving { awaits_syncs_until, ..Leaving::default() });
+        self.ctx.timers.arm(awaits_syncs_until, Timer::Leave);
         self.watch_connections.end();
         self.candidacy_changed(now);
         self.enqueue_update(now, SELF);
@@ -131,7 +138,8 @@ impl Engine {
         let is_open = |short_id| leaving.tries(short_id).is_some();
         let open = self.ctx.members.healthy_others().any(|(_, other)| is_open(other.short_id));
         let heard = leaving.heard();
-        let all = !open && (heard > 0 || !self.syncs.any_under_way());
+        let awaits_syncs = self.syncs.any_under_way() && now < leaving.awaits_syncs_until;
+        let all = !open && (heard > 0 || !awaits_syncs);
         if heard >= HEARD || all {
             if self.arbiter.as_ref().is_some_and(|arbiter| arbiter.has_unfinished_writes()) {
                 return;

@@ -326,6 +326,7 @@ impl Engine {
                 Timer::GroupAck(at) => self.with_groups(now, |it, env| it.ack_timer(env, at)),
                 Timer::GroupLeft(id) => self.with_groups(now, |it, env| it.update_member(env, id)),
                 Timer::LeaveGroups => self.continue_leaving(now),
+                Timer::Leave => self.check_leave_progress(now),
                 Timer::GroupBurst => self.with_groups(now, Groups::burst_timer),
                 Timer::GroupAnswers => self.groups.answers_timer(&mut self.ctx, now),
                 Timer::GroupRequest(ticket) => {

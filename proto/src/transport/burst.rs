@@ -74,6 +74,7 @@ impl Burst {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ids::GroupId;
 
     #[test]
     fn a_burst_resumes_after_a_preemption_and_small_batches_never_become_one() {
@@ -88,5 +89,22 @@ mod tests {
         };
         assert_eq!([100, 100, 1, 1, 1].map(&mut immediate), [8, 1, 1, 1, 1]);
         assert_eq!([5; 9].map(immediate), [5; 9]);
+    }
+
+    #[test]
+    fn an_endless_burst_holds_messages_for_a_bounded_time() {
+        for (members, millis) in [(1, 10), (20, 20), (200, 30)] {
+            let (mut burst, mut ctx) = (Burst::default(), Context::for_test(&[]));
+            (0..POSTS).for_each(|_| burst.note_post(Time::ZERO));
+            let written = (0..1000).find_map(|post| {
+                let now = Time::ZERO + post * GAP;
+                let peer = PeerRef { group: GroupId(1), member: (post % members) as usize };
+                burst.note_post(now);
+                assert!(burst.holds(&mut ctx, now, peer, 1));
+                let channels = burst.timer(&mut ctx, now).len();
+                (channels > 0).then_some((channels, now.millis()))
+            });
+            assert_eq!(written, Some((members as usize, millis)));
+        }
     }
 }

@@ -93,6 +93,18 @@ fn leave_does_not_wait_for_dead_members() {
 }
 
 #[test]
+fn the_last_member_leaves_in_time_while_it_contacts_a_host_that_is_gone() {
+    let mut world = cluster(4, 2);
+    world.command(1, |engine, now| engine.leave(now));
+    world.run(seconds(1));
+    world.vanish(1);
+    world.command(0, |engine, now| engine.contact(now, &[World::address(1)]));
+    world.command(0, |engine, now| engine.leave(now));
+    assert!(!world.run_until(seconds(1), |world| world.has_left(0)), "the host could be slow");
+    assert!(world.run_until(Duration::from_millis(600), |world| world.has_left(0)));
+}
+
+#[test]
 fn slow_members_acknowledge_a_leave() {
     for count in [2, 4] {
         let mut world = cluster(8, count);
