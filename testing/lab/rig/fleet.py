@@ -183,8 +183,10 @@ class Fleet:
         for each in running:
             with contextlib.suppress(asyncio.TimeoutError):
                 await asyncio.wait_for(each.process.wait(), END_S)
+        last_errors = dict(self.errors)
         return [
-            f"{each.cast.name} did not end cleanly: {each.process.returncode}"
+            f"{each.cast.name} did not end cleanly: {each.process.returncode}; "
+            f"its last error: {last_errors.get(each.cast.name, 'none')}"
             for each in running
             if each.process.returncode != 0
         ]
