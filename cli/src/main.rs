@@ -30,7 +30,7 @@ use clap::{Parser, Subcommand};
 
 use outcome::{Failure, Outcome, REFUSED, USAGE};
 
-/// Cluster membership from the command line
+/// Cluster membership, messaging and coordination from the command line
 #[derive(Parser)]
 #[command(name = "seafoam", version, max_term_width = 100, after_help = manual::EXIT_CODES)]
 struct CommandLine {
@@ -49,7 +49,7 @@ enum Action {
     #[command(after_help = manual::LEAD, display_order = 2)]
     Lead(Box<lead::Lead>),
 
-    /// Run a command on the first host that claims a name
+    /// Run a command or a scheduled task on one host only
     #[command(after_help = once::HELP, display_order = 2)]
     Once(Box<once::Once>),
 

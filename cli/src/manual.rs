@@ -1,4 +1,6 @@
 //! Completions for shells, manual pages, and the longer texts of the help.
+//!
+//! clap wraps each line to the width of the terminal, so a paragraph must be one line.
 
 use std::path::PathBuf;
 
@@ -22,52 +24,53 @@ Exit codes:
 
 /// Shown below the help of `agent`.
 pub const AGENT: &str = "\
---help lists an option for each configuration key. An option takes precedence over the environment,
-the environment over the file, and the file over the default.
+--help lists an option for each configuration key. An option takes precedence over the \
+environment, the environment over the file, and the file over the default.
 
 Signals: SIGTERM and SIGINT leave the cluster. SIGHUP reads the file and the keys again.
 
-A program of --on also gets SEAFOAM_EVENT (the kind or status) and SEAFOAM_NODE. Four programs run
-concurrently, so they can finish out of order. Beyond 65,536 waiting runs, the agent keeps the last status
-of each member and logs the loss. After --on-timeout, or 3 s after the agent stops, the process group
-gets SIGTERM, and SIGKILL 2 s later.
+A program of --on also gets SEAFOAM_EVENT (the kind or status) and SEAFOAM_NODE. Four programs run \
+concurrently, so they can finish out of order. Beyond 65,536 waiting runs, the agent keeps the \
+last status of each member and logs the loss. After --on-timeout, or 3 s after the agent stops, \
+the process group gets SIGTERM, and SIGKILL 2 s later.
 
-If another node has SEAFOAM_ADMIN_ADDRESS, the agent uses the admin_address of its file, or logs the
-free port that it takes.";
+If another node has SEAFOAM_ADMIN_ADDRESS, the agent uses the admin_address of its file, or logs \
+the free port that it takes.";
 
 /// Shown below the help of `subscribe` and `announce`.
 pub const GUEST: &str = "\
-This command starts a member, so it needs the configuration of the cluster, including its key; --help
-lists an option for each configuration key. The file of a running node works: the member takes its own
-name and a free port, which a firewall must allow, and has no tags, state_dir or endpoint. It never
-leads. A line on standard error reports when it is ready. SIGINT, SIGTERM and SIGHUP make it leave.";
+This command starts a member, so it needs the configuration of the cluster, including its key; \
+--help lists an option for each configuration key. The file of a running node works: the member \
+takes its own name and a free port, which a firewall must allow, and has no tags, state_dir or \
+endpoint. It never leads. A line on standard error reports when it is ready. SIGINT, SIGTERM and \
+SIGHUP make it leave.";
 
 /// Shown below [`GUEST`] in the help of `subscribe`.
 pub const SUBSCRIBE: &str = "\
-The member only observes: it gets no requests and owns no keys of the group. Messages that it does not
-print in time apply backpressure to their senders, as with any subscriber.";
+The member only observes: it gets no requests and owns no keys of the group. Messages that it does \
+not print in time apply backpressure to their senders, as with any subscriber.";
 
 /// Shown below the help of `lead`.
 #[cfg(unix)]
 pub const LEAD: &str = "\
-The command starts when this host becomes the leader. If the lead is lost, it gets SIGTERM, and
-SIGKILL before the lease ends, so that no other host runs it at the same time. When the command exits
-by itself, another host can lead.
+The command starts when this host becomes the leader. If the lead is lost, it gets SIGTERM, and \
+SIGKILL before the lease ends, so that no other host runs it at the same time. When the command \
+exits by itself, another host can lead.
 
-That guarantee does not hold while the whole machine is paused, for example for a snapshot. So the
-command gets a fencing token as SEAFOAM_TERM, which is higher than that of every earlier leader. Send
-it with each write, and let the store reject a token that is lower than one it has seen.
+That guarantee does not hold while the whole machine is paused, for example for a snapshot. So the \
+command gets a fencing token as SEAFOAM_TERM, which is higher than that of every earlier leader. \
+Send it with each write, and let the store reject a token that is lower than one it has seen.
 
-Without --job, all commands and applications compete for the one lead of the cluster. Each member on a
-host needs its own name and port, including the command if it is a member itself.
+Without --job, all commands and applications compete for the one lead of the cluster. Each member \
+on a host needs its own name and port, including the command if it is a member itself.
 
-SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2 are passed on, and the lease is renewed until the
-command has exited. Under systemd, set KillMode=mixed, or the command gets SIGTERM twice. A lead that
-ends early, by `seafoam resign` or a lost quorum, leaves no time for SIGTERM.
+SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2 are passed on, and the lease is renewed \
+until the command has exited. Under systemd, set KillMode=mixed, or the command gets SIGTERM \
+twice. A lead that ends early, by `seafoam resign` or a lost quorum, leaves no time for SIGTERM.
 
-A guard process kills the command if the member is killed or stopped. It cannot kill processes of other
-users, so do not change the user inside the command. Except on Linux, it does not find processes that
-have left the command's process group.
+A guard process kills the command if the member is killed or stopped. It cannot kill processes of \
+other users, so do not change the user inside the command. Except on Linux, it does not find \
+processes that have left the command's process group.
 
 Exit codes: that of the command, 128 plus the number of the signal that killed it, or
   2    wrong usage or configuration
@@ -78,8 +81,8 @@ Exit codes: that of the command, 128 plus the number of the signal that killed i
 
 /// Shown below the help of `work`.
 pub const WORK: &str = "\
-Members respond at slightly different times, so a key that moves can appear with two workers or with
-none. Run the command again before you act on it.
+Members respond at slightly different times, so a key that moves can appear with two workers or \
+with none. Run the command again before you act on it.
 
 Reasons in JSON why there is no worker:
   no_leader   the cluster has no leader
@@ -96,27 +99,27 @@ The exit code is 1 if a key or job has no known worker, or if there is no work."
 
 /// Shown below the help of `voters`.
 pub const VOTERS: &str = "\
-Any member accepts a change and forwards it to the leader. All voters need a state_dir, and a new one
-must already run, with the current list. Nobody leads for one lease after each addition or removal.
-The command retries while an earlier change is incomplete, and reports progress on standard error.
-A removed voter can be stopped when the command has succeeded.
+Any member accepts a change and forwards it to the leader. All voters need a state_dir, and a new \
+one must already run, with the current list. Nobody leads for one lease after each addition or \
+removal. The command retries while an earlier change is incomplete, and reports progress on \
+standard error. A removed voter can be stopped when the command has succeeded.
 
 Exit codes: 0 done, 1 no such voter or not complete in time, 2 rejected, 3 no node responds";
 
 /// Shown below the help of `status`.
 pub const STATUS: &str = "\
-With voters, the result is ok only if all of them can vote and all members have the same voter list.
-After the restart of a voter, wait for ok before you restart the next one.
+With voters, the result is ok only if all of them can vote and all members have the same voter \
+list. After the restart of a voter, wait for ok before you restart the next one.
 
 Exit codes: 0 ok, 1 a warning or a problem, 2 wrong usage, 3 no node responds";
 
 /// Shown below the help of `doctor`.
 pub const DOCTOR: &str = "\
-If a node runs here and has an endpoint, the checks use its settings, and it sends the pings from its
-own port. Otherwise give the configuration of the node: the same options, environment or file (--help
-lists them). A member named doctor-... then joins for some seconds, which the others see.
+If a node runs here and has an endpoint, the checks use its settings, and it sends the pings from \
+its own port. Otherwise give the configuration of the node: the same options, environment or file \
+(--help lists them). A member named doctor-... then joins for some seconds, which the others see.
 
-If a running node has counted dropped packets or failed lookups, the doctor watches these counters
+If a running node has counted dropped packets or failed lookups, the doctor watches these counters \
 for up to 12 s. Only a counter that still rises is a problem.
 
 Exit codes: 0 no problem, 1 at least one, 2 wrong usage";
@@ -168,5 +171,21 @@ impl Manual {
         clap_mangen::Man::new(page).render(&mut text)?;
         write(&text)?;
         Ok(0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_paragraph_of_the_help_has_its_own_line_breaks() {
+        let program = CommandLine::command();
+        for help in program.get_subcommands().filter_map(clap::Command::get_after_help) {
+            for paragraph in help.to_string().split("\n\n") {
+                let is_table_row = |line: &str| line.starts_with("  ");
+                assert!(paragraph.lines().skip(1).all(is_table_row), "{paragraph}");
+            }
+        }
     }
 }

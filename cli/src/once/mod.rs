@@ -31,32 +31,33 @@ const UNDECIDED: u8 = 124;
 
 /// Shown below the help.
 pub const HELP: &str = "\
-The command runs at most once for each NAME: if it fails, or its host crashes, no other host repeats
-it. Put the date into the name, as in nightly-$(date +%F).
+The command runs at most once for each NAME: if it fails, or its host crashes, no other host \
+retries it. Put the date into the name, as in nightly-$(date +%F).
 
-With --task, NAME has no date, and the command runs once for each minute in which hosts call it.
-It gets SEAFOAM_TOKEN for fencing, and SEAFOAM_ATTEMPT. If its lease is not renewed, it gets
-SIGTERM, and SIGKILL before another host can start. --task always starts a member, so it needs
-the configuration of the cluster.
+With --task, NAME has no date, and the command runs once for each minute in which hosts call it. \
+It gets SEAFOAM_TOKEN for fencing, and SEAFOAM_ATTEMPT. If its lease is not renewed, it gets \
+SIGTERM, and SIGKILL before another host can start. --task always starts a member, so it needs the \
+configuration of the cluster.
 
-The node at --admin claims the name, or else a node of the configured cluster at the default address.
-If there is none, this command starts a member; --help lists an option for each configuration key.
+The node at --admin claims the name, or else a node of the configured cluster at the default \
+address. If there is none, this command starts a member; --help lists an option for each \
+configuration key.
 
-That member stores claims in state_dir, by default ~/.local/state/seafoam. Give each host one folder
-for all users and its agent, or a voter forgets votes. Across hosts, voters or another member must
-keep running. If the hosts themselves are the voters, a majority of them must run this command
-within --timeout. Further calls on a host join on free ports, which a firewall must allow.
+That member stores claims in state_dir, by default ~/.local/state/seafoam. Give each host one \
+directory for all users and its agent, or a voter forgets votes. Across hosts, voters or another \
+member must keep running. If the hosts themselves are the voters, a majority of them must run this \
+command within --timeout. Further calls on a host join on free ports, which a firewall must allow.
 
-Without any configuration, the command runs once for this user on this machine. If the node at the
-default address listens beyond loopback, the name must also be free in its cluster, so the command
-runs on one of its hosts. Later calls then fail while that node is down. To ignore the node, give
+Without any configuration, the command runs once for this user on this machine. If the node at the \
+default address listens beyond loopback, the name must also be free in its cluster, so the command \
+runs on one of its hosts. Later calls then fail while that node is down. To ignore the node, give \
 --cluster-name a name of your own.
 
-Exit codes: that of the command, 128 and the number of the signal that ended it, or
+Exit codes: that of the command, 128 plus the number of the signal that ended it, or
   0    another caller has claimed the name
   2    wrong usage or configuration
   124  the claim was not decided in time (--timeout); the command did not run here
-  125  the member failed or refused; the command did not run here
+  125  the member failed or rejected the claim; the command did not run here
   126  the command cannot be run
   127  the command was not found; this is checked before the name is claimed";
 
@@ -75,7 +76,7 @@ pub struct Once {
     #[arg(long, value_name = "SECONDS", default_value = "60", value_parser = seconds)]
     timeout: Duration,
 
-    /// If this command is a lighthouse: maximum time for which it stays for those that are late
+    /// If this command is a voter: maximum time for which it waits for hosts that start later
     #[arg(long, value_name = "SECONDS", default_value = "60", value_parser = seconds)]
     linger: Duration,
 
