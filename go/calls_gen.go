@@ -154,7 +154,7 @@ func (c *Cluster) TransferLeadership(ctx context.Context, node string) error {
 // This lets several libraries of an application each have their own tags.
 //
 // Errors: ErrInvalidConfig if the tag is not accepted, or if all tags together are too long (see
-// [Cluster.SetTags]); ErrClosed. The tags are unchanged.
+// [Cluster.SetTags]); ErrClosed. On failure, the tags are unchanged.
 func (c *Cluster) SetTag(name string, value string) error {
 	nameText, err := terminated("name", name)
 	if err != nil {
@@ -188,7 +188,7 @@ func (c *Cluster) RemoveTag(name string) error {
 // takes 6 more than its length, and a third more if it is not UTF-8, so the longest leaves 127
 // bytes for tags. Nodes of version 0.1.0 pass metadata on, and show it as a tag with the name "=".
 //
-// Errors: ErrPayloadTooLarge, ErrClosed. The metadata is unchanged.
+// Errors: ErrPayloadTooLarge, ErrClosed. On failure, the metadata is unchanged.
 func (c *Cluster) SetMeta(payload []byte) error {
 	return c.call(seafoamClusterSetMeta, uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)))
 }

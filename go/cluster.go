@@ -65,7 +65,7 @@ type Cluster struct {
 // does not depend on ctx afterwards.
 //
 // Errors: ErrInvalidConfig, ErrKeyRequired, ErrAddressInUse, ErrInvalidAddress; ErrResolveFailed if
-// advertise_address cannot be resolved; the context's error. Nothing is left running.
+// advertise_address cannot be resolved; the context's error. On failure, nothing is left running.
 func Start(ctx context.Context, options ...Option) (*Cluster, error) {
 	return start(ctx, options, false)
 }

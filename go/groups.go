@@ -324,9 +324,10 @@ func (g *Group) Share(keys []string, weight uint8) error {
 // Linux machine.
 //
 // A WorkEvent reports changes. Other members get the removed keys when this application confirms
-// with [Group.Reply] that it has stopped working on them. A member that is lost loses its keys
-// after 7 s (with the default leader_lease_millis). Send the result of [Group.Token] with each
-// write, so that the store can reject late writes.
+// with [Group.Reply] that it has stopped working on them. The keys of a member that is lost move
+// within one lease (leader_lease_millis) with an arbiter. With voters and the default lease, they
+// move after 7 s, or 10 s if that member also led the cluster. Send the result of [Group.Token]
+// with each write, so that the store can reject late writes.
 //
 // A new list replaces the earlier one. An empty one ends the work of this application. When the
 // application leaves, a last event removes all of its keys, and they move when it has replied.
@@ -334,8 +335,10 @@ func (g *Group) Share(keys []string, weight uint8) error {
 //
 // Note: [Group.Serve] confirms when its function Work has returned.
 //
-// Errors: ErrNotAvailable if no node can lead, or if each datacenter has a leader of its own;
-// ErrConflict if this application has called [Group.Share] in the group; those of [Group.Share].
+// Errors: ErrNotValid if this node listens on loopback without an arbiter or voters, but has a seed
+// on another machine; ErrNotAvailable if no node can lead for another reason, or if each datacenter
+// has a leader of its own; ErrConflict if this application has called [Group.Share] in the group;
+// those of [Group.Share].
 func (g *Group) ShareExclusively(keys []string, weight uint8) error {
 	g.work.addGroup(g)
 	return g.shareWith(seafoamGroupShareExclusively, keys, weight)

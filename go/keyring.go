@@ -65,7 +65,7 @@ func (k Keyring) List() ([]KeyInfo, error) {
 // Installing a key again is not an error.
 //
 // Errors: ErrBadKey if the key is malformed, another key has its id, the keyring is full, or the
-// cluster was started without keys; ErrClosed. The keyring is unchanged.
+// cluster was started without keys; ErrClosed. On failure, the keyring is unchanged.
 func (k Keyring) Install(key string) (string, error) {
 	var id uintptr
 	err := k.cluster.callWithText(seafoamClusterKeyringInstall, "key", key, uintptr(unsafe.Pointer(&id)))
@@ -95,7 +95,7 @@ func (k Keyring) Retire(keyID string) error {
 // Reload replaces all keys with those in keys_file, and returns them.
 //
 // Errors: ErrInvalidConfig if keys_file is not set or cannot be read; ErrBadKey for a malformed
-// key; ErrKeyRequired if the file has no key; ErrClosed. The keyring is unchanged.
+// key; ErrKeyRequired if the file has no key; ErrClosed. On failure, the keyring is unchanged.
 func (k Keyring) Reload() ([]KeyInfo, error) {
 	return k.keys(seafoamClusterKeyringReload)
 }

@@ -23,7 +23,7 @@ import (
 // Note: Broadcast copies the payload.
 //
 // Errors: ErrPayloadTooLarge if the payload exceeds max_broadcast_bytes (256 by default, 1024 at
-// most); ErrBusy if the queue is full; ErrClosed. Nothing was sent.
+// most); ErrBusy if the queue is full; ErrClosed. On failure, nothing was sent.
 func (c *Cluster) Broadcast(payload []byte) (label string, err error) {
 	var made uintptr
 	err = c.call(seafoamClusterBroadcast, uintptr(unsafe.Pointer(unsafe.SliceData(payload))), uintptr(len(payload)),
@@ -60,7 +60,7 @@ func (r *Receipt) IsComplete() bool { return len(r.Missing) == 0 }
 // negative timeout gives ErrInvalidConfig.
 //
 // Errors: ErrPayloadTooLarge if the payload exceeds max_broadcast_bytes; ErrBusy if the queue is
-// full or 64 receipts are pending; ErrClosed, the context's error. Nothing was sent.
+// full or 64 receipts are pending; ErrClosed, the context's error. On failure, nothing was sent.
 func (c *Cluster) BroadcastWithReceipt(ctx context.Context, payload []byte, timeout time.Duration) (*Receipt, error) {
 	if timeout < 0 {
 		return nil, badArgument("timeout", fmt.Sprintf("= %v is negative", timeout))
@@ -117,7 +117,8 @@ func (p *pairs) unpin() { p.pinner.Unpin() }
 // Members receive a NodeEvent. Tags can take up to 512 bytes in the form "k=v,k=v". A name must not
 // be empty or contain "=" or a comma. A value must not contain a comma.
 //
-// Errors: ErrInvalidConfig if the tags are not accepted; ErrClosed. The tags are unchanged.
+// Errors: ErrInvalidConfig if the tags are not accepted; ErrClosed. On failure, the tags are
+// unchanged.
 func (c *Cluster) SetTags(tags map[string]string) error {
 	pairs, err := newPairs(tags)
 	if err != nil {

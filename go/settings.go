@@ -155,7 +155,7 @@ func (c *Cluster) Get(key string) (string, error) {
 // Set changes a configuration key that is not fixed at start.
 //
 // Errors: ErrInvalidConfig if the key is unknown or fixed at start, or if the value is not
-// accepted; ErrClosed. The configuration is unchanged.
+// accepted; ErrClosed. On failure, the configuration is unchanged.
 func (c *Cluster) Set(key, value string) error {
 	text, err := terminated("value", value)
 	if err != nil {

@@ -1304,7 +1304,7 @@ void seafoam_config_free(seafoam_config *config);
  *
  * Errors: `SEAFOAM_INVALID_CONFIG`, `SEAFOAM_KEY_REQUIRED`, `SEAFOAM_ADDRESS_IN_USE`,
  * `SEAFOAM_INVALID_ADDRESS`; `SEAFOAM_RESOLVE_FAILED` if `advertise_address` cannot be resolved.
- * Nothing is left running.
+ * On failure, nothing is left running.
  */
 seafoam_code seafoam_cluster_start(const seafoam_config *config,
                                    seafoam_cluster **cluster,
@@ -1905,7 +1905,7 @@ seafoam_code seafoam_cluster_why(const seafoam_cluster *cluster,
  *
  * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes` (256 by
  * default, 1024 at most); `SEAFOAM_BUSY` if the queue is full; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
- * Nothing was sent.
+ * On failure, nothing was sent.
  */
 seafoam_code seafoam_cluster_broadcast(const seafoam_cluster *cluster,
                                        const void *bytes,
@@ -1964,7 +1964,7 @@ seafoam_code seafoam_cluster_send(const seafoam_cluster *cluster,
  * Threads: any.
  *
  * Errors: `SEAFOAM_INVALID_CONFIG` if the tags are not accepted; `SEAFOAM_CLOSED`,
- * `SEAFOAM_FORKED`. The tags are unchanged.
+ * `SEAFOAM_FORKED`. On failure, the tags are unchanged.
  */
 seafoam_code seafoam_cluster_set_tags(const seafoam_cluster *cluster,
                                       const char *const *names,
@@ -1981,8 +1981,8 @@ seafoam_code seafoam_cluster_set_tags(const seafoam_cluster *cluster,
  * Threads: any.
  *
  * Errors: `SEAFOAM_INVALID_CONFIG` if the tag is not accepted, or if all tags together are too
- * long (see `seafoam_cluster_set_tags`); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The tags are
- * unchanged.
+ * long (see `seafoam_cluster_set_tags`); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure, the tags
+ * are unchanged.
  */
 seafoam_code seafoam_cluster_set_tag(const seafoam_cluster *cluster,
                                      const char *name,
@@ -2015,8 +2015,8 @@ seafoam_code seafoam_cluster_remove_tag(const seafoam_cluster *cluster,
  * Ownership: the bytes are copied.
  * Threads: any.
  *
- * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The metadata is
- * unchanged.
+ * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure, the
+ * metadata is unchanged.
  */
 seafoam_code seafoam_cluster_set_meta(const seafoam_cluster *cluster,
                                       const void *bytes,
@@ -2082,8 +2082,8 @@ seafoam_code seafoam_cluster_owners(const seafoam_cluster *cluster,
  * Threads: any.
  *
  * Errors: `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes`; `SEAFOAM_BUSY`
- * if the queue is full or 64 receipts are pending; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. Nothing was
- * sent.
+ * if the queue is full or 64 receipts are pending; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure,
+ * nothing was sent.
  */
 seafoam_code seafoam_cluster_broadcast_with_receipt(const seafoam_cluster *cluster,
                                                     const void *bytes,
@@ -2175,7 +2175,7 @@ seafoam_code seafoam_cluster_get(const seafoam_cluster *cluster,
  * Threads: any.
  *
  * Errors: `SEAFOAM_INVALID_CONFIG` if the key is unknown or fixed at start, or if the value is not
- * accepted; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The configuration is unchanged.
+ * accepted; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure, the configuration is unchanged.
  */
 seafoam_code seafoam_cluster_set(const seafoam_cluster *cluster,
                                  const char *key,
@@ -2661,9 +2661,10 @@ seafoam_code seafoam_group_share(const seafoam_group *group,
  * Linux machine.
  *
  * A `SEAFOAM_EVENT_WORK` event reports changes. Other members get the removed keys when this
- * application confirms with `seafoam_group_reply` that it has stopped working on them. A member
- * that is lost loses its keys after 7 s (with the default `leader_lease_millis`). Send the result
- * of `seafoam_group_token` with each write, so that the store can reject late writes.
+ * application confirms with `seafoam_group_reply` that it has stopped working on them. The keys of
+ * a member that is lost move within one lease (`leader_lease_millis`) with an arbiter. With voters
+ * and the default lease, they move after 7 s, or 10 s if that member also led the cluster. Send
+ * the result of `seafoam_group_token` with each write, so that the store can reject late writes.
  *
  * A new list replaces the earlier one. An empty one ends the work of this application. When the
  * application leaves, a last event removes all of its keys, and they move when it has replied.
@@ -2672,9 +2673,10 @@ seafoam_code seafoam_group_share(const seafoam_group *group,
  * Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
  * Threads: any.
  *
- * Errors: `SEAFOAM_NOT_AVAILABLE` if no node can lead, or if each datacenter has a leader of its
- * own; `SEAFOAM_CONFLICT` if this application has called `seafoam_group_share` in the group; those
- * of `seafoam_group_share`.
+ * Errors: `SEAFOAM_NOT_VALID` if this node listens on loopback without an arbiter or voters, but
+ * has a seed on another machine; `SEAFOAM_NOT_AVAILABLE` if no node can lead for another reason,
+ * or if each datacenter has a leader of its own; `SEAFOAM_CONFLICT` if this application has called
+ * `seafoam_group_share` in the group; those of `seafoam_group_share`.
  */
 seafoam_code seafoam_group_share_exclusively(const seafoam_group *group,
                                              const char *const *keys,
@@ -2782,8 +2784,8 @@ seafoam_code seafoam_cluster_keyring_list(const seafoam_cluster *cluster,
  * Threads: any.
  *
  * Errors: `SEAFOAM_BAD_KEY` if the key is malformed, another key has its id, the keyring is full,
- * or the cluster was started without keys; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The keyring is
- * unchanged.
+ * or the cluster was started without keys; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure, the
+ * keyring is unchanged.
  */
 seafoam_code seafoam_cluster_keyring_install(const seafoam_cluster *cluster,
                                              const char *key,
@@ -2826,7 +2828,7 @@ seafoam_code seafoam_cluster_keyring_retire(const seafoam_cluster *cluster,
  *
  * Errors: `SEAFOAM_INVALID_CONFIG` if `keys_file` is not set or cannot be read; `SEAFOAM_BAD_KEY`
  * for a malformed key; `SEAFOAM_KEY_REQUIRED` if the file has no key; `SEAFOAM_CLOSED`,
- * `SEAFOAM_FORKED`. The keyring is unchanged.
+ * `SEAFOAM_FORKED`. On failure, the keyring is unchanged.
  */
 seafoam_code seafoam_cluster_keyring_reload(const seafoam_cluster *cluster,
                                             seafoam_keys **keys,

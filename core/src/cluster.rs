@@ -506,7 +506,7 @@ impl Cluster {
     ///
     /// # Errors
     /// `payload_too_large` if the payload exceeds `max_broadcast_bytes` (256 by default, 1024 at
-    /// most); `busy` if the queue is full; `closed`, `forked`. Nothing was sent.
+    /// most); `busy` if the queue is full; `closed`, `forked`. On failure, nothing was sent.
     pub fn broadcast(&self, bytes: &[u8]) -> Result<String> {
         self.shared.broadcast(bytes)
     }
@@ -520,7 +520,7 @@ impl Cluster {
     ///
     /// # Errors
     /// `payload_too_large` if the payload exceeds `max_broadcast_bytes`; `busy` if the queue is
-    /// full or 64 receipts are pending; `closed`, `forked`. Nothing was sent.
+    /// full or 64 receipts are pending; `closed`, `forked`. On failure, nothing was sent.
     pub fn broadcast_with_receipt(&self, bytes: &[u8], timeout: Duration) -> Pending<Receipt> {
         self.shared.broadcast_with_receipt(bytes, timeout)
     }
@@ -572,7 +572,8 @@ impl Cluster {
     /// a comma.
     ///
     /// # Errors
-    /// `invalid_config` if the tags are not accepted; `closed`, `forked`. The tags are unchanged.
+    /// `invalid_config` if the tags are not accepted; `closed`, `forked`. On failure, the tags are
+    /// unchanged.
     pub fn set_tags(&self, tags: &BTreeMap<String, String>) -> Result<()> {
         self.shared.check()?;
         // A program may pass the tags of a `Node` back. Their entry with the metadata is no tag.
@@ -587,7 +588,7 @@ impl Cluster {
     ///
     /// # Errors
     /// `invalid_config` if the tag is not accepted, or if all tags together are too long (see
-    /// [`set_tags`](Self::set_tags)); `closed`, `forked`. The tags are unchanged.
+    /// [`set_tags`](Self::set_tags)); `closed`, `forked`. On failure, the tags are unchanged.
     pub fn set_tag(&self, name: &str, value: &str) -> Result<()> {
         self.shared.change_tags([(name, Some(value))]).map(drop)
     }
@@ -612,7 +613,7 @@ impl Cluster {
     /// with the name `=`.
     ///
     /// # Errors
-    /// `payload_too_large`, `closed`, `forked`. The metadata is unchanged.
+    /// `payload_too_large`, `closed`, `forked`. On failure, the metadata is unchanged.
     pub fn set_meta(&self, bytes: &[u8]) -> Result<()> {
         self.shared.set_meta(bytes)
     }
@@ -693,7 +694,7 @@ impl Cluster {
     ///
     /// # Errors
     /// `invalid_config` if the key is unknown or fixed at start, or if the value is not accepted;
-    /// `closed`, `forked`. The configuration is unchanged.
+    /// `closed`, `forked`. On failure, the configuration is unchanged.
     pub fn set(&self, key: &str, value: &str) -> Result<()> {
         self.shared.set(key, value)
     }

@@ -78,7 +78,7 @@ impl Keyring {
     ///
     /// # Errors
     /// `bad_key` if the key is malformed, another key has its id, the keyring is full, or the
-    /// cluster was started without keys; `closed`, `forked`. The keyring is unchanged.
+    /// cluster was started without keys; `closed`, `forked`. On failure, the keyring is unchanged.
     pub fn install(&self, key: &str) -> Result<String> {
         let key = Key::parse(key)?;
         let id = key.id();
@@ -112,7 +112,8 @@ impl Keyring {
     ///
     /// # Errors
     /// `invalid_config` if `keys_file` is not set or cannot be read; `bad_key` for a malformed key;
-    /// `key_required` if the file has no key; `closed`, `forked`. The keyring is unchanged.
+    /// `key_required` if the file has no key; `closed`, `forked`. On failure, the keyring is
+    /// unchanged.
     pub fn reload(&self) -> Result<Vec<KeyInfo>> {
         let Some(path) = self.cluster.settings()?.keys_file else {
             return Err(Error::new(

@@ -50,7 +50,7 @@ impl Cluster {
     ///
     /// # Errors
     /// `invalid_config`, `key_required`, `address_in_use`, `invalid_address`; `resolve_failed` if
-    /// `advertise_address` cannot be resolved. Nothing is left running.
+    /// `advertise_address` cannot be resolved. On failure, nothing is left running.
     pub fn start(config: Config) -> Pending<Self> {
         Self::prepare(config).start()
     }

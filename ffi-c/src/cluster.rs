@@ -94,7 +94,7 @@ impl seafoam_cluster {
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG`, `SEAFOAM_KEY_REQUIRED`, `SEAFOAM_ADDRESS_IN_USE`,
 /// `SEAFOAM_INVALID_ADDRESS`; `SEAFOAM_RESOLVE_FAILED` if `advertise_address` cannot be resolved.
-/// Nothing is left running.
+/// On failure, nothing is left running.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_start(
     config: *const seafoam_config,

@@ -555,9 +555,10 @@ pub unsafe extern "C" fn seafoam_group_share(
 /// Linux machine.
 ///
 /// A `SEAFOAM_EVENT_WORK` event reports changes. Other members get the removed keys when this
-/// application confirms with `seafoam_group_reply` that it has stopped working on them. A member
-/// that is lost loses its keys after 7 s (with the default `leader_lease_millis`). Send the result
-/// of `seafoam_group_token` with each write, so that the store can reject late writes.
+/// application confirms with `seafoam_group_reply` that it has stopped working on them. The keys of
+/// a member that is lost move within one lease (`leader_lease_millis`) with an arbiter. With voters
+/// and the default lease, they move after 7 s, or 10 s if that member also led the cluster. Send
+/// the result of `seafoam_group_token` with each write, so that the store can reject late writes.
 ///
 /// A new list replaces the earlier one. An empty one ends the work of this application. When the
 /// application leaves, a last event removes all of its keys, and they move when it has replied.
@@ -566,9 +567,10 @@ pub unsafe extern "C" fn seafoam_group_share(
 /// Ownership: the `count` strings in `keys` are copied. `keys` can be NULL if `count` is 0.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_NOT_AVAILABLE` if no node can lead, or if each datacenter has a leader of its
-/// own; `SEAFOAM_CONFLICT` if this application has called `seafoam_group_share` in the group; those
-/// of `seafoam_group_share`.
+/// Errors: `SEAFOAM_NOT_VALID` if this node listens on loopback without an arbiter or voters, but
+/// has a seed on another machine; `SEAFOAM_NOT_AVAILABLE` if no node can lead for another reason,
+/// or if each datacenter has a leader of its own; `SEAFOAM_CONFLICT` if this application has called
+/// `seafoam_group_share` in the group; those of `seafoam_group_share`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_share_exclusively(
     group: *const seafoam_group,

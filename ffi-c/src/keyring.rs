@@ -99,8 +99,8 @@ pub unsafe extern "C" fn seafoam_cluster_keyring_list(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_BAD_KEY` if the key is malformed, another key has its id, the keyring is full,
-/// or the cluster was started without keys; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The keyring is
-/// unchanged.
+/// or the cluster was started without keys; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure, the
+/// keyring is unchanged.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_keyring_install(
     cluster: *const seafoam_cluster,
@@ -166,7 +166,7 @@ pub unsafe extern "C" fn seafoam_cluster_keyring_retire(
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` if `keys_file` is not set or cannot be read; `SEAFOAM_BAD_KEY`
 /// for a malformed key; `SEAFOAM_KEY_REQUIRED` if the file has no key; `SEAFOAM_CLOSED`,
-/// `SEAFOAM_FORKED`. The keyring is unchanged.
+/// `SEAFOAM_FORKED`. On failure, the keyring is unchanged.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_keyring_reload(
     cluster: *const seafoam_cluster,

@@ -25,7 +25,7 @@ use crate::node::{seafoam_node, seafoam_nodes};
 ///
 /// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes` (256 by
 /// default, 1024 at most); `SEAFOAM_BUSY` if the queue is full; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
-/// Nothing was sent.
+/// On failure, nothing was sent.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_broadcast(
     cluster: *const seafoam_cluster,
@@ -113,7 +113,7 @@ pub unsafe extern "C" fn seafoam_cluster_send(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` if the tags are not accepted; `SEAFOAM_CLOSED`,
-/// `SEAFOAM_FORKED`. The tags are unchanged.
+/// `SEAFOAM_FORKED`. On failure, the tags are unchanged.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_set_tags(
     cluster: *const seafoam_cluster,
@@ -136,8 +136,8 @@ pub unsafe extern "C" fn seafoam_cluster_set_tags(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` if the tag is not accepted, or if all tags together are too
-/// long (see `seafoam_cluster_set_tags`); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The tags are
-/// unchanged.
+/// long (see `seafoam_cluster_set_tags`); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure, the tags
+/// are unchanged.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_set_tag(
     cluster: *const seafoam_cluster,
@@ -182,8 +182,8 @@ pub unsafe extern "C" fn seafoam_cluster_remove_tag(
 /// Ownership: the bytes are copied.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The metadata is
-/// unchanged.
+/// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure, the
+/// metadata is unchanged.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_set_meta(
     cluster: *const seafoam_cluster,

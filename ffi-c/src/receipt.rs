@@ -43,8 +43,8 @@ impl seafoam_receipt {
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_PAYLOAD_TOO_LARGE` if the payload exceeds `max_broadcast_bytes`; `SEAFOAM_BUSY`
-/// if the queue is full or 64 receipts are pending; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. Nothing was
-/// sent.
+/// if the queue is full or 64 receipts are pending; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure,
+/// nothing was sent.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_broadcast_with_receipt(
     cluster: *const seafoam_cluster,

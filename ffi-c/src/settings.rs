@@ -41,7 +41,7 @@ pub unsafe extern "C" fn seafoam_cluster_get(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_INVALID_CONFIG` if the key is unknown or fixed at start, or if the value is not
-/// accepted; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. The configuration is unchanged.
+/// accepted; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. On failure, the configuration is unchanged.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_set(
     cluster: *const seafoam_cluster,

@@ -44,7 +44,7 @@ public:
   /// for other members.
   ///
   /// Throws `invalid_config`, `key_required`, `address_in_use`, `invalid_address`; `resolve_failed`
-  /// if `advertise_address` cannot be resolved. Nothing is left running.
+  /// if `advertise_address` cannot be resolved. On failure, nothing is left running.
   static Cluster start(const Config& config) { return Cluster(config); }
 
   /// Starts a node, as the constructor does. Returns `nullopt` and sets `error` instead of
@@ -257,7 +257,7 @@ public:
   /// This lets several libraries of an application each have their own tags.
   ///
   /// Throws `invalid_config` if the tag is not accepted, or if all tags together are too long (see
-  /// `set_tags`). The tags are unchanged.
+  /// `set_tags`). On failure, the tags are unchanged.
   void set_tag(std::string_view name, std::string_view value) const {
     const detail::Text name_text("name", name);
     const detail::Text value_text("value", value);
@@ -283,7 +283,7 @@ public:
   /// leaves 127 bytes for tags. Nodes of version 0.1.0 pass metadata on, and show it as a tag with
   /// the name `=`.
   ///
-  /// Throws `payload_too_large`. The metadata is unchanged.
+  /// Throws `payload_too_large`. On failure, the metadata is unchanged.
   void set_meta(std::string_view bytes) const {
     detail::must(seafoam_cluster_set_meta, raw(), payload(bytes.data()), bytes.size());
   }
@@ -387,7 +387,7 @@ public:
   /// frequent payloads, use `send` or `group`.
   ///
   /// Throws `payload_too_large` if the payload exceeds `max_broadcast_bytes` (256 by default, 1024
-  /// at most); `busy` if the queue is full. Nothing was sent.
+  /// at most); `busy` if the queue is full. On failure, nothing was sent.
   std::string broadcast(std::string_view bytes) const {
     return broadcast(bytes.data(), bytes.size());
   }
@@ -411,7 +411,7 @@ public:
   /// error, and the member may have received the broadcast nevertheless.
   ///
   /// Throws `payload_too_large` if the payload exceeds `max_broadcast_bytes`; `busy` if the queue
-  /// is full or 64 receipts are pending. Nothing was sent.
+  /// is full or 64 receipts are pending. On failure, nothing was sent.
   Receipt broadcast_with_receipt(std::string_view bytes, Millis timeout) const {
     using OwnedReceipt = detail::Handle<seafoam_receipt, seafoam_receipt_free>;
     const auto receipt =
@@ -643,7 +643,7 @@ public:
   /// Changes a configuration key that is not fixed at start.
   ///
   /// Throws `invalid_config` if the key is unknown or fixed at start, or if the value is not
-  /// accepted. The configuration is unchanged.
+  /// accepted. On failure, the configuration is unchanged.
   void set(std::string_view key, std::string_view value) const {
     const detail::Text key_text("key", key), value_text("value", value);
     detail::must(seafoam_cluster_set, raw(), key_text.c_str(), value_text.c_str());
@@ -653,7 +653,7 @@ public:
   /// Members receive a `node` event. Tags can take up to 512 bytes in the form `k=v,k=v`. A name
   /// must not be empty or contain `=` or a comma. A value must not contain a comma.
   ///
-  /// Throws `invalid_config` if the tags are not accepted. The tags are unchanged.
+  /// Throws `invalid_config` if the tags are not accepted. On failure, the tags are unchanged.
   void set_tags(const Tags& tags) const {
     const detail::TagArrays pairs(tags);
     detail::must(seafoam_cluster_set_tags, raw(), pairs.names(), pairs.values(), pairs.size());

@@ -369,16 +369,19 @@ public:
   /// Linux machine.
   ///
   /// A `work` event reports changes. Other members get the removed keys when this application
-  /// confirms with `reply` that it has stopped working on them. A member that is lost loses its
-  /// keys after 7 s (with the default `leader_lease_millis`). Send the result of `token` with each
-  /// write, so that the store can reject late writes.
+  /// confirms with `reply` that it has stopped working on them. The keys of a member that is lost
+  /// move within one lease (`leader_lease_millis`) with an arbiter. With voters and the default
+  /// lease, they move after 7 s, or 10 s if that member also led the cluster. Send the result of
+  /// `token` with each write, so that the store can reject late writes.
   ///
   /// A new list replaces the earlier one. An empty one ends the work of this application. When the
   /// application leaves, a last event removes all of its keys, and they move when it has replied.
   /// Release the group only after the work has stopped.
   ///
-  /// Throws `not_available` if no node can lead, or if each datacenter has a leader of its own;
-  /// `conflict` if this application has called `share` in the group; those of `share`.
+  /// Throws `not_valid` if this node listens on loopback without an arbiter or voters, but has a
+  /// seed on another machine; `not_available` if no node can lead for another reason, or if each
+  /// datacenter has a leader of its own; `conflict` if this application has called `share` in the
+  /// group; those of `share`.
   void share_exclusively(const std::vector<std::string>& keys, std::uint8_t weight = 1) const {
     share_with(seafoam_group_share_exclusively, keys, weight);
   }

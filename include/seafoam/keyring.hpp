@@ -80,7 +80,7 @@ public:
   /// again is not an error.
   ///
   /// Throws `bad_key` if the key is malformed, another key has its id, the keyring is full, or the
-  /// cluster was started without keys. The keyring is unchanged.
+  /// cluster was started without keys. On failure, the keyring is unchanged.
   std::string install(std::string_view key) const {
     const detail::Text text("key", key);
     return detail::obtain<detail::OwnedText>(seafoam_cluster_keyring_install, cluster_,
@@ -110,7 +110,7 @@ public:
   /// Replaces all keys with those in `keys_file`, and returns them.
   ///
   /// Throws `invalid_config` if `keys_file` is not set or cannot be read; `bad_key` for a malformed
-  /// key; `key_required` if the file has no key. The keyring is unchanged.
+  /// key; `key_required` if the file has no key. On failure, the keyring is unchanged.
   std::vector<KeyInfo> reload() const {
     return detail::key_infos(
         detail::obtain<detail::OwnedKeys>(seafoam_cluster_keyring_reload, cluster_).get());

@@ -142,7 +142,7 @@ export declare class Cluster {
    * ```
    *
    * @throws {SeafoamError} `invalid_config`, `key_required`, `address_in_use`, `invalid_address`;
-   * `resolve_failed` if `advertiseAddress` cannot be resolved. Nothing is left running.
+   * `resolve_failed` if `advertiseAddress` cannot be resolved. On failure, nothing is left running.
    */
   static start(config?: StartConfig, options?: WaitOptions): Promise<Cluster>
 
@@ -321,7 +321,7 @@ export declare class Cluster {
    * This lets several libraries of an application each have their own tags.
    *
    * @throws {SeafoamError} `invalid_config` if the tag is not accepted, or if all tags together are
-   * too long (see `setTags`). The tags are unchanged.
+   * too long (see `setTags`). On failure, the tags are unchanged.
    */
   setTag(name: string, value: string): void
 
@@ -344,7 +344,7 @@ export declare class Cluster {
    * leaves 127 bytes for tags. Nodes of version 0.1.0 pass metadata on, and show it as a tag with
    * the name `=`.
    *
-   * @throws {SeafoamError} `payload_too_large`. The metadata is unchanged.
+   * @throws {SeafoamError} `payload_too_large`. On failure, the metadata is unchanged.
    */
   setMeta(payload: Uint8Array | string): void
 
@@ -425,7 +425,7 @@ export declare class Cluster {
    * Note: Text is sent as UTF-8.
    *
    * @throws {SeafoamError} `payload_too_large` if the payload exceeds `maxBroadcastBytes` (256 by
-   * default, 1024 at most); `busy` if the queue is full. Nothing was sent.
+   * default, 1024 at most); `busy` if the queue is full. On failure, nothing was sent.
    */
   broadcast(payload: Uint8Array | string): string
   /**
@@ -439,7 +439,7 @@ export declare class Cluster {
    * Note: A signal ends the wait, but not the broadcast.
    *
    * @throws {SeafoamError} `payload_too_large` if the payload exceeds `maxBroadcastBytes`; `busy`
-   * if the queue is full or 64 receipts are pending. Nothing was sent.
+   * if the queue is full or 64 receipts are pending. On failure, nothing was sent.
    */
   broadcastWithReceipt(payload: Uint8Array | string, options?: ReceiptOptions): Promise<Receipt>
 
@@ -766,7 +766,7 @@ export declare class Cluster {
    * Changes a configuration key that is not fixed at start.
    *
    * @throws {SeafoamError} `invalid_config` if the key is unknown or fixed at start, or if the
-   * value is not accepted. The configuration is unchanged.
+   * value is not accepted. On failure, the configuration is unchanged.
    */
   set<Key extends LiveKey>(key: Key, value: Settings[Key] | string | number): void
   /**
@@ -775,7 +775,8 @@ export declare class Cluster {
    * Members receive a `node` event. Tags can take up to 512 bytes in the form `k=v,k=v`. A name
    * must not be empty or contain `=` or a comma. A value must not contain a comma.
    *
-   * @throws {SeafoamError} `invalid_config` if the tags are not accepted. The tags are unchanged.
+   * @throws {SeafoamError} `invalid_config` if the tags are not accepted. On failure, the tags are
+   * unchanged.
    */
   setTags(tags: Record<string, string>): void
   /** Changes `heartbeatMillis`. Probe interval of the failure detector, in milliseconds. */

@@ -49,7 +49,7 @@ export interface Keyring {
    * again is not an error.
    *
    * @throws {SeafoamError} `bad_key` if the key is malformed, another key has its id, the keyring
-   * is full, or the cluster was started without keys. The keyring is unchanged.
+   * is full, or the cluster was started without keys. On failure, the keyring is unchanged.
    */
   install(key: string): string
   /**
@@ -72,7 +72,8 @@ export interface Keyring {
    * Replaces all keys with those in `keysFile`, and returns them.
    *
    * @throws {SeafoamError} `invalid_config` if `keysFile` is not set or cannot be read; `bad_key`
-   * for a malformed key; `key_required` if the file has no key. The keyring is unchanged.
+   * for a malformed key; `key_required` if the file has no key. On failure, the keyring is
+   * unchanged.
    */
   reload(): KeyInfo[]
   /**

@@ -452,7 +452,7 @@ impl ClusterBase {
     /// This lets several libraries of an application each have their own tags.
     ///
     /// Raises `invalid_config` if the tag is not accepted, or if all tags together are too long
-    /// (see `set_tags`). The tags are unchanged.
+    /// (see `set_tags`). On failure, the tags are unchanged.
     fn set_tag(&self, py: Python<'_>, name: &str, value: &str) -> PyResult<()> {
         self.call(py, |cluster| cluster.set_tag(name, value))
     }
@@ -475,7 +475,7 @@ impl ClusterBase {
     /// leaves 127 bytes for tags. Nodes of version 0.1.0 pass metadata on, and show it as a tag
     /// with the name `=`.
     ///
-    /// Raises `payload_too_large`. The metadata is unchanged.
+    /// Raises `payload_too_large`. On failure, the metadata is unchanged.
     fn set_meta(&self, py: Python<'_>, bytes: &Bound<'_, PyAny>) -> PyResult<()> {
         let bytes = bytes_of("bytes", bytes)?;
         self.call(py, |cluster| cluster.set_meta(&bytes))
@@ -545,7 +545,7 @@ impl ClusterBase {
     /// frequent payloads, use `send` or `group`.
     ///
     /// Raises `payload_too_large` if the payload exceeds `max_broadcast_bytes` (256 by default,
-    /// 1024 at most); `busy` if the queue is full. Nothing was sent.
+    /// 1024 at most); `busy` if the queue is full. On failure, nothing was sent.
     fn broadcast(&self, py: Python<'_>, bytes: &Bound<'_, PyAny>) -> PyResult<String> {
         let payload = bytes_of("bytes", bytes)?;
         self.call(py, |cluster| self.first_send.run(py, || cluster.broadcast(&payload)))
@@ -640,7 +640,7 @@ impl ClusterBase {
     ///
     /// Note: `tags` is a dict of str to str.
     ///
-    /// Raises `invalid_config` if the tags are not accepted. The tags are unchanged.
+    /// Raises `invalid_config` if the tags are not accepted. On failure, the tags are unchanged.
     #[allow(clippy::needless_pass_by_value)] // PyO3 creates an owned map
     fn set_tags(&self, py: Python<'_>, tags: Tags) -> PyResult<()> {
         self.call(py, |cluster| cluster.set_tags(&tags))
@@ -707,7 +707,7 @@ impl ClusterBase {
     /// Change a configuration key that is not fixed at start.
     ///
     /// Raises `invalid_config` if the key is unknown or fixed at start, or if the value is not
-    /// accepted. The configuration is unchanged.
+    /// accepted. On failure, the configuration is unchanged.
     fn set(&self, py: Python<'_>, key: &str, value: &Bound<'_, PyAny>) -> PyResult<()> {
         let text = text(key, value)?;
         self.call(py, |cluster| cluster.set(key, &text))

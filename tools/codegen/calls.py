@@ -13,6 +13,8 @@ TABLE = "proto/src/api/calls.md"
 OWNERS = ("Cluster", "Job", "Keyring", "Group", "Process")
 _RUST = "proto/src/api/calls.rs"
 _FLAGS = frozenset({"waits", "generated", "optional"})
+# Each language has its own form of these results, so the manifest prescribes none.
+IDIOMS = ("sequence of Tenure", "Worker")
 _HEADING = re.compile(
     r"(?P<name>\w+)\((?P<arguments>.*)\) -> (?P<returns>[^;]+)(?P<flags>(; \w+)*)"
 )
@@ -26,8 +28,8 @@ class Call:
     name: str
     arguments: dict[str, str]
     """The shape of each argument that all languages have."""
-    extras: tuple[str, ...]
-    """The arguments that only some languages have."""
+    extras: dict[str, str]
+    """The shape of each argument that some languages take in another way."""
     returns: str
     flags: frozenset[str]
     summary: str
@@ -51,7 +53,7 @@ class Call:
         return {
             "name": self.name,
             "arguments": [{"name": name, "shape": shape} for name, shape in self.arguments.items()],
-            "returns": self.returns,
+            "returns": "idiom of the language" if self.returns in IDIOMS else self.returns,
             "waits": self.waits,
             "doc": re.sub(r"\{(?:\w+\.)?(\w+)(?:\(\))?\}", r"`\1`", self.summary),
         }
@@ -84,11 +86,13 @@ def _call(owner: str, entry: str) -> Call:
         items[-1], _, after = items[-1].partition("\n\n")
     items = [" ".join(item.split()) for item in items]
     arguments = re.split(r", (?=\w+[:?])", found["arguments"])
+    if any(each and ": " not in each for each in arguments):
+        raise SourceError(f"{TABLE}: an argument of {owner}.{found['name']} has no shape")
     return Call(
         owner=owner,
         name=found["name"],
-        arguments=dict(each.split(": ", 1) for each in arguments if ": " in each),
-        extras=tuple(each[:-1] for each in arguments if each.endswith("?")),
+        arguments=dict(each.split(": ", 1) for each in arguments if each and "?" not in each),
+        extras=dict(each.split("?: ", 1) for each in arguments if "?" in each),
         returns=found["returns"],
         flags=flags,
         summary=paragraphs[0],

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from codegen import spellings
 from codegen.calls import TABLE, Call
@@ -40,11 +40,26 @@ class Language:
     spelling: type[Spelling]
     places: tuple[Place, ...]
     own: tuple[str, ...] = ()
-    """Calls that the language offers in another form, and documents by hand."""
+    """Calls that the language has under their usual names, but documents by hand."""
+    instead: dict[str, str] = field(default_factory=dict)
+    """What replaces each call that the language lacks, in Markdown."""
 
 
 _CLASSES = "Cluster Job Keyring Group"
 _JOBS = ("Job.leadership", "Job.is_leader", "Job.lease")
+_SETTLED = dict.fromkeys(("Cluster.settled", "Group.settled"), "`ready` without a number")
+# Python and Node have named arguments where the other languages have further calls.
+_BY_ARGUMENT = {
+    **_SETTLED,
+    "Cluster.group_for_sending": "`group` with `reads` set to false",
+    "Cluster.job": "the argument `job` of the cluster's calls",
+    "Job.leadership": "`cluster.leadership` with `job`",
+    "Job.lease": "`cluster.lease` with `job`",
+    "Group.publish_to": "`publish` with `to`",
+    "Group.post_to": "`post` with `to`",
+    "Group.publish_subject": "`publish` with `subject`",
+    "Group.post_subject": "`post` with `subject`",
+}
 _RUSTDOC = Style("///", "# Errors\n")
 _C = Style("///", "Errors: ")
 _CPP = Style("///", "Throws ")
@@ -62,12 +77,16 @@ RUST = Language(
         Place(_CLASSES, "core/src/**/*.rs", r"impl {owner} \{{", "    pub fn ", _RUSTDOC),
         Place("Process", "core/src/**/*.rs", "", "pub fn ", _RUSTDOC),
     ),
-    own=("Process.version",),
+    instead={"Process.version": "the constant `VERSION`"},
 )
 C = Language(
     spellings.C,
     (Place(f"{_CLASSES} Process", "ffi-c/src/*.rs", "", 'pub (?:unsafe )?extern "C" fn ', _C),),
-    own=("Cluster.job", "Cluster.keyring", "Cluster.leadership", "Job.leadership"),
+    own=("Cluster.leadership", "Job.leadership"),
+    instead={
+        "Cluster.job": "the functions `seafoam_cluster_job_*`",
+        "Cluster.keyring": "the functions `seafoam_cluster_keyring_*`",
+    },
 )
 CPP = Language(
     spellings.Cpp,
@@ -75,6 +94,7 @@ CPP = Language(
         Place(_CLASSES, "include/seafoam/*.hpp", r"class {owner} .*\npublic:", _METHOD, _CPP),
         Place("Process", "include/seafoam/process.hpp", "", r"inline \S+ ", _CPP),
     ),
+    instead=_SETTLED,
 )
 GO = Language(
     spellings.Go,
@@ -83,6 +103,7 @@ GO = Language(
         Place("Cluster", "go/cluster.go", "", "func ", _GO),
         Place("Process", "go/*.go", "", "func ", _GO),
     ),
+    instead={"Cluster.group_for_sending": "`Group` with `OnlySends()`"},
 )
 JAVA = Language(
     spellings.Java,
@@ -94,6 +115,7 @@ JAVA = Language(
         Place("Process", f"{_JAVA}/Seafoam.java", "", _METHOD, _JAVADOC),
     ),
     own=("Cluster.close", "Cluster.leadership", *_JOBS),
+    instead=_SETTLED,
 )
 NODE = Language(
     spellings.Node,
@@ -101,7 +123,11 @@ NODE = Language(
         Place(_CLASSES, "node/types/*.d.ts", r"export [a-z ]+ {owner} ", "  (?:static )?", _TSDOC),
         Place("Process", "node/index.d.ts", "", "export declare function ", _TSDOC),
     ),
-    own=("Cluster.job", *_JOBS, "Process.version"),
+    instead={
+        **_BY_ARGUMENT,
+        "Job.is_leader": "`cluster.isLeader` with `job`",
+        "Process.version": "the constant `version`",
+    },
 )
 PYTHON = Language(
     spellings.Python,
@@ -117,7 +143,12 @@ PYTHON = Language(
         Place("Process", f"{_PYTHON}/_native.pyi", "", "def ", _DOCSTRING, True),
         Place("Process", f"{_PYTHON}/_log.py", "", "def ", _DOCSTRING),
     ),
-    own=("Cluster.job", "Cluster.leadership", *_JOBS, "Process.version"),
+    own=("Cluster.leadership",),
+    instead={
+        **_BY_ARGUMENT,
+        "Job.is_leader": "`cluster.is_leader` with `job`",
+        "Process.version": "the constant `__version__`",
+    },
 )
 BINDINGS = (CPP, GO, JAVA, NODE, PYTHON)
 
@@ -133,9 +164,11 @@ def write(sources: Sources, calls: list[Call], language: Language) -> None:
             if call.owner in place.owners.split():
                 for path in sources.find(place.files.format(owner=call.owner)):
                     _write_file(sources, path, place, spelling, call, notes)
-        if not notes and "optional" not in call.flags:
-            name = f"{language.spelling.__name__} has no function {spelling.name(call)}"
-            raise SourceError(f"{name} for {call.path} of {TABLE}")
+        title, name = language.spelling.__name__, spelling.name(call)
+        if not notes and call.path not in language.instead:
+            raise SourceError(f"{title} has no function {name} for {call.path} of {TABLE}")
+        if notes and call.path in language.instead:
+            raise SourceError(f"{title} has a function {name}: remove {call.path} from `instead`")
 
 
 def _write_file(

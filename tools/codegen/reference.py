@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from codegen import documentation
+from codegen import documentation, records
 from codegen.calls import OWNERS, Call
 from codegen.promise import Function, Spelling
 from codegen.tree import Sources
@@ -23,12 +23,18 @@ events and error codes.
 <!-- references -->
 
 A call of a cluster or group can also fail with `closed` after `close`, and with `forked` in a child
-process. A *node argument* is the name or the address of a node.
+process. A *node argument* is the name or the address of a node. A *duration* is in seconds in
+Python, in milliseconds in Node and C, and has the usual type for durations in the other languages.
+
+An argument with `?` is optional. Python and Node take it by name. The other languages have separate
+calls for some of these arguments, such as [`publish_to`](#grouppublish_to) and the calls of a
+[job](#job).
 """
 _PAGES_OF_ROWS = {
     "error": "api.md#errors",
     "event": "api.md#events",
     "key": "configuration.md",
+    "stat": "#stats",
     "status": "api.md#nodes",
 }
 _LANGUAGES = {
@@ -67,21 +73,26 @@ def write(sources: Sources, calls: list[Call]) -> None:
             if call.owner == owner:
                 parts += _entry(markdown, call)
                 parts.append(_names(spellings, call))
+    parts += ["## Types", *records.sections(sources)]
     sources.write(PAGE, "\n\n".join(parts) + "\n")
 
 
 def _entry(markdown: _Markdown, call: Call) -> Iterator[str]:
     function = Function(call, "", "")
     arguments = [f"{name}: {shape}" for name, shape in call.arguments.items()]
+    arguments += [f"{name}?: {shape}" for name, shape in call.extras.items()]
     result = "" if call.returns == "nothing" else f" -> {call.returns}"
     waits = " (waits)" if "waits" in call.flags else ""
     yield f"### {call.path}"
     yield f"`{call.name}({', '.join(arguments)}){result}`{waits}"
     yield from (markdown.render(function, each) for each in (call.summary, *call.details))
-    if call.extras:
-        yield f"Some languages also take {' and '.join(map(markdown.code, call.extras))}."
+    if call.returns == "f64":
+        typed = (name for name, each in _LANGUAGES.items() if each.spelling.has_durations)
+        yield f"The result is in milliseconds. In {' and '.join(typed)}, it is a duration."
     if call.none_if:
         yield f"Returns nothing {markdown.render(function, call.none_if)}."
+    if types := dict.fromkeys(records.TYPE.findall(" ".join([*arguments, result]))):
+        yield f"Types: {', '.join(map(records.link, types))}."
     if call.errors:
         errors = (re.sub(r"^(?!those )(\w+)", r"{error.\1}", each) for each in call.errors)
         yield "Errors:"
@@ -91,12 +102,14 @@ def _entry(markdown: _Markdown, call: Call) -> Iterator[str]:
 
 
 def _names(spellings: dict[str, Spelling], call: Call) -> str:
-    """Return a sentence with the name of a call in each language that must declare it."""
-    if "optional" in call.flags:
-        return "*Only some languages have this call. The others use an overload or an argument.*"
-    languages: dict[str, list[str]] = {}
+    """Return the name of a call in each language, or what replaces the call there."""
+    named: dict[str, list[str]] = {}
+    replaced: dict[str, list[str]] = {}
     for language, spelling in spellings.items():
-        if call.path not in _LANGUAGES[language].own:
-            languages.setdefault(spelling.name(call), []).append(language)
-    names = "; ".join(f"`{name}` in {', '.join(each)}" for name, each in languages.items())
-    return f"*Named {names}.*"
+        if other := _LANGUAGES[language].instead.get(call.path):
+            replaced.setdefault(other, []).append(language)
+        else:
+            named.setdefault(spelling.name(call), []).append(language)
+    names = "; ".join(f"`{name}` in {', '.join(each)}" for name, each in named.items())
+    others = "".join(f" Not in {', '.join(each)}: use {other}." for other, each in replaced.items())
+    return f"*Named {names}.{others}*"

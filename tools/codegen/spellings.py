@@ -5,12 +5,11 @@ from __future__ import annotations
 import re
 from typing import ClassVar
 
-from codegen.calls import Call
+from codegen.calls import IDIOMS, Call
 from codegen.promise import Function, Spelling
 from codegen.text import camel, go_name, pascal
 
 _GROUP_EVENTS = ("member", "request", "answer", "state", "work")
-_IDIOM = "idiom of the language"
 
 
 def _ended(call: Call) -> list[str]:
@@ -117,7 +116,7 @@ class Cpp(Spelling):
         return "Returns `nullopt`"
 
     def can_fail(self, function: Function) -> bool:
-        return "noexcept" not in function.result and function.call.returns != _IDIOM
+        return "noexcept" not in function.result and function.call.returns not in IDIOMS
 
 
 class Go(Spelling):
@@ -168,7 +167,7 @@ class Go(Spelling):
         call, errors = function.call, []
         if call.none_if and not self.no_result(function):
             errors.append(f"ErrNotFound {call.none_if}")
-        if "closed" in _ended(call) and call.returns != _IDIOM:
+        if "closed" in _ended(call) and call.returns not in IDIOMS:
             errors.append("ErrClosed")
         if call.waits and "ctx" in function.parameters:
             errors.append("the context's error")

@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 
 import pytest
-from codegen import reference
-from codegen.calls import TABLE
+from codegen import documentation, records, reference
+from codegen.calls import TABLE, parse
 from codegen.tree import HEADER, MANIFEST, SourceError, Sources
 from generate import TREE, generate
 
@@ -85,6 +85,8 @@ def test_a_note_is_kept() -> None:
         (PROMISE, "{lost}", "refers to {lost}, which does not exist"),
         ("### local_node()", "### own_node()", "Rust has no function own_node"),
         ("### local_node() -> Node", "### local_node() -> Node; quick", "does not have the form"),
+        ("-> Why", "-> Reason", "the type Reason has no description"),
+        ("lease(job?: text)", "lease(job?)", "an argument of Cluster.lease has no shape"),
         ("-> Why", "-> Why; generated", "Cluster.why cannot be generated"),
     ],
 )
@@ -96,6 +98,38 @@ def test_a_mistake_in_the_table_is_named(old: str, new: str, message: str) -> No
 def test_a_call_that_one_language_lacks_is_named() -> None:
     with pytest.raises(SourceError, match="Go has no function LocalNode"):
         generate(edited("go/members.go", ") LocalNode(", ") Local("))
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "message"),
+    [
+        (" post_to(", " post_some(", "Cpp has no function post_to"),
+        (" ready(Millis", " settled(Millis", "remove Group.settled from `instead`"),
+    ],
+)
+def test_replacements_of_calls_match_the_sources(old: str, new: str, message: str) -> None:
+    sources = edited("include/seafoam/group.hpp", old, new)
+    with pytest.raises(SourceError, match=message):
+        documentation.write(sources, parse(sources.read(TABLE)), documentation.CPP)
+
+
+def test_the_reference_names_every_language_for_each_call() -> None:
+    sources = Sources(TREE)
+    lines = re.findall(r"^\*Named .*", sources.read(reference.PAGE), re.MULTILINE)
+    assert len(lines) == len(parse(sources.read(TABLE)))
+    for line in lines:
+        assert {"Python", "Node", "Go", "Java", "C", "C++", "Rust"} <= set(
+            re.split("[ ,;:.]", line)
+        )
+
+
+def test_fields_are_described_by_their_comments_in_rust() -> None:
+    path, field = "proto/src/api/receipt.rs", "    pub confirmed:"
+    sources = edited(path, field, f"{field} u8,\n    /// A | b.\n    pub more:")
+    row = "| `more` | list of [Node](api.md#nodes) | A \\| b. |"
+    assert row in "".join(records.sections(sources))
+    with pytest.raises(SourceError, match="Receipt with a comment on each field"):
+        list(records.sections(edited(path, field, f"{field} u8,\n    pub more:")))
 
 
 def test_a_new_call_that_waits_takes_three_files() -> None:

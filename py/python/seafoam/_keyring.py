@@ -55,7 +55,7 @@ class _Keys:
         again is not an error.
 
         Raises `bad_key` if the key is malformed, another key has its id, the keyring is full, or
-        the cluster was started without keys. The keyring is unchanged.
+        the cluster was started without keys. On failure, the keyring is unchanged.
         """
         return self._native.install(key)
 
@@ -80,7 +80,7 @@ class _Keys:
         """Replace all keys with those in `keys_file`, and return them.
 
         Raises `invalid_config` if `keys_file` is not set or cannot be read; `bad_key` for a
-        malformed key; `key_required` if the file has no key. The keyring is unchanged.
+        malformed key; `key_required` if the file has no key. On failure, the keyring is unchanged.
         """
         return [KeyInfo(*key) for key in self._native.list(True)]
 

@@ -600,7 +600,7 @@ class ClusterBase:
         This lets several libraries of an application each have their own tags.
 
         Raises `invalid_config` if the tag is not accepted, or if all tags together are too long
-        (see `set_tags`). The tags are unchanged.
+        (see `set_tags`). On failure, the tags are unchanged.
         """
 
     def remove_tag(self, name: str) -> None:
@@ -621,7 +621,7 @@ class ClusterBase:
         leaves 127 bytes for tags. Nodes of version 0.1.0 pass metadata on, and show it as a tag
         with the name `=`.
 
-        Raises `payload_too_large`. The metadata is unchanged.
+        Raises `payload_too_large`. On failure, the metadata is unchanged.
         """
 
     def _send(self, node: Node | str, bytes: Payload) -> Pending:
@@ -667,7 +667,7 @@ class ClusterBase:
         frequent payloads, use `send` or `group`.
 
         Raises `payload_too_large` if the payload exceeds `max_broadcast_bytes` (256 by default,
-        1024 at most); `busy` if the queue is full. Nothing was sent.
+        1024 at most); `busy` if the queue is full. On failure, nothing was sent.
         """
     def leader(self) -> Node | None:
         """Return the leader that was last announced.
@@ -729,7 +729,7 @@ class ClusterBase:
 
         Note: `tags` is a dict of str to str.
 
-        Raises `invalid_config` if the tags are not accepted. The tags are unchanged.
+        Raises `invalid_config` if the tags are not accepted. On failure, the tags are unchanged.
         """
     def why(self, node: Node | str) -> Why:
         """Explain why this node regards another one as suspected or dead.
@@ -764,5 +764,5 @@ class ClusterBase:
         """Change a configuration key that is not fixed at start.
 
         Raises `invalid_config` if the key is unknown or fixed at start, or if the value is not
-        accepted. The configuration is unchanged.
+        accepted. On failure, the configuration is unchanged.
         """

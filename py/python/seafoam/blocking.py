@@ -87,7 +87,8 @@ class _Start:
                 Note: A second start raises `busy`.
 
                 Raises `invalid_config`, `key_required`, `address_in_use`, `invalid_address`;
-                `resolve_failed` if `advertise_address` cannot be resolved. Nothing is left running.
+                `resolve_failed` if `advertise_address` cannot be resolved. On failure, nothing is
+                left running.
                 """
                 return _start(instance)
 
@@ -335,7 +336,7 @@ class Cluster(OwnLogger, LiveSetters):
         does. `timeout` has no effect without `receipt`.
 
         Raises `payload_too_large` if the payload exceeds `max_broadcast_bytes` (256 by default,
-        1024 at most); `busy` if the queue is full. Nothing was sent.
+        1024 at most); `busy` if the queue is full. On failure, nothing was sent.
         """
         if receipt:
             return self.broadcast_with_receipt(bytes, timeout)
@@ -352,7 +353,7 @@ class Cluster(OwnLogger, LiveSetters):
         `timeout` is in seconds; None waits without a limit.
 
         Raises `payload_too_large` if the payload exceeds `max_broadcast_bytes`; `busy` if the queue
-        is full or 64 receipts are pending. Nothing was sent.
+        is full or 64 receipts are pending. On failure, nothing was sent.
         """
         receipt: Receipt = self._broadcast_with_receipt(bytes, timeout).wait()
         return receipt

@@ -159,7 +159,7 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
    * <p>This lets several libraries of an application each have their own tags.
    *
    * @throws SeafoamException {@code INVALID_CONFIG} if the tag is not accepted, or if all tags
-   *     together are too long (see {@link Cluster#setTags}). The tags are unchanged.
+   *     together are too long (see {@link Cluster#setTags}). On failure, the tags are unchanged.
    */
   public void setTag(String name, String value) {
     C.clusterSetTag(handle(), name, value);
@@ -186,7 +186,7 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
    * leaves 127 bytes for tags. Nodes of version 0.1.0 pass metadata on, and show it as a tag with
    * the name {@code =}.
    *
-   * @throws SeafoamException {@code PAYLOAD_TOO_LARGE}. The metadata is unchanged.
+   * @throws SeafoamException {@code PAYLOAD_TOO_LARGE}. On failure, the metadata is unchanged.
    */
   public void setMeta(byte[] bytes) {
     C.clusterSetMeta(handle(), bytes);

@@ -52,7 +52,7 @@ public final class Cluster extends TaskCalls implements Leadership, AutoCloseabl
    *
    * @throws SeafoamException {@code INVALID_CONFIG}, {@code KEY_REQUIRED}, {@code ADDRESS_IN_USE},
    *     {@code INVALID_ADDRESS}; {@code RESOLVE_FAILED} if {@code advertise_address} cannot be
-   *     resolved. Nothing is left running.
+   *     resolved. On failure, nothing is left running.
    */
   public void start() {
     Blocking.runUninterruptibly(() -> C.clusterStartPrepared(handle));
@@ -355,8 +355,8 @@ public final class Cluster extends TaskCalls implements Leadership, AutoCloseabl
    * k=v,k=v}. A name must not be empty or contain {@code =} or a comma. A value must not contain a
    * comma.
    *
-   * @throws SeafoamException {@code INVALID_CONFIG} if the tags are not accepted. The tags are
-   *     unchanged.
+   * @throws SeafoamException {@code INVALID_CONFIG} if the tags are not accepted. On failure, the
+   *     tags are unchanged.
    */
   public void setTags(Map<String, String> tags) {
     var pairs = Tags.of(tags);
@@ -378,7 +378,7 @@ public final class Cluster extends TaskCalls implements Leadership, AutoCloseabl
    * Changes a configuration key that is not fixed at start.
    *
    * @throws SeafoamException {@code INVALID_CONFIG} if the key is unknown or fixed at start, or if
-   *     the value is not accepted. The configuration is unchanged.
+   *     the value is not accepted. On failure, the configuration is unchanged.
    */
   @Override
   public void set(String key, String value) {
@@ -427,8 +427,8 @@ public final class Cluster extends TaskCalls implements Leadership, AutoCloseabl
    * frequent payloads, use {@link #send} or {@link #group}.
    *
    * @throws SeafoamException {@code PAYLOAD_TOO_LARGE} if the payload exceeds {@code
-   *     max_broadcast_bytes} (256 by default, 1024 at most); {@code BUSY} if the queue is full.
-   *     Nothing was sent.
+   *     max_broadcast_bytes} (256 by default, 1024 at most); {@code BUSY} if the queue is full. On
+   *     failure, nothing was sent.
    */
   public String broadcast(byte[] bytes) {
     return C.clusterBroadcast(handle, bytes);
@@ -448,8 +448,8 @@ public final class Cluster extends TaskCalls implements Leadership, AutoCloseabl
    * is not an error, and the member may have received the broadcast nevertheless.
    *
    * @throws SeafoamException {@code PAYLOAD_TOO_LARGE} if the payload exceeds {@code
-   *     max_broadcast_bytes}; {@code BUSY} if the queue is full or 64 receipts are pending. Nothing
-   *     was sent.
+   *     max_broadcast_bytes}; {@code BUSY} if the queue is full or 64 receipts are pending. On
+   *     failure, nothing was sent.
    */
   public Receipt broadcastWithReceipt(byte[] bytes, Duration timeout) throws InterruptedException {
     return broadcasting(bytes, timeout).get();

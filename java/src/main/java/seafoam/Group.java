@@ -724,9 +724,10 @@ public final class Group implements AutoCloseable {
    * one Linux machine.
    *
    * <p>A {@link WorkEvent} reports changes. Other members get the removed keys when this
-   * application confirms with {@link #reply} that it has stopped working on them. A member that is
-   * lost loses its keys after 7 s (with the default {@code leader_lease_millis}). Send the result
-   * of {@link #token} with each write, so that the store can reject late writes.
+   * application confirms with {@link #reply} that it has stopped working on them. The keys of a
+   * member that is lost move within one lease ({@code leader_lease_millis}) with an arbiter. With
+   * voters and the default lease, they move after 7 s, or 10 s if that member also led the cluster.
+   * Send the result of {@link #token} with each write, so that the store can reject late writes.
    *
    * <p>A new list replaces the earlier one. An empty one ends the work of this application. When
    * the application leaves, a last event removes all of its keys, and they move when it has
@@ -734,9 +735,10 @@ public final class Group implements AutoCloseable {
    *
    * <p>Note: The weight is 1. {@link #serve} confirms when {@link Handlers#onWork} has returned.
    *
-   * @throws SeafoamException {@code NOT_AVAILABLE} if no node can lead, or if each datacenter has a
-   *     leader of its own; {@code CONFLICT} if this application has called {@link #share} in the
-   *     group; those of {@link #share}.
+   * @throws SeafoamException {@code NOT_VALID} if this node listens on loopback without an arbiter
+   *     or voters, but has a seed on another machine; {@code NOT_AVAILABLE} if no node can lead for
+   *     another reason, or if each datacenter has a leader of its own; {@code CONFLICT} if this
+   *     application has called {@link #share} in the group; those of {@link #share}.
    */
   public void shareExclusively(Collection<String> keys) {
     shareExclusively(keys, 1);

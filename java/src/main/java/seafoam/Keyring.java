@@ -34,7 +34,8 @@ public final class Keyring {
    * Installing a key again is not an error.
    *
    * @throws SeafoamException {@code BAD_KEY} if the key is malformed, another key has its id, the
-   *     keyring is full, or the cluster was started without keys. The keyring is unchanged.
+   *     keyring is full, or the cluster was started without keys. On failure, the keyring is
+   *     unchanged.
    */
   public String install(String key) {
     return C.clusterKeyringInstall(cluster, key);
@@ -66,8 +67,8 @@ public final class Keyring {
    * Replaces all keys with those in {@code keys_file}, and returns them.
    *
    * @throws SeafoamException {@code INVALID_CONFIG} if {@code keys_file} is not set or cannot be
-   *     read; {@code BAD_KEY} for a malformed key; {@code KEY_REQUIRED} if the file has no key. The
-   *     keyring is unchanged.
+   *     read; {@code BAD_KEY} for a malformed key; {@code KEY_REQUIRED} if the file has no key. On
+   *     failure, the keyring is unchanged.
    */
   public List<KeyInfo> reload() {
     return Results.keys(C.clusterKeyringReload(cluster));
