@@ -1,6 +1,7 @@
 # make three_nodes-rust   three nodes in one process; also -c, -cpp, -python, -node, -go, -java
 # make hello              the programs of README.md, all at once
 # make sharing            workers in all languages that share work (docs/work.md)
+# make guides             type-checks the passages of the guides in C, C++ and Node
 # What `make build` has built is not built again.
 
 SHELL := /bin/bash
@@ -21,7 +22,7 @@ export CARGO_TARGET_DIR := $(abspath $(or $(CARGO_TARGET_DIR),$(TOP)/target))
 comma := ,
 says = @echo "build: $(1)"
 
-.PHONY: help hello sharing programs three_nodes-rust three_nodes-c three_nodes-cpp three_nodes-python three_nodes-node
+.PHONY: guides help hello sharing programs three_nodes-rust three_nodes-c three_nodes-cpp three_nodes-python three_nodes-node
 .PHONY: three_nodes-go programs-rust programs-c module-python addon-node programs-go three_nodes-java programs-java
 
 help:
@@ -33,6 +34,15 @@ hello: programs
 sharing: programs
 	@$(MAKE) --no-print-directory -C cpp all
 	@$(PYTHON) mixed/sharing.py
+
+NODE_MODULES ?= $(TOP)/node/node_modules
+SYNTAX := -fsyntax-only -Wall -Wextra -Werror -pedantic -I$(TOP)/include
+
+guides:
+	@$(CC) -std=c11 $(SYNTAX) -Wno-unused-parameter c/guides.c
+	@$(CXX) -std=c++17 $(SYNTAX) cpp/guides.cpp
+	@$(NODE_MODULES)/.bin/tsc --noEmit --strict --allowJs --checkJs --skipLibCheck --target es2023 \
+	  --module nodenext --typeRoots $(NODE_MODULES)/@types --types node node/guides.mjs
 
 programs: programs-rust
 	@$(MAKE) --no-print-directory -j2 programs-c addon-node module-python $(GO) $(JAVA)

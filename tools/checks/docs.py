@@ -6,6 +6,8 @@ stand between `<!-- program: FILE -->` and `<!-- end -->`. The page shows the wh
 part from a comment `snippet` to a comment `end`; a part that is no program says so in its first
 line. `programs.py` runs the others. Links, and pages that any file names, must exist, and so must
 their anchors.
+
+`FILE#NAME` selects the part that begins with the comment `snippet NAME`.
 """
 
 from __future__ import annotations
@@ -36,7 +38,9 @@ FENCED = re.compile(r"^```.*?^```$", re.MULTILINE | re.DOTALL)
 CODE = re.compile(rf"{FENCED.pattern}|`[^`\n]*`", FENCED.flags)
 HEADING = re.compile(r"^#+ (.+)$", re.MULTILINE)
 SNIPPET = re.compile(
-    r"^[ \t]*(?://|#|/\*) snippet\b[^\n]*\n(?P<code>.*?)^[ \t]*(?://|#|/\*) end\b", re.M | re.S
+    r"^[ \t]*(?://|#|/\*) snippet\b(?: (?P<label>\w+))?[^\n]*\n"
+    r"(?P<code>.*?)^[ \t]*(?://|#|/\*) end\b",
+    re.M | re.S,
 )
 FENCES = {
     **{".rs": "rust", ".c": "c", ".cpp": "cpp", ".py": "python", ".mjs": "js", ".go": "go"},
@@ -153,11 +157,14 @@ def is_program(language: str, code: str) -> bool:
 
 def program(top: Path, name: str) -> str:
     """Return the block that shows a file, or the marked part of it."""
+    name, _, label = name.partition("#")
     path = top / name
     if not path.is_file() or path.suffix not in FENCES:
         raise UnknownBlockError(f"{name} is not a file that ends in {', '.join(FENCES)}")
     language, text = FENCES[path.suffix], path.read_text(encoding="utf-8")
-    found = SNIPPET.search(text)
+    found = next((each for each in SNIPPET.finditer(text) if label in ("", each["label"])), None)
+    if found is None and label:
+        raise UnknownBlockError(f"{name} has no comment `snippet {label}`")
     if found is None:
         code = text if language == "sh" else re.sub(r"\A#!/.*\n", "", text)
         return f"```{language}\n{code.rstrip()}\n```\n"

@@ -40,8 +40,15 @@ _NOTES = {
         "Python, Java and C take these as arguments. In Node and C, their names end in `Millis` "
         "and `_millis`. In Go, the timeout is the deadline of the context. Java has no `timeout`."
     ),
-    "LogRecord": "Node has no `time`.",
-    "Receipt": "A message to a group has the same receipt as a broadcast.",
+    "LogRecord": (
+        "Only Rust has `time`. Java names the type `LogLine`, and C passes the fields as "
+        "arguments. Python and Go take a logger of `logging` or `slog` instead of a function. "
+        "In C and C++, `text` is named `line`."
+    ),
+    "Receipt": (
+        "For a message to a group, `missing` also lists members whose application does not read "
+        "(see [`publish`](#grouppublish))."
+    ),
     "TaskOptions": (
         "Python and C take these as arguments. `grace` is `graceMillis` in Node and "
         "`grace_millis` in C."

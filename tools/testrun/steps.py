@@ -531,6 +531,7 @@ _NIGHTLY = (
     *_part(
         "examples",
         _example("first programs", "hello"),
+        _example("passages of the guides", "guides"),
         _example("work is shared", "sharing"),
         *(
             _example(f"three_nodes {name}", f"three_nodes-{name}")

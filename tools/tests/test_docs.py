@@ -108,3 +108,11 @@ def test_the_architecture_names_tests_that_exist() -> None:
     for name, kind in named:
         module = tree / crates[kind] / "tests" / name
         assert module.with_suffix(".rs").is_file() or (module / "mod.rs").is_file(), name
+
+
+def test_a_name_selects_one_of_several_parts(tmp_path: Path) -> None:
+    other = "// snippet gone\nother();\n// end\n"
+    (tmp_path / "a.rs").write_text(other + PROGRAM.replace("snippet", "snippet go"))
+    assert docs.program(tmp_path, "a.rs#go") == SHOWN
+    with pytest.raises(docs.UnknownBlockError, match="no comment `snippet stop`"):
+        docs.program(tmp_path, "a.rs#stop")
