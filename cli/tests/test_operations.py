@@ -132,6 +132,13 @@ def test_status_is_not_ok_until_a_restarted_voter_votes(voters: Voters) -> None:
     until("the list", lambda: voters.agents.ask("voters", node="d")[1].count("votes") == 3)
 
 
+def test_the_first_voter_names_those_that_it_waits_for(voters: Voters) -> None:
+    voters.start("a", "abc")
+    until("it has no term", lambda: "no stored term" in voters.agents.ask("voters", node="a")[1])
+    detail = "1 of 3 voters can be reached, 2 needed. Missing: b and c"
+    assert voters.status("a") == f"warning: Waiting for a quorum ({detail})\n"
+
+
 def test_lost_disks_are_named_as_the_reason_why_nobody_leads(voters: Voters) -> None:
     processes = {name: voters.start(name, "abc") for name in "abc"}
     voters.wait_until_ok("c", 3)

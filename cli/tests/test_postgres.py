@@ -133,12 +133,14 @@ def test_status_and_doctor_show_an_outage_and_its_end(postgres: Postgres, made: 
     variables = settings(postgres.url(), SEAFOAM_LEADER_LEASE_MILLIS="1000")
     made.start("north", **variables)
     until("it leads", lambda: made.ask("status")[0] == 0)
+    assert "no failure of the arbiter" in made.ask("doctor")[1]
     postgres.stop()
     try:
         until("the outage shows", lambda: "Connection refused" in made.ask("status")[1])
         until("nobody leads", lambda: json.loads(made.ask("status", "--json")[1])["leader"] is None)
         code, doctor, _ = made.ask("doctor")
         assert (code, "The arbiter has failed" in doctor) == (1, True), doctor
+        assert "no failure of the arbiter" not in doctor
     finally:
         postgres.start()
     until("it leads again", lambda: made.ask("status")[0] == 0)

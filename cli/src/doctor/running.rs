@@ -56,6 +56,10 @@ pub async fn check(node: &Running) -> Vec<Finding> {
     let max_members = node.subject.number("max_members");
     findings.extend(max_members.and_then(|most| full_table(&stats, most.into())));
     findings.extend(node.table.problems.iter().map(reported));
+    let has_arbiter = !node.subject.get("arbiter").is_empty();
+    if has_arbiter && node.table.problems.iter().all(|problem| problem.check != "arbiter") {
+        findings.push(Finding::ok("arbiter", "the running node reports no failure of the arbiter"));
+    }
     findings.extend(open_endpoint(&node.subject));
     let linked = Vec::from_iter(node.table.links.keys());
     if !linked.is_empty() {

@@ -61,7 +61,7 @@ fn of_arbiter(ArbiterTrouble { title, detail, fix }: ArbiterTrouble, is_led: boo
     Problem { check: "arbiter", is_severe: true, title, detail, fix, blocks_election: !is_led }
 }
 
-/// Leaves out what the quorum already shows: missing voters, and its own loss.
+/// Leaves out what the quorum already shows: missing voters, new ones that wait for them, and its own loss.
 fn of_voters(report: &VoterReport, quorum: &Validity) -> Vec<Problem> {
     let own = Vec::from_iter(report.voters.iter().map(|voter| Arc::clone(&voter.name)));
     let mut lists = Vec::from_iter(&report.other_lists);
@@ -86,6 +86,7 @@ fn of_voters(report: &VoterReport, quorum: &Validity) -> Vec<Problem> {
     }
     let is_shown = |voter: &VoterStatus| {
         (voter.state == VoteState::Unreachable && quorum.missing.contains(&voter.name))
+            || (voter.state == VoteState::LostTerm && quorum.seen.len() < quorum.needed as usize)
             || (voter.state == VoteState::OtherList && !lists.is_empty())
     };
     let unable = report.voters.iter().filter(|voter| !voter.state.can_vote() && !is_shown(voter));
