@@ -218,7 +218,7 @@ var configKeys = []ConfigKey{
 	{"last_will", "SEAFOAM_LAST_WILL", "true", "true or false", false, true, false, "Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately, and do the same for others. Linux only."},
 	{"last_will_awaits_children", "SEAFOAM_LAST_WILL_AWAITS_CHILDREN", "false", "true or false", false, true, false, "Report the exit of this process only when its child processes have exited too. They inherit a file descriptor for this."},
 	{"wait_for_name", "SEAFOAM_WAIT_FOR_NAME", "false", "true or false", false, true, false, "If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims."},
-	{"state_dir", "SEAFOAM_STATE_DIR", "", "a path", false, true, false, "Directory for what must survive a restart: addresses of members, learned lighthouses, and the highest term of a lighthouse. Not shared with another node."},
+	{"state_dir", "SEAFOAM_STATE_DIR", "", "a path", false, true, false, "Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Not shared with another node."},
 	{"keys", "SEAFOAM_KEYS", "", "32-byte keys in base64 or hexadecimal with commas between", false, true, true, "Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown."},
 	{"keys_file", "SEAFOAM_KEYS_FILE", "", "a path", false, true, false, "File with one key per line, instead of `keys`. Only its owner may be able to read it (mode 0600)."},
 	{"work_timeout_millis", "SEAFOAM_WORK_TIMEOUT_MILLIS", "20000", "a whole number from 0 to 86400000", false, true, false, "Time that the application has to stop its work before an exclusive key, a job or, after `leave`, the lead moves regardless, in milliseconds. An application that reads no events for this long also loses its keys. 0 means no limit."},
@@ -448,7 +448,7 @@ func WithWaitForName(value bool) Option {
 	return With("wait_for_name", strconv.FormatBool(value))
 }
 
-// WithStateDir sets state_dir. Directory for what must survive a restart: addresses of members, learned lighthouses, and the highest term of a lighthouse. Not shared with another node.
+// WithStateDir sets state_dir. Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Not shared with another node.
 //
 // Takes a path.
 func WithStateDir(value string) Option {

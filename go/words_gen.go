@@ -87,7 +87,7 @@ const (
 	KindLeader EventKind = 4
 	// KindValidity: The cluster gained or lost its quorum.
 	KindValidity EventKind = 5
-	// KindNode: A node's tags, address or datacenter changed.
+	// KindNode: A node's tags, metadata, address or datacenter changed.
 	KindNode EventKind = 6
 	// KindConflict: Two running nodes use the same name.
 	KindConflict EventKind = 7

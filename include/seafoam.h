@@ -143,7 +143,7 @@ enum {
   SEAFOAM_EVENT_LEADER = 4,
   /** The cluster gained or lost its quorum. */
   SEAFOAM_EVENT_VALIDITY = 5,
-  /** A node's tags, address or datacenter changed. */
+  /** A node's tags, metadata, address or datacenter changed. */
   SEAFOAM_EVENT_NODE = 6,
   /** Two running nodes use the same name. */
   SEAFOAM_EVENT_CONFLICT = 7,
@@ -555,7 +555,7 @@ enum {
 #define SEAFOAM_DEFAULT_WAIT_FOR_NAME "false"
 
 /**
- * Directory for what must survive a restart: addresses of members, learned lighthouses, and the highest term of a lighthouse. Not shared with another node.
+ * Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Not shared with another node.
  * Takes a path; fixed at start.
  */
 #define SEAFOAM_KEY_STATE_DIR "state_dir"

@@ -215,8 +215,8 @@ public:
     return self().set("wait_for_name", value.text());
   }
 
-  /// Directory for what must survive a restart: addresses of members, learned lighthouses, and the
-  /// highest term of a lighthouse. Not shared with another node.
+  /// Directory for what must survive a restart: addresses of members, the voter list, terms,
+  /// claims, tasks and locks. Not shared with another node.
   /// Takes a path; no default; fixed at start.
   Self& state_dir(std::string_view value) {
     return self().set("state_dir", value);

@@ -63,7 +63,7 @@ enum class EventKind : std::int32_t {
   leader = 4,
   /// The cluster gained or lost its quorum.
   validity = 5,
-  /// A node's tags, address or datacenter changed.
+  /// A node's tags, metadata, address or datacenter changed.
   node = 6,
   /// Two running nodes use the same name.
   conflict = 7,

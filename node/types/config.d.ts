@@ -64,7 +64,7 @@ export interface Settings {
   lastWillAwaitsChildren: boolean
   /** If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims. Environment: `SEAFOAM_WAIT_FOR_NAME`. Default: `false`. Takes true or false. */
   waitForName: boolean
-  /** Directory for what must survive a restart: addresses of members, learned lighthouses, and the highest term of a lighthouse. Not shared with another node. Environment: `SEAFOAM_STATE_DIR`. Default: `not set`. Takes a path. */
+  /** Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Not shared with another node. Environment: `SEAFOAM_STATE_DIR`. Default: `not set`. Takes a path. */
   stateDir: string
   /** Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown. Environment: `SEAFOAM_KEYS`. Default: `not set`. Takes 32-byte keys in base64 or hexadecimal with commas between. */
   keys: string[]

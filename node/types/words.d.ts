@@ -100,7 +100,7 @@ export declare const EventKind: {
   readonly LEADER: 4
   /** The cluster gained or lost its quorum. */
   readonly VALIDITY: 5
-  /** A node's tags, address or datacenter changed. */
+  /** A node's tags, metadata, address or datacenter changed. */
   readonly NODE: 6
   /** Two running nodes use the same name. */
   readonly CONFLICT: 7

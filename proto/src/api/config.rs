@@ -290,7 +290,7 @@ config_table! {
     #[later] wait_for_name: bool = "false", "SEAFOAM_WAIT_FOR_NAME", Accepts::Bool, start, stands,
         "If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims.";
     state_dir: Option<String> = "", "SEAFOAM_STATE_DIR", Accepts::Path, start, stands,
-        "Directory for what must survive a restart: addresses of members, learned lighthouses, and the highest term of a lighthouse. Not shared with another node.";
+        "Directory for what must survive a restart: addresses of members, the voter list, terms, claims, tasks and locks. Not shared with another node.";
     keys: KeyList = "", "SEAFOAM_KEYS", Accepts::Keys, start, secret,
         "Keys that encrypt the traffic, 32 bytes each in base64 or hexadecimal. The node encrypts with the first one and decrypts with all. Never shown.";
     keys_file: Option<String> = "", "SEAFOAM_KEYS_FILE", Accepts::Path, start, stands,

@@ -197,7 +197,7 @@ events! {
             { validity: Arc<Validity> } state of validity;
 
         /// The tags, the address or the datacenter of `node` changed.
-        Node = 6, "node", "A node's tags, address or datacenter changed."
+        Node = 6, "node", "A node's tags, metadata, address or datacenter changed."
             { node: Arc<Node> } state of node;
 
         /// Another running process, at `other_address`, uses the name of `node`.

@@ -11,7 +11,7 @@ use crate::api::words::words;
 pub(crate) const ARBITER: &str = "(arbiter)";
 
 words! {
-    /// Whether this side of a partition has a quorum of the lighthouses.
+    /// Whether this side of a partition has a quorum of the voters.
     ValidityState {
         Fallback = 0, "fallback", "Membership only: no lighthouse is configured or known, or `fallback` is set.";
         Forming = 1, "forming", "Has not had a quorum of the lighthouses yet.";
@@ -21,7 +21,7 @@ words! {
 }
 
 words! {
-    /// Origin of the list of lighthouses.
+    /// Origin of the list of voters.
     ValidityBasis {
         Listed = 0, "listed", "The configured list, the same on every node.";
         Learned = 1, "learned", "Nodes that declare themselves lighthouses. Good for validity, not for elections.";
@@ -29,7 +29,7 @@ words! {
 }
 
 words! {
-    /// How reliably a new term is higher than all earlier ones if lighthouses lose their state.
+    /// How reliably a new term is higher than all earlier ones if voters lose their state.
     TermQuality {
         Durable = 0, "durable", "The highest term is stored on disk.";
         ClockFloor = 1, "clock_floor", "The highest term is derived from the wall clock, which is weaker.";
@@ -46,23 +46,23 @@ words! {
     }
 }
 
-/// Whether this side of a partition has a quorum of the lighthouses, and which ones are missing.
+/// Whether this side of a partition has a quorum of the voters, and which ones are missing.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Validity {
     /// State of the quorum.
     pub state: ValidityState,
-    /// Origin of the list of lighthouses.
+    /// Origin of the list of voters.
     pub basis: ValidityBasis,
-    /// Names of the lighthouses that this side includes.
+    /// Names of the voters that this side includes.
     pub seen: Vec<Arc<str>>,
-    /// Number of lighthouses that form a quorum.
+    /// Number of voters that form a quorum.
     pub needed: u32,
-    /// Names of the lighthouses that are missing.
+    /// Names of the voters that are missing.
     pub missing: Vec<Arc<str>>,
 }
 
 impl Validity {
-    /// Returns the validity of a cluster without lighthouses.
+    /// Returns the validity of a cluster without voters.
     #[must_use]
     pub const fn fallback() -> Self {
         Self {
@@ -83,7 +83,7 @@ impl Validity {
     }
 }
 
-/// Writes one sentence with the state and the names of the lighthouses.
+/// Writes one sentence with the state and the names of the voters.
 impl fmt::Display for Validity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.state == ValidityState::Fallback {

@@ -193,8 +193,8 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_WAIT_FOR_NAME. Default: false.
     """
     state_dir: PathLike[str] | str | None
-    """Directory for what must survive a restart: addresses of members, learned lighthouses, and the
-    highest term of a lighthouse. Not shared with another node.
+    """Directory for what must survive a restart: addresses of members, the voter list, terms,
+    claims, tasks and locks. Not shared with another node.
 
     Environment: SEAFOAM_STATE_DIR.
     """

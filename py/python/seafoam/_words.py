@@ -46,7 +46,7 @@ class EventKind(Word):
     VALIDITY = 5
     """The cluster gained or lost its quorum."""
     NODE = 6
-    """A node's tags, address or datacenter changed."""
+    """A node's tags, metadata, address or datacenter changed."""
     CONFLICT = 7
     """Two running nodes use the same name."""
     LINK = 8

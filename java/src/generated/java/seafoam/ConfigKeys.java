@@ -300,8 +300,8 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * Directory for what must survive a restart: addresses of members, learned lighthouses, and the
-   * highest term of a lighthouse. Not shared with another node. Takes a path. Variable:
+   * Directory for what must survive a restart: addresses of members, the voter list, terms, claims,
+   * tasks and locks. Not shared with another node. Takes a path. Variable:
    * <code>SEAFOAM_STATE_DIR</code>.
    */
   public Config stateDir(Path value) {

@@ -19,7 +19,7 @@ public enum EventKind {
   /** The cluster gained or lost its quorum. */
   VALIDITY(5, "validity"),
 
-  /** A node's tags, address or datacenter changed. */
+  /** A node's tags, metadata, address or datacenter changed. */
   NODE(6, "node"),
 
   /** Two running nodes use the same name. */

@@ -2,7 +2,7 @@
 
 package seafoam;
 
-/** A node's tags, address or datacenter changed. */
+/** A node's tags, metadata, address or datacenter changed. */
 public record NodeEvent(Node node) implements Event {
   @Override
   public EventKind kind() {
