@@ -113,6 +113,24 @@ final class Log {
           case WARN -> Level.WARNING;
           case ERROR, FATAL, OFF -> Level.ERROR;
         };
-    System.getLogger("seafoam").log(level, line.text(), line.thrown().orElse(null));
+    var logger = System.getLogger("seafoam");
+    logger.log(level, line.text(), line.thrown().orElse(null));
+    if (level.compareTo(Level.WARNING) >= 0 && isClosedByShutdown(logger)) {
+      System.err.println("seafoam " + level + ": " + line.text());
+      line.thrown().ifPresent(Throwable::printStackTrace);
+    }
+  }
+
+  /** java.util.logging removes all handlers in a shutdown hook, while the node is still leaving. */
+  private static boolean isClosedByShutdown(System.Logger logger) {
+    if (!"java.logging".equals(logger.getClass().getModule().getName())) {
+      return false;
+    }
+    try {
+      Runtime.getRuntime().removeShutdownHook(new Thread());
+      return false;
+    } catch (IllegalStateException shuttingDown) {
+      return true;
+    }
   }
 }

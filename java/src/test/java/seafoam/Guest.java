@@ -49,6 +49,12 @@ public final class Guest {
         }
         Runtime.getRuntime().halt(0);
       }
+      case "stubborn" -> {
+        var cluster = Seafoam.start(new Config().set("work_timeout_millis", "500"));
+        cluster.closeAtExit();
+        cluster.tryLock("never released");
+        System.exit(0);
+      }
       case "served" -> Seafoam.shared().group("g").serve(new Handlers());
       case "busy" -> new Troubles().busyCarrier();
       case "heap" -> new Troubles().fullHeap();

@@ -28,6 +28,12 @@ class ProcessTest extends Support {
   }
 
   @Test
+  void warningsAreShownWhileTheVirtualMachineShutsDown() throws Exception {
+    var said = run(0, "stubborn");
+    assertTrue(said.contains("not ended within work_timeout_millis"), said);
+  }
+
+  @Test
   void theSharedClusterLeavesWhenItsClassLoaderIsClosed() throws Exception {
     assertEquals(NodeStatus.LEFT, statusAfter("undeployed"));
   }

@@ -24,7 +24,9 @@ public final class SeafoamAutoConfiguration {
   @Bean
   @ConditionalOnMissingBean
   Cluster seafoamCluster(Environment environment) {
-    return Seafoam.start(Settings.read(environment));
+    var cluster = Seafoam.start(Settings.read(environment));
+    cluster.setLogger(ClusterLog::write);
+    return cluster;
   }
 
   @Bean

@@ -21,8 +21,27 @@ class BareTest {
     }
   }
 
+  static class Stubborn {
+    public static void main(String[] arguments) throws Exception {
+      System.setProperty("seafoam.work-timeout-millis", "500");
+      var context = SpringApplication.run(Application.class, arguments);
+      Support.cluster(context).tryLock("never released");
+      System.exit(0);
+    }
+  }
+
   @Test
   void theStarterNeedsNoneOfTheOptionalFrameworks() throws Exception {
+    assertThat(run(Application.class))
+        .contains("[seafoamCacheOperations, seafoamCluster, seafoamShutdown]");
+  }
+
+  @Test
+  void theLogOfSpringHasTheLinesOfTheShutdown() throws Exception {
+    assertThat(run(Stubborn.class)).containsPattern(" WARN .* seafoam +: .*work_timeout_millis");
+  }
+
+  private static String run(Class<?> main) throws Exception {
     var path =
         Arrays.stream(System.getProperty("java.class.path").split(File.pathSeparator))
             .filter(
@@ -37,13 +56,13 @@ class BareTest {
                 "-Duser.home=" + System.getProperty("user.home"),
                 "-cp",
                 path,
-                Application.class.getName(),
+                main.getName(),
                 "--seafoam.listen-port=0",
                 "--seafoam.multicast-enabled=false")
             .redirectErrorStream(true)
             .start();
     var output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-    assertThat(output).contains("[seafoamCacheOperations, seafoamCluster, seafoamShutdown]");
-    assertThat(process.waitFor()).isZero();
+    assertThat(process.waitFor()).as(output).isZero();
+    return output;
   }
 }
