@@ -33,7 +33,7 @@ func run(ctx context.Context) error {
 				return nil
 			}
 			fmt.Printf("%s has joined as %s\n", node.Name, node.Meta)
-			return group.Post([]byte("hello")) // QueueBroadcast
+			return group.Post([]byte("hello")) // QueueBroadcast: greets all members again
 		},
 		Message: func(sender *seafoam.Node, payload []byte) error { // NotifyMsg
 			fmt.Printf("%s says %s\n", sender.Name, payload)

@@ -9,13 +9,13 @@ import seafoam
 from fastapi import FastAPI
 
 
+# snippet
 async def poll_mailbox(run: seafoam.Run) -> None:
     """Do what only one process at a time may do."""
     print(f"process {os.getpid()} polls, term {run.token}", flush=True)
     await asyncio.Event().wait()
 
 
-# snippet
 @asynccontextmanager
 async def lifespan(_: FastAPI) -> AsyncIterator[None]:
     """Poll whenever this process leads the job, and leave the cluster at the end."""
