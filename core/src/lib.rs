@@ -161,6 +161,7 @@ mod thread_mark;
 pub mod unstable;
 #[cfg(feature = "runtime")]
 mod view;
+#[cfg(feature = "runtime")]
 mod wakeups;
 
 #[doc(inline)]
