@@ -33,8 +33,8 @@ _COMMENT = re.compile(r"<!--.*?-->", re.DOTALL)
 
 
 def listed(config: str) -> list[str]:
-    """Return the pages and images of the configuration, by their paths in the repository."""
-    found = re.findall(r'"([\w/.-]+\.(?:md|svg))"', config)
+    """Return the pages and assets of the configuration, by their paths in the repository."""
+    found = re.findall(r'"([\w/.-]+\.(?:css|md|svg))"', config)
     return [HOME if path == "index.md" else path for path in dict.fromkeys(found)]
 
 
@@ -114,11 +114,11 @@ def without_comments(text: str) -> str:
 
 
 def main() -> None:
-    """Write the pages, their images and the configuration."""
+    """Write the pages, their assets and the configuration."""
     config = CONFIG.read_text(encoding="utf-8")
     files, repository = listed(config), names.read().repository
     pages = [path for path in files if path.endswith(".md")]
-    images = set(files) - set(pages)
+    assets = set(files) - set(pages)
     shutil.rmtree(OUT, ignore_errors=True)
 
     def target(path: str) -> Path:
@@ -128,11 +128,11 @@ def main() -> None:
 
     for page in pages:
         text, shown = with_links((TREE / page).read_text(encoding="utf-8"), page, pages, repository)
-        images |= shown
+        assets |= shown
         text = without_comments(with_references(with_tabs(text)))
         target(page).write_text(with_anchors(text), encoding="utf-8")
-    for image in images:
-        shutil.copy(TREE / image, target(image))
+    for asset in assets:
+        shutil.copy(TREE / asset, target(asset))
     (OUT / "zensical.toml").write_text(config, encoding="utf-8")
     if "repository" in names.placeholders():
         print(f"{names.FILE} names no repository yet, so links to source files lead nowhere")
