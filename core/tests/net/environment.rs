@@ -5,6 +5,8 @@ use std::process::{Command, Output};
 
 use seafoam::{ALL_CONFIG_KEYS, Cluster, Config, flush_log};
 
+use crate::net_support::free_ports;
+
 /// Selects what the child process does. The tests compare its output.
 const ROLE: &str = "ENVIRONMENT_TEST_ROLE";
 
@@ -169,9 +171,7 @@ fn a_relative_key_file_is_found_after_a_change_of_directory() {
 
 #[test]
 fn a_lighthouse_without_a_name_is_refused_with_a_hint() {
-    let socket = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
-    let at = socket.local_addr().unwrap();
-    drop(socket);
+    let at = std::net::SocketAddr::from(([127, 0, 0, 1], free_ports(1)[0]));
     let config = || {
         let config = Config::new().without_env().listen_port(at.port()).multicast_enabled(false);
         config.lighthouses(format!("north={at}").as_str())
