@@ -19,7 +19,7 @@ INCLUDE = TREE / "include"
 _STATIC_LIBRARIES = {
     "musl": "-lgcc_eh -lc",
     "macos": "-lSystem -lc -lm",
-    "windows": "-lkernel32 -lntdll -luserenv -lws2_32 -ldbghelp",
+    "windows": "-lkernel32 -lntdll -luserenv -lws2_32 -ldbghelp -lbcrypt",
 }
 _CMAKE_SHARED = {
     "linux": (
