@@ -43,7 +43,7 @@ fn both_ends_use_aes_if_the_processor_has_it() {
     }
     flush_log(LONG);
     let chosen: Vec<_> = lines.try_iter().filter(|line| line.contains(" encrypts with ")).collect();
-    let expected = if has_aes() { "AES-256-GCM" } else { "XChaCha20-Poly1305" };
+    let expected = if has_aes() { "AES-256-GCM" } else { "TLS 1.3, ChaCha20-Poly1305" };
     // A connection that broke would be opened again.
     assert!(chosen.len() == 2 && chosen.iter().all(|line| line.ends_with(expected)), "{chosen:?}");
 }
