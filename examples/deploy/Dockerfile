@@ -2,8 +2,9 @@
 #   make wheels && docker build -f examples/deploy/Dockerfile -t shop .
 
 FROM python:3.12-slim
-COPY dist/*.whl /tmp/
-RUN pip install --no-cache-dir /tmp/*.whl fastapi uvicorn
+COPY dist/*.whl /tmp/wheels/
+RUN pip install --no-cache-dir --no-index --find-links /tmp/wheels seafoam \
+    && pip install --no-cache-dir fastapi uvicorn
 WORKDIR /app
 COPY examples/python/fastapi_app.py .
 RUN install -d -o 65534 /var/lib/seafoam

@@ -3,6 +3,10 @@
 from __future__ import annotations
 
 import json
+import re
+import subprocess
+import sys
+import zipfile
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +26,26 @@ PORT = 9999
 
 def documents(name: str) -> list[Any]:
     return list(yaml.safe_load_all((DEPLOY / name).read_text(encoding="utf-8")))
+
+
+@pytest.mark.parametrize("example", ["deploy", "tutorial"])
+def test_an_image_chooses_its_wheel_among_those_of_all_platforms(
+    example: str, tmp_path: Path
+) -> None:
+    project = (TREE / "py" / "pyproject.toml").read_text(encoding="utf-8")
+    name = re.findall(r'^name = "(.+)"', project, re.MULTILINE)[0]
+    stem = re.sub(r"[-.]+", "_", name).lower() + "-1.0"
+    for tag in ("py3-none-any", "cp314-cp314t-win_amd64"):
+        with zipfile.ZipFile(tmp_path / f"{stem}-{tag}.whl", "w") as wheel:
+            metadata = f"Metadata-Version: 2.1\nName: {name}\nVersion: 1.0\n"
+            wheel.writestr(f"{stem}.dist-info/METADATA", metadata)
+            wheel.writestr(f"{stem}.dist-info/WHEEL", "Wheel-Version: 1.0\n")
+    recipe = (TREE / "examples" / example / "Dockerfile").read_text(encoding="utf-8")
+    directory, install = re.findall(r"COPY .* (\S+?)/?\nRUN (pip [^\\\n]+)", recipe)[0]
+    line = f'"$0" -m {install.replace(directory, ".")} --dry-run --ignore-installed'
+    output = subprocess.check_output(["sh", "-c", line, sys.executable], cwd=tmp_path, text=True)
+    assert f"{stem}-py3-none-any.whl" in output
+    assert "--no-index" in install, "the registry could offer another project of that name"
 
 
 def test_compose_configures_what_there_is() -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 import subprocess
 import sys
@@ -79,6 +80,8 @@ def test_names_are_applied_everywhere_and_can_change_again(tree: Path) -> None:
     assert b'\nname = "Example.Foam"\n' in after["py/pyproject.toml"]
     assert b"require('@example/win32-x64')" in after["node/native.js"]
     assert b"`org.example:seafoam:VERSION`" in after["docs/java.md"]
+    manual = b"".join(after[name] for name in after if name.startswith(("docs/", "examples/")))
+    assert set(re.findall(rb"--find-links \S+ (\S+)", manual)) == {b"Example.Foam"}
     # Import names stay.
     assert b'module-name = "seafoam._native"' in after["py/pyproject.toml"]
     assert json.loads(after["package.json"])["name"] == "seafoam"

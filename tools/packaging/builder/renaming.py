@@ -15,6 +15,7 @@ from builder import names
 from builder.problem import ProblemError
 from builder.tree import TREE, source_files
 
+_LOCAL_WHEEL = r"--find-links \S+ (\S+)"
 # A key, the files that contain its value, and a pattern whose only group is that value.
 _PLACES = (
     ("repository", "Cargo.toml", r'^repository = "(.+)"'),
@@ -22,6 +23,10 @@ _PLACES = (
     ("repository", "package.json", r'^    "url": "git\+(.+)\.git"'),
     ("repository", "node/package.json", r'^    "url": "git\+(.+)\.git"'),
     ("python", "py/pyproject.toml", r'^name = "(.+)"'),
+    ("python", "docs/deployment.md", _LOCAL_WHEEL),
+    ("python", "docs/tutorial.md", _LOCAL_WHEEL),
+    ("python", "examples/deploy/Dockerfile", _LOCAL_WHEEL),
+    ("python", "examples/tutorial/Dockerfile", _LOCAL_WHEEL),
     ("maven_group", "docs/java.md", r"`([\w.-]+):seafoam:VERSION`"),
     ("maven_group", "docs/spring.md", r"`([\w.-]+):seafoam-spring-boot-starter:"),
     ("maven_group", "java/spring/pom.xml", r"^  <groupId>(.+)</groupId>"),
