@@ -93,8 +93,9 @@ impl Workers {
         self.config = self.config.clone().job_leases(job_leases);
     }
 
-    /// Kills the process of a node, and starts another one.
+    /// Kills the process of a node, and starts another one. Unread events are lost with the process.
     pub fn restart(&mut self, node: usize) {
+        self.world.seen_in_groups.retain(|seen| seen.by != node);
         self.world.restart(node, &[(node + 1) % self.programs.len()]);
         self.programs[node] = Program::default();
         self.work(node);

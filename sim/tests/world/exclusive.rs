@@ -399,6 +399,19 @@ fn no_fault_gives_a_key_to_two_members() {
 }
 
 #[test]
+fn a_restarted_application_gets_no_events_of_its_predecessor() {
+    let mut workers = working(1);
+    let node = follower(&workers);
+    let keys = keys_of(&workers, node);
+    workers.list(node, keys[..1].to_vec(), 1);
+    workers.list(node, keys, 1);
+    assert!(workers.world.seen_in_groups.iter().any(|seen| seen.by == node));
+    workers.restart(node);
+    run(&mut workers, Duration::ZERO);
+    assert_eq!(keys_of(&workers, node), []);
+}
+
+#[test]
 fn exclusive_work_needs_lighthouses() {
     let mut world = World::new(1, Config::new());
     world.start_many(1);
