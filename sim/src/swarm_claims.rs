@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use seafoam_proto::Config;
+use seafoam_proto::unstable::EngineExt;
 
 use crate::network::Delay;
 use crate::random::Random;
@@ -69,6 +70,8 @@ struct Run {
     taken: BTreeMap<String, seafoam_proto::Time>,
     /// Time of the last change of the members.
     changed: seafoam_proto::Time,
+    /// Without voters: the restarted node that has not reached a seed yet.
+    joining: Option<usize>,
     violations: Vec<String>,
 }
 
@@ -135,7 +138,18 @@ impl Run {
             world.run(CALM);
         }
         let (calls, taken, violations, changed) = (vec![], BTreeMap::new(), vec![], world.now);
-        Self { world, random, keepers, nodes, voters, calls, taken, changed, violations }
+        Self {
+            world,
+            random,
+            keepers,
+            nodes,
+            voters,
+            calls,
+            taken,
+            changed,
+            joining: None,
+            violations,
+        }
     }
 
     fn claim(&mut self, node: usize, name: String, remember: Duration) {
@@ -185,6 +199,7 @@ impl Run {
                 break;
             }
             self.world.step_until(end);
+            self.review_seeds();
         }
         self.world.seen.clear();
     }
@@ -195,6 +210,22 @@ impl Run {
         }
         let seeds: Vec<_> = (0..self.nodes).collect();
         self.world.restart(node, &seeds);
+        if self.keepers == Keepers::Members {
+            // As the runtime does. A node without seeds would soon consider itself the first.
+            let reason = Some("no seed has responded".into());
+            self.world.command(node, |engine, now| engine.set_unreached_seeds(now, reason));
+            self.joining = Some(node);
+        }
+    }
+
+    /// Tells the node that is joining when it has reached one of its seeds.
+    fn review_seeds(&mut self) {
+        let Some(node) = self.joining else { return };
+        let Some(engine) = self.world.engine(node) else { return };
+        if (0..self.nodes).any(|seed| engine.knows_at(World::address(seed))) {
+            self.world.command(node, |engine, now| engine.set_unreached_seeds(now, None));
+            self.joining = None;
+        }
     }
 
     /// Returns whether the promise covers the end of a node's process at this moment.

@@ -471,6 +471,12 @@ fn no_fault_gives_a_name_a_second_winner() {
 }
 
 #[test]
+fn a_restarted_member_wins_nothing_while_all_its_seeds_are_slow() {
+    let outcome = swarm_claims::run_with(367, Keepers::Members);
+    assert!(outcome.violations.is_empty() && outcome.counts[0].1 > 0, "{outcome:?}");
+}
+
+#[test]
 #[ignore = "long"]
 fn the_scenario_finds_second_winners_if_disks_lose_what_they_have_synced() {
     let finds = |seed| {
