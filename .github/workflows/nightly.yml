@@ -101,7 +101,7 @@ jobs:
   # The parts build one platform each. Only this job fills the jar and the Go module with all of them.
   packages:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 300
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:

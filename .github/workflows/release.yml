@@ -16,7 +16,7 @@ jobs:
 
   build:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 300
     outputs:
       python: ${{ steps.names.outputs.python }}
     permissions:
