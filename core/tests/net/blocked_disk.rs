@@ -25,6 +25,9 @@ fn hang(folder: &Folder, name: &str) -> PathBuf {
 #[cfg(target_os = "linux")]
 #[test]
 fn the_folder_of_a_closed_lighthouse_is_released() {
+    if crate::net_support::ran_in_own_process() {
+        return;
+    }
     crate::net_support::within(LAST_WRITE, close_while_its_term_is_written);
 }
 

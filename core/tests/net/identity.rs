@@ -1,8 +1,8 @@
 //! Names of nodes, and settings that change at run time.
 
 use crate::net_support::{
-    LONG, address, cluster_name, config, crash, events, eventually, free_ports, join, ready, start,
-    wait_for,
+    LONG, address, cluster_name, config, crash, events, eventually, free_ports, join,
+    ran_in_own_process, ready, start, wait_for,
 };
 use seafoam::{Cluster, ErrorCode, Event, EventKind, EventKinds, NodeStatus};
 
@@ -66,16 +66,17 @@ fn callbacks_can_read_the_local_node_during_close() {
 
 #[test]
 fn a_lighthouse_that_is_listed_under_another_name_is_refused_with_a_hint() {
+    if ran_in_own_process() {
+        return;
+    }
     let port = free_ports(1)[0];
     let here = format!("127.0.0.1:{port}");
-    let listed = |entry: &str| {
-        let config = config(&cluster_name()).listen_port(port).name("web").lighthouses([entry]);
-        Cluster::start(config).wait()
-    };
-    let error = listed(&here).unwrap_err();
+    let listed =
+        |entry: &str| config(&cluster_name()).listen_port(port).name("web").lighthouses([entry]);
+    let error = Cluster::start(listed(&here)).wait().unwrap_err();
     assert_eq!(error.code(), ErrorCode::InvalidConfig);
     assert!(error.message().contains(&format!("write web={here}")), "{error}");
-    crash(listed(&format!("web={here}")).unwrap());
+    crash(start(listed(&format!("web={here}"))));
 }
 
 #[test]

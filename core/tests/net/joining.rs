@@ -5,7 +5,8 @@ use std::time::Duration;
 use seafoam::{Cluster, ErrorCode, JoinReason, Joined};
 
 use crate::net_support::{
-    LONG, address, cluster_name, config, crash, eventually, free_ports, ready, start, temp_dir,
+    LONG, address, cluster_name, config, crash, eventually, free_ports, ran_in_own_process, ready,
+    start, temp_dir,
 };
 
 /// Returns four ports that `free_ports` gives to no other test, below those of outgoing
@@ -230,6 +231,9 @@ fn a_seed_without_the_key_is_not_blamed_on_a_firewall() {
 
 #[test]
 fn the_error_for_a_port_in_use_reports_if_this_process_holds_it() {
+    if ran_in_own_process() {
+        return;
+    }
     let port = free_ports(1)[0];
     let error = || Cluster::start(config(&cluster_name()).listen_port(port)).wait().unwrap_err();
     let first = start(config(&cluster_name()).listen_port(port));

@@ -6,9 +6,10 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use crate::net_support::{
-    LONG, address, cluster_name, config, crash, events, free_ports, ready, start, wait_status,
-    within,
+    LONG, address, cluster_name, config, crash, events, free_ports, ran_in_own_process, ready,
+    start, wait_status, within,
 };
+use crate::state::Folder;
 use seafoam::{Cluster, ErrorCode, Event, EventOptions, NodeStatus};
 
 fn start_error(config: seafoam::Config) -> seafoam::Error {
@@ -20,6 +21,9 @@ fn start_error(config: seafoam::Config) -> seafoam::Error {
 
 #[test]
 fn the_port_is_readable_and_free_again_after_close() {
+    if ran_in_own_process() {
+        return;
+    }
     let cluster = start(config(&cluster_name()));
     let port: u16 = cluster.get("listen_port").unwrap().parse().unwrap();
     assert_ne!(port, 0);
@@ -49,6 +53,9 @@ fn closing_during_a_leave_does_not_look_like_a_crash() {
 
 #[test]
 fn a_port_in_use_is_reported_for_each_protocol_and_nothing_is_left_open() {
+    if ran_in_own_process() {
+        return;
+    }
     // Not a port that the system chooses: a connection that has ended may occupy it for a minute.
     let ports = free_ports(2);
     let port = ports[0];
@@ -65,6 +72,30 @@ fn a_port_in_use_is_reported_for_each_protocol_and_nothing_is_left_open() {
     assert_eq!(error.code(), ErrorCode::AddressInUse);
     assert!(error.message().contains("(TCP)"), "{error}");
     UdpSocket::bind(("127.0.0.1", port)).expect("the UDP half was given back");
+}
+
+#[test]
+fn a_failed_start_has_released_its_port_and_state_dir_when_it_returns() {
+    if ran_in_own_process() {
+        return;
+    }
+    let (name, folder, port) = (cluster_name(), Folder::new("failed"), free_ports(1)[0]);
+    let own = format!("127.0.0.1:{port}");
+    let node = || config(&name).listen_port(port).state_dir(folder.text());
+    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
+    let taken = taken.local_addr().unwrap().to_string();
+    std::fs::create_dir_all(&folder.0).unwrap();
+    std::fs::write(folder.0.join("term"), "damaged").unwrap();
+    // Each of these fails at a later step, after the sockets are bound.
+    for (wrong, text) in [
+        (node().name("web").lighthouses([own.as_str()]), "write web="),
+        (node().admin_address(taken.as_str()), taken.as_str()),
+        (node().lighthouses([own.as_str()]), "restore the file"),
+    ] {
+        let error = start_error(wrong);
+        assert!(error.message().contains(text), "{error}");
+        crash(Cluster::start(node()).wait().expect(text));
+    }
 }
 
 #[test]

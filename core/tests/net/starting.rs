@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use seafoam::{Cluster, ErrorCode, Event, EventKind, EventKinds, EventOptions, Events};
 
-use crate::net_support::{LONG, cluster_name, config, crash, join, ready, start};
+use crate::net_support::{
+    LONG, cluster_name, config, crash, join, ran_in_own_process, ready, start,
+};
 
 /// Starts two members without subscriptions.
 fn pair() -> (Cluster, Cluster) {
@@ -123,6 +125,9 @@ fn a_prepared_subscription_receives_every_event() {
 
 #[test]
 fn a_failed_start_can_be_repeated_with_its_subscriptions() {
+    if ran_in_own_process() {
+        return;
+    }
     let name = cluster_name();
     let first = start(config(&name));
     let port = first.local_node().expect("it is open").port;

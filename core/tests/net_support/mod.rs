@@ -57,7 +57,8 @@ pub fn this_test() -> Command {
 }
 
 /// Runs the current test in a new process and returns true, unless this is that process. The test
-/// then has the log, the threads and the limits of a process to itself.
+/// then has the log, the threads and the limits of a process to itself, and a port that it releases
+/// is free immediately (see [`start`]).
 #[allow(clippy::print_stdout)] // the harness shows it with the test
 pub fn ran_in_own_process() -> bool {
     const MARK: &str = "TEST_HAS_OWN_PROCESS";
