@@ -15,6 +15,6 @@ public class Chat {
                 })
             .onMessage(
                 message -> System.out.println(message.sender().name() + ": " + message.text()))
-            .onRequest(request -> request.bytes())); // answers with an echo
+            .onRequest(request -> request.bytes())); // responds with an echo
   }
 }
