@@ -2,6 +2,9 @@
 //! and `slow` probes once a second.
 
 use std::collections::HashSet;
+use std::os::fd::BorrowedFd;
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::net::UnixListener;
 use std::sync::Arc;
 
 use peers::{Board, Failure, Swarm, serve};
@@ -12,6 +15,27 @@ struct Seafoam {
     key: String,
     slow: bool,
     nodes: Vec<(Cluster, String)>,
+    marks: Vec<UnixListener>,
+}
+
+/// Returns copies of the exit marks of all nodes (docs/internals/protocol.md). While they exist, a
+/// closed node is detected only through the network, as on separate hosts.
+fn exit_marks() -> Result<Vec<UnixListener>, Failure> {
+    let mut marks = Vec::new();
+    for entry in std::fs::read_dir("/proc/self/fd")? {
+        let number = entry?.file_name().to_string_lossy().parse()?;
+        // SAFETY: the descriptor is only duplicated. If the engine has just closed it, that fails or
+        // copies another one, which is dropped below.
+        let Ok(copy) = unsafe { BorrowedFd::borrow_raw(number) }.try_clone_to_owned() else {
+            continue;
+        };
+        let socket = UnixListener::from(copy);
+        let Ok(address) = socket.local_addr() else { continue };
+        if address.as_abstract_name().is_some_and(|name| name.starts_with(b"seafoam-node-")) {
+            marks.push(socket);
+        }
+    }
+    Ok(marks)
 }
 
 fn number(name: &str) -> Option<usize> {
@@ -78,6 +102,11 @@ impl Swarm for Seafoam {
     }
 
     async fn kill(&mut self) -> Result<(), Failure> {
+        self.marks = exit_marks()?;
+        if self.marks.len() < self.nodes.len() {
+            let (found, nodes) = (self.marks.len(), self.nodes.len());
+            return Err(format!("found {found} exit marks for {nodes} nodes").into());
+        }
         if let Some((victim, _)) = self.nodes.pop() {
             victim.close().await?;
         }
@@ -90,5 +119,5 @@ fn main() {
     let asked = |word: &str| std::env::args().any(|argument| argument == word);
     let (sealed, slow) = (asked("sealed"), asked("slow"));
     let key = if sealed { seafoam::generate_key().unwrap_or_default() } else { String::new() };
-    serve(Seafoam { key, slow, nodes: Vec::new() });
+    serve(Seafoam { key, slow, nodes: Vec::new(), marks: Vec::new() });
 }
