@@ -54,7 +54,7 @@ pub struct Figures {
     pub dead_first_seconds: f64,
     /// The same until all others do.
     pub dead_all_seconds: f64,
-    /// Seconds to close one cluster, the slowest of all.
+    /// Seconds to close all remaining nodes concurrently.
     pub close_seconds: f64,
 }
 
@@ -81,11 +81,11 @@ impl Cluster {
         cluster.broadcast(options, &mut figures)?;
         cluster.rest(options, &mut figures)?;
         cluster.kill(&mut figures)?;
-        for (node, _) in cluster.nodes.drain(..) {
-            let began = Instant::now();
-            node.close().wait()?;
-            figures.close_seconds = figures.close_seconds.max(began.elapsed().as_secs_f64());
-        }
+        // One after the other, all remaining nodes would detect each close as a crash.
+        let began = Instant::now();
+        let closing = Vec::from_iter(cluster.nodes.iter().map(|(node, _)| node.close()));
+        closing.into_iter().try_for_each(|closed| closed.wait())?;
+        figures.close_seconds = began.elapsed().as_secs_f64();
         Ok(figures)
     }
 
