@@ -5,8 +5,7 @@ Each figure is shown in percent of its own at a hundred nodes, against the numbe
 
 usage: draw_large.py
 
-Each size is a run of its own (the largest takes all of a machine's memory), so the table, and not
-one run, is what the chart is made of.
+Each size is a run of its own, so the chart is made from the table and not from one run.
 """
 
 from __future__ import annotations
@@ -78,7 +77,7 @@ def main() -> int:
     )
     chart.title = f"in percent of the figure at {BASE} nodes"
     chart.x_title = "nodes"
-    chart.x_labels = [{"value": power, "label": f"{10**power}"} for power in (1, 2, 3, 4)]
+    chart.x_labels = [{"value": math.log10(size), "label": str(size)} for size in sizes]
     for name, points in lines(sizes).items():
         chart.add(name, points)
     CHART.write_text(chart.render(is_unicode=True) + "\n", encoding="utf-8")
