@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shutil
 import statistics
 from collections import defaultdict
 from collections.abc import Iterable
@@ -18,6 +17,8 @@ PAGE = TREE / "docs" / "internals" / "benchmarks.md"
 CHART = TREE / "docs" / "charts" / "peers-kill.svg"
 BLOCK = r"(<!-- measured: {} -->\n).*?(<!-- end -->)"
 OURS = "seafoam"
+# Two of the libraries are called memberlist.
+FULL_NAMES = {"hashicorp": "hashicorp/memberlist", "memberlist": "memberlist (Rust)"}
 # The cluster size and the measures of the summary.
 BRIEF_NODES = 100
 BRIEF_KEYS = (
@@ -226,6 +227,36 @@ def charts(runs: list[dict[str, Any]], folder: Path) -> list[str]:
     return lines
 
 
+def headline(runs: list[dict[str, Any]]) -> str:
+    """Return the README's chart. Its axis is linear, so that the shortest bar is visible too."""
+    import pygal
+    from pygal.style import Style
+
+    found = cells(runs)
+    middles = {
+        FULL_NAMES.get(name, name): middle
+        for name in USUAL
+        if (middle := found.get((BRIEF_NODES, "kill_all_s", name), Cell((), 0)).middle) is not None
+    }
+    names = sorted(middles, key=middles.__getitem__, reverse=True)  # from the bottom to the top
+    style = Style(font_family="sans-serif", background="white", plot_background="white")
+    style.title_font_size = style.label_font_size = style.major_label_font_size = 16
+    chart = pygal.HorizontalBar(
+        style=style,
+        width=720,
+        height=340,
+        js=(),
+        disable_xml_declaration=True,
+        show_legend=False,
+        truncate_label=-1,
+    )
+    chart.title = f"Seconds until all of {BRIEF_NODES} nodes report a killed one"
+    chart.x_labels = [f"{name}: {short(middles[name])} s" for name in names]
+    colours = {name: "#00897b" if name == OURS else "#90a4ae" for name in names}
+    chart.add("", [{"value": middles[name], "color": colours[name]} for name in names])
+    return str(chart.render(is_unicode=True))
+
+
 def write(kept: dict[str, Any]) -> None:
     """Write the whole report, and the summary if the runs have its cluster size."""
     runs: list[dict[str, Any]] = kept["runs"]
@@ -242,7 +273,7 @@ def write(kept: dict[str, Any]) -> None:
         print(f"bench-peers: {OURS} did not run with {BRIEF_NODES} nodes; {PAGE.name} is unchanged")
         return
     put(PAGE, "peers", [f"{head} Medians:", "", *brief(runs)])
-    shutil.copyfile(whole.with_name(CHART.name), CHART)
+    CHART.write_text(headline(runs) + "\n", encoding="utf-8")
 
 
 def put(page: Path, name: str, lines: list[str]) -> None:

@@ -43,6 +43,15 @@ def test_only_runs_with_a_hundred_nodes_rewrite_the_page(
     assert (page.read_text() == before) == (nodes == 10)
 
 
+def test_the_chart_of_the_readme_names_each_library_with_its_median() -> None:
+    runs = [run("seafoam", kill_all_s=seconds) for seconds in (0.2, 0.25, 0.9)]
+    runs += [run("hashicorp", kill_all_s=11.0), run("foca", kill_all_s=None)]
+    chart = report.headline(runs)
+    assert "seafoam: 0.25 s" in chart
+    assert "hashicorp/memberlist: 11 s" in chart
+    assert "foca" not in chart
+
+
 def test_what_is_measured_anew_replaces_its_like_alone() -> None:
     runs = [
         run("foca", 10),
