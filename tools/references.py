@@ -25,7 +25,7 @@ _PDOC = "pdoc==16.0.0"
 _TYPEDOC = ("typedoc@0.28.20", "typescript@5.9.3", "@types/node@20.19.0")
 _DOXYFILE = """
 PROJECT_NAME = "seafoam for C and C++"
-INPUT = include/seafoam.h include/seafoam
+INPUT = include/seafoam.h include/seafoam docs/c.dox
 HTML_OUTPUT = "{out}"
 GENERATE_LATEX = NO
 EXTRACT_ALL = YES
@@ -35,6 +35,7 @@ HAVE_DOT = NO
 QUIET = YES
 WARN_IF_DOC_ERROR = NO
 """
+_HEAD = '<!doctype html><meta charset="utf-8"><meta name="viewport" content="width=device-width">'
 
 
 def run(*words: str | Path, directory: Path = TREE, given: str = "") -> str:
@@ -51,6 +52,10 @@ def python(out: Path) -> None:
     public = (TREE / "py" / "python" / "seafoam").glob("[a-z]*.py")
     modules = ["seafoam", *sorted(f"seafoam.{path.stem}" for path in public)]
     run(own, "-m", "pdoc", "--no-show-source", "-o", out, *modules, directory=prefix)
+    # pdoc's navigation has only the modules that the package exports, and so no integrations.
+    links = "".join(f'<li><a href="{it.replace(".", "/")}.html">{it}</a>' for it in modules)
+    start = f"{_HEAD}<title>seafoam for Python</title><h1>seafoam for Python</h1><ul>{links}</ul>"
+    (out / "index.html").write_text(start, encoding="utf-8")
 
 
 def rust(out: Path) -> None:
@@ -84,7 +89,8 @@ def node(out: Path) -> None:
 def go(out: Path) -> None:
     """Write what `go doc` prints."""
     text = html.escape(run("go", "doc", "-all", directory=TREE / "go"))
-    head = '<!doctype html><meta charset="utf-8"><title>seafoam for Go</title>'
+    style = "<style>pre { white-space: pre-wrap; tab-size: 4 }</style>"
+    head = f"{_HEAD}<title>seafoam for Go</title>{style}"
     out.mkdir()
     (out / "index.html").write_text(f"{head}<pre>{text}</pre>", encoding="utf-8")
 
