@@ -583,7 +583,10 @@ _NIGHTLY = (
     ),
     *_part(
         "fresh-clone",
-        _as_user("packages from a fresh clone", "tools/checks/fresh_clone.sh", _SETUP),
+        # The tests of the packages import the bindings of this tree.
+        _as_user(
+            "packages from a fresh clone", "tools/checks/fresh_clone.sh", (*_MODULE, "node addon")
+        ),
     ),
     *_part(
         "from-source", _as_user("installed from git", "python3 tools/checks/from_source.py", ())
