@@ -81,7 +81,7 @@ impl Cluster {
         cluster.broadcast(options, &mut figures)?;
         cluster.rest(options, &mut figures)?;
         cluster.kill(&mut figures)?;
-        // One after the other, all remaining nodes would detect each close as a crash.
+        // Closing the nodes in turn would be slow, because all others detect each one as dead.
         let began = Instant::now();
         let closing = Vec::from_iter(cluster.nodes.iter().map(|(node, _)| node.close()));
         closing.into_iter().try_for_each(|closed| closed.wait())?;
