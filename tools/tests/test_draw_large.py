@@ -35,7 +35,7 @@ def test_lines_are_percent_of_a_hundred_nodes() -> None:
 
 def test_the_page_itself_goes_up_to_a_thousand_and_is_flat_at_rest() -> None:
     sizes = draw_large.rows(draw_large.PAGE.read_text(encoding="utf-8"))
-    assert max(sizes) >= 1000
+    assert max(sizes) == 1000
     for name in ("datagrams at rest", "bytes at rest"):
         shares = [percent for _, percent in draw_large.lines(sizes)[name]]
         assert shares == pytest.approx([100] * len(shares), abs=1)
