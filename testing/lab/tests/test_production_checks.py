@@ -64,7 +64,11 @@ CASES: dict[str, tuple[list[Record], str | None]] = {
     "a success in an outage": ([*REPEATED, Window(Excuse.OUTAGE, 0, 9)], "one_success"),
     "a success is lost": ([*REPEATED, LOSS], None),
     "a kill right after a success": ([*REPEATED, CutOff("a", 5.1, 5.1)], None),
-    "a later kill": ([*REPEATED, CutOff("a", 6, 6), CutOff("b", 0, 9)], "one_success"),
+    "a later kill": ([*REPEATED, CutOff("a", 7.5, 7.5), CutOff("b", 0, 9)], "one_success"),
+    "a kill after the call": (
+        [*REPEATED, Step("a", "return", 1, 5.1), CutOff("a", 5.2, 5.2)],
+        "one_success",
+    ),
     "dropped retries": ([STARTED, RETURNED, EARLIER_LOSS, CutOff("a", 0, 9)], "retries_continue"),
     "a missed occurrence": ([RETURNED], None),
     "a lost reset": ([*EXCESS, Window(Excuse.LOST_RESETS, 4, 10)], None),

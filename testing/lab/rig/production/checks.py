@@ -25,8 +25,8 @@ from rig.production.history import (
 
 NEED_ALL_WRITES = {"claim", "occurrence", "run", "lock"}
 """The manual promises nothing about these kinds if the store loses writes."""
-RECORDING_S = 0.5
-"""Time that a process needs to record a success."""
+RECORDING_S = 2.0
+"""Longest time for which a call waits until its success is recorded."""
 SLOW_OPERATION_S = 30.0
 
 
@@ -85,7 +85,14 @@ def _steps(history: History) -> list[Step]:
 
 
 def _may_be_unrecorded(history: History, success: Step) -> bool:
-    begin, end = success.at, success.at + RECORDING_S
+    """Return whether the process lost the store between its success and the end of its call."""
+    returns = [
+        step.at
+        for step in history.all(Step)
+        if (step.kind, step.process, step.number) == ("return", success.process, success.number)
+        and step.at >= success.at
+    ]
+    begin, end = success.at, min([success.at + RECORDING_S, *returns])
     absences: list[CutOff | Stall] = [*history.all(CutOff), *history.all(Stall)]
     return history.excuses(Excuse.LOST_WRITES, begin, end) or any(
         absence.process == success.process
