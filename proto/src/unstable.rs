@@ -142,6 +142,7 @@ engine_ext! {
         fn begin_lock(now: Time, name: &str, options: LockOptions) -> Result<RunId>;
         fn begin_waiting_lock(now: Time, name: &str, options: LockOptions, wait: Option<Duration>) -> Result<RunId>;
         fn run_status(now: Time, id: RunId) -> RunStatus;
+        fn has_recorded_miss(id: RunId) -> bool;
         fn run_remaining(now: Time, id: RunId) -> Duration;
         fn extend_lock(now: Time, id: RunId, at_least: Duration, at_most: Duration) -> Result<()>;
         fn poll_run_change() -> Option<RunId>;

@@ -61,6 +61,8 @@ struct Occurrence {
     /// Whether a call did not end normally.
     is_disturbed: bool,
     is_overtaken: bool,
+    /// Whether the engine of a caller has recorded it as missed. Being overtaken is then no excuse.
+    is_missed: bool,
     is_paused: bool,
     /// Whether a success was recorded before its lease could expire.
     is_recorded: bool,
@@ -73,7 +75,7 @@ impl Occurrence {
         let excuses = [
             self.is_disturbed.then_some(REPORTED),
             self.callers.iter().find_map(lost_memory),
-            self.is_overtaken.then_some(OVERTAKEN),
+            (self.is_overtaken && !self.is_missed).then_some(OVERTAKEN),
             self.is_paused.then_some(PAUSED),
         ];
         excuses.into_iter().flatten().next()
@@ -180,6 +182,8 @@ impl Platform {
             state.is_recorded |=
                 is_last && state.done.is_some_and(|at| now.since(at) < self.drawn.lease / 5);
             state.is_overtaken |= later >= 10;
+            state.is_missed |=
+                self.world.command(node, |engine, _| engine.has_recorded_miss(id))?;
             self.world.command(node, |engine, now| engine.remove_run(now, id));
             return None;
         } else if let Some(grant) = self.world.command(node, |it, now| it.start_run(now, id))? {

@@ -123,6 +123,10 @@ impl Site {
     fn resign(&mut self, holder: usize) {
         let other = self.nodes().into_iter().find(|node| *node != holder);
         let successor = other.filter(|_| self.random.chance(500)).map(name_of);
+        if successor.is_some() {
+            // A transfer to a node that has yet to ask for the lead is rejected.
+            self.wait(Duration::from_secs(2));
+        }
         let Some(replica) = self.replicas.get_mut(&holder) else { return };
         match self.setup.cell.kind {
             Kind::Lead | Kind::Job | Kind::Key => {
@@ -146,8 +150,11 @@ impl Site {
             self.wait(delay);
             self.note(format_args!("node {node} leaves"));
             self.replicas.entry(node).and_modify(|replica| replica.leave(&mut self.world));
-            // A leave lets runs and locks finish.
-            if self.setup.cell.has_register() {
+            if self.setup.cell.kind == Kind::Timed && !self.setup.waits_for_lock {
+                // The leave does not wait for this lock, so the work ends within the time that it has.
+                self.finish_within(node, self.setup.cell.lease());
+            } else if self.setup.cell.has_register() {
+                // A leave lets runs and locks finish.
                 self.finish_within(node, self.setup.stop_time);
             }
         }
@@ -191,6 +198,21 @@ impl Site {
 
     fn outage(&mut self, holder: usize) {
         let span = self.draw_fault(holder);
+        self.interrupt_decider(span);
+        let cell = self.setup.cell;
+        if cell.has_store()
+            && matches!(cell.kind, Kind::Task | Kind::Lock)
+            && self.random.chance(400)
+        {
+            self.note("the holder does not reach the store before the next outage");
+            self.world.store.unreachable_from.insert(holder);
+            self.wait(cell.lease() / 2);
+            self.interrupt_decider(cell.lease() * 4);
+            self.world.store.unreachable_from.clear();
+        }
+    }
+
+    fn interrupt_decider(&mut self, span: Duration) {
         let restarts = self.random.chance(600);
         self.note(if restarts { "the decider restarts" } else { "the decider stalls" });
         match (self.setup.cell.has_store(), restarts) {

@@ -137,6 +137,7 @@ impl Shelf {
             least_token: self.token.saturating_add(1).max(time.reported.as_micros() as u64),
             recovery: self.recovery.left(time),
             holder_delay: row.map(|row| row.holder_delay(time.earliest)).unwrap_or_default(),
+            own_delay: Duration::ZERO,
         };
         let (new, verdict) = match operation.apply(ctx, found) {
             Ok((Some(new), verdict)) => (new, verdict),

@@ -91,6 +91,7 @@ pub(super) struct Call {
     is_stopped: bool,
     /// Whether the application has dropped the call.
     pub(super) is_dropped: bool,
+    pub(super) has_recorded_miss: bool,
 }
 
 impl Call {
@@ -114,6 +115,7 @@ impl Call {
             is_retried: false,
             is_stopped: false,
             is_dropped: false,
+            has_recorded_miss: false,
         }
     }
 
@@ -153,8 +155,14 @@ impl Call {
         !matches!(&self.subject, Subject::Lock(lock) if lock.options.at_most.is_some())
     }
 
-    pub(super) const fn is_working(&self) -> bool {
+    const fn is_working(&self) -> bool {
         self.status.is_held() || matches!(self.status, RunStatus::Lost)
+    }
+
+    /// Returns whether a shutdown waits for its work. Applications leave a lock from `try_lock` to expire at its
+    /// maximum hold time, so holding it is no sign of work.
+    pub(super) const fn delays_shutdown(&self) -> bool {
+        self.is_working() && (self.has_lease() || (self.is_waiting_lock() && !self.is_dropped))
     }
 
     /// Returns whether the call uses the register at regular intervals.
@@ -189,7 +197,7 @@ impl Call {
             Subject::Lock(lock) => Action::Lock(lock.clone(), step),
             Subject::Task(task) => Action::Task(task.clone(), step),
         };
-        let operation = Operation { caller: self.caller, action };
+        let operation = Operation { caller: self.caller, action, submitted: io.now };
         io.registers.submit(io.ctx, io.now, self.key, Request { operation, has_written });
     }
 
@@ -314,6 +322,7 @@ impl Call {
 impl Call {
     fn on_verdict(&mut self, io: &mut Io<'_>, step: &Step, verdict: Verdict) {
         if verdict == Verdict::Missed {
+            self.has_recorded_miss = true;
             self.log_miss(io, step);
         }
         if self.status != RunStatus::Waiting {

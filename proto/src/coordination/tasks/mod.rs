@@ -201,6 +201,10 @@ impl Tasks {
         call.map_or(Time::ZERO, |call| call.valid_until)
     }
 
+    pub(crate) fn has_recorded_miss(&self, id: RunId) -> bool {
+        self.calls.get(&id).is_some_and(|call| call.has_recorded_miss)
+    }
+
     pub(crate) fn start(&mut self, io: &mut Io<'_>, id: RunId, host: Arc<str>) -> Option<Grant> {
         self.update(io, id, |call, io| call.start(io, host)).flatten()
     }
@@ -226,10 +230,14 @@ impl Tasks {
     }
 
     pub(crate) fn detach(&mut self, io: &mut Io<'_>, id: RunId) {
+        let was_working = self.is_working(id);
         self.update(io, id, |call, io| {
             call.stop_seeking(io, Ok(None));
             call.is_dropped = true;
         });
+        if was_working {
+            self.changed.insert(id);
+        }
     }
 
     pub(crate) fn cancel(&mut self, io: &mut Io<'_>, id: RunId) {
@@ -286,9 +294,9 @@ impl Tasks {
         requests.any(|(_, since)| io.now.since(*since) < PATIENCE)
     }
 
-    /// Returns whether the application works under a lease of this call.
+    /// Returns whether the application does work under this call for which a shutdown waits.
     pub(crate) fn is_working(&self, id: RunId) -> bool {
-        self.calls.get(&id).is_some_and(|call| call.is_working() && call.has_lease())
+        self.calls.get(&id).is_some_and(Call::delays_shutdown)
     }
 
     /// Returns whether this node has a run or lock that it must renew, release or wait for.

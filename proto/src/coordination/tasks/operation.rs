@@ -84,6 +84,7 @@ pub(crate) struct Operation {
     /// Identifies the call. Its lower half is the short id of this node.
     pub(crate) caller: u64,
     pub(crate) action: Action,
+    pub(crate) submitted: Time,
 }
 
 /// The result of an operation.
@@ -127,12 +128,21 @@ pub(crate) struct Found<'a> {
     pub(crate) recovery: Duration,
     /// Time for which the holder of an expired lease may still wait for a request that an outage has swallowed.
     pub(crate) holder_delay: Duration,
+    /// Time for which the operation itself has waited for the register. [`Operation::apply`] sets it.
+    pub(crate) own_delay: Duration,
 }
 
 impl<'a> Found<'a> {
     /// Returns the content of a register that loses no writes.
     pub(crate) const fn new(content: &'a Content, basis: Time, least_token: u64) -> Self {
-        Self { content, basis, least_token, recovery: Duration::ZERO, holder_delay: Duration::ZERO }
+        Self {
+            content,
+            basis,
+            least_token,
+            recovery: Duration::ZERO,
+            holder_delay: Duration::ZERO,
+            own_delay: Duration::ZERO,
+        }
     }
 
     pub(super) fn token_after(self, token: u64) -> u64 {
@@ -149,13 +159,18 @@ impl<'a> Found<'a> {
     ///
     /// A lease also expires during an outage, or when the store's clock jumps, while its work continues or has
     /// succeeded. The first rival therefore gives a living holder a *reprieve*, and marks the lease as overdue.
-    /// There is only one, because the holder may be unable to reach the register.
+    /// The holder may be unable to reach the register for good, so it gets another one only if a further outage
+    /// has interrupted the first.
     pub(super) fn lease_left(self, ctx: &Context, holder: u64, is_overdue: &mut bool) -> Duration {
+        let lease = ctx.settings.leader_lease();
+        let was_interrupted = self.own_delay > lease / 2 || !self.recovery.is_zero();
+        let earns_reprieve =
+            if *is_overdue { was_interrupted } else { self.content.held.is_zero() };
         if *is_overdue && has_exited(ctx, holder) {
             Duration::ZERO
-        } else if !*is_overdue && self.content.held.is_zero() && is_living(ctx, holder) {
+        } else if earns_reprieve && is_living(ctx, holder) {
             *is_overdue = true;
-            ctx.settings.leader_lease() + self.holder_delay
+            self.content.held.max(lease + self.holder_delay)
         } else {
             self.content.held
         }
@@ -194,6 +209,7 @@ impl Operation {
     /// # Errors
     /// `not_valid` if a later version has written the register.
     pub(crate) fn apply(&self, ctx: &Context, found: Found<'_>) -> Result<Applied> {
+        let found = Found { own_delay: found.basis.since(self.submitted), ..found };
         let unreadable = |_| {
             let text = "its record is damaged, or needs a later version of seafoam";
             Error::new(ErrorCode::NotValid, text)

@@ -86,6 +86,7 @@ impl Repairs {
 }
 
 fn submit(io: &mut Io<'_>, id: RunId, key: ClaimKey, action: Action) {
-    let request = Request { operation: Operation { caller: id.0, action }, has_written: false };
+    let operation = Operation { caller: id.0, action, submitted: io.now };
+    let request = Request { operation, has_written: false };
     io.registers.submit(io.ctx, io.now, key, request);
 }

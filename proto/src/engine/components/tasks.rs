@@ -74,6 +74,10 @@ impl Engine {
         self.with_tasks(now, |tasks, io| tasks.status(io, id))
     }
 
+    pub(crate) fn has_recorded_miss(&self, id: RunId) -> bool {
+        self.tasks.has_recorded_miss(id)
+    }
+
     pub(crate) fn run_remaining(&self, now: Time, id: RunId) -> Duration {
         self.tasks.held_until(id).since(now)
     }
