@@ -79,6 +79,8 @@ engine_ext! {
     &self {
         fn all_stats() -> AllStats;
         fn unreached_seeds() -> Option<&str>;
+        fn has_sent_to_group() -> bool;
+        fn listed_members() -> std::result::Result<Vec<SocketAddr>, String>;
         fn is_namesake_at(address: SocketAddr) -> bool;
         fn voter_report(now: Time) -> Option<VoterReport>;
         fn local_end() -> LocalEnd;

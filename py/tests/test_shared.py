@@ -142,6 +142,56 @@ def test_a_sender_without_a_seed_has_warned_when_its_call_returns() -> None:
     assert "refuses the connection" in errors
 
 
+@pytest.mark.parametrize(
+    ("setup", "reason"),
+    [
+        ("config['arbiter'] = sys.argv[1]", "the arbiter has failed"),
+        ("server = lead(keys=[seafoam.generate_key()])", "which the arbiter lists"),
+        ("server = lead()", None),
+        ("pass", None),
+    ],
+)
+def test_a_sender_warns_if_the_arbiter_may_list_other_members(
+    setup: str, reason: str | None
+) -> None:
+    program = f"""
+        import os, sys, seafoam, seafoam.blocking
+
+        def lead(**changes):
+            server = seafoam.blocking.Cluster(**config | changes)
+            server.start()
+            server.ready(1, valid=True)
+            return server
+
+        config = dict(arbiter="in-process", keys=[seafoam.generate_key()])
+        config |= dict(listen_ip="127.0.0.1", listen_port=0, multicast_enabled=False)
+        {setup}
+        group = seafoam.shared(**config).group("chat")
+        group.ready()
+        group.post(b"done")
+        os._exit(0)
+    """
+    errors = python(program, f"postgres://shop@127.0.0.1:{free_port()}/shop").stderr
+    warnings = [line for line in errors.splitlines() if "without having reached a seed" in line]
+    assert len(warnings) == (reason is not None), errors
+    assert reason is None or reason in warnings[0]
+
+
+def test_a_message_before_the_join_causes_a_warning() -> None:
+    program = """
+        import socket, seafoam, seafoam.blocking
+
+        config = dict(listen_port=0, multicast_enabled=False)
+        with socket.create_server(("127.0.0.1", 0)) as silent:
+            port = silent.getsockname()[1]
+            sender = seafoam.shared(**config, initial_hosts=f"127.0.0.1:{port}")
+            sender.group("chat").post(b"early")
+        with seafoam.blocking.Cluster(**config | dict(listen_port=port)):
+            sender.ready(2)
+    """
+    assert "without having reached a seed" in python(program).stderr
+
+
 def test_one_group_serves_asyncio_and_threads() -> None:
     async def main(sender: blocking.Group, reader: seafoam.Group) -> list[bytes]:
         await sender.asyncio.ready(2, SECONDS)

@@ -35,6 +35,7 @@ pub(super) async fn run(shared: Arc<Shared>, store: Arc<dyn Store>) {
                     of.search.tried();
                     of.check_waiters().deliver();
                 }
+                of.seeds.evidence_changed.notify_one();
                 drop(count);
             });
             let pause = closed_at.take().map(|closed_at| idle + closed_at.elapsed());

@@ -450,7 +450,8 @@ impl Shared {
 
     /// Returns whether the first search for other members has ended.
     fn is_settled(&self) -> bool {
-        let (now, awaits_seeds) = (self.now(), self.search.awaits_seeds());
+        let now = self.now();
+        let awaits_seeds = self.search.awaits_seeds() || self.seeds.first_contact.is_in_doubt();
         let view = self.view.read();
         let Some(me) = view.find(&self.name, now) else { return false };
         let (age, generation) = (now.since(Time::ZERO), me.generation);

@@ -226,6 +226,9 @@ impl Shared {
             self.wake.notify_one();
         }
         if output.changed {
+            if self.seeds.first_contact.is_in_doubt() {
+                self.seeds.evidence_changed.notify_one(); // a member may have contacted this node
+            }
             self.check_waiters().deliver();
             // The deadlines of waiting calls may have changed. A running driver reads them
             // before it sleeps.

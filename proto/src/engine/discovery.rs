@@ -69,6 +69,7 @@ pub(super) struct Discovery {
     seed_search: SeedSearch,
     /// Whether the application has sent a message since the driver last asked.
     pub(super) has_sent: bool,
+    pub(super) has_sent_to_group: bool,
 }
 
 impl Discovery {
@@ -85,6 +86,7 @@ impl Discovery {
             announce_due: true,
             seed_search: SeedSearch::Open,
             has_sent: false,
+            has_sent_to_group: false,
         }
     }
 }
@@ -138,6 +140,16 @@ impl Engine {
     /// last call. The driver warns if it has not reached a seed.
     pub(crate) fn take_has_sent(&mut self) -> bool {
         std::mem::take(&mut self.discovery.has_sent)
+    }
+
+    /// Returns whether the application has ever sent a message that reaches only the known members.
+    pub(crate) const fn has_sent_to_group(&self) -> bool {
+        self.discovery.has_sent_to_group
+    }
+
+    /// Returns the addresses that the arbiter offers as seeds, or why they are unknown.
+    pub(crate) fn listed_members(&self) -> std::result::Result<Vec<SocketAddr>, String> {
+        self.arbiter.as_ref().map_or(Ok(Vec::new()), |arbiter| arbiter.listed_members(&self.ctx))
     }
 
     /// Returns the flag about seeds for this node's side of a table exchange.

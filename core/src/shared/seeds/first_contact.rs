@@ -1,11 +1,14 @@
-//! The time until a node has reached one of its seeds. Until then the engine cannot know whether
-//! other members exist, and messages of the application may reach nobody.
+//! The time until a node has joined its cluster, or knows that it is the first member.
+//!
+//! Failed discovery is not an empty cluster. Whether the addresses come from seeds, DNS or the arbiter, the first
+//! search continues until the evidence about them is conclusive, and a message before that causes a warning.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use super::{Finding, SeedAddress};
 use crate::log::{flush_log, logged};
 use crate::shared::Shared;
 use seafoam_proto::unstable::{EngineExt, SeedEvidence};
@@ -14,15 +17,19 @@ use seafoam_proto::unstable::{EngineExt, SeedEvidence};
 /// short-lived sender may exit immediately afterwards.
 const FLUSH_TIME: Duration = Duration::from_millis(50);
 
-/// Progress towards the first contact with a seed. A node without seeds has the default.
+/// Progress towards the first contact with a seed. A node without seeds and arbiter has the default.
 #[derive(Default)]
 pub(crate) struct FirstContact {
-    /// Whether the evidence is still inconclusive. Cleared under the engine's lock.
+    /// Whether the evidence about the seeds is still inconclusive. Cleared under the engine's lock.
     is_open: AtomicBool,
+    /// Whether the seeds or the arbiter may lead to members that the node has not reached.
+    is_in_doubt: AtomicBool,
     /// Whether a message can still cause the warning.
     may_warn: AtomicBool,
     /// Whether the application has sent a message while `may_warn` was set.
     has_sent: AtomicBool,
+    /// Whether that was a message to a group, and the node knew no other member.
+    has_sent_alone: AtomicBool,
 }
 
 impl FirstContact {
@@ -31,9 +38,13 @@ impl FirstContact {
         self.is_open.load(Ordering::Acquire)
     }
 
+    pub(crate) fn is_in_doubt(&self) -> bool {
+        self.is_in_doubt.load(Ordering::Acquire)
+    }
+
     /// Returns whether new evidence about the seeds can still change anything.
     pub(crate) fn needs_review(&self) -> bool {
-        self.is_open() || self.may_warn.load(Ordering::Acquire)
+        self.is_open() || self.is_in_doubt() || self.may_warn.load(Ordering::Acquire)
     }
 }
 
@@ -44,7 +55,9 @@ impl Shared {
             self.seeds.note_unresolved(seed, "the lookup has not ended".to_owned());
         }
         self.seeds.first_contact.is_open.store(!seeds.is_empty(), Ordering::Release);
-        self.seeds.first_contact.may_warn.store(!seeds.is_empty(), Ordering::Release);
+        let has_source = !seeds.is_empty() || self.engine.lock().has_arbiter();
+        self.seeds.first_contact.is_in_doubt.store(has_source, Ordering::Release);
+        self.seeds.first_contact.may_warn.store(has_source, Ordering::Release);
         self.review_seeds();
     }
 
@@ -70,17 +83,49 @@ impl Shared {
             }
             engine.unreached_seeds().is_none()
         });
-        let has_joined = is_known == Some(true) && self.view.read().healthy_count() > 1;
-        if has_joined || evidence.iter().all(|it| *it == SeedEvidence::OwnAddress) {
+        let is_known = is_known == Some(true);
+        let is_listing_clear = self.arbiter_doubt().is_none();
+        let has_others = self.view.read().healthy_count() > 1;
+        let has_joined = is_known && has_others && (is_listing_clear || !evidence.is_empty());
+        if has_joined || (is_known && is_listing_clear) {
+            state.is_in_doubt.store(false, Ordering::Release);
+        }
+        if has_joined && state.has_sent_alone.load(Ordering::Acquire) {
+            self.warn_once(|| {
+                "it has joined only afterwards: wait until the group is ready".to_owned()
+            });
+        }
+        // A seed that refuses the connection can be a server that restarts, so the warning remains.
+        let is_only_seed = evidence.iter().all(|it| *it == SeedEvidence::OwnAddress);
+        if has_joined || (is_only_seed && is_listing_clear) {
             state.may_warn.store(false, Ordering::Release);
         }
+    }
+
+    /// Returns why the arbiter may list members that this node has not reached.
+    fn arbiter_doubt(&self) -> Option<String> {
+        let listed = match self.engine.lock().listed_members() {
+            Ok(listed) => listed,
+            Err(reason) => return Some(reason),
+        };
+        let (own, members) = (self.advertised(), self.healthy_addresses());
+        let address = |at| SeedAddress { at, finding: (at == own).then_some(Finding::Own) };
+        let addresses: Vec<_> = listed.into_iter().map(address).collect();
+        let evidence = |address: &SeedAddress| self.seeds.finding(address, &members).evidence();
+        if SeedEvidence::is_conclusive(addresses.iter().map(evidence)) {
+            return None;
+        }
+        let open =
+            addresses.iter().find(|address| evidence(address) == SeedEvidence::Inconclusive)?;
+        let name = format!("{}, which the arbiter lists,", open.at);
+        Some(self.seeds.describe((&name, &[*open]), own, &members))
     }
 
     /// Handles new evidence about a seed.
     pub(crate) fn on_seed_evidence(&self) {
         self.review_seeds();
         if self.is_settled() {
-            self.warn_of_lost_messages();
+            self.warn_once(|| self.explain_search());
         }
     }
 
@@ -89,6 +134,10 @@ impl Shared {
     pub(crate) fn note_send(&self) {
         if self.seeds.first_contact.may_warn.load(Ordering::Relaxed) {
             self.seeds.first_contact.has_sent.store(true, Ordering::Release);
+            let is_alone = self.view.read().healthy_count() == 1;
+            if is_alone && self.engine.lock().has_sent_to_group() {
+                self.seeds.first_contact.has_sent_alone.store(true, Ordering::Release);
+            }
             if self.is_settled() {
                 self.report_lost_messages();
             }
@@ -100,14 +149,14 @@ impl Shared {
     pub(crate) fn report_lost_messages(&self) {
         if self.seeds.first_contact.has_sent.load(Ordering::Acquire) {
             self.review_seeds();
-            if self.warn_of_lost_messages() {
+            if self.warn_once(|| self.explain_search()) {
                 flush_log(FLUSH_TIME);
             }
         }
     }
 
     /// Returns whether it has logged the warning, which happens once.
-    fn warn_of_lost_messages(&self) -> bool {
+    fn warn_once(&self, reason: impl Fn() -> String) -> bool {
         let FirstContact { may_warn, has_sent, .. } = &self.seeds.first_contact;
         let warns = has_sent.load(Ordering::Acquire) && may_warn.swap(false, Ordering::AcqRel);
         if warns {
@@ -117,11 +166,21 @@ impl Shared {
                     "{}: has sent a message without having reached a seed, so members that it does \
                      not know miss the message: {}",
                     self.name,
-                    self.explain_seeds()
+                    reason()
                 );
             });
         }
         warns
+    }
+
+    /// Describes the state of the arbiter and of each seed. Must run without locks.
+    fn explain_search(&self) -> String {
+        let has_seeds = !self.seeds.evidence(&BTreeSet::new()).is_empty();
+        match self.arbiter_doubt() {
+            Some(doubt) if has_seeds => format!("{doubt}; {}", self.explain_seeds()),
+            Some(doubt) => doubt,
+            None => self.explain_seeds(),
+        }
     }
 
     /// Describes the state of each seed.

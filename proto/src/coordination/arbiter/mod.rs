@@ -110,6 +110,8 @@ pub(crate) struct Arbiter {
     rivals: Rivals,
     /// Whether this node decides nothing while an earlier cluster with other keys runs.
     respects_incumbent: bool,
+    /// The addresses in the last record of another node that was read.
+    listed: Vec<SocketAddr>,
     contacts: Vec<SocketAddr>,
     queries: Vec<SocketAddr>,
     /// Whether this node needs the store often enough to keep a connection.
@@ -142,6 +144,7 @@ impl Arbiter {
             identity: StoreIdentity::new(lease),
             rivals: Rivals::default(),
             respects_incumbent: ctx.store_policy.respects_incumbent,
+            listed: Vec::new(),
             contacts: Vec::new(),
             queries: Vec::new(),
             is_standby: false,
@@ -276,6 +279,9 @@ impl Arbiter {
         self.rivals.on_read(now, self.timing.lease, content.as_ref(), may_be_stale);
         self.read_at = Some(now);
         if let Some(record) = &content {
+            if record.short_id != ctx.short_id() {
+                self.listed.clone_from(&record.addresses);
+            }
             let is_known = record.entry.owner.is_some() && healthy(ctx, record.short_id).is_some();
             if !is_known && (record.entry.owner.is_some() || self.is_alone(ctx)) {
                 // A stale record may be a copy, with the addresses of another cluster.

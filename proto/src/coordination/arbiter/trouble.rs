@@ -1,5 +1,6 @@
 //! What keeps a node from using its arbiter. The log, `seafoam status` and the page show the same texts.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -164,6 +165,20 @@ impl Arbiter {
                     "{name} uses the arbiter with other keys, and was there first: {OTHER_KEYS_FIX}"
                 )
             }),
+        }
+    }
+
+    /// Returns the addresses of which this node must reach one to join, or why they are unknown. There are none if
+    /// it leads, or if the holder of the record is a member.
+    pub(crate) fn listed_members(&self, ctx: &Context) -> Result<Vec<SocketAddr>, String> {
+        let follows = self.assigner.is_some_and(|(short_id, _)| {
+            short_id != ctx.short_id() && healthy(ctx, short_id).is_some()
+        });
+        match (self.read_at, self.lane.failure()) {
+            _ if follows || self.holder.leads() => Ok(Vec::new()),
+            (Some(_), _) => Ok(self.listed.clone()),
+            (None, Some(failure)) => Err(format!("the arbiter has failed: {failure}")),
+            (None, None) => Err("the arbiter has not responded yet".to_owned()),
         }
     }
 

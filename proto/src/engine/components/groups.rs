@@ -226,6 +226,7 @@ impl Engine {
         send: impl FnOnce(&mut Group, &mut Io<'_>) -> Result<()>,
     ) -> Result<()> {
         self.discovery.has_sent = true;
+        self.discovery.has_sent_to_group = true;
         self.with_group(now, group, send).unwrap_or_else(|| Err(left()))
     }
 
