@@ -174,9 +174,10 @@ func (c *Cluster) ReadyValid(ctx context.Context, minMembers int) error {
 // Settled waits until the other members are found, or it is clear that there are none.
 //
 // Use it instead of [Cluster.Ready] if the number of members is not known. The wait ends when each
-// seed has responded or refused the connection, which usually takes milliseconds. A silent seed
-// delays it until 1 s after the start, or 3 s if no member is found. With multicast, it lasts one
-// heartbeat_millis and 0.1 s, unless the node finds an older member.
+// seed has responded or refused the connection, which usually takes milliseconds. A silent seed, a
+// failed lookup or a failed arbiter delays it until 1 s after the start, or 3 s if no member is
+// found. With multicast, it lasts one heartbeat_millis and 0.1 s, unless the node finds an older
+// member.
 //
 // Note: Without a deadline in ctx, Settled waits without a limit.
 //

@@ -104,6 +104,13 @@ void seafoam_event_free(void);
 void seafoam_events_close(void);
 void seafoam_events_free(void);
 void seafoam_flat_borrow_events(void);
+void seafoam_flat_cache_flush_async(void);
+void seafoam_flat_cache_free(void);
+void seafoam_flat_cache_key(void);
+void seafoam_flat_cache_open(void);
+void seafoam_flat_cache_readable_async(void);
+void seafoam_flat_cache_send(void);
+void seafoam_flat_cache_take(void);
 void seafoam_flat_events_fd(void);
 void seafoam_flat_leave(void);
 void seafoam_flat_leave_async(void);
@@ -359,6 +366,13 @@ static const struct {
   {"seafoam_events_close", seafoam_events_close},
   {"seafoam_events_free", seafoam_events_free},
   {"seafoam_flat_borrow_events", seafoam_flat_borrow_events},
+  {"seafoam_flat_cache_flush_async", seafoam_flat_cache_flush_async},
+  {"seafoam_flat_cache_free", seafoam_flat_cache_free},
+  {"seafoam_flat_cache_key", seafoam_flat_cache_key},
+  {"seafoam_flat_cache_open", seafoam_flat_cache_open},
+  {"seafoam_flat_cache_readable_async", seafoam_flat_cache_readable_async},
+  {"seafoam_flat_cache_send", seafoam_flat_cache_send},
+  {"seafoam_flat_cache_take", seafoam_flat_cache_take},
   {"seafoam_flat_events_fd", seafoam_flat_events_fd},
   {"seafoam_flat_leave", seafoam_flat_leave},
   {"seafoam_flat_leave_async", seafoam_flat_leave_async},

@@ -796,6 +796,11 @@ typedef struct seafoam_events seafoam_events;
 typedef struct seafoam_group seafoam_group;
 
 /**
+ * Removes entries from the caches with one name in all processes, in any language.
+ */
+typedef struct seafoam_invalidator seafoam_invalidator;
+
+/**
  * Result of `seafoam_cluster_join`: the members that answered, and the addresses at which none did.
  * It never changes and can be read from any thread.
  */
@@ -896,6 +901,12 @@ typedef void (*seafoam_broadcast_function)(void *user_data,
  * Called for each event of the selected kinds. `event` is borrowed and valid during the call.
  */
 typedef void (*seafoam_event_function)(void *user_data, const seafoam_event *event);
+
+/**
+ * Removes a key from the cache of this process, or all entries if `key` is NULL. `key` has `length`
+ * bytes of UTF-8 and a NUL after them, and is valid during the call.
+ */
+typedef void (*seafoam_remove_function)(void *user_data, const char *key, size_t length);
 
 /**
  * Called when this node becomes the leader, with the term, the remaining time and the quality of
@@ -1383,8 +1394,9 @@ seafoam_code seafoam_cluster_ready(const seafoam_cluster *cluster,
  *
  * Use it instead of `seafoam_cluster_ready` if the number of members is not known. The wait ends
  * when each seed has responded or refused the connection, which usually takes milliseconds. A
- * silent seed delays it until 1 s after the start, or 3 s if no member is found. With multicast,
- * it lasts one `heartbeat_millis` and 0.1 s, unless the node finds an older member.
+ * silent seed, a failed lookup or a failed arbiter delays it until 1 s after the start, or 3 s if
+ * no member is found. With multicast, it lasts one `heartbeat_millis` and 0.1 s, unless the node
+ * finds an older member.
  *
  * A negative `timeout_millis` waits without limit.
  *
@@ -4080,6 +4092,67 @@ seafoam_code seafoam_cluster_claim(const seafoam_cluster *cluster,
                                    seafoam_error **error);
 
 /**
+ * Joins the processes that have a cache with this name, of up to 58 letters, digits and `._:/@-`.
+ *
+ * `function` runs on a thread of the invalidator and on those that invalidate, so it must be
+ * thread-safe. It also gets NULL whenever entries may be stale: after this process has missed
+ * messages or was cut off, when a process that has made invalidations dies, and when the cluster
+ * closes.
+ *
+ * Ownership: free `*invalidator` with `seafoam_invalidator_free`. `drop` can be NULL. It gets
+ * `user_data` after the last call of `function`, or if this call fails.
+ * Threads: any.
+ * Errors: `SEAFOAM_INVALID_CONFIG` for a name that is not accepted; `SEAFOAM_BUSY` if this node is
+ * in too many groups, or the system provides no thread; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_invalidator_new(const seafoam_cluster *cluster,
+                                     const char *name,
+                                     seafoam_remove_function function,
+                                     void *user_data,
+                                     seafoam_drop drop,
+                                     seafoam_invalidator **invalidator,
+                                     seafoam_error **error);
+
+/**
+ * Removes an entry in this process immediately, and then in the others.
+ *
+ * The call waits until the others are found and have received the message, or are too slow: at most
+ * 1 s, or until 4 s after the node's start. Processes that are found later get the message too.
+ *
+ * Threads: any.
+ * Errors: `SEAFOAM_INVALID_CONFIG` if the key is not UTF-8; `SEAFOAM_BUSY` if the message cannot be
+ * confirmed because too many are queued; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_invalidator_invalidate(const seafoam_invalidator *invalidator,
+                                            const void *key,
+                                            size_t length,
+                                            seafoam_error **error);
+
+/**
+ * Empties the cache in all processes. Otherwise like `seafoam_invalidator_invalidate`.
+ *
+ * Threads: any.
+ * Errors: `SEAFOAM_BUSY`, `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_invalidator_invalidate_all(const seafoam_invalidator *invalidator,
+                                                seafoam_error **error);
+
+/**
+ * Returns a number that changes before each removal, or 0 for NULL. A value can be stale if the number
+ * changed while it was loaded, so compare it under the cache's lock before you store the value.
+ *
+ * Threads: any.
+ */
+uint64_t seafoam_invalidator_version(const seafoam_invalidator *invalidator);
+
+/**
+ * Ends the invalidator, and waits until its function has cleared the cache. Does nothing for NULL.
+ *
+ * Threads: any, when no other call uses the invalidator. Do not hold the cache's lock.
+ */
+void seafoam_invalidator_free(seafoam_invalidator *invalidator);
+
+/**
  * Waits until this node leads a job in a term higher than `after_term`, and gets its permit.
  * Otherwise like `seafoam_cluster_leadership`.
  *
@@ -5081,6 +5154,30 @@ seafoam_code seafoam_group_request_async(const seafoam_group *group,
                                          int64_t timeout_millis,
                                          seafoam_call **call,
                                          seafoam_error **error);
+
+/**
+ * Starts `seafoam_invalidator_invalidate`, whose result `seafoam_call_finish` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_invalidator_invalidate_async(const seafoam_invalidator *invalidator,
+                                                  const void *key,
+                                                  size_t length,
+                                                  seafoam_call **call,
+                                                  seafoam_error **error);
+
+/**
+ * Starts `seafoam_invalidator_invalidate_all`, whose result `seafoam_call_finish` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_invalidator_invalidate_all_async(const seafoam_invalidator *invalidator,
+                                                      seafoam_call **call,
+                                                      seafoam_error **error);
 
 /**
  * Starts `seafoam_cluster_job_leadership`, whose result `seafoam_call_finish_lease` gets. It has

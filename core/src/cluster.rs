@@ -61,9 +61,9 @@ impl Cluster {
     ///
     /// Use it instead of [`ready`](Self::ready) if the number of members is not known. The wait
     /// ends when each seed has responded or refused the connection, which usually takes
-    /// milliseconds. A silent seed delays it until 1 s after the start, or 3 s if no member is
-    /// found. With multicast, it lasts one `heartbeat_millis` and 0.1 s, unless the node finds an
-    /// older member.
+    /// milliseconds. A silent seed, a failed lookup or a failed arbiter delays it until 1 s after
+    /// the start, or 3 s if no member is found. With multicast, it lasts one `heartbeat_millis` and
+    /// 0.1 s, unless the node finds an older member.
     ///
     /// # Errors
     /// `timeout` if the search is not complete in time; `closed`, `forked`.

@@ -1,9 +1,10 @@
 //! The part of a [`Cluster`](crate::Cluster) that its clones share.
 
+use std::any::Any;
 use std::collections::BTreeMap;
 use std::ops::Deref;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock};
 
 use zeroize::Zeroizing;
 
@@ -18,6 +19,8 @@ pub(crate) struct Handle {
     pub(crate) leadership_callbacks: Arc<LeadershipCallbacks>,
     /// Empty unless this is the cluster that a process shares.
     pub(crate) first_values: Values,
+    /// The state of the module `caches`, which is built on this one.
+    pub(crate) caches: OnceLock<Arc<dyn Any + Send + Sync>>,
 }
 
 /// The value of each configuration key.
@@ -25,7 +28,7 @@ pub(crate) type Values = BTreeMap<&'static str, Zeroizing<Vec<u8>>>;
 
 impl Handle {
     pub(crate) fn new(shared: Arc<Shared>, first_values: Values) -> Self {
-        Self { shared, leadership_callbacks: Arc::default(), first_values }
+        Self { shared, leadership_callbacks: Arc::default(), first_values, caches: OnceLock::new() }
     }
 
     pub(crate) fn close(&self) -> Pending<()> {

@@ -97,6 +97,8 @@ pub mod arbiter;
 #[cfg(feature = "runtime")]
 mod bench;
 #[cfg(feature = "runtime")]
+mod caches;
+#[cfg(feature = "runtime")]
 mod callbacks;
 #[cfg(feature = "runtime")]
 mod claims;
@@ -214,6 +216,8 @@ pub use admin::{event_json, play};
 #[cfg(feature = "runtime")]
 #[doc(hidden)]
 pub use any_event::{AnyEvent, AnyEvents};
+#[cfg(feature = "runtime")]
+pub use caches::Invalidator;
 #[cfg(feature = "runtime")]
 pub use callbacks::{Callback, CallbackHandle};
 #[cfg(feature = "runtime")]

@@ -10,6 +10,7 @@ use crate::call::{WithoutValue, seafoam_call};
 use crate::cluster::seafoam_cluster;
 use crate::error::{seafoam_code, seafoam_error};
 use crate::group::{MOST_NAMES, seafoam_group};
+use crate::invalidator::{cache_key, seafoam_invalidator};
 use crate::job::job_deposed;
 use crate::lock::{Locked, lock_options};
 use crate::run::seafoam_run;
@@ -339,6 +340,46 @@ pub unsafe extern "C" fn seafoam_group_request_async(
         let out = out!(call);
         let (group, payload) = (&handle!(group).group, bytes!(bytes, length));
         let call = group.request_event(text!(node), payload, timeout(timeout_millis));
+        out.give(seafoam_call::new(call));
+        Ok(())
+    })
+}
+
+/// Starts `seafoam_invalidator_invalidate`, whose result `seafoam_call_finish` gets.
+///
+/// Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+/// Threads: any.
+/// Errors: those that are found before the call starts. All others arrive with its result.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_invalidator_invalidate_async(
+    invalidator: *const seafoam_invalidator,
+    key: *const c_void,
+    length: usize,
+    call: *mut *mut seafoam_call,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = out!(call);
+        let call = handle!(invalidator).inner.invalidate(cache_key(bytes!(key, length))?);
+        out.give(seafoam_call::new(call));
+        Ok(())
+    })
+}
+
+/// Starts `seafoam_invalidator_invalidate_all`, whose result `seafoam_call_finish` gets.
+///
+/// Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+/// Threads: any.
+/// Errors: those that are found before the call starts. All others arrive with its result.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_invalidator_invalidate_all_async(
+    invalidator: *const seafoam_invalidator,
+    call: *mut *mut seafoam_call,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = out!(call);
+        let call = handle!(invalidator).inner.invalidate_all();
         out.give(seafoam_call::new(call));
         Ok(())
     })

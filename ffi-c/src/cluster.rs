@@ -178,8 +178,9 @@ pub unsafe extern "C" fn seafoam_cluster_ready(
 ///
 /// Use it instead of `seafoam_cluster_ready` if the number of members is not known. The wait ends
 /// when each seed has responded or refused the connection, which usually takes milliseconds. A
-/// silent seed delays it until 1 s after the start, or 3 s if no member is found. With multicast,
-/// it lasts one `heartbeat_millis` and 0.1 s, unless the node finds an older member.
+/// silent seed, a failed lookup or a failed arbiter delays it until 1 s after the start, or 3 s if
+/// no member is found. With multicast, it lasts one `heartbeat_millis` and 0.1 s, unless the node
+/// finds an older member.
 ///
 /// A negative `timeout_millis` waits without limit.
 ///

@@ -40,6 +40,7 @@ mod why;
 mod event;
 mod events;
 mod flat;
+mod flat_cache;
 mod flat_loan;
 mod flat_log;
 mod flat_nodes;
@@ -50,6 +51,7 @@ mod flat_work;
 
 mod callback;
 mod claim;
+mod invalidator;
 mod job;
 mod lock;
 mod run;

@@ -4,6 +4,7 @@ const { markAsUncloneable } = require('node:worker_threads') // since Node 22.10
 
 const native = require('../native.js')
 const args = require('./args.js')
+const { CacheLink } = require('./cache-link.js')
 const { apply, environment, fromText, row, toText } = require('./config.js')
 const { decodeNode, decodeNodes } = require('./decode.js')
 const { SeafoamError, refused, run, translate } = require('./errors.js')
@@ -340,6 +341,11 @@ class Cluster {
   /** For the integrations, which can belong to another copy of this package. */
   [Symbol.for('seafoam.groupWithAllSubjects')](name) {
     return this.#joinGroup(args.text('name', name), (handle) => handle.groupWithAllSubjects(name))
+  }
+
+  [Symbol.for('seafoam.cache')](name, receiver) {
+    const handle = this.#run(this.group, (cluster) => cluster.cache(name))
+    return new CacheLink(handle, this.#ending, receiver)
   }
 
   #joinGroup(name, join) {

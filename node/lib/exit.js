@@ -3,6 +3,7 @@
 // What happens to open clusters when the process ends.
 
 const native = require('../native.js')
+const { translate } = require('./errors.js')
 const { Group } = require('./group.js')
 const { passAll } = require('./outbox.js')
 
@@ -38,7 +39,11 @@ class Ending {
 
   /** Makes an open cluster leave when the process exits. */
   static leaveAtExit(cluster) {
-    open.get(cluster).#leaves = true
+    open.get(cluster).leaveAtExit()
+  }
+
+  leaveAtExit() {
+    this.#leaves = true
   }
 
   addGroup(group) {
@@ -84,8 +89,10 @@ class Ending {
         for (const group of groups) Group.discard(group)
         Atomics.wait(cell, 0, 0, POLL_MILLIS)
       }
-    } catch {
-      // The cluster has closed itself, or too few members answered. The process ends in either case.
+    } catch (error) {
+      if (this.#native.isClosed()) return // it has logged the reason
+      native.log('warn', `the process exits before its leave is complete: ${translate(error).message}`)
+      native.flushLog()
     }
   }
 }

@@ -7,6 +7,7 @@ const { Cluster } = require('./cluster.js')
 const { SeafoamError, refused } = require('./errors.js')
 const { Ending } = require('./exit.js')
 const { log } = require('./log.js')
+const { block } = require('./loop.js')
 const { Membership } = require('./membership.js')
 const { handleOf } = require('./project.js')
 const { running, shared } = require('./shared.js')
@@ -16,7 +17,6 @@ const WAITING_CALLS = 65_536
 const WAITING_BYTES = 64 << 20
 /** Maximum time for which a process that exits with waiting calls looks for the other members. */
 const SEARCH_MILLIS = 4000
-const POLL_MILLIS = 2
 
 /** The links with calls that wait or are unconfirmed. */
 const busy = new Set()
@@ -27,6 +27,21 @@ function clusterOption(value) {
   if (value === undefined || typeof value?.group === 'function' || typeof value?.then === 'function')
     return value
   throw refused('cluster', value, 'a Cluster or a promise of one')
+}
+
+/** Resolves to the cluster of that option. */
+async function started(option) {
+  await null // lets the program call `shared(config)` after it has created the integration
+  // The call that starts the cluster resolves last. Awaiting a second one keeps the links in order of creation.
+  if (option === undefined) shared().catch(() => {})
+  return option ?? shared()
+}
+
+/** Returns the cluster of that option without waiting. */
+function startedAtExit(option) {
+  const cluster = option ?? running()
+  if (typeof cluster?.group !== 'function') throw new Error('await the start of the cluster first')
+  return cluster
 }
 
 /**
@@ -51,9 +66,8 @@ class Link {
   #isFailing = false
 
   /**
-   * Takes the option `cluster`, the name of the group, and the handlers for `Membership`. The handler `joining` gets
-   * the cluster first, and can throw to reject `ready`. `joined` gets the membership, and `found` gets it again before
-   * the waiting calls are made. These also wait for a promise that `joined` returns.
+   * Takes the option `cluster`, the name of the group, and the handlers for `Membership`. The handler `joined` gets
+   * the membership, and calls wait for the promise that it returns.
    */
   constructor(cluster, name, handlers) {
     this.#name = name
@@ -95,6 +109,22 @@ class Link {
     }
   }
 
+  /**
+   * Stops receiving, and resolves when the members have all earlier messages, for which it sends them `nothing`. The
+   * link sends until its cluster closes, because requests and handlers of the application can still be running.
+   */
+  async retire(nothing) {
+    if (this.#waiting?.length !== 0) await this.ready.catch(() => {}) // `ready` has reported the error
+    if (this.#unconfirmed > 0) await this.#membership?.group.publish(nothing).catch(this.#unlessClosed)
+    const retire = () => this.#membership?.retire(this.#handlers)
+    this.ready.then(retire, retire)
+  }
+
+  /** A closed cluster has nothing left to wait for. */
+  #unlessClosed = (error) => {
+    if (error.code !== 'closed') this.#log('warn', `the last messages are unconfirmed: ${error.message}`)
+  }
+
   /** Sends what waits, and leaves the group. Resolves when the last event has been handled. */
   async close() {
     if (this.#waiting?.length === 0) this.#stopWaiting.abort()
@@ -107,11 +137,7 @@ class Link {
 
   async #join() {
     try {
-      await null // lets the program call `shared(config)` after it has created the integration
-      // The call that starts the cluster resolves last. Awaiting a second one keeps the links in order of creation.
-      if (this.#given === undefined) shared().catch(() => {})
-      const cluster = await (this.#given ?? shared())
-      this.#handlers.joining?.(cluster)
+      const cluster = await started(this.#given)
       this.#membership = Membership.join(cluster, this.#name, this.#handlers)
       const subscribed = this.#handlers.joined?.(this.#membership)
       const { signal } = this.#stopWaiting
@@ -119,7 +145,6 @@ class Link {
         if (error.code === 'timeout') this.#log('warn', error.message)
       })
       await subscribed
-      this.#handlers.found?.(this.#membership)
       return cluster
     } finally {
       this.#makeWaitingCalls()
@@ -145,17 +170,13 @@ class Link {
 
   /** Sends the waiting messages without the event loop, which does not run again. The leave delivers them. */
   #flush() {
-    const cluster = this.#membership?.cluster ?? this.#given ?? running()
-    if (typeof cluster?.group !== 'function') throw new Error('await the start of the cluster first')
+    const cluster = this.#membership?.cluster ?? startedAtExit(this.#given)
     if (cluster instanceof Cluster && !cluster.isClosed()) Ending.leaveAtExit(cluster)
     if (this.#waiting === null) return
     this.#membership ??= Membership.join(cluster, this.#name, this.#handlers)
     try {
-      const cell = new Int32Array(new SharedArrayBuffer(4))
-      const search = handleOf(cluster).settled(SEARCH_MILLIS)
-      while (search.take() === null) Atomics.wait(cell, 0, 0, POLL_MILLIS)
+      block(handleOf(cluster).settled(SEARCH_MILLIS))
     } finally {
-      this.#handlers.found?.(this.#membership)
       this.#makeWaitingCalls()
     }
   }
@@ -173,7 +194,7 @@ class Link {
 
   #failed = (error) => {
     if (--this.#unconfirmed === 0) busy.delete(this)
-    if (!this.#isFailing && !this.#isClosed) this.#log('error', `a message was not sent: ${error.message}`)
+    if (!this.#isFailing) this.#log('error', `a message was not sent: ${error.message}`)
     this.#isFailing = true
     return false
   }
@@ -183,4 +204,4 @@ class Link {
   }
 }
 
-module.exports = { Link, clusterOption }
+module.exports = { Link, clusterOption, started, startedAtExit }

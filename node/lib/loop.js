@@ -12,6 +12,7 @@ const { translate } = require('./errors.js')
 
 /** Time for which events are processed before the event loop runs again, in milliseconds. */
 const SLICE_MILLIS = 4
+const POLL_MILLIS = 2
 
 /** Functions to call when the addon notifies, by the token of their source. */
 const waiting = new Map()
@@ -173,15 +174,23 @@ function watch(pending, ready) {
     pending.giveUp()
   }
   listen(pending.token, () => {
+    let value
     try {
-      if (pending.take() === null) return
+      value = pending.take()
+      if (value === null) return
     } catch {
       // A failed result ends the wait as well.
     }
     end()
-    ready()
+    ready(value)
   })
   return end
+}
+
+/** Blocks until a pending result of the addon arrives. This is for the exit, when the event loop does not run. */
+function block(pending) {
+  const cell = new Int32Array(new SharedArrayBuffer(4))
+  while (pending.take() === null) Atomics.wait(cell, 0, 0, POLL_MILLIS)
 }
 
 /** Returns the error with the stack trace of the call instead of that of the notification. */
@@ -193,6 +202,7 @@ function at(site, error) {
 
 module.exports = {
   at,
+  block,
   callSite,
   SLICE_MILLIS,
   loop,

@@ -13,14 +13,13 @@ class Membership {
   group
   cluster
   rooms
-  /** The names of the members from which a message with content has arrived. */
-  #senders = new Set()
   /**
    * The handlers of each user, as for `serve`. `request` returns a list of results, and `respond` encodes those of all
-   * users. `member` also learns whether a member that is gone has sent a message with content. `allRooms` is true
-   * for a user that needs the events of every room.
+   * users. `allRooms` is true for a user that needs the events of every room.
    */
   #users = new Set()
+  /** Whether a former user can still send, so that the membership lasts as long as the cluster. */
+  #isKept = false
   #served
 
   /** Adds a user to the membership in a group, and joins the group for the first one. */
@@ -40,13 +39,10 @@ class Membership {
     if (allRooms) this.rooms.addAll()
     this.group[Symbol.for('seafoam.includeOlderMembers')]()
     const handlers = {
-      message: (sender, bytes) => {
-        if (bytes.length > 0) this.#senders.add(sender.name)
-        return this.#tellAll((user) => user.message(sender, bytes))
-      },
+      message: (sender, bytes) => this.#tellAll((user) => user.message(sender, bytes)),
       subjectMessage: (sender, _, bytes) => handlers.message(sender, bytes),
       request: (sender, bytes) => this.#respond(sender, bytes),
-      member: (node, joined) => this.#memberChanged(node, joined),
+      member: (_, joined) => (joined ? checkProject(cluster) : undefined),
       lagged: (missed) => this.#lagged(missed),
     }
     this.#served = this.group
@@ -59,9 +55,15 @@ class Membership {
     return [...this.#users].filter((each) => each !== handlers)
   }
 
+  /** Removes a user that can still send. */
+  retire(handlers) {
+    this.#isKept = true
+    this.#users.delete(handlers)
+  }
+
   /** Removes a user. The last one leaves the group, and handles what arrives until then. */
   async leave(handlers) {
-    if (this.#users.has(handlers) && this.#users.size === 1) {
+    if (this.#users.has(handlers) && this.#users.size === 1 && !this.#isKept) {
       const byName = memberships.get(this.cluster)
       if (byName.get(this.group.name) === this) byName.delete(this.group.name)
       await this.group[Symbol.asyncDispose]()
@@ -76,21 +78,14 @@ class Membership {
   }
 
   async #respond(sender, bytes) {
-    const users = [...this.#users].filter((user) => user.request !== undefined)
-    if (users.length === 0) throw new Error('this integration answers no requests')
+    const users = [...this.#users]
     const results = await Promise.all(users.map(async (user) => user.request(sender, bytes)))
-    return users[0].respond(bytes, results.flat())
-  }
-
-  #memberChanged(node, joined) {
-    if (joined) checkProject(this.cluster)
-    const hasSent = !joined && this.#senders.delete(node.name)
-    return this.#tellAll((user) => user.member?.(node, joined, hasSent))
+    return users[0]?.respond(bytes, results.flat()) ?? ''
   }
 
   #lagged(missed) {
     const text = `group ${this.group.name}: this program missed ${missed || 'an unknown number of'} messages`
-    return this.#tellAll((user) => (user.lagged ? user.lagged() : log('warn', text)))
+    log('warn', text)
   }
 }
 

@@ -54,4 +54,4 @@ function checkProject(cluster) {
   )
 }
 
-module.exports = { checkProject, groupsOf, handleOf, markProject }
+module.exports = { checkProject, handleOf, markProject }

@@ -7,6 +7,7 @@ use napi::bindgen_prelude::Buffer;
 use napi_derive::napi;
 use seafoam::{Cluster, Config, GroupOptions, NodeRank, NodeStatus, Prepared};
 
+use crate::caches::NativeCache;
 use crate::error::{Failure, guard};
 use crate::event::{EventArguments, NativeEvents};
 use crate::group::NativeGroup;
@@ -415,6 +416,11 @@ impl NativeCluster {
             let group = self.cluster.group_for_sending(&name)?;
             Ok(NativeGroup::new(group, Arc::clone(&self.bell)))
         })
+    }
+
+    #[napi]
+    pub fn cache(&self, name: String) -> Result<NativeCache, Failure> {
+        guard(|| NativeCache::new(&self.cluster, name, &self.bell))
     }
 
     /// For each group of the cluster: its name, followed by the names of its members.

@@ -12,6 +12,7 @@
 #![allow(clippy::needless_pass_by_value)]
 #![allow(unsafe_code)] // napi's macros write it
 
+mod caches;
 mod cluster;
 mod error;
 mod event;

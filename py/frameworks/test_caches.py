@@ -8,11 +8,12 @@ from collections.abc import Iterator
 
 import pytest
 from processes import started
-from seafoam import MessageEvent, _cache_links, _shared, blocking
+from seafoam import MessageEvent, _shared, blocking
 from seafoam.caches import Invalidator
 from support import SECONDS, own, until
 
 ALL = "all"
+GROUP = "sf:caches"
 
 
 class Cache:
@@ -70,7 +71,7 @@ def test_a_process_that_ends_at_once_invalidates_only_its_key(cache: Cache) -> N
 
 ON_A_LOOP = """
 import asyncio, os, sys, threading
-from seafoam import blocking, caches
+from seafoam import caches
 
 def off_the_loop(call):
     def checked(*args, **options):
@@ -78,8 +79,7 @@ def off_the_loop(call):
         return call(*args, **options)
     return checked
 
-for waits in ("ready", "publish"):
-    setattr(blocking.Group, waits, off_the_loop(getattr(blocking.Group, waits)))
+caches.CacheLink._confirm = off_the_loop(caches.CacheLink._confirm)
 
 async def main():
     caches.Invalidator(sys.argv[1], clear=list).invalidate("tea")
@@ -168,7 +168,7 @@ def test_a_process_can_have_many_caches_and_other_groups(
 ) -> None:
     caches = [Cache() for _ in range(40)]
     _shared.shared().group("g" * 64)
-    group = other.group(_cache_links.GROUP)
+    group = other.group(GROUP)
     # `ready(2)` could count a process of an earlier test that has just exited.
     receiver = _shared.shared().local_node().name
     assert until(lambda: receiver in [member.name for member in group.members()])
@@ -195,7 +195,7 @@ def test_an_old_process_is_found_for_a_cache_without_a_bridge(
 
 
 def run_job(cache: Cache, action: str) -> None:
-    """Run a process that ends with `os._exit`, and wait until its death has been handled."""
+    """Run a process that ends with `os._exit`, and wait until it is reported as dead."""
     code = f"""if True:
         import os, seafoam.caches
         cache = seafoam.caches.Invalidator({cache.name!r}, clear=list, name="job")
@@ -204,16 +204,17 @@ def run_job(cache: Cache, action: str) -> None:
     """
     with started("-c", code, pipes=True) as process:
         if "input" in action:
-            assert until(lambda: "job" in cache.invalidator._link()._greeted)
+            assert until(lambda: "job" in _shared.shared()._groups()[GROUP])
         process.communicate("\n", timeout=3 * SECONDS)
     assert until(lambda: _shared.shared().why("job").node.status == "dead")
-    assert until(lambda: "job" not in cache.invalidator._link()._informed)
 
 
 # Safety test: never retried.
 def test_a_job_that_never_invalidates_clears_nothing(cache: Cache) -> None:
     run_job(cache, "input()")
-    cache.invalidator.invalidate("last")
+    code = f"Invalidator({cache.name!r}, clear=list).invalidate('last')"
+    with started("-c", f"from seafoam.caches import Invalidator; {code}") as process:
+        assert process.wait(3 * SECONDS) == 0
     assert cache.next() == "last"
 
 

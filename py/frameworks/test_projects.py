@@ -19,17 +19,18 @@ runs = queue.Queue()
 scheduler.add_job(runs.put, args=[1], misfire_grace_time=None)
 runs.get()
 """
-WAIT = "\nprint(seafoam.shared().local_node().address, flush=True); input()"
-GREETED = "\nimport time\nwhile not cache._link()._greeted: time.sleep(0.01)"
+WAIT = "\ncache.invalidate_all(); print(seafoam.shared().local_node().address, flush=True); input()"
+# The other process replays its invalidation when the two have met.
+MET = "\nimport time\nwhile not cache.version: time.sleep(0.01)"
 
 
 @pytest.mark.parametrize(
     ("code", "name", "difference", "warnings"),
     [
-        (CACHE + GREETED, "seafoam", "directory", 1),
+        (CACHE + MET, "seafoam", "directory", 1),
         (SCHEDULER, "seafoam", "settings", 1),
-        (CACHE + GREETED, "seafoam", "none", 0),
-        (CACHE + GREETED, "shop", "directory", 0),
+        (CACHE + MET, "seafoam", "none", 0),
+        (CACHE + MET, "shop", "directory", 0),
     ],
     ids=["directory", "scheduler and settings", "one project", "own name"],
 )

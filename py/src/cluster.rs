@@ -8,8 +8,10 @@ use std::sync::{Arc, OnceLock};
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyTuple, PyType};
+use seafoam::unstable::CacheLink;
 use seafoam::{AllStats, Cluster, Error, ErrorCode, EventKind, EventOptions, Events, GroupOptions};
 
+use crate::caches::NativeCaches;
 use crate::config::{Tags, bytes_of, text, texts};
 use crate::error::raise;
 use crate::group::{NativeGroup, check_role};
@@ -254,6 +256,10 @@ impl ClusterBase {
 
     fn _keyring(&self, py: Python<'_>) -> PyResult<NativeKeyring> {
         Ok(NativeKeyring::new(self.cluster(py)?.keyring()))
+    }
+
+    fn _caches(&self, py: Python<'_>, first: &str) -> PyResult<NativeCaches> {
+        self.call(py, |cluster| CacheLink::open(cluster, first)).map(NativeCaches)
     }
 
     fn _groups(&self, py: Python<'_>) -> PyResult<BTreeMap<String, Vec<String>>> {

@@ -13,6 +13,7 @@
 #![cfg(not(test))]
 #![allow(unsafe_code)] // for one call in `check_interpreter`
 
+mod caches;
 mod cluster;
 mod config;
 mod error;
@@ -107,6 +108,7 @@ fn _native(module: &Bound<'_, PyModule>) -> PyResult<()> {
     module.add_class::<config::ConfigKey>()?;
     module.add_class::<group::NativeGroup>()?;
     module.add_class::<group::PresenceEntry>()?;
+    module.add_class::<caches::NativeCaches>()?;
     module.add_class::<job::NativeJob>()?;
     module.add_class::<keyring::NativeKeyring>()?;
     module.add_class::<log::LogReader>()?;

@@ -129,6 +129,12 @@ impl Pending {
         }
     }
 
+    /// Waits for the result on a thread of the package, which need not wake up for signals.
+    fn wait_in_background(&self, py: Python<'_>) -> PyResult<Option<Py<PyAny>>> {
+        self.wait_green(py, None)?;
+        self.outcome(py)?.wait_slice(py, limits::WAIT).transpose()
+    }
+
     /// Returns `(value,)` if the result arrives within `timeout` seconds, and None otherwise.
     /// Without a timeout, waits without a limit.
     fn wait_for<'py>(

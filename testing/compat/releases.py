@@ -480,9 +480,20 @@ RELEASES = (
     Release(
         "0.2.0",
         "ea68ba843da1f64628d3050db462efec1ce76685",
-        corrected=_PAGE_SCRIPT,
+        corrected={
+            **_PAGE_SCRIPT,
+            "java/spring/src/test/java/seafoam/spring/CachesTest.java::aMemberThatJoinsOrDiesClearsTheCachesButOneThatLeavesDoesNot": (  # noqa: E501
+                "each new replica cleared all caches, although nothing was stale"
+            ),
+        },
         adapted={**_NAMED_CLUSTER},
-        replaced={"node/test/callbacks.test.mjs": "it makes every call of today's manifest"},
+        replaced={
+            "node/test/callbacks.test.mjs": "it makes every call of today's manifest",
+            **dict.fromkeys(
+                ("py/frameworks/test_caches.py", "py/frameworks/test_projects.py"),
+                "they read private state of the caches, which is now in the core",
+            ),
+        },
     ),
 )
 # The releases that have groups, the admin endpoint and the command `seafoam`.

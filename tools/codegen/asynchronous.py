@@ -40,6 +40,7 @@ use crate::call::{{WithoutValue, seafoam_call}};
 use crate::cluster::seafoam_cluster;
 use crate::error::{{seafoam_code, seafoam_error}};
 use crate::group::{{MOST_NAMES, seafoam_group}};
+use crate::invalidator::{{cache_key, seafoam_invalidator}};
 use crate::job::job_deposed;
 use crate::lock::{{Locked, lock_options}};
 use crate::run::seafoam_run;

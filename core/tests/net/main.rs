@@ -10,6 +10,7 @@ mod net_support;
 mod admin;
 mod blocked_disk;
 mod by_hand;
+mod caches;
 mod callbacks;
 mod checks;
 mod ciphers;

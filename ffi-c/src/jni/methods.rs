@@ -933,4 +933,37 @@ super::define_methods! {
             &raw mut error);
     c"flatLeaveUnconfirmed" c"(JJ[J)J" (group: Long, has_stopped: Long) []
         => crate::flat_work::seafoam_flat_leave_unconfirmed(group.get(), has_stopped.get());
+    c"flatCacheOpen" c"(J[B[J)J" (cluster: Long, name: Bytes) [cache, error]
+        => crate::flat_cache::seafoam_flat_cache_open(
+            cluster.get(),
+            name.get(),
+            &raw mut cache,
+            &raw mut error);
+    c"flatCacheSend" c"(JJ[B[J)J" (cache: Long, has_key: Long, key: Bytes) [error]
+        => crate::flat_cache::seafoam_flat_cache_send(
+            cache.get(),
+            has_key.get(),
+            key.get(),
+            key.len(),
+            &raw mut error);
+    c"flatCacheFlushAsync" c"(J[J)J" (cache: Long) [call, error]
+        => crate::flat_cache::seafoam_flat_cache_flush_async(
+            cache.get(),
+            &raw mut call,
+            &raw mut error);
+    c"flatCacheReadableAsync" c"(J[J)J" (cache: Long) [call, error]
+        => crate::flat_cache::seafoam_flat_cache_readable_async(
+            cache.get(),
+            &raw mut call,
+            &raw mut error);
+    c"flatCacheTake" c"(J[J)J" (cache: Long) [found, has_key, error]
+        => crate::flat_cache::seafoam_flat_cache_take(
+            cache.get(),
+            &raw mut found,
+            &raw mut has_key,
+            &raw mut error);
+    c"flatCacheKey" c"(J[J)J" (cache: Long) [length]
+        => crate::flat_cache::seafoam_flat_cache_key(cache.get(), &raw mut length);
+    c"flatCacheFree" c"(J[J)J" (cache: Long) []
+        => crate::flat_cache::seafoam_flat_cache_free(cache.get());
 }

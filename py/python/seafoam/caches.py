@@ -7,17 +7,15 @@ prices.invalidate_all()  # in this process and in all others
 from __future__ import annotations
 
 import itertools
-import re
 import threading
 import weakref
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from seafoam._cache_links import ALL, GROUP, KEY, CacheLink
-from seafoam._errors import SeafoamError, SeafoamValueError
+from seafoam._cache_link import CacheLink
+from seafoam._errors import SeafoamError
 from seafoam._forked import call_in_child
 from seafoam._log import records
-from seafoam._words import ErrorCode
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -25,8 +23,6 @@ if TYPE_CHECKING:
     from seafoam._options import Options
 
 __all__ = ["Invalidator"]
-
-_NAME = re.compile(r"[A-Za-z0-9._:/@-]{0,58}")
 
 
 class Invalidator:
@@ -58,11 +54,6 @@ class Invalidator:
 
         The name has up to 58 letters, digits and `._:/@-`.
         """
-        if not _NAME.fullmatch(str(name)):
-            text = f"name = {name!r} is refused: it takes up to 58 letters, digits and ._:/@-"
-            error = SeafoamValueError(text)
-            error.code = ErrorCode.INVALID_CONFIG
-            raise error
         self.name = str(name)
         """Name of the cache."""
         self.version = 0
@@ -87,16 +78,14 @@ class Invalidator:
         """
         if not isinstance(key, str):
             raise TypeError(f"key {key!r} is refused: it takes a str")
-        self._link().send(self.name, KEY + key.encode())
+        self._link().send(self.name, key)
 
     def invalidate_all(self) -> None:
         """Empty the cache in all processes. Otherwise like `invalidate`."""
-        self._link().send(self.name, ALL)
+        self._link().send(self.name, None)
 
-    def _link(self) -> _Link:
-        link = _Link.open(GROUP, self._config)
-        link.add(self.name)
-        return link
+    def _link(self) -> CacheLink:
+        return CacheLink.open(self.name, self._config, _apply)
 
     def _apply(self, key: str | None) -> None:
         self.version = next(self._versions)
@@ -121,11 +110,6 @@ def _apply(name: str | None, key: str | None) -> None:
                 cache._apply(key)
             except Exception:  # noqa: BLE001 - a failure of the application affects one cache
                 records.exception("cache %s: an invalidation failed", cache.name)
-
-
-class _Link(CacheLink):
-    def apply(self, cache: str | None, key: str | None) -> None:
-        _apply(cache, key)
 
 
 def _join_again() -> None:

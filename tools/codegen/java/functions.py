@@ -50,9 +50,21 @@ seafoam_code seafoam_flat_shared_check(const seafoam_cluster *cluster, const sea
 seafoam_code seafoam_flat_work_returned(const seafoam_cluster *cluster, const char *job,
   uint64_t term, seafoam_error **error);
 void seafoam_flat_leave_unconfirmed(const seafoam_group *group, bool has_stopped);
+seafoam_code seafoam_flat_cache_open(const seafoam_cluster *cluster, const char *name,
+  seafoam_flat_cache **cache, seafoam_error **error);
+seafoam_code seafoam_flat_cache_send(const seafoam_flat_cache *cache, bool has_key, const void *key,
+  size_t length, seafoam_error **error);
+seafoam_code seafoam_flat_cache_flush_async(const seafoam_flat_cache *cache, seafoam_call **call,
+  seafoam_error **error);
+seafoam_code seafoam_flat_cache_readable_async(const seafoam_flat_cache *cache, seafoam_call **call,
+  seafoam_error **error);
+seafoam_code seafoam_flat_cache_take(const seafoam_flat_cache *cache, bool *found, bool *has_key,
+  seafoam_error **error);
+const uint8_t *seafoam_flat_cache_key(const seafoam_flat_cache *cache, size_t *length);
+void seafoam_flat_cache_free(seafoam_flat_cache *cache);
 """
 _DECLARATION = re.compile(r"^([a-z][\w ]*?[ *]+)seafoam_(\w+)\(([^;]*)\);", re.MULTILINE)
-_HANDLE = re.compile(r"(const )?seafoam_(cluster|group|events|run) \*")
+_HANDLE = re.compile(r"(const )?seafoam_(cluster|group|events|run|flat_cache) \*")
 # Java's types. A pointer is a long.
 _NUMBERS = {
     "bool": "boolean",

@@ -2231,4 +2231,84 @@ final class C {
       group.release();
     }
   }
+
+  static long flatCacheOpen(Handle cluster, String name) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.flatCacheOpen(raw, Native.text("name", name), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static void flatCacheSend(Handle cache, boolean hasKey, byte[] key) {
+    var raw = cache.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.flatCacheSend(
+          raw,
+          hasKey ? 1 : 0,
+          Objects.requireNonNull(key, "key"),
+          stored);
+      Native.check((int) result, stored[0]);
+    } finally {
+      cache.release();
+    }
+  }
+
+  static long flatCacheFlushAsync(Handle cache) {
+    var raw = cache.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.flatCacheFlushAsync(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cache.release();
+    }
+  }
+
+  static long flatCacheReadableAsync(Handle cache) {
+    var raw = cache.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.flatCacheReadableAsync(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cache.release();
+    }
+  }
+
+  record FlatCacheTakeResult(boolean found, boolean hasKey) {}
+
+  static FlatCacheTakeResult flatCacheTake(Handle cache) {
+    var raw = cache.acquire();
+    try {
+      var stored = new long[3];
+      var result = Jni.flatCacheTake(raw, stored);
+      Native.check((int) result, stored[2]);
+      return new FlatCacheTakeResult(stored[0] != 0, stored[1] != 0);
+    } finally {
+      cache.release();
+    }
+  }
+
+  static byte[] flatCacheKey(Handle cache) {
+    var raw = cache.acquire();
+    try {
+      var stored = new long[1];
+      var result = Jni.flatCacheKey(raw, stored);
+      return Jni.readBytes(result, stored[0]);
+    } finally {
+      cache.release();
+    }
+  }
+
+  static void flatCacheFree(long cache) {
+    Jni.flatCacheFree(cache, null);
+  }
 }

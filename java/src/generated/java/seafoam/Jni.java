@@ -637,4 +637,18 @@ final class Jni {
   static native long flatWorkReturned(long cluster, byte[] job, long term, long[] stored);
 
   static native long flatLeaveUnconfirmed(long group, long hasStopped, long[] stored);
+
+  static native long flatCacheOpen(long cluster, byte[] name, long[] stored);
+
+  static native long flatCacheSend(long cache, long hasKey, byte[] key, long[] stored);
+
+  static native long flatCacheFlushAsync(long cache, long[] stored);
+
+  static native long flatCacheReadableAsync(long cache, long[] stored);
+
+  static native long flatCacheTake(long cache, long[] stored);
+
+  static native long flatCacheKey(long cache, long[] stored);
+
+  static native long flatCacheFree(long cache, long[] stored);
 }

@@ -39,6 +39,10 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
     return handle;
   }
 
+  Log log() {
+    return log;
+  }
+
   // Start and end
 
   /**

@@ -1,0 +1,124 @@
+//! The membership in one group that carries invalidations.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::format::{Entries, Format};
+use super::history::Histories;
+use crate::api::error::{ErrorCode, Result};
+use crate::api::event::GroupEvent;
+use crate::api::node::NodeStatus;
+use crate::api::receipt::Receipt;
+use crate::group::Group;
+use crate::pending::Pending;
+
+/// Maximum time that a caller waits for a member, which may be paused or dead.
+const CONFIRM_TIME: Duration = Duration::from_millis(500);
+
+pub(super) struct Channel {
+    pub(super) group: Group,
+    format: Format,
+    /// The members that have the history, and get each later invalidation.
+    receivers: Vec<Arc<str>>,
+    /// The members that can die with unsent invalidations.
+    writers: BTreeSet<Arc<str>>,
+    /// Whether a message did not fit into the send queue, so that the receivers must clear their caches.
+    pub(super) owes_clear: bool,
+    has_unconfirmed: bool,
+}
+
+impl Channel {
+    pub(super) fn new(group: Group, format: Format) -> Self {
+        Self {
+            group,
+            format,
+            receivers: Vec::new(),
+            writers: BTreeSet::new(),
+            owes_clear: false,
+            has_unconfirmed: false,
+        }
+    }
+
+    pub(super) fn send(&mut self, cache: &str, key: Option<&str>) -> Result<()> {
+        self.post(None, &self.format.encode(cache, key))
+    }
+
+    /// Sends a message to one member, or to all receivers.
+    fn post(&mut self, member: Option<&Arc<str>>, message: &[u8]) -> Result<()> {
+        let members = member.map_or(self.receivers.as_slice(), std::slice::from_ref);
+        if members.is_empty() {
+            return Ok(());
+        }
+        self.has_unconfirmed = true;
+        match self.group.post_to(members, message) {
+            Err(error) if matches!(error.code(), ErrorCode::Busy | ErrorCode::PayloadTooLarge) => {
+                self.owes_clear = true;
+                Ok(())
+            }
+            result => result,
+        }
+    }
+
+    pub(super) fn retry(&mut self) -> Result<()> {
+        if std::mem::take(&mut self.owes_clear) {
+            self.post(None, self.format.everything())?;
+        }
+        Ok(())
+    }
+
+    /// Requests a receipt for the messages since the last call. Returns `None` if there were none.
+    pub(super) fn confirm(&mut self) -> Option<Pending<Receipt>> {
+        let message =
+            if self.owes_clear { self.format.everything() } else { self.format.nothing() };
+        std::mem::take(&mut self.has_unconfirmed)
+            .then(|| self.group.publish_to(&self.receivers, message, Some(CONFIRM_TIME)))
+    }
+
+    /// Handles an event, and returns the entries that may be stale now.
+    pub(super) fn handle<'a>(
+        &'a mut self,
+        event: &'a GroupEvent,
+        histories: &Histories,
+    ) -> Result<Option<Entries<'a>>> {
+        let mut may_have_missed = matches!(event, GroupEvent::Lagged { .. });
+        if let GroupEvent::Message { sender, bytes } = event {
+            let entries = self.format.decode(bytes);
+            if entries.is_some() {
+                self.writers.insert(Arc::clone(&sender.name));
+            }
+            return Ok(entries);
+        } else if let GroupEvent::Member { node, joined } = event {
+            self.receivers.retain(|name| *name != node.name);
+            if *joined {
+                self.meet(&node.name, histories)?;
+                // That version replays no history.
+                may_have_missed = matches!(self.format, Format::Spring);
+            } else {
+                // No version of the starter waits until its first invalidation has arrived.
+                let is_writer =
+                    self.writers.remove(&node.name) || matches!(self.format, Format::Spring);
+                may_have_missed = is_writer && node.status == NodeStatus::Dead;
+            }
+        } else if let GroupEvent::Request { id, .. } = event {
+            self.group.refuse(*id, "caches respond to no requests")?;
+        }
+        Ok(may_have_missed.then_some(Entries { cache: self.format.cache(), key: None }))
+    }
+
+    fn meet(&mut self, member: &Arc<str>, histories: &Histories) -> Result<()> {
+        self.receivers.push(Arc::clone(member));
+        if !matches!(self.format, Format::Common) {
+            // Older versions do not wait until their first invalidation has arrived.
+            self.writers.insert(Arc::clone(member));
+        }
+        for (cache, history) in histories {
+            if self.format.cache().is_none_or(|own| own == &**cache) {
+                for key in history.keys() {
+                    self.post(Some(member), &self.format.encode(cache, key))?;
+                }
+            }
+        }
+        Ok(())
+    }
+}

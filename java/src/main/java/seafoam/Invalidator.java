@@ -1,0 +1,153 @@
+package seafoam;
+
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.Objects;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+
+/**
+ * Removes entries from a cache of which each process has its own copy. Invalidators with the same
+ * name work together, in all languages.
+ */
+public final class Invalidator implements AutoCloseable {
+  private final String name;
+  private final Consumer<String> evict;
+  private final Runnable clear;
+  private final Log log;
+  private final Handle handle;
+  private final Thread reader;
+  private final AtomicLong version = new AtomicLong();
+  private volatile boolean hasSent;
+  private volatile boolean isClosed;
+
+  /**
+   * Joins the other processes. The name has up to 58 letters, digits and {@code ._:/@-}.
+   *
+   * <p>{@code evict} removes an entry from the cache of this process, and {@code clear} all of
+   * them. They run on a thread of the invalidator, and on those that invalidate. {@code clear} is
+   * also called whenever entries may be stale: after this process has missed messages or was cut
+   * off, when a process that has made invalidations dies, after a failure of {@code evict}, and
+   * when the invalidator or the cluster closes.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} for a name that is not accepted; {@code BUSY}
+   *     if this node is in too many groups; {@code CLOSED}.
+   */
+  public Invalidator(Cluster cluster, String name, Consumer<String> evict, Runnable clear) {
+    this.name = name;
+    this.evict = Objects.requireNonNull(evict, "evict");
+    this.clear = Objects.requireNonNull(clear, "clear");
+    log = cluster.log();
+    handle =
+        new Handle(C.flatCacheOpen(cluster.handle(), name), "the invalidator", C::flatCacheFree);
+    reader = Threads.start(Threads.platform("seafoam-cache"), this::serve);
+  }
+
+  /**
+   * Removes an entry in this process immediately, and then in the others, without waiting for them.
+   * Processes that are found later get the message too.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} if the key has a lone surrogate; {@code
+   *     CLOSED}.
+   */
+  public void invalidate(String key) {
+    apply(Objects.requireNonNull(key, "key"));
+    invalidateOthers(key);
+  }
+
+  /** Like {@link #invalidate}, but keeps the entry of this cache, which has the new value. */
+  public void invalidateOthers(String key) {
+    Arguments.text("key", key.replace('\0', ' ')); // a key can contain NUL
+    C.flatCacheSend(handle, true, Arguments.utf8(key));
+    hasSent = true;
+  }
+
+  /** Empties the cache in all processes. Otherwise like {@link #invalidate}. */
+  public void invalidateAll() {
+    apply(null);
+    C.flatCacheSend(handle, false, new byte[0]);
+    hasSent = true;
+  }
+
+  /**
+   * Waits until the others are found and have all earlier invalidations, or are too slow: at most 1
+   * s, or until 4 s after the node's start.
+   *
+   * @throws SeafoamException {@code BUSY} if too many messages are queued; {@code CLOSED}.
+   */
+  public void flush() throws InterruptedException {
+    flushing().get();
+  }
+
+  /**
+   * Returns a number that changes before each call of {@code evict} or {@code clear}. A value can
+   * be stale if the number changed while it was loaded, so remove it again in that case.
+   */
+  public long version() {
+    return version.get();
+  }
+
+  /** Returns whether no more invalidations arrive. It is true before the last {@code clear}. */
+  public boolean isClosed() {
+    return isClosed;
+  }
+
+  /** Waits as {@link #flush} does, and ends the invalidator. It is safe to call it again. */
+  @Override
+  public void close() {
+    try {
+      if (hasSent) {
+        flushing().getUninterruptibly();
+      }
+    } catch (SeafoamException failure) {
+      if (failure.code() != ErrorCode.CLOSED) {
+        throw failure;
+      }
+    } finally {
+      handle.close();
+      Threads.join(reader, Duration.ofMillis(Limits.CALLBACK_WAIT_MILLIS));
+    }
+  }
+
+  private Call<Void> flushing() {
+    return Call.of(() -> C.flatCacheFlushAsync(handle));
+  }
+
+  private void serve() {
+    try {
+      while (true) {
+        var next = C.flatCacheTake(handle);
+        if (next.found()) {
+          apply(next.hasKey() ? new String(C.flatCacheKey(handle), StandardCharsets.UTF_8) : null);
+        } else {
+          Call.of(() -> C.flatCacheReadableAsync(handle), call -> C.callFinishBool(call))
+              .getUninterruptibly();
+        }
+      }
+    } catch (SeafoamException failure) {
+      if (failure.code() != ErrorCode.CLOSED) {
+        log.error("cache " + name + " gets no more invalidations", failure);
+      }
+    } finally {
+      isClosed = true;
+      handle.close();
+      apply(null);
+    }
+  }
+
+  private void apply(String key) {
+    version.incrementAndGet();
+    try {
+      if (key == null) {
+        clear.run();
+      } else {
+        evict.accept(key);
+      }
+    } catch (RuntimeException failure) {
+      log.error("cache " + name + ": an invalidation failed", failure);
+      if (key != null) {
+        apply(null);
+      }
+    }
+  }
+}

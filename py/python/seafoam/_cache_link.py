@@ -1,0 +1,105 @@
+"""Connects the invalidations of the core with the threads, event loops and exit of Python."""
+
+from __future__ import annotations
+
+import sys
+import threading
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from typing import TYPE_CHECKING, Any
+
+from seafoam import _exit, _project, _shared
+from seafoam._errors import SeafoamError
+from seafoam._forked import call_in_child
+from seafoam._log import records
+
+if TYPE_CHECKING:
+    from seafoam.blocking import Cluster
+
+Apply = Callable[[str | None, str | None], None]
+"""Takes a cache and a key, and removes the entry. None means all caches, or all keys."""
+
+
+class CacheLink:
+    """The invalidations of all caches of this process."""
+
+    def __init__(self, cluster: Cluster, cache: str, apply: Apply) -> None:
+        _project.mark(cluster)
+        self._native = cluster._caches(cache)
+        self._cluster = cluster
+        self._apply = apply
+        self._has_sent = False
+        self._is_confirming = False
+        self._is_confirmed = False
+        self._thread = threading.Thread(target=self._run, name="seafoam-caches", daemon=True)
+        self._thread.start()
+        _exit.join_at_exit(self)
+        _shared.before_leave(self._confirm)
+
+    @classmethod
+    def open(cls, cache: str, config: Mapping[str, Any], apply: Apply) -> CacheLink:
+        """Return the link, with this cache. Start the cluster if necessary."""
+        global _link
+        cluster = _shared.shared(**config)
+        with _locks.setdefault(None, threading.Lock()):
+            if _link is None or _link._cluster is not cluster:
+                _link = cls(cluster, cache, apply)
+            _link._native.add(cache)
+            return _link
+
+    def send(self, cache: str, key: str | None) -> None:
+        """Apply an invalidation here, and send it.
+
+        The first call waits until the members have it. They then clear their caches if this process
+        dies, so later calls need not wait. An event loop never waits.
+        """
+        self._native.send(cache, key)
+        self._has_sent = True
+        self._apply(cache, key)
+        if self._is_confirmed:
+            return
+        if not _is_in_event_loop():
+            self._confirm()
+        elif not self._is_confirming and (asyncio := sys.modules.get("asyncio")):
+            # `asyncio.run` waits for this executor, which covers a later `os._exit`.
+            with suppress(RuntimeError):  # the loop is of another kind, or is shutting down
+                asyncio.get_running_loop().run_in_executor(None, self._confirm)
+                self._is_confirming = True
+
+    def join(self) -> None:
+        """Wait for the end of the thread, after the cluster was closed."""
+        self._thread.join(1.0)
+
+    def _confirm(self) -> None:
+        if self._has_sent and not self._is_confirmed:
+            try:
+                self._native.flush().wait()
+                self._is_confirmed = True
+            except SeafoamError as error:
+                records.warning("an invalidation may not have arrived: %s", error)
+
+    def _run(self) -> None:
+        with suppress(SeafoamError):  # the node has left, or the cluster has closed
+            while True:
+                has_new_member = self._native.readable().wait_in_background()
+                if has_new_member:
+                    _project.check()
+                while (invalidation := self._native.take()) is not None:
+                    self._apply(*invalidation)
+        self._apply(None, None)
+
+
+_link: CacheLink | None = None
+# The lock is created at its first use in a process, so that gevent can patch `threading` before.
+_locks: dict[None, threading.Lock] = {}
+call_in_child(_locks.clear)
+
+# A forked child has the hooks of its parent's loop, but not that loop.
+_inherited_finalizers: list[object] = []
+call_in_child(lambda: _inherited_finalizers.append(sys.get_asyncgen_hooks().finalizer))
+
+
+def _is_in_event_loop() -> bool:
+    """Return whether this thread runs asyncio, trio or another loop, which all set these hooks."""
+    finalizer = sys.get_asyncgen_hooks().finalizer
+    return finalizer is not None and finalizer not in _inherited_finalizers
