@@ -20,8 +20,9 @@ export type EmitterOptions = Omit<AdapterOptions, 'routeByRoom'>
 /**
  * Returns an adapter that connects the Socket.IO servers of all processes: `io.adapter(createAdapter())`.
  *
- * Events wait until the other servers are found, and `io.close()` resolves when they have been sent. If the
- * cluster cannot start or the group cannot be joined, the error is an unhandled rejection.
+ * Events wait until the other servers are found, and `io.close()` resolves when they have been sent. Later events
+ * still reach the other servers, until the cluster closes. If the cluster cannot start or the group cannot be joined,
+ * the error is an unhandled rejection.
  *
  * @throws {SeafoamError} `invalid_config` for an option that is not accepted.
  */

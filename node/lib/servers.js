@@ -10,6 +10,9 @@ const { hashOf } = require('./rooms.js')
 /** A process that lacks the namespace of a request answers without bytes. */
 const NO_NAMESPACE = ''
 
+/** A message for no namespace, which all servers ignore. */
+const NOTHING = encode(['', 'close'])
+
 /** Types of messages with values from or for clients, whose parser may support dates. */
 const WITH_DATES = new Set(['broadcast', 'broadcastWithAck', 'ack'])
 
@@ -48,12 +51,12 @@ class Servers {
     if (!this.#hashes.has(namespace)) this.#hashes.set(namespace, new Map())
   }
 
-  /** Removes a namespace, and leaves the group after the last one. */
+  /** Removes a namespace, and after the last one waits until all events have been sent. */
   async remove(namespace) {
     for (const room of this.#hashes.get(namespace)?.keys() ?? []) this.unsubscribe(namespace, room)
     this.#hashes.delete(namespace)
     this.#namespaces.delete(namespace)
-    if (this.isEmpty) await this.close()
+    if (this.isEmpty) await this.#link.retire(NOTHING)
   }
 
   close() {

@@ -197,6 +197,14 @@ test('several servers can run in one process', async (t) => {
   assert.deepEqual(await next(all[1].client, 'from'), ['later'])
 })
 
+test('a closed server sends until its cluster closes, and delays no request', async (t) => {
+  const [closed, open] = await servers(t, 2)
+  await closed.io.close()
+  closed.io.emit('news', 'late')
+  assert.deepEqual(await next(open.client, 'news'), ['late'])
+  assert.equal((await open.io.fetchSockets()).length, 1)
+})
+
 describe('a job that emits', { concurrency: true }, () => {
   const run = (way, node) => program('emits.mjs', [way, node.get('clusterName'), node.localNode().address])
 

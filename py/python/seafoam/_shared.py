@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 from seafoam._errors import SeafoamError
 from seafoam._forked import call_in_child
 from seafoam._log import records
+from seafoam._words import ErrorCode
 from seafoam.blocking import Cluster
 
 if TYPE_CHECKING:
@@ -98,7 +99,8 @@ def leave() -> None:
                 call()
             running.cluster.leave()
         except SeafoamError as error:
-            records.debug("leaving before close: %s", error)
+            if error.code is not ErrorCode.CLOSED:
+                records.warning("the node closes before its leave is complete: %s", error)
         finally:
             running.cluster.close()
 
