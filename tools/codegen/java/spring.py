@@ -18,8 +18,13 @@ _SHAPES = {
     "map of text to text": ("java.util.Map<java.lang.String,java.lang.String>", "MAP"),
 }
 _OWN = (
-    ("seafoam.enabled", "Whether to start a cluster."),
-    ("management.health.seafoam.enabled", "Whether to enable the health indicator of seafoam."),
+    ("seafoam.enabled", "Whether to start a cluster.", True),
+    ("seafoam.invalidate-caches", "Whether cache evictions reach all replicas.", False),
+    (
+        "management.health.seafoam.enabled",
+        "Whether to enable the health indicator of seafoam.",
+        True,
+    ),
 )
 _MANIFEST = f"""\
 // {NOTICE}
@@ -64,8 +69,8 @@ def write(sources: Sources) -> None:
     properties = [
         *map(_property, keys),
         *(
-            {"name": name, "type": "java.lang.Boolean", "description": doc, "defaultValue": True}
-            for name, doc in _OWN
+            {"name": name, "type": "java.lang.Boolean", "description": doc, "defaultValue": default}
+            for name, doc, default in _OWN
         ),
     ]
     rows = ",\n".join(f"    {json.dumps(each)}" for each in properties)

@@ -3,13 +3,10 @@ package shop;
 import net.javacrumbs.shedlock.spring.annotation.EnableSchedulerLock;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
-import org.springframework.cache.CacheManager;
 import org.springframework.cache.annotation.EnableCaching;
-import org.springframework.cache.caffeine.CaffeineCacheManager;
 import org.springframework.context.annotation.Bean;
 import org.springframework.scheduling.annotation.EnableScheduling;
 import seafoam.Cluster;
-import seafoam.spring.ClusterCacheManager;
 import seafoam.spring.LeaderInitiator;
 
 /** Replicas that cache prices, and of which one at a time sends mail or writes a report. */
@@ -20,13 +17,6 @@ import seafoam.spring.LeaderInitiator;
 public class Shop {
   public static void main(String[] arguments) {
     SpringApplication.run(Shop.class, arguments);
-  }
-
-  @Bean
-  CacheManager cacheManager(Cluster cluster) {
-    var local = new CaffeineCacheManager();
-    local.setCacheSpecification("maximumSize=10000,expireAfterWrite=10m");
-    return new ClusterCacheManager(cluster, local);
   }
 
   @Bean

@@ -37,7 +37,7 @@ final class CacheOperations implements SmartLifecycle {
       if (cache instanceof ClusterCache own && operation instanceof CachePutOperation) {
         return own.forUpdate();
       }
-      return cache;
+      return Transactions.mapTarget(cache, target -> view(target, operation));
     }
   }
 

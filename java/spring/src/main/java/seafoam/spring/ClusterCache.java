@@ -14,6 +14,9 @@ import org.springframework.cache.Cache;
  * <p>A value that is loaded or stored while its key is invalidated may be the old one. Each
  * invalidation therefore raises a version first, and whoever stores a value removes it again if the
  * version has changed meanwhile.
+ *
+ * <p>Until a transaction ends, others can load the old value, and the transaction itself one that
+ * is rolled back. Its invalidations are therefore repeated then.
  */
 class ClusterCache implements Cache {
   private static final int STRIPES = 256;
@@ -136,9 +139,24 @@ class ClusterCache implements Cache {
 
   @Override
   public void put(Object key, Object value) {
+    var stored = putNow(key, value);
+    Transactions.afterCompletion(
+        isCommitted -> {
+          if (isCommitted && version(key) == stored) {
+            putNow(key, value);
+          } else {
+            evictNow(key);
+          }
+        });
+  }
+
+  /** Returns the version of the new entry. */
+  private long putNow(Object key, Object value) {
     evictions.incrementAndGet(stripe(key));
-    store(key, value, version(key));
+    var version = version(key);
+    store(key, value, version);
     manager.send(new Invalidation(getName(), key));
+    return version;
   }
 
   @Override
@@ -156,6 +174,11 @@ class ClusterCache implements Cache {
 
   @Override
   public boolean evictIfPresent(Object key) {
+    Transactions.afterCompletion(isCommitted -> evictNow(key));
+    return evictNow(key);
+  }
+
+  private boolean evictNow(Object key) {
     var wasPresent = removeHere(key);
     manager.send(new Invalidation(getName(), key));
     return wasPresent;

@@ -6,18 +6,18 @@ import java.util.UUID;
 /**
  * The message that removes an entry from a cache, or all of them if the key is null.
  *
- * <p>It is UTF-8: the cache's name, NUL, and then nothing or a letter for the key's type and the
- * key. Java's serialisation would let each member create any object in the others.
+ * <p>It has the cache's name, NUL, and then nothing or a letter for the key's type and the key.
+ * Java's serialisation would let each member create any object in the others.
  */
 record Invalidation(String cache, Object key) {
   private static final int LONGEST_KEY = 4096;
 
   /** A key that the others could not recreate stands for all keys. */
-  byte[] encode() {
+  String encode() {
     var type = type();
     var text = type.isEmpty() ? "" : key.toString();
     var fits = text.length() <= LONGEST_KEY && StandardCharsets.UTF_8.newEncoder().canEncode(text);
-    return (cache + '\0' + (fits ? type + text : "")).getBytes(StandardCharsets.UTF_8);
+    return cache + '\0' + (fits ? type + text : "");
   }
 
   private String type() {
@@ -34,8 +34,8 @@ record Invalidation(String cache, Object key) {
   }
 
   /** Returns null if the message names no cache. A key that cannot be read stands for all keys. */
-  static Invalidation decode(byte[] message) {
-    var parts = new String(message, StandardCharsets.UTF_8).split("\0", 2);
+  static Invalidation decode(String message) {
+    var parts = message.split("\0", 2);
     return parts.length == 2 ? new Invalidation(parts[0], key(parts[1])) : null;
   }
 

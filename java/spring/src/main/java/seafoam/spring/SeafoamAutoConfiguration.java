@@ -6,6 +6,7 @@ import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBooleanProperty;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.cache.CacheManager;
 import org.springframework.cache.interceptor.CacheAspectSupport;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Bean;
@@ -42,6 +43,13 @@ public final class SeafoamAutoConfiguration {
   @Bean
   CacheOperations seafoamCacheOperations(ObjectProvider<CacheAspectSupport> aspects) {
     return new CacheOperations(aspects);
+  }
+
+  @Bean
+  @ConditionalOnBooleanProperty("seafoam.invalidate-caches")
+  static CacheManagerWrapper seafoamCacheManagerWrapper(
+      ObjectProvider<Cluster> cluster, ObjectProvider<CacheManager> managers) {
+    return new CacheManagerWrapper(cluster, managers);
   }
 
   @Configuration(proxyBeanMethods = false)

@@ -19,8 +19,9 @@ import seafoam.Config;
 final class Settings {
   private static final ConfigurationPropertyName PREFIX = ConfigurationPropertyName.of("seafoam");
 
-  /** The switch of the starter, and the system properties of the binding. */
-  private static final Set<String> NO_KEYS = Set.of("enabled", "library", "cache");
+  /** The switches of the starter, and the system properties of the binding. */
+  private static final Set<String> NO_KEYS =
+      Set.of("enabled", "invalidatecaches", "library", "cache");
 
   enum Shape {
     TEXT,

@@ -13,6 +13,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
+import org.springframework.boot.autoconfigure.cache.CacheAutoConfiguration;
 import org.springframework.cache.Cache;
 import org.springframework.cache.CacheManager;
 import org.springframework.cache.annotation.CacheEvict;
@@ -20,8 +22,12 @@ import org.springframework.cache.annotation.CachePut;
 import org.springframework.cache.annotation.Cacheable;
 import org.springframework.cache.annotation.EnableCaching;
 import org.springframework.cache.concurrent.ConcurrentMapCacheManager;
+import org.springframework.cache.transaction.TransactionAwareCacheManagerProxy;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
+import org.springframework.context.annotation.Import;
+import org.springframework.integration.transaction.PseudoTransactionManager;
+import org.springframework.transaction.support.TransactionTemplate;
 import seafoam.Cluster;
 import seafoam.SeafoamException;
 
@@ -38,6 +44,21 @@ class CachesTest extends Support {
       return new Prices();
     }
   }
+
+  @EnableCaching
+  @Import(Prices.class)
+  static class WithProxy {
+    @Bean
+    CacheManager cacheManager(Cluster cluster) {
+      return new TransactionAwareCacheManagerProxy(
+          new ClusterCacheManager(cluster, new ConcurrentMapCacheManager()));
+    }
+  }
+
+  @EnableCaching
+  @Import(Prices.class)
+  @ImportAutoConfiguration(CacheAutoConfiguration.class)
+  static class ConfiguredByBoot {}
 
   static class Prices {
     @Cacheable(cacheNames = "prices", key = "#key")
@@ -131,6 +152,47 @@ class CachesTest extends Support {
     assertThat(b.has("kept")).isTrue();
   }
 
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void aTransactionInvalidatesAgainWhenItEnds(boolean commits) {
+    new TransactionTemplate(new PseudoTransactionManager())
+        .executeWithoutResult(
+            transaction -> {
+              a.prices.remove("tea");
+              a.prices.set("jam", () -> "new");
+              a.flushTo(b);
+              a.load("tea");
+              List.of("tea", "jam").forEach(b::load);
+              if (!commits) {
+                transaction.setRollbackOnly();
+              }
+            });
+    a.flushTo(b);
+    assertThat(List.of(a.has("tea"), b.has("tea"), b.has("jam"))).containsOnly(false);
+    assertThat(a.has("jam")).isEqualTo(commits);
+    assertThat(b.has("kept")).isTrue();
+  }
+
+  @Test
+  void aLoadThroughTheTransactionAwareProxyLeavesTheOtherCopy() {
+    var c = new Replica(run(application(WithProxy.class)));
+    c.load("kept");
+    c.flushTo(b);
+    assertThat(b.has("kept")).isTrue();
+  }
+
+  @Test
+  void theManagerOfBootKeepsItsSettings() {
+    var enabled = "seafoam.invalidate-caches=true";
+    var names = "spring.cache.cache-names=prices,marker";
+    var c = new Replica(run(application(ConfiguredByBoot.class).properties(enabled, names)));
+    assertThat(c.context.getBean(CacheManager.class).getCache("unlisted")).isNull();
+    c.prices.remove("kept");
+    eventually(() -> !b.has("kept"));
+    assertThatThrownBy(() -> run(application().properties(enabled)))
+        .hasMessageContaining("@EnableCaching");
+  }
+
   @Test
   void anUpdateThatAnotherOvertakesIsNotKept() {
     a.prices.set(
@@ -193,10 +255,10 @@ class CachesTest extends Support {
   }
 
   @Test
-  void aMemberThatJoinsOrDiesClearsTheCachesButOneThatLeavesDoesNot() {
-    var c = new Replica(run(application(Shop.class)));
-    eventually(() -> !a.has("kept") && !b.has("kept"));
+  void aMemberThatDiesClearsTheCachesButOneThatJoinsOrLeavesDoesNot() {
     b.load("tea");
+    var c = new Replica(run(application(Shop.class)));
+    c.flushTo(b);
     c.context.close();
     eventually(() -> cluster(b.context).healthyNodes().size() == 2);
     a.flushTo(b);
