@@ -5,10 +5,11 @@ use std::fmt;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
-use crate::api::config::Config;
+use crate::api::config::{AllSettings, Config};
 use crate::api::error::Result;
 use crate::api::event::EventKinds;
 use crate::api::node::{Node, NodeStatus};
+use crate::arbiter::open::StoreFactory;
 use crate::arbiter::{ArbiterKind, Store};
 use crate::callbacks::{Callback, CallbackHandle, broadcast_call, status_call};
 use crate::cluster::Cluster;
@@ -37,7 +38,7 @@ use crate::start::{Listeners, start};
 pub struct Prepared {
     config: Config,
     /// Only passed on, so a panic cannot leave it half changed here.
-    store: Option<AssertUnwindSafe<Arc<dyn Store>>>,
+    store: Option<AssertUnwindSafe<StoreFactory>>,
     listeners: Arc<Listeners>,
 }
 
@@ -72,7 +73,13 @@ impl Prepared {
     #[must_use]
     pub fn with_store(self, store: impl Store) -> Self {
         let config = self.config.arbiter(ArbiterKind::Custom.word());
-        Self { config, store: Some(AssertUnwindSafe(Arc::new(store))), listeners: self.listeners }
+        let store: Arc<dyn Store> = Arc::new(store);
+        let factory = move |_: &AllSettings, _: &str| Ok(Arc::clone(&store));
+        Self { config, ..self }.with_store_factory(Arc::new(factory))
+    }
+
+    pub(crate) fn with_store_factory(self, factory: StoreFactory) -> Self {
+        Self { store: Some(AssertUnwindSafe(factory)), ..self }
     }
 
     /// Opens a subscription that receives every event of the cluster.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::api::config::{ALL_CONFIG_KEYS, AllSettings, Config};
 use crate::api::error::Result;
 use crate::arbiter::Store;
-use crate::arbiter::open::open_store;
+use crate::arbiter::open::{StoreFactory, open_store};
 use crate::callbacks::Callbacks;
 use crate::cluster::Cluster;
 use crate::fork::Home;
@@ -54,7 +54,7 @@ impl Drop for Attempt {
 /// looked up there. `store` is the application's own arbiter.
 pub(crate) fn start(
     config: &Config,
-    store: Option<Arc<dyn Store>>,
+    store: Option<StoreFactory>,
     listeners: &Arc<Listeners>,
 ) -> Pending<Cluster> {
     let Outlets { hub, log, .. } = &listeners.outlets;

@@ -6,6 +6,11 @@ pub use crate::admin::wording::{count, list};
 pub use crate::arbiter::check::{Readiness, check_arbiter};
 #[cfg(feature = "postgres")]
 pub use crate::arbiter::postgres::migration;
+#[cfg(feature = "postgres")]
+pub use crate::arbiter::postgres::{
+    driver::{DriverAction, DriverCommand},
+    with_driver::with_driver,
+};
 pub use crate::caches::{CacheLink, Invalidation};
 pub use crate::runtime::{choose_family, preview_defaults, setup_warnings};
 pub use crate::serve::{Concurrency, Dispatcher, Handled, serve_on_threads};

@@ -15,12 +15,12 @@ use crate::version::set_default_language;
 /// A node and its membership in one cluster. A process can have any number of them. All functions
 /// can be called from any thread and from callbacks.
 pub struct seafoam_cluster {
-    prepared: Prepared,
+    pub(crate) prepared: Prepared,
     running: OnceLock<Cluster>,
 }
 
 impl seafoam_cluster {
-    fn prepare(config: Option<&seafoam_config>) -> Self {
+    pub(crate) fn prepare(config: Option<&seafoam_config>) -> Self {
         set_default_language();
         let config = config.map_or_else(Config::new, seafoam_config::copy);
         Self { prepared: Cluster::prepare(config), running: OnceLock::new() }

@@ -41,6 +41,7 @@ mod event;
 mod events;
 mod flat;
 mod flat_cache;
+mod flat_driver;
 mod flat_loan;
 mod flat_log;
 mod flat_nodes;

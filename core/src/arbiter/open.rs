@@ -7,9 +7,13 @@ use super::in_process::InProcess;
 use super::kubernetes;
 #[cfg(feature = "postgres")]
 use super::postgres;
-use super::{ArbiterKind, Store};
+use super::{ArbiterAddress, ArbiterKind, Store};
 use crate::api::config::AllSettings;
 use crate::api::error::{Error, ErrorCode, Result};
+
+/// Creates a store of the application or a binding, from the settings and the text of `arbiter`.
+pub(crate) type StoreFactory =
+    Arc<dyn Fn(&AllSettings, &str) -> std::result::Result<Arc<dyn Store>, String> + Send + Sync>;
 
 /// Returns the store that the settings name. Nothing is connected yet.
 ///
@@ -17,14 +21,26 @@ use crate::api::error::{Error, ErrorCode, Result};
 /// `invalid_config`. The message has no credentials.
 pub(crate) fn open_store(
     settings: &AllSettings,
-    custom: Option<Arc<dyn Store>>,
+    factory: Option<StoreFactory>,
 ) -> Result<Option<Arc<dyn Store>>> {
     let Some(address) = &settings.arbiter else { return Ok(None) };
+    let store = match factory {
+        Some(factory) => factory(settings, address.secret_text()),
+        None => built_in(settings, address),
+    };
+    store.map(Some).map_err(|why| Error::new(ErrorCode::InvalidConfig, format!("arbiter: {why}")))
+}
+
+fn built_in(
+    settings: &AllSettings,
+    address: &ArbiterAddress,
+) -> std::result::Result<Arc<dyn Store>, String> {
     let cluster = &settings.cluster_name;
-    let store: std::result::Result<Arc<dyn Store>, String> = match address.kind() {
+    match address.kind() {
         ArbiterKind::InProcess => Ok(Arc::new(InProcess::of(cluster))),
-        ArbiterKind::Custom => custom
-            .ok_or_else(|| "`custom` needs a store from `Prepared::with_store` in Rust".into()),
+        ArbiterKind::Custom => {
+            Err("`custom` needs a store from `Prepared::with_store` in Rust".into())
+        }
         #[cfg(feature = "postgres")]
         ArbiterKind::Postgres => {
             postgres::Postgres::new(settings, address.secret_text()).map(|it| Arc::new(it) as _)
@@ -34,8 +50,7 @@ pub(crate) fn open_store(
             kubernetes::Kubernetes::new(address.secret_text(), cluster).map(|it| Arc::new(it) as _)
         }
         kind => Err(format!("enable the Cargo feature `{}` of seafoam", kind.word())),
-    };
-    store.map(Some).map_err(|why| Error::new(ErrorCode::InvalidConfig, format!("arbiter: {why}")))
+    }
 }
 
 /// Returns the hosts and TCP ports of the store. There are none if the setting is invalid.

@@ -877,6 +877,32 @@ super::define_methods! {
             &raw mut line);
     c"flatLogFree" c"(J[J)J" (log: Long) []
         => crate::flat_log::seafoam_flat_log_free(log.get());
+    c"flatDriverPrepare" c"(JJ[J)J" (config: Long, is_borrowing: Long) [cluster, driver, error]
+        => crate::flat_driver::seafoam_flat_driver_prepare(
+            config.get(),
+            is_borrowing.get(),
+            &raw mut cluster,
+            &raw mut driver,
+            &raw mut error);
+    c"flatDriverNext" c"(J[J)J" (driver: Long) []
+        => crate::flat_driver::seafoam_flat_driver_next(driver.get());
+    c"flatDriverFree" c"(J[J)J" (driver: Long) []
+        => crate::flat_driver::seafoam_flat_driver_free(driver.get());
+    c"flatCommandWords" c"(J[J)J" (command: Long) [length]
+        => crate::flat_driver::seafoam_flat_command_words(command.get(), &raw mut length);
+    c"flatCommandSucceed" c"(JJ[B[J)J" (command: Long, columns: Long, values: Texts) [error]
+        => crate::flat_driver::seafoam_flat_command_succeed(
+            command.get(),
+            columns.get(),
+            values.get(),
+            values.len(),
+            &raw mut error);
+    c"flatCommandFail" c"(J[B[B[J)J" (command: Long, state: Bytes, message: Bytes) [error]
+        => crate::flat_driver::seafoam_flat_command_fail(
+            command.get(),
+            state.get(),
+            message.get(),
+            &raw mut error);
     c"flatLeave" c"(JJ[J)J" (cluster: Long, timeout_millis: Long) [error]
         => crate::flat_work::seafoam_flat_leave(
             cluster.get(),

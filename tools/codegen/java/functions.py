@@ -27,6 +27,15 @@ seafoam_code seafoam_flat_log_of_cluster(const seafoam_cluster *cluster, seafoam
 bool seafoam_flat_log_next_of_cluster(const seafoam_flat_log *log, seafoam_level *level,
   char **cluster, char **node, char **line);
 void seafoam_flat_log_free(seafoam_flat_log *log);
+seafoam_code seafoam_flat_driver_prepare(const seafoam_config *config, bool is_borrowing,
+  seafoam_cluster **cluster, seafoam_flat_driver **driver, seafoam_error **error);
+seafoam_flat_command *seafoam_flat_driver_next(const seafoam_flat_driver *driver);
+void seafoam_flat_driver_free(seafoam_flat_driver *driver);
+const uint8_t *seafoam_flat_command_words(const seafoam_flat_command *command, size_t *length);
+seafoam_code seafoam_flat_command_succeed(seafoam_flat_command *command, size_t columns,
+  const char *const *values, size_t count, seafoam_error **error);
+seafoam_code seafoam_flat_command_fail(seafoam_flat_command *command, const char *state,
+  const char *message, seafoam_error **error);
 seafoam_code seafoam_flat_leave(const seafoam_cluster *cluster, int64_t timeout_millis,
   seafoam_error **error);
 seafoam_code seafoam_flat_readable_async(const seafoam_events *events, seafoam_call **call,

@@ -26,6 +26,12 @@ _OWN = (
         True,
     ),
 )
+_LOCK_TIMEOUT = {
+    "name": "seafoam.lock-timeout",
+    "type": "java.time.Duration",
+    "description": "Time for which a scheduler lock waits while the arbiter or the voters are "
+    "unavailable. Default: 5s, or 45s with the defaults of 0.3.",
+}
 _MANIFEST = f"""\
 // {NOTICE}
 
@@ -68,6 +74,7 @@ def write(sources: Sources) -> None:
     keys, indent = sources.api["config_keys"], " " * 10
     properties = [
         *map(_property, keys),
+        _LOCK_TIMEOUT,
         *(
             {"name": name, "type": "java.lang.Boolean", "description": doc, "defaultValue": default}
             for name, doc, default in _OWN

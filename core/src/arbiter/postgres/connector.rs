@@ -3,6 +3,7 @@
 use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use bytes::BytesMut;
@@ -13,8 +14,10 @@ use zeroize::Zeroizing;
 
 use super::closed::{CloseGuard, ClosedSockets};
 use super::connection::{Connection, Stream, unexpected};
+use super::driver::Driver;
 use super::login::{Login, LoginFailure, Password};
 use super::password;
+use super::session::Session;
 use super::url::{Environment, Host, Need, Options};
 use crate::api::config::AllSettings;
 use crate::arbiter::net::{self, Rotation, Server};
@@ -51,6 +54,8 @@ impl Transport {
 
 pub(in crate::arbiter) struct Connector {
     options: Options,
+    /// Opens the connections instead of the built-in client.
+    pub(super) driver: Option<Arc<Driver>>,
     password_file: Option<PathBuf>,
     /// The index of the password's spelling that has worked last.
     spelling: AtomicUsize,
@@ -68,6 +73,7 @@ impl Connector {
                 &Environment::of_node(settings),
                 settings.has_defaults_0_3(),
             )?,
+            driver: None,
             password_file: settings.arbiter_password_file.as_ref().map(PathBuf::from),
             spelling: AtomicUsize::new(0),
             hosts: Rotation::default(),
@@ -107,7 +113,14 @@ impl Connector {
 
     /// Connects to the first host that accepts writes. If the future is dropped, the next call begins
     /// with another host or address.
-    pub(super) async fn connect(&self) -> io::Result<Connection> {
+    pub(super) async fn connect(&self) -> io::Result<Session> {
+        if let Some(driver) = &self.driver {
+            let (connection, server_process) = driver.connect().await?;
+            return match server_process {
+                Some(process) => set_up(Session::Driver(connection), &process).await,
+                None => Ok(Session::Driver(connection)),
+            };
+        }
         let attempt = |host: Host| async move {
             let connected = self.connect_to(&host).await;
             connected.map_err(|error| io::Error::other(format!("{host}: {error}")))
@@ -115,7 +128,7 @@ impl Connector {
         self.hosts.first_success(self.options.destination.hosts.clone(), attempt).await
     }
 
-    async fn connect_to(&self, host: &Host) -> io::Result<Connection> {
+    async fn connect_to(&self, host: &Host) -> io::Result<Session> {
         let Host::Tcp { server, name } = host else {
             return self.open_writable(host, Endpoint::Socket(host.to_string())).await;
         };
@@ -124,23 +137,14 @@ impl Connector {
         self.addresses.first_success(server.addresses().await?, attempt).await
     }
 
-    /// Of a write that a replica rejects, the caller could not tell the cause.
-    async fn open_writable(&self, host: &Host, endpoint: Endpoint) -> io::Result<Connection> {
-        let mut connection = match self.passwords(host).await {
+    async fn open_writable(&self, host: &Host, endpoint: Endpoint) -> io::Result<Session> {
+        let connection = match self.passwords(host).await {
             Ok(passwords) => self.try_passwords(&endpoint, &passwords).await?,
             Err(why) if self.password_file.is_some() => return Err(why),
             Err(why) => self.try_transports(&endpoint, Err(&why)).await?,
         };
         let process = connection.server_process.to_string();
-        let rows = connection.query(&[(KEEPALIVES, &[&process]), (ROLE_OF_SERVER, &[])]).await;
-        let row = rows.map_err(|failure| io::Error::other(failure.to_string()))?.concat();
-        if row == ["f", "off"] {
-            Ok(connection)
-        } else if row == ["f", "on"] {
-            Err(io::Error::other("the server is read-only, and the arbiter must accept writes"))
-        } else {
-            Err(is_replica())
-        }
+        set_up(Session::Native(Box::new(connection)), &process).await
     }
 
     /// Returns one or two spellings of the password.
@@ -231,6 +235,20 @@ impl Connector {
         let stream = handshake(config, name, stream).await.map_err(LoginFailure::Tls)?;
         let binding = server_end_point(&stream);
         Ok(Transport { connection: Connection::new(stream, guard), is_encrypted: true, binding })
+    }
+}
+
+/// Sets the keepalives, and fails unless the server accepts writes.
+/// Of a write that a replica rejects, the caller could not tell the cause.
+async fn set_up(mut session: Session, process: &str) -> io::Result<Session> {
+    let rows = session.query(&[(KEEPALIVES, &[process]), (ROLE_OF_SERVER, &[])]).await;
+    let row = rows.map_err(|failure| io::Error::other(failure.to_string()))?.concat();
+    if row == ["f", "off"] {
+        Ok(session)
+    } else if row == ["f", "on"] {
+        Err(io::Error::other("the server is read-only, and the arbiter must accept writes"))
+    } else {
+        Err(is_replica())
     }
 }
 

@@ -3,12 +3,16 @@
 mod closed;
 mod connection;
 mod connector;
+pub(crate) mod driver;
 mod login;
 mod migration;
 mod password;
+mod placeholders;
 mod pool;
+mod session;
 mod table;
 mod url;
+pub(crate) mod with_driver;
 
 use std::time::Duration;
 

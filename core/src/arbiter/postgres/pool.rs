@@ -11,8 +11,9 @@ use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::Instant;
 
-use super::connection::{Connection, Failure, Row, Statement};
+use super::connection::{Failure, Row, Statement};
 use super::connector::Connector;
+use super::session::Session;
 use crate::sync::Mutex;
 
 /// Maximum number of server processes of a node.
@@ -44,7 +45,7 @@ const READ_ONLY_TRANSACTION: &str = "25006";
 
 pub(super) struct Pool {
     pub(super) connector: Connector,
-    idle: Mutex<Vec<Connection>>,
+    idle: Mutex<Vec<Session>>,
     /// A connection is opened only with a permit, and only if none is idle.
     connections: Semaphore,
     writes: Semaphore,
@@ -91,6 +92,9 @@ impl Pool {
 
     pub(super) fn close_idle(&self) {
         self.idle.lock().clear();
+        if let Some(driver) = &self.connector.driver {
+            driver.close_unclaimed();
+        }
     }
 
     /// Runs a transaction that changes nothing. Returns the rows of its last statement.
@@ -131,7 +135,7 @@ impl Pool {
     }
 
     /// Returns a connection, and whether it was idle.
-    async fn take(&self) -> io::Result<(Connection, bool)> {
+    async fn take(&self) -> io::Result<(Session, bool)> {
         let idle = || self.idle.lock().pop().map(|connection| (connection, true));
         if let Some(found) = idle() {
             return Ok(found);
@@ -145,7 +149,7 @@ impl Pool {
 
     async fn run(
         &self,
-        mut connection: Connection,
+        mut connection: Session,
         statements: &[Statement<'_>],
     ) -> Result<Vec<Row>, Failure> {
         let result = connection.query(statements).await;
@@ -153,6 +157,8 @@ impl Pool {
             Err(Failure::Connection(_)) => {}
             // A new connection may reach the primary.
             Err(failure) if failure.has_code(READ_ONLY_TRANSACTION) => self.close_idle(),
+            Err(failure)
+                if failure.has_code(INSUFFICIENT_PRIVILEGE) && connection.may_change_role() => {}
             Ok(_) | Err(Failure::Statement(..)) => self.idle.lock().push(connection),
         }
         result

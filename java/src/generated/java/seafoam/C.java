@@ -2087,6 +2087,50 @@ final class C {
     Jni.flatLogFree(log, null);
   }
 
+  record FlatDriverPrepareResult(long cluster, long driver) {}
+
+  static FlatDriverPrepareResult flatDriverPrepare(long config, boolean isBorrowing) {
+    var stored = new long[3];
+    var result = Jni.flatDriverPrepare(config, isBorrowing ? 1 : 0, stored);
+    Native.check((int) result, stored[2]);
+    return new FlatDriverPrepareResult(stored[0], stored[1]);
+  }
+
+  static long flatDriverNext(long driver) {
+    var result = Jni.flatDriverNext(driver, null);
+    return result;
+  }
+
+  static void flatDriverFree(long driver) {
+    Jni.flatDriverFree(driver, null);
+  }
+
+  static byte[] flatCommandWords(long command) {
+    var stored = new long[1];
+    var result = Jni.flatCommandWords(command, stored);
+    return Jni.readBytes(result, stored[0]);
+  }
+
+  static void flatCommandSucceed(long command, long columns, List<String> values) {
+    var stored = new long[1];
+    var result = Jni.flatCommandSucceed(
+        command,
+        Arguments.notNegative("columns", columns),
+        Native.texts("values", values),
+        stored);
+    Native.check((int) result, stored[0]);
+  }
+
+  static void flatCommandFail(long command, String state, String message) {
+    var stored = new long[1];
+    var result = Jni.flatCommandFail(
+        command,
+        Native.text("state", state),
+        Native.text("message", message),
+        stored);
+    Native.check((int) result, stored[0]);
+  }
+
   static void flatLeave(Handle cluster, long timeoutMillis) {
     var raw = cluster.acquire();
     try {

@@ -606,6 +606,18 @@ final class Jni {
 
   static native long flatLogFree(long log, long[] stored);
 
+  static native long flatDriverPrepare(long config, long isBorrowing, long[] stored);
+
+  static native long flatDriverNext(long driver, long[] stored);
+
+  static native long flatDriverFree(long driver, long[] stored);
+
+  static native long flatCommandWords(long command, long[] stored);
+
+  static native long flatCommandSucceed(long command, long columns, byte[] values, long[] stored);
+
+  static native long flatCommandFail(long command, byte[] state, byte[] message, long[] stored);
+
   static native long flatLeave(long cluster, long timeoutMillis, long[] stored);
 
   static native long flatReadableAsync(long events, long[] stored);

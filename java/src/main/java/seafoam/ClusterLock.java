@@ -88,8 +88,8 @@ public final class ClusterLock implements AutoCloseable {
   /**
    * Replaces the minimum and the maximum hold time, which then count from now. The token stays.
    *
-   * @return false if the lock has expired, or if nobody can decide within 5 s. It then counts as
-   *     lost.
+   * @return false if the lock has expired, or if nobody can decide within its {@link
+   *     LockOptions#decisionTimeout}. It then counts as lost.
    * @throws SeafoamException {@code INVALID_CONFIG} if the lock has a lease, or for a time that is
    *     not accepted; {@code CLOSED} if it was released or not acquired.
    */

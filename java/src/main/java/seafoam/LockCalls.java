@@ -8,8 +8,6 @@ import java.util.function.Supplier;
 
 /** The calls of {@link Cluster} for locks. */
 abstract sealed class LockCalls extends TaskCalls permits Cluster {
-  private static final long DECISION_MILLIS = 5000;
-
   /**
    * Waits for a lock, and holds it while a block of code runs.
    *
@@ -120,7 +118,7 @@ abstract sealed class LockCalls extends TaskCalls permits Cluster {
               options.atLeastMillis,
               options.atMostMillis,
               options.leaseMillis,
-              DECISION_MILLIS);
+              options.decisionMillis);
         };
     return Call.of(start, ClusterLock::finish);
   }

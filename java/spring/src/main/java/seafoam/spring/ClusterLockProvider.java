@@ -13,21 +13,42 @@ import net.javacrumbs.shedlock.support.LockException;
 import org.apache.commons.logging.LogFactory;
 import seafoam.Cluster;
 import seafoam.ClusterLock;
+import seafoam.LockOptions;
 import seafoam.SeafoamException;
 
 /**
  * Keeps the locks of ShedLock in the cluster. As in a database, a lock outlives its process until
- * {@code lockAtMostFor} has passed. If nobody can decide within 5 s, {@link #lock} throws a {@link
- * LockException}, and the method does not run.
+ * {@code lockAtMostFor} has passed. If nobody can decide within the timeout, {@link #lock} throws a
+ * {@link LockException}, and the method does not run.
  */
 public final class ClusterLockProvider implements ExtensibleLockProvider {
   private static final Duration SHORTEST = Duration.ofMillis(1);
 
+  /**
+   * The 30 s for which HikariCP lets ShedLock's JDBC provider wait, and time to reconnect and for
+   * the lease in which a restarted arbiter grants nothing.
+   */
+  private static final Duration TIMEOUT = Duration.ofSeconds(45);
+
+  private static final Duration TIMEOUT_OF_0_2 = Duration.ofSeconds(5);
+
   private final Cluster cluster;
   private final OpenLocks open;
+  private final LockOptions options;
 
-  /** Creates a provider. It logs a warning if the cluster has neither an arbiter nor voters. */
+  /**
+   * Creates a provider whose timeout is 5 s, or 45 s with the defaults of 0.3. It logs a warning if
+   * the cluster has neither an arbiter nor voters.
+   */
   public ClusterLockProvider(Cluster cluster) {
+    this(cluster, cluster.get("defaults").equals("0.2") ? TIMEOUT_OF_0_2 : TIMEOUT);
+  }
+
+  /**
+   * Creates a provider that waits for this long while the arbiter or the voters are unavailable.
+   */
+  public ClusterLockProvider(Cluster cluster, Duration timeout) {
+    options = LockOptions.DEFAULT.decisionTimeout(timeout);
     this.cluster = Objects.requireNonNull(cluster, "cluster");
     open = OpenLocks.of(cluster);
     if (cluster.get("arbiter").isEmpty() && cluster.get("lighthouses").isEmpty()) {
@@ -42,8 +63,8 @@ public final class ClusterLockProvider implements ExtensibleLockProvider {
   @Override
   public Optional<SimpleLock> lock(LockConfiguration configuration) {
     try {
-      var name = configuration.getName();
-      var lock = cluster.tryLock(name, configuration.getLockAtLeastFor(), atMost(configuration));
+      var times = options.atLeast(configuration.getLockAtLeastFor()).atMost(atMost(configuration));
+      var lock = cluster.tryLock(configuration.getName(), times);
       if (!lock.isAcquired()) {
         return Optional.empty();
       }

@@ -8,15 +8,8 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 import org.apache.commons.logging.Log;
 import org.apache.commons.logging.LogFactory;
-import org.springframework.beans.factory.ListableBeanFactory;
-import org.springframework.boot.context.properties.bind.Binder;
 
-/**
- * The URL for which {@code seafoam.arbiter=datasource} stands.
- *
- * <p>If {@code spring.datasource.url} is set, the properties alone locate the table, as in version
- * 0.2.0. Replicas with different tables would each have a leader during an upgrade.
- */
+/** Turns the settings of a pool into a value of the engine's setting {@code arbiter}. */
 final class DataSourceUrl {
   private static final Log LOG = LogFactory.getLog("seafoam");
 
@@ -24,36 +17,46 @@ final class DataSourceUrl {
   private static final Pattern PROTECTION =
       Pattern.compile("ssl\\w*|channelBinding|gssEncMode|requireAuth|socketFactory");
 
-  private static final String OTHER_URL =
-      "seafoam.arbiter=datasource stands for spring.datasource.url, but the DataSource bean has"
-          + " another URL. Set seafoam.arbiter to the URL that you mean, or leave"
-          + " spring.datasource.url empty to use that of the bean. Stop all replicas before you"
-          + " change their database.";
+  private static final Pattern HOSTS = Pattern.compile("postgresql://([\\w.:,\\[\\]-]+)/");
+  private static final Pattern SCHEMA_PARAMETER =
+      Pattern.compile("[?&]((?:schema|currentSchema|search_path|user)=[^&]*)");
+
+  private static final String NO_POSTGRESQL =
+      "seafoam.arbiter=datasource needs a DataSource for PostgreSQL, or a spring.datasource.url"
+          + " that begins with jdbc:postgresql://";
 
   private DataSourceUrl() {}
 
-  static String read(Binder binder, ListableBeanFactory beans) {
-    var hasNewDefaults = !Settings.text(binder, "seafoam.defaults").orElse("0.2").equals("0.2");
-    var declared = Pool.ofProperties(binder);
-    var effective = Pool.ofBean(beans).orElse(declared);
-    var chosen = declared.url() == null ? effective : declared;
-    if (chosen.url() == null || !chosen.url().startsWith("jdbc:postgresql://")) {
-      throw new IllegalStateException(
-          "seafoam.arbiter=datasource needs a spring.datasource.url, or a HikariCP pool with a URL,"
-              + " that begins with jdbc:postgresql://");
+  static boolean isPlain(String url) {
+    return url != null && url.startsWith("jdbc:postgresql://");
+  }
+
+  /** Returns what the engine needs if JDBC connects: the schema, and the hosts for their route. */
+  static String location(Pool pool) {
+    if (pool.url() != null && !pool.url().contains("postg")) {
+      throw new IllegalStateException(NO_POSTGRESQL);
     }
-    if (!chosen.url().equals(effective.url())) {
-      if (hasNewDefaults) {
-        throw new IllegalStateException(OTHER_URL);
-      }
-      LOG.warn(OTHER_URL);
+    var original = pool.url() == null ? "" : pool.url();
+    var hosts = HOSTS.matcher(original);
+    var url = new StringBuilder("jdbc:postgresql://");
+    url.append(hosts.find() ? hosts.group(1) : "localhost").append("/datasource");
+    SCHEMA_PARAMETER.matcher(original).results().forEach(found -> append(url, found.group(1)));
+    append(url, "schema", pool.schema());
+    append(url, "user", pool.user());
+    return url.toString();
+  }
+
+  /** Returns the URL for the engine's own client. */
+  static String withLogin(Pool declared, Pool effective, boolean hasNewDefaults) {
+    if (!isPlain(declared.url())) {
+      throw new IllegalStateException(NO_POSTGRESQL);
     }
-    var url = new StringBuilder(chosen.url());
-    append(url, "password", chosen.password());
-    append(url, "schema", chosen.schema());
-    append(url, "user", chosen.user());
-    var protections = protections(effective, chosen.url());
-    if (hasNewDefaults || declared.url() == null) {
+    var url = new StringBuilder(declared.url());
+    append(url, "password", declared.password());
+    append(url, "schema", declared.schema());
+    append(url, "user", declared.user());
+    var protections = protections(effective, declared.url());
+    if (hasNewDefaults) {
       protections.forEach((name, value) -> append(url, name, value));
     } else if (!protections.isEmpty()) {
       LOG.warn(
@@ -75,8 +78,11 @@ final class DataSourceUrl {
   private static void append(StringBuilder url, String name, String value) {
     if (value != null) {
       // Only %20 is a space in every kind of URL.
-      var encoded = URLEncoder.encode(value, UTF_8).replace("+", "%20");
-      url.append(url.indexOf("?") < 0 ? '?' : '&').append(name).append('=').append(encoded);
+      append(url, name + "=" + URLEncoder.encode(value, UTF_8).replace("+", "%20"));
     }
+  }
+
+  private static void append(StringBuilder url, String parameter) {
+    url.append(url.indexOf("?") < 0 ? '?' : '&').append(parameter);
   }
 }

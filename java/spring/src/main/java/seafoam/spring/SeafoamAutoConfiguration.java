@@ -6,6 +6,7 @@ import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBooleanProperty;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.cache.CacheManager;
 import org.springframework.cache.interceptor.CacheAspectSupport;
 import org.springframework.context.ApplicationContext;
@@ -30,7 +31,12 @@ public final class SeafoamAutoConfiguration {
     if (Settings.usesDatabase(environment)) {
       Migrations.run(context);
     }
-    var cluster = Seafoam.start(Settings.read(environment, context));
+    var binder = Binder.get(environment);
+    var config = Settings.read(environment);
+    var cluster =
+        Settings.usesDataSource(binder)
+            ? DataSourceArbiter.read(binder, context).start(config)
+            : Seafoam.start(config);
     cluster.setLogger(ClusterLog::write);
     return cluster;
   }
@@ -57,8 +63,10 @@ public final class SeafoamAutoConfiguration {
   static final class ShedLock {
     @Bean
     @ConditionalOnMissingBean(LockProvider.class)
-    ClusterLockProvider seafoamLockProvider(Cluster cluster) {
-      return new ClusterLockProvider(cluster);
+    ClusterLockProvider seafoamLockProvider(Cluster cluster, Environment environment) {
+      return Settings.lockTimeout(Binder.get(environment))
+          .map(timeout -> new ClusterLockProvider(cluster, timeout))
+          .orElseGet(() -> new ClusterLockProvider(cluster));
     }
   }
 

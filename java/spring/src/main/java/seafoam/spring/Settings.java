@@ -1,10 +1,10 @@
 package seafoam.spring;
 
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
@@ -19,9 +19,9 @@ import seafoam.Config;
 final class Settings {
   private static final ConfigurationPropertyName PREFIX = ConfigurationPropertyName.of("seafoam");
 
-  /** The switches of the starter, and the system properties of the binding. */
+  /** The properties of the starter, and the system properties of the binding. */
   private static final Set<String> NO_KEYS =
-      Set.of("enabled", "invalidatecaches", "library", "cache");
+      Set.of("enabled", "invalidatecaches", "locktimeout", "library", "cache");
 
   enum Shape {
     TEXT,
@@ -38,7 +38,7 @@ final class Settings {
 
   private Settings() {}
 
-  static Config read(Environment environment, ListableBeanFactory beans) {
+  static Config read(Environment environment) {
     var binder = Binder.get(environment);
     var config = new Config();
     // Two applications on one network must not form a cluster by accident.
@@ -50,8 +50,8 @@ final class Settings {
     }
     for (var key : Manifest.KEYS) {
       var text = text(binder, key.property());
-      if (key.name().equals("arbiter") && text.equals(Optional.of("datasource"))) {
-        text = Optional.of(DataSourceUrl.read(binder, beans));
+      if (key.name().equals("arbiter") && usesDataSource(binder)) {
+        continue;
       }
       switch (key.shape()) {
         case TEXT -> text.ifPresent(value -> config.set(key.name(), value));
@@ -73,6 +73,18 @@ final class Settings {
     // The engine rejects each of these, and suggests the key that was probably meant.
     unknownKeys(environment).forEach(name -> config.set(name, ""));
     return config;
+  }
+
+  static boolean usesDataSource(Binder binder) {
+    return text(binder, "seafoam.arbiter").equals(Optional.of("datasource"));
+  }
+
+  static boolean hasNewDefaults(Binder binder) {
+    return !text(binder, "seafoam.defaults").orElse("0.2").equals("0.2");
+  }
+
+  static Optional<Duration> lockTimeout(Binder binder) {
+    return Optional.ofNullable(binder.bind("seafoam.lock-timeout", Duration.class).orElse(null));
   }
 
   /** Returns whether the arbiter is PostgreSQL, whose URLs have many forms. */

@@ -14,8 +14,9 @@ import org.springframework.boot.test.system.OutputCaptureExtension;
 import org.springframework.mock.env.MockEnvironment;
 
 @ExtendWith(OutputCaptureExtension.class)
-class DataSourceUrlTest {
+class DataSourceArbiterTest {
   private static final String URL = "jdbc:postgresql://db.invalid/shop";
+  private static final String BY_JDBC = "jdbc:postgresql://db.invalid/datasource";
 
   private final MockEnvironment properties = new MockEnvironment();
   private final DefaultListableBeanFactory beans = new DefaultListableBeanFactory();
@@ -30,14 +31,14 @@ class DataSourceUrlTest {
 
   private String read(String defaults) {
     properties.setProperty("seafoam.defaults", defaults);
-    return DataSourceUrl.read(Binder.get(properties), beans);
+    return DataSourceArbiter.read(Binder.get(properties), beans).url();
   }
 
   @Test
   void aProtectionIsPassedOnOrReported(CapturedOutput log) {
     pool.addDataSourceProperty("ssl", true);
     pool.addDataSourceProperty("sslpassword", "hunter2");
-    assertThat(read("0.3")).isEqualTo(URL + "?ssl=true&sslpassword=hunter2");
+    assertThat(read("0.3")).isEqualTo(BY_JDBC);
     assertThat(log).doesNotContain("ignore");
     assertThat(read("")).isEqualTo(URL);
     assertThat(log).contains("[ssl, sslpassword]", "defaults=0.3").doesNotContain("hunter2");
@@ -45,31 +46,36 @@ class DataSourceUrlTest {
 
   @Test
   void aParameterOfTheUrlTakesPrecedence() {
-    pool.setJdbcUrl(URL + "?sslmode=verify-full");
-    properties.setProperty("spring.datasource.url", pool.getJdbcUrl());
-    pool.addDataSourceProperty("sslmode", "disable");
-    assertThat(read("0.3")).isEqualTo(pool.getJdbcUrl());
+    beans.destroySingleton("pool");
+    properties.setProperty("spring.datasource.url", URL + "?sslmode=verify-full");
+    properties.setProperty("spring.datasource.password", "a+b &c");
+    properties.setProperty("spring.datasource.hikari.data-source-properties.sslmode", "disable");
+    assertThat(read("0.3")).isEqualTo(URL + "?sslmode=verify-full&password=a%2Bb%20%26c");
   }
 
   @Test
-  void theBeanNeverMovesTheTable(CapturedOutput log) {
+  void theSchemaOfTheBeanDoesNotMoveTheTable() {
     pool.setSchema("billing");
-    pool.addDataSourceProperty("currentSchema", "billing");
-    assertThat(read("0.3")).isEqualTo(URL);
-
-    pool.setJdbcUrl(URL + "_test?password=hunter2");
-    assertThat(read("0.2")).isEqualTo(URL);
-    assertThat(log).contains("another URL").doesNotContain("hunter2");
-    assertThatThrownBy(() -> read("0.3")).hasMessageContaining("another URL");
+    assertThat(read("0.3")).isEqualTo(BY_JDBC);
   }
 
   @Test
-  void withoutThePropertyTheBeanHasAllSettings() {
+  void anotherUrlOfTheBeanNeedsTheNewDefaults(CapturedOutput log) {
+    pool.setJdbcUrl(URL + "_test?password=hunter2&currentSchema=app");
+    assertThat(read("0.2")).isEqualTo(URL);
+    assertThat(read("0.3")).isEqualTo(BY_JDBC + "?currentSchema=app");
+    assertThat(log).contains("another URL").doesNotContain("hunter2");
+  }
+
+  @Test
+  void withoutAPlainUrlTheBeanConnects() {
+    pool.setJdbcUrl("jdbc:aws-wrapper:postgresql://db.invalid/shop?wrapperPlugins=iam");
+    properties.setProperty("spring.datasource.url", pool.getJdbcUrl());
+    assertThat(read("")).isEqualTo(BY_JDBC);
     properties.setProperty("spring.datasource.url", "");
-    pool.setUsername("shop");
-    pool.setPassword("a+b &c");
-    pool.addDataSourceProperty("sslmode", "require");
-    assertThat(read("")).isEqualTo(URL + "?password=a%2Bb%20%26c&user=shop&sslmode=require");
+    assertThat(read("")).isEqualTo(BY_JDBC);
+    pool.setJdbcUrl("jdbc:h2:a");
+    assertThatThrownBy(() -> read("")).hasMessageContaining("for PostgreSQL");
   }
 
   @Test

@@ -1,0 +1,51 @@
+//! Converts statements with the parameters `$1` to `$n` into one text with JDBC's `?`.
+
+use super::connection::{Failure, Statement};
+
+/// Returns the statements with semicolons between them, and one value for each `?`. Their comments must have no
+/// quotes and no dollar signs.
+pub(super) fn positional(statements: &[Statement<'_>]) -> Result<(String, Vec<String>), Failure> {
+    let mut texts = Vec::new();
+    let mut ordered = Vec::new();
+    for (sql, values) in statements {
+        // Only statements without parameters have dollar quotes.
+        texts.push(match values.is_empty() {
+            true => (*sql).to_owned(),
+            false => replace_parameters(sql, values, &mut ordered)?,
+        });
+    }
+    if ordered.iter().any(|value| value.contains('\0')) {
+        return Err(Failure::Statement("22021".into(), "a value contains NUL".into()));
+    }
+    Ok((texts.join(";"), ordered))
+}
+
+fn replace_parameters(
+    sql: &str,
+    values: &[&str],
+    ordered: &mut Vec<String>,
+) -> Result<String, Failure> {
+    let mut text = String::with_capacity(sql.len());
+    let mut open_quote = None;
+    let mut characters = sql.chars().peekable();
+    while let Some(character) = characters.next() {
+        match (open_quote, character) {
+            (None, '$') => {
+                let digits: String =
+                    std::iter::from_fn(|| characters.next_if(char::is_ascii_digit)).collect();
+                let index = digits.parse::<usize>().ok().and_then(|number| number.checked_sub(1));
+                let value = index.and_then(|index| values.get(index)).ok_or_else(|| {
+                    Failure::Statement("42P02".into(), format!("there is no parameter ${digits}"))
+                })?;
+                ordered.push((*value).to_owned());
+                text.push('?');
+                continue;
+            }
+            (None, '\'' | '"') => open_quote = Some(character),
+            (Some(quote), _) if quote == character => open_quote = None,
+            _ => {}
+        }
+        text.push(character);
+    }
+    Ok(text)
+}

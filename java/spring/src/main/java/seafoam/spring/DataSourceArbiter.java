@@ -1,0 +1,98 @@
+package seafoam.spring;
+
+import java.sql.SQLException;
+import java.util.Optional;
+import java.util.concurrent.Semaphore;
+import javax.sql.DataSource;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
+import org.springframework.beans.factory.ListableBeanFactory;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.util.ClassUtils;
+import seafoam.Cluster;
+import seafoam.Config;
+import seafoam.Seafoam;
+import seafoam.SqlRelay;
+
+/**
+ * The meaning of {@code seafoam.arbiter=datasource}.
+ *
+ * @param url the value of the engine's setting
+ * @param source null if the engine's own client connects to the URL, as in version 0.2.0
+ * @param isBorrowing whether the connection comes from the application's pool
+ */
+record DataSourceArbiter(String url, JdbcSession.Source source, boolean isBorrowing) {
+  private static final Log LOG = LogFactory.getLog("seafoam");
+  private static final int HANGING_LOGINS = 2;
+
+  private record Bean(DataSource source, Optional<Pool> hikari) {}
+
+  static DataSourceArbiter read(Binder binder, ListableBeanFactory beans) {
+    var declared = Pool.ofProperties(binder);
+    var bean = findBean(beans);
+    var effective = bean.flatMap(Bean::hikari).orElse(declared);
+    // Version 0.2.0 did not start without such a URL.
+    var followsBean = Settings.hasNewDefaults(binder) || !DataSourceUrl.isPlain(declared.url());
+    var hasSameUrl = declared.url() != null && declared.url().equals(effective.url());
+    if (declared.url() != null && !hasSameUrl) {
+      LOG.warn(
+          "The DataSource bean has another URL than spring.datasource.url. Seafoam uses the bean"
+              + " with seafoam.defaults=0.3, and otherwise the property. If these are different"
+              + " databases, stop all replicas before you change that setting.");
+    }
+    if (bean.isEmpty() || !followsBean) {
+      if (bean.isPresent() && bean.get().hikari().isEmpty()) {
+        LOG.warn("Seafoam ignores the settings of the DataSource bean. Set seafoam.defaults=0.3.");
+      }
+      return new DataSourceArbiter(
+          DataSourceUrl.withLogin(declared, effective, followsBean), null, false);
+    }
+    // A schema that only the bean has must not move the table of running replicas.
+    var url = DataSourceUrl.location(hasSameUrl ? declared : effective);
+    var source = bean.get().source();
+    return bean.get().hikari().isPresent()
+        ? new DataSourceArbiter(url, () -> Hikari.connect(source), false)
+        : new DataSourceArbiter(url, source::getConnection, true);
+  }
+
+  Cluster start(Config config) {
+    config.set("arbiter", url);
+    if (source == null) {
+      return Seafoam.start(config);
+    }
+    if (!isPresent("org.postgresql.PGConnection")) {
+      throw new IllegalStateException("seafoam.arbiter=datasource needs org.postgresql:postgresql");
+    }
+    var logins = new Semaphore(HANGING_LOGINS);
+    return SqlRelay.start(config, isBorrowing, () -> new JdbcSession(source, isBorrowing, logins));
+  }
+
+  /** Returns the primary data source. Warns if there are some, but none can be used. */
+  private static Optional<Bean> findBean(ListableBeanFactory beans) {
+    if (beans.getBeanNamesForType(DataSource.class, true, false).length == 0) {
+      return Optional.empty();
+    }
+    try {
+      var source = beans.getBean(DataSource.class);
+      var hasHikari = isPresent("com.zaxxer.hikari.HikariDataSource");
+      return Optional.of(new Bean(source, hasHikari ? Hikari.read(source) : Optional.empty()));
+    } catch (SQLException | RuntimeException failure) {
+      // It is one of several, routes by tenant, or needs the cluster itself.
+      LOG.warn(
+          "seafoam.arbiter=datasource cannot read the DataSource bean ("
+              + failure.getClass().getSimpleName()
+              + "), and uses only properties. Put its TLS settings into spring.datasource.url.");
+      return Optional.empty();
+    }
+  }
+
+  private static boolean isPresent(String className) {
+    return ClassUtils.isPresent(className, DataSourceArbiter.class.getClassLoader());
+  }
+
+  /** Hides the password. */
+  @Override
+  public String toString() {
+    return "DataSourceArbiter";
+  }
+}
