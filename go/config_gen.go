@@ -15,6 +15,7 @@ const (
 	KeyInitialHosts                     = "initial_hosts"
 	KeyMaxBroadcastBytes                = "max_broadcast_bytes"
 	KeyMaxDatagramBytes                 = "max_datagram_bytes"
+	KeyUdp                              = "udp"
 	KeyMulticastEnabled                 = "multicast_enabled"
 	KeyMulticastAnnounceIntervalSeconds = "multicast_announce_interval_seconds"
 	KeyMulticastAddress                 = "multicast_address"
@@ -69,6 +70,7 @@ const (
 	EnvInitialHosts                     = "SEAFOAM_INITIAL_HOSTS"
 	EnvMaxBroadcastBytes                = "SEAFOAM_MAX_BROADCAST_BYTES"
 	EnvMaxDatagramBytes                 = "SEAFOAM_MAX_DATAGRAM_BYTES"
+	EnvUdp                              = "SEAFOAM_UDP"
 	EnvMulticastEnabled                 = "SEAFOAM_MULTICAST_ENABLED"
 	EnvMulticastAnnounceIntervalSeconds = "SEAFOAM_MULTICAST_ANNOUNCE_INTERVAL"
 	EnvMulticastAddress                 = "SEAFOAM_MULTICAST_ADDRESS"
@@ -123,6 +125,7 @@ const (
 	DefaultInitialHosts                     = ""
 	DefaultMaxBroadcastBytes                = "256"
 	DefaultMaxDatagramBytes                 = "1200"
+	DefaultUdp                              = "true"
 	DefaultMulticastEnabled                 = "true"
 	DefaultMulticastAnnounceIntervalSeconds = "0"
 	DefaultMulticastAddress                 = ""
@@ -203,6 +206,7 @@ var configKeys = []ConfigKey{
 	{"initial_hosts", "SEAFOAM_INITIAL_HOSTS", "", "a comma list of at most 256 of host, host:port, ip:port, [ipv6]:port, srv:name, file:path", false, true, false, "Members to join by: addresses, DNS names, `srv:NAME` for the SRV records of a name, or `file:PATH` for a file with one address per line. Names and files are read again at each attempt."},
 	{"max_broadcast_bytes", "SEAFOAM_MAX_BROADCAST_BYTES", "256", "a whole number from 0 to 1024", true, true, false, "Longest broadcast payload that this node sends, in bytes. With keys and the default `max_datagram_bytes`, at most 972."},
 	{"max_datagram_bytes", "SEAFOAM_MAX_DATAGRAM_BYTES", "1200", "a whole number from 508 to 65000", false, true, false, "Largest UDP payload that this node sends, in bytes."},
+	{"udp", "SEAFOAM_UDP", "true", "true or false", false, true, false, "Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys only TLS, and no multicast. All members then need version 0.3.0."},
 	{"multicast_enabled", "SEAFOAM_MULTICAST_ENABLED", "true", "true or false", false, true, false, "Announce this node by multicast at start, and listen for announcements of others."},
 	{"multicast_announce_interval_seconds", "SEAFOAM_MULTICAST_ANNOUNCE_INTERVAL", "0", "a whole number from 0 to 86400", true, true, false, "Interval between multicast announcements, in seconds. 0 announces this node at start, and again only while it knows no other member."},
 	{"multicast_address", "SEAFOAM_MULTICAST_ADDRESS", "", "an IPv4 or IPv6 multicast address", false, true, false, "Multicast group. Default: 224.0.0.0 or ff02::1, by the family of `listen_ip`. Announcements do not leave the subnet, whatever the group."},
@@ -307,6 +311,13 @@ func WithMaxBroadcastBytes(value int) Option {
 // Takes a whole number from 508 to 65000; 1200 by default.
 func WithMaxDatagramBytes(value int) Option {
 	return With("max_datagram_bytes", strconv.Itoa(value))
+}
+
+// WithUdp sets udp. Use UDP where it passes, and TCP elsewhere. With false, this node uses only TCP, with keys only TLS, and no multicast. All members then need version 0.3.0.
+//
+// Takes true or false; true by default.
+func WithUdp(value bool) Option {
+	return With("udp", strconv.FormatBool(value))
 }
 
 // WithMulticastEnabled sets multicast_enabled. Announce this node by multicast at start, and listen for announcements of others.

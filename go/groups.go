@@ -161,8 +161,9 @@ func (g *Group) Settled(ctx context.Context) error {
 // Publish sends up to 64 MiB to all other members, in order, and returns a receipt.
 //
 // The call applies backpressure: it completes when each member has queued the message for its
-// application, or is gone. It waits only 0.1 s for a member whose application does not read. The
-// receipt then names that member as missing, and the message stays queued for it.
+// application, or is gone. It waits only 0.1 s for a member whose application does not read, and
+// 4 s for one that this node cannot reach. The receipt then names that member as missing, and the
+// message stays queued for it.
 //
 // Note: If ctx has a deadline, Publish waits until then for every member. If ctx is cancelled, the
 // message is delivered nevertheless. Publish copies the payload.
@@ -202,7 +203,8 @@ func (g *Group) Post(payload []byte) error {
 // is none. Send copies the payload.
 //
 // Errors: ErrUnknownNode if the node is not a member of the group; ErrTimeout if the member has
-// died or left; ErrNotAvailable if the member only sends; ErrPayloadTooLarge; ErrBusy if the send
+// died or left; ErrTimeout if this node cannot reach the member for 4 s, although it can still get
+// the message; ErrNotAvailable if the member only sends; ErrPayloadTooLarge; ErrBusy if the send
 // queue for the member is full (64 MiB); ErrClosed, the context's error.
 func (g *Group) Send(ctx context.Context, node string, payload []byte) error {
 	return wait(ctx, "send", func(call uintptr) error {
@@ -217,8 +219,8 @@ func (g *Group) Send(ctx context.Context, node string, payload []byte) error {
 //
 // Note: The timeout is the deadline of ctx.
 //
-// Errors: ErrTimeout if the member has died, has left or did not respond in time; ErrNotAvailable
-// if its application rejected the request; those of [Group.Send].
+// Errors: ErrTimeout if the member has died, has left, is unreachable or did not respond in time;
+// ErrNotAvailable if its application rejected the request; those of [Group.Send].
 func (g *Group) Request(ctx context.Context, node string, payload []byte) ([]byte, error) {
 	return await(ctx, "request", func(call uintptr) error {
 		return g.callWith(seafoamGroupRequestAsync, pass().text("node", node).bytes(payload).word(timeoutOf(ctx, forever), call))

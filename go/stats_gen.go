@@ -190,6 +190,10 @@ type Stats struct {
 	ArbiterFailures uint64
 	// 1 while the requests of this node to the arbiter fail, otherwise 0. A gauge.
 	ArbiterFailing uint64
+	// Healthy members that this node cannot reach, at all or by TCP. A gauge.
+	LinksBroken uint64
+	// Healthy members that this node reaches by TCP, but not by UDP. A gauge.
+	LinksWithoutUdp uint64
 }
 
 var statsRows = []statsRow{
@@ -286,4 +290,6 @@ var statsRows = []statsRow{
 	{StatsRow{"arbiter_requests", "Requests of this node to the arbiter.", true}, func(s *Stats) *uint64 { return &s.ArbiterRequests }},
 	{StatsRow{"arbiter_failures", "Requests to the arbiter that failed or timed out.", true}, func(s *Stats) *uint64 { return &s.ArbiterFailures }},
 	{StatsRow{"arbiter_failing", "1 while the requests of this node to the arbiter fail, otherwise 0.", false}, func(s *Stats) *uint64 { return &s.ArbiterFailing }},
+	{StatsRow{"links_broken", "Healthy members that this node cannot reach, at all or by TCP.", false}, func(s *Stats) *uint64 { return &s.LinksBroken }},
+	{StatsRow{"links_without_udp", "Healthy members that this node reaches by TCP, but not by UDP.", false}, func(s *Stats) *uint64 { return &s.LinksWithoutUdp }},
 }

@@ -387,6 +387,14 @@ enum {
 #define SEAFOAM_DEFAULT_MAX_DATAGRAM_BYTES "1200"
 
 /**
+ * Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys only TLS, and no multicast. All members then need version 0.3.0.
+ * Takes true or false; fixed at start.
+ */
+#define SEAFOAM_KEY_UDP "udp"
+#define SEAFOAM_ENV_UDP "SEAFOAM_UDP"
+#define SEAFOAM_DEFAULT_UDP "true"
+
+/**
  * Announce this node by multicast at start, and listen for announcements of others.
  * Takes true or false; fixed at start.
  */
@@ -2439,8 +2447,9 @@ seafoam_code seafoam_group_owner(const seafoam_group *group,
  * Sends up to 64 MiB to all other members, in order, and returns a receipt.
  *
  * The call applies backpressure: it completes when each member has queued the message for its
- * application, or is gone. It waits only 0.1 s for a member whose application does not read. The
- * receipt then names that member as missing, and the message stays queued for it.
+ * application, or is gone. It waits only 0.1 s for a member whose application does not read, and
+ * 4 s for one that this node cannot reach. The receipt then names that member as missing, and the
+ * message stays queued for it.
  *
  * Ownership: the payload is copied. `receipt` can be NULL. Otherwise, free `*receipt` with
  * `seafoam_receipt_free`.
@@ -2551,7 +2560,8 @@ seafoam_code seafoam_group_post_to(const seafoam_group *group,
  * Threads: any.
  *
  * Errors: `SEAFOAM_UNKNOWN_NODE` if the node is not a member of the group; `SEAFOAM_TIMEOUT` if
- * the member has died or left; `SEAFOAM_NOT_AVAILABLE` if the member only sends;
+ * the member has died or left; `SEAFOAM_TIMEOUT` if this node cannot reach the member for 4 s,
+ * although it can still get the message; `SEAFOAM_NOT_AVAILABLE` if the member only sends;
  * `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for the member is full (64 MiB);
  * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
@@ -2587,8 +2597,9 @@ seafoam_code seafoam_group_send_within(const seafoam_group *group,
  * Ownership: the payload is copied. Free `*answer` with `seafoam_event_free`.
  * Threads: any.
  *
- * Errors: `SEAFOAM_TIMEOUT` if the member has died, has left or did not respond in time;
- * `SEAFOAM_NOT_AVAILABLE` if its application rejected the request; those of `seafoam_group_send`.
+ * Errors: `SEAFOAM_TIMEOUT` if the member has died, has left, is unreachable or did not respond in
+ * time; `SEAFOAM_NOT_AVAILABLE` if its application rejected the request; those of
+ * `seafoam_group_send`.
  */
 seafoam_code seafoam_group_request(const seafoam_group *group,
                                    const char *node,

@@ -253,8 +253,9 @@ impl Group {
     /// Sends up to 64 MiB to all other members, in order, and returns a receipt.
     ///
     /// The call applies backpressure: it completes when each member has queued the message for its
-    /// application, or is gone. It waits only 0.1 s for a member whose application does not read.
-    /// The receipt then names that member as missing, and the message stays queued for it.
+    /// application, or is gone. It waits only 0.1 s for a member whose application does not read,
+    /// and 4 s for one that this node cannot reach. The receipt then names that member as missing,
+    /// and the message stays queued for it.
     ///
     /// # Errors
     /// `payload_too_large`; `busy` if the send queue for a member is full (64 MiB); `closed`,
@@ -333,7 +334,8 @@ impl Group {
     ///
     /// # Errors
     /// `unknown_node` if the node is not a member of the group; `timeout` if the member has died or
-    /// left; `not_available` if the member only sends; `payload_too_large`; `busy` if the send
+    /// left; `timeout` if this node cannot reach the member for 4 s, although it can still get the
+    /// message; `not_available` if the member only sends; `payload_too_large`; `busy` if the send
     /// queue for the member is full (64 MiB); `closed`, `forked`.
     pub fn send(&self, node: &str, bytes: &[u8]) -> Pending<()> {
         self.send_with(node, bytes, None)
@@ -361,8 +363,8 @@ impl Group {
     /// The argument `node` is a name or an address.
     ///
     /// # Errors
-    /// `timeout` if the member has died, has left or did not respond in time; `not_available` if
-    /// its application rejected the request; those of [`send`](Self::send).
+    /// `timeout` if the member has died, has left, is unreachable or did not respond in time;
+    /// `not_available` if its application rejected the request; those of [`send`](Self::send).
     pub fn request(&self, node: &str, bytes: &[u8], timeout: Duration) -> Pending<Arc<[u8]>> {
         self.request_as(Call::Request, node, bytes, timeout)
     }

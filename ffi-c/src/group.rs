@@ -203,8 +203,9 @@ pub unsafe extern "C" fn seafoam_group_owner(
 /// Sends up to 64 MiB to all other members, in order, and returns a receipt.
 ///
 /// The call applies backpressure: it completes when each member has queued the message for its
-/// application, or is gone. It waits only 0.1 s for a member whose application does not read. The
-/// receipt then names that member as missing, and the message stays queued for it.
+/// application, or is gone. It waits only 0.1 s for a member whose application does not read, and
+/// 4 s for one that this node cannot reach. The receipt then names that member as missing, and the
+/// message stays queued for it.
 ///
 /// Ownership: the payload is copied. `receipt` can be NULL. Otherwise, free `*receipt` with
 /// `seafoam_receipt_free`.
@@ -356,7 +357,8 @@ pub unsafe extern "C" fn seafoam_group_post_to(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_UNKNOWN_NODE` if the node is not a member of the group; `SEAFOAM_TIMEOUT` if
-/// the member has died or left; `SEAFOAM_NOT_AVAILABLE` if the member only sends;
+/// the member has died or left; `SEAFOAM_TIMEOUT` if this node cannot reach the member for 4 s,
+/// although it can still get the message; `SEAFOAM_NOT_AVAILABLE` if the member only sends;
 /// `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for the member is full (64 MiB);
 /// `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
@@ -405,8 +407,9 @@ pub unsafe extern "C" fn seafoam_group_send_within(
 /// Ownership: the payload is copied. Free `*answer` with `seafoam_event_free`.
 /// Threads: any.
 ///
-/// Errors: `SEAFOAM_TIMEOUT` if the member has died, has left or did not respond in time;
-/// `SEAFOAM_NOT_AVAILABLE` if its application rejected the request; those of `seafoam_group_send`.
+/// Errors: `SEAFOAM_TIMEOUT` if the member has died, has left, is unreachable or did not respond in
+/// time; `SEAFOAM_NOT_AVAILABLE` if its application rejected the request; those of
+/// `seafoam_group_send`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_request(
     group: *const seafoam_group,

@@ -90,8 +90,9 @@ public:
   /// Sends up to 64 MiB to all other members, in order, and returns a receipt.
   ///
   /// The call applies backpressure: it completes when each member has queued the message for its
-  /// application, or is gone. It waits only 0.1 s for a member whose application does not read. The
-  /// receipt then names that member as missing, and the message stays queued for it.
+  /// application, or is gone. It waits only 0.1 s for a member whose application does not read, and
+  /// 4 s for one that this node cannot reach. The receipt then names that member as missing, and
+  /// the message stays queued for it.
   ///
   /// Throws `payload_too_large`; `busy` if the send queue for a member is full (64 MiB). Nothing
   /// was sent in these cases.
@@ -152,7 +153,8 @@ public:
   /// The argument `node` is a name, an address or a `Node`.
   ///
   /// Throws `unknown_node` if the node is not a member of the group; `timeout` if the member has
-  /// died or left; `not_available` if the member only sends; `payload_too_large`; `busy` if the
+  /// died or left; `timeout` if this node cannot reach the member for 4 s, although it can still
+  /// get the message; `not_available` if the member only sends; `payload_too_large`; `busy` if the
   /// send queue for the member is full (64 MiB).
   void send(const NodeArgument& node, std::string_view bytes) const {
     detail::must(seafoam_group_send, raw(), node.c_str(), payload(bytes), bytes.size());
@@ -169,8 +171,8 @@ public:
   ///
   /// The argument `node` is a name, an address or a `Node`.
   ///
-  /// Throws `timeout` if the member has died, has left or did not respond in time; `not_available`
-  /// if its application rejected the request; those of `send`.
+  /// Throws `timeout` if the member has died, has left, is unreachable or did not respond in time;
+  /// `not_available` if its application rejected the request; those of `send`.
   std::string request(const NodeArgument& node, std::string_view bytes, Millis timeout) const {
     return response(seafoam_group_request, node.c_str(), bytes, timeout);
   }

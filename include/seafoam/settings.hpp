@@ -72,6 +72,13 @@ public:
     return self().set("max_datagram_bytes", std::to_string(value));
   }
 
+  /// Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys
+  /// only TLS, and no multicast. All members then need version 0.3.0.
+  /// Takes true or false; default `true`; fixed at start.
+  Self& udp(detail::Flag value) {
+    return self().set("udp", value.text());
+  }
+
   /// Announce this node by multicast at start, and listen for announcements of others.
   /// Takes true or false; default `true`; fixed at start.
   Self& multicast_enabled(detail::Flag value) {

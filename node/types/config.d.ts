@@ -22,6 +22,8 @@ export interface Settings {
   maxBroadcastBytes: number
   /** Largest UDP payload that this node sends, in bytes. Environment: `SEAFOAM_MAX_DATAGRAM_BYTES`. Default: `1200`. Takes a whole number from 508 to 65000. */
   maxDatagramBytes: number
+  /** Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys only TLS, and no multicast. All members then need version 0.3.0. Environment: `SEAFOAM_UDP`. Default: `true`. Takes true or false. */
+  udp: boolean
   /** Announce this node by multicast at start, and listen for announcements of others. Environment: `SEAFOAM_MULTICAST_ENABLED`. Default: `true`. Takes true or false. */
   multicastEnabled: boolean
   /** Interval between multicast announcements, in seconds. 0 announces this node at start, and again only while it knows no other member. Environment: `SEAFOAM_MULTICAST_ANNOUNCE_INTERVAL`. Default: `0`. Takes a whole number from 0 to 86400. */

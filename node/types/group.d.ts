@@ -144,9 +144,9 @@ export interface Group {
    * skipped. With `subject`, only its subscribers get it.
    *
    * The call applies backpressure: it completes when each member has queued the message for its
-   * application, or is gone. It waits only 0.1 s for a member whose application does not read. The
-   * receipt then names that member as missing, and the message stays queued for it. With
-   * `timeoutMillis`, the call waits that long for every member.
+   * application, or is gone. It waits only 0.1 s for a member whose application does not read, and
+   * 4 s for one that this node cannot reach. The receipt then names that member as missing, and the
+   * message stays queued for it. With `timeoutMillis`, the call waits that long for every member.
    *
    * Note: Messages of the same turn of the event loop are sent and confirmed together. Aborting the
    * signal does not stop the message.
@@ -173,8 +173,9 @@ export interface Group {
    * The argument `node` is a name, an address or a `Node`.
    *
    * @throws {SeafoamError} `unknown_node` if the node is not a member of the group; `timeout` if
-   * the member has died or left; `timeout` if its queue stays full for `timeoutMillis`, although it
-   * can still get the message; `not_available` if the member only sends; `payload_too_large`;
+   * the member has died or left; `timeout` if this node cannot reach the member for 4 s, although
+   * it can still get the message; `timeout` if its queue stays full for `timeoutMillis`, although
+   * it can still get the message; `not_available` if the member only sends; `payload_too_large`;
    * `busy` if the send queue for the member is full (64 MiB).
    */
   send(node: NodeArgument, payload: string | Uint8Array, options?: GroupWaitOptions): Promise<void>
@@ -183,8 +184,8 @@ export interface Group {
    *
    * The argument `node` is a name, an address or a `Node`.
    *
-   * @throws {SeafoamError} `timeout` if the member has died, has left or did not respond in time;
-   * `not_available` if its application rejected the request; those of `send`.
+   * @throws {SeafoamError} `timeout` if the member has died, has left, is unreachable or did not
+   * respond in time; `not_available` if its application rejected the request; those of `send`.
    */
   request(node: NodeArgument, payload: string | Uint8Array, options?: GroupWaitOptions): Promise<Buffer>
   /**

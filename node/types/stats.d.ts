@@ -217,4 +217,8 @@ export interface Stats {
   readonly arbiterFailures: number
   /** 1 while the requests of this node to the arbiter fail, otherwise 0. */
   readonly arbiterFailing: number
+  /** Healthy members that this node cannot reach, at all or by TCP. */
+  readonly linksBroken: number
+  /** Healthy members that this node reaches by TCP, but not by UDP. */
+  readonly linksWithoutUdp: number
 }

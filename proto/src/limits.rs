@@ -381,4 +381,8 @@ pub(crate) mod pair {
     /// Maximum total size of the unwritten segments of a connection other than data, in bytes. It suffices
     /// to open a stream for each group. A connection that exceeds it is closed.
     pub const CONTROL_BYTES: usize = 4 << 20;
+    /// Maximum number of tunnels of a node. Another one replaces the least recently used.
+    pub const TUNNELS: usize = 256;
+    /// Maximum total size of the datagrams that wait for one tunnel, in bytes. Further ones are dropped.
+    pub const TUNNEL_QUEUE_BYTES: usize = 128 << 10;
 }

@@ -22,6 +22,7 @@ pub use crate::coordination::tasks::registers::Finding;
 pub use crate::coordination::tasks::{Grant, RunId, RunStatus};
 pub use crate::engine::exit_marks::ExitMark;
 pub use crate::engine::routes::{LocalEnd, Route};
+pub use crate::membership::links::LinkFault;
 pub use crate::membership::seed_evidence::SeedEvidence;
 pub use crate::messaging::groups::{SubjectCall, SubjectMessage};
 pub use crate::wire::registers::RegisterRow;
@@ -42,7 +43,9 @@ pub mod job_lease_rules {
 
 /// The limits of the connection that the groups of two members share.
 pub mod pair_limits {
-    pub use crate::limits::pair::{BLOCKED_BYTES, CONTROL_BYTES, FIRST_WINDOW_BYTES, WINDOW_BYTES};
+    pub use crate::limits::pair::{
+        BLOCKED_BYTES, CONTROL_BYTES, FIRST_WINDOW_BYTES, TUNNEL_QUEUE_BYTES, TUNNELS, WINDOW_BYTES,
+    };
 }
 
 /// The rules of the registers of keepers, for the model checker.
@@ -83,6 +86,7 @@ engine_ext! {
         fn listed_members() -> std::result::Result<Vec<SocketAddr>, String>;
         fn is_namesake_at(address: SocketAddr) -> bool;
         fn voter_report(now: Time) -> Option<VoterReport>;
+        fn link_faults() -> Vec<(Arc<str>, LinkFault)>;
         fn local_end() -> LocalEnd;
         fn group_route(token: u64) -> Option<Route>;
         fn has_group_stalled(token: u64) -> bool;
@@ -113,6 +117,9 @@ engine_ext! {
         fn poll_exit_mark() -> Option<ExitMark>;
         fn handle_exit_mark(now: Time, mark: ExitMark, exists: bool);
         fn offer_shared_connections();
+        fn enable_tunnels();
+        fn poll_tunneled() -> Option<(SocketAddr, Vec<u8>)>;
+        fn handle_tunneled(now: Time, from: SocketAddr, packet: &[u8]);
         fn survey_voters(now: Time);
         fn share_voter_port(now: Time);
         fn request_voter_change(now: Time, change: &VoterChange) -> Result<u64>;

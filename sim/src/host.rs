@@ -27,6 +27,10 @@ pub(crate) enum Arrival {
         from: usize,
         bytes: Vec<u8>,
     },
+    Tunneled {
+        from: usize,
+        packet: Vec<u8>,
+    },
     Request {
         from: usize,
         run: u64,

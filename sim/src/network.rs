@@ -119,6 +119,8 @@ pub struct Network {
     /// Hosts that receive no datagrams. TCP still works.
     closed: BTreeSet<usize>,
     cuts: BTreeSet<(usize, usize)>,
+    udp_cuts: BTreeSet<(usize, usize)>,
+    tcp_cuts: BTreeSet<(usize, usize)>,
     clogs: BTreeMap<(usize, usize), Time>,
     silent: BTreeSet<usize>,
     far: BTreeSet<usize>,
@@ -158,6 +160,8 @@ impl Network {
             lost: 0,
             closed: BTreeSet::new(),
             cuts: BTreeSet::new(),
+            udp_cuts: BTreeSet::new(),
+            tcp_cuts: BTreeSet::new(),
             clogs: BTreeMap::new(),
             silent: BTreeSet::new(),
             far: BTreeSet::new(),
@@ -171,6 +175,20 @@ impl Network {
     /// Cuts the connection from one node to another. The other direction still works.
     pub fn cut_one_way(&mut self, from: usize, to: usize) {
         self.cuts.insert((from, to));
+    }
+
+    /// Drops the datagrams from one node to another.
+    pub fn cut_udp(&mut self, from: usize, to: usize) {
+        self.udp_cuts.insert((from, to));
+    }
+
+    /// Drops the TCP segments from one node to another, so no connection between them works.
+    pub fn cut_tcp(&mut self, from: usize, to: usize) {
+        self.tcp_cuts.insert((from, to));
+    }
+
+    fn passes_tcp(&self, from: usize, to: usize) -> bool {
+        self.reaches(from, to) && !self.tcp_cuts.contains(&(from, to))
     }
 
     /// Cuts all connections between two groups of nodes in both directions.
@@ -237,6 +255,8 @@ impl Network {
     /// network stay off.
     pub fn heal(&mut self) {
         self.cuts.clear();
+        self.udp_cuts.clear();
+        self.tcp_cuts.clear();
         self.clogs.clear();
     }
 
@@ -279,7 +299,9 @@ impl Network {
         let far_lost = self.is_far(from, to) && self.random.chance(self.far_loss_permille);
         let burst = self.in_burst(now, from) || self.spoils(from, to);
         let waits = self.queue(now, from, bytes);
-        let spoilt = turned.is_some() && !self.corrupt_arrives || self.closed.contains(&to);
+        let spoilt = turned.is_some() && !self.corrupt_arrives
+            || self.closed.contains(&to)
+            || self.udp_cuts.contains(&(from, to));
         let Some(waits) =
             waits.filter(|_| !(lost || far_lost || burst || spoilt) && self.reaches(from, to))
         else {
@@ -300,7 +322,7 @@ impl Network {
         bytes: usize,
         opens: bool,
     ) -> Option<Duration> {
-        if !self.reaches(from, to) || !self.reaches(to, from) {
+        if !self.passes_tcp(from, to) || !self.passes_tcp(to, from) {
             return None;
         }
         let mut took = self.way(now, from, to);
@@ -323,7 +345,7 @@ impl Network {
     /// Returns the time until a connection's SYN arrives, including retransmissions if the SYN or
     /// its answer is lost. Returns `None` if it does not arrive in time.
     pub(crate) fn handshake(&mut self, now: Time, from: usize, to: usize) -> Option<Duration> {
-        if !self.reaches(from, to) || !self.reaches(to, from) {
+        if !self.passes_tcp(from, to) || !self.passes_tcp(to, from) {
             return None;
         }
         let took = self.way(now, from, to) + self.repeats(SYN_REPEAT, from, to)?;

@@ -179,7 +179,12 @@ impl World {
     }
 
     fn handle(&mut self, node: usize, arrival: Arrival) {
-        let whose = if let Arrival::Datagram { from, .. } = arrival { from } else { node };
+        let whose = if let Arrival::Datagram { from, .. } | Arrival::Tunneled { from, .. } = arrival
+        {
+            from
+        } else {
+            node
+        };
         let address = self.current_address(whose);
         let Some(host) = self.hosts.get_mut(node) else { return };
         let now = host.clock.at(self.now);
@@ -189,6 +194,7 @@ impl World {
             Arrival::Datagram { bytes, .. } => {
                 engine.handle_datagram(now, address, &bytes);
             }
+            Arrival::Tunneled { packet, .. } => engine.handle_tunneled(now, address, &packet),
             Arrival::Request { from, run, token, bytes } => {
                 let answer = self.exchange(from, node, &bytes);
                 self.answer(node, from, run, token, answer.ok_or(StreamFailure::Broken));
@@ -261,6 +267,7 @@ impl World {
             }
             Arrival::Watch(what) => self.refuse_watch(node, what),
             Arrival::Datagram { .. }
+            | Arrival::Tunneled { .. }
             | Arrival::Connection { .. }
             | Arrival::Local { .. }
             | Arrival::Answer { .. }
@@ -422,6 +429,7 @@ impl World {
 
     fn finish_turn(&mut self, node: usize) {
         self.settle_claims(node);
+        self.send_tunneled(node);
         self.send_store_requests(node);
         self.act_on_connections(node);
         self.act_on_watches(node);
@@ -529,6 +537,20 @@ impl World {
                 );
             }
             Transmit::Announce { .. } => {}
+        }
+    }
+
+    /// Sends the packets for tunnels. Their handshakes are not simulated.
+    fn send_tunneled(&mut self, from: usize) {
+        while let Some((to, packet)) =
+            self.engine_mut(from).and_then(|engine| engine.poll_tunneled())
+        {
+            self.stream_bytes += packet.len() as u64;
+            if let Some(to) = self.host_at(to)
+                && let Some(delay) = self.network.stream(self.now, from, to, packet.len(), false)
+            {
+                self.post(self.now + delay, to, Arrival::Tunneled { from, packet });
+            }
         }
     }
 

@@ -65,6 +65,9 @@ pub struct World {
     /// Whether each host has a proxy, as in a service mesh. The proxy accepts all outgoing TCP
     /// connections at once and closes those to processes that have ended.
     pub has_sidecars: bool,
+    /// Whether nodes that start from now on send datagrams over TCP where UDP does not pass, as they do in the
+    /// runtime. A node with `udp = false` sets it.
+    pub has_tunnels: bool,
     pub(crate) hosts: Vec<Host>,
     pub(crate) queue: BTreeMap<(Time, u64), (usize, bool, Arrival)>,
     pub(crate) deadlines: BinaryHeap<Reverse<(Time, usize)>>,
@@ -116,6 +119,7 @@ impl World {
             far_bytes: 0,
             far_datagrams: 0,
             has_sidecars: false,
+            has_tunnels: false,
             hosts: Vec::new(),
             queue: BTreeMap::new(),
             deadlines: BinaryHeap::new(),
@@ -296,6 +300,10 @@ impl World {
         engine.restore_list(has_disk, host.disk.list.as_ref());
         engine.restore_terms(host.clock.at(now), host.disk.kept);
         engine.enable_watch_connections();
+        self.has_tunnels |= !settings.udp;
+        if self.has_tunnels {
+            engine.enable_tunnels();
+        }
         host.engine = Some(engine);
         host.seeds = seeds.iter().copied().filter(|seed| *seed != node).collect();
         let run = host.runs;

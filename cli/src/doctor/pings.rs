@@ -15,10 +15,13 @@ const ATTEMPTS: usize = 2;
 /// Tests addresses. Each comes with the result of a TCP connection from this host, if there was one.
 pub async fn check(node: &Running, targets: &[(SocketAddr, Option<bool>)]) -> Vec<Finding> {
     let port = node.subject.port();
+    let may_use_tcp = node.subject.get("udp") == "false"
+        || node.table.problems.iter().any(|problem| problem.check == "links");
+    let probe = if may_use_tcp { "pings" } else { "UDP" };
     let start = |&(at, accepts): &(SocketAddr, Option<bool>)| {
         let there = node.table.members.iter().filter(|member| member.socket() == Some(at));
         let member = there.max_by_key(|member| (member.is_healthy(), member.is_silent()));
-        tokio::spawn(examine(node.client.clone(), member.cloned(), (at, accepts), port))
+        tokio::spawn(examine(node.client.clone(), member.cloned(), (at, accepts), port, probe))
     };
     let mut findings = Vec::new();
     for task in targets.iter().map(start).collect::<Vec<_>>() {
@@ -32,6 +35,7 @@ async fn examine(
     member: Option<Node>,
     (at, accepts): (SocketAddr, Option<bool>),
     port: u16,
+    probe: &str,
 ) -> Option<Finding> {
     let Some(Node { name, status, .. }) = member.filter(|member| member.status != "unknown") else {
         let text = format!("{at} is not in the member table of the node");
@@ -41,10 +45,10 @@ async fn examine(
     };
     let shown = if name == at.to_string() { name.clone() } else { format!("{name} ({at})") };
     let verb = verb_of(&status);
-    let silence = format!("{shown} {verb} {status}, and does not answer UDP from port {port}");
+    let silence = format!("{shown} {verb} {status}, and does not answer {probe} from port {port}");
     Some(match ping(&client, &name).await {
         Ok(Some(millis)) => {
-            let text = format!("{shown} answers UDP from port {port}, in {millis:.1} ms");
+            let text = format!("{shown} answers {probe} from port {port}, in {millis:.1} ms");
             Finding::ok("udp", text)
         }
         Ok(None) => {

@@ -35,15 +35,22 @@ pub async fn check(
     let port = cluster.local_node().map_or(0, |node| node.port);
     let pings: Vec<_> =
         members.iter().map(|at| (*at, cluster.ping_node(&at.to_string()))).collect();
+    if joined.is_ok() {
+        tokio::time::sleep(time).await;
+    }
+    let uses_tcp =
+        lacks_udp(&cluster) || cluster.all_settings().is_ok_and(|settings| !settings.udp);
     let mut findings = Vec::new();
     for (at, ping) in pings {
-        findings.push(udp(at, port, ping.await.ok(), joined.is_ok()));
+        findings.push(match ping.await.ok() {
+            Some(millis) if uses_tcp => {
+                Finding::ok("udp", format!("{at} responds to pings, in {millis:.1} ms"))
+            }
+            answered => udp(at, port, answered, joined.is_ok()),
+        });
     }
     match joined {
-        Ok(()) => {
-            tokio::time::sleep(time).await;
-            findings.extend(observed(&cluster, settings, port, time).await);
-        }
+        Ok(()) => findings.extend(observed(&cluster, settings, port, time).await),
         Err(error) if members.is_empty() || is_refusal(&error) => {
             findings.push(not_joined(&error));
         }
@@ -143,10 +150,19 @@ async fn observed(
         Some(error) => vec![not_joined(&error)],
         None => Vec::from_iter(inbound(cluster, port, time)),
     };
+    if lacks_udp(cluster) {
+        let text = "UDP does not reach all members, so the trial member uses TCP instead";
+        let cure = "open listen_port for UDP in both directions, or set udp = false on all nodes";
+        findings.push(Finding::problem("links", text, cure));
+    }
     findings.extend(own_name(settings, &nodes));
     findings.extend(shared_addresses(&nodes));
     findings.push(clocks(&nodes));
     findings
+}
+
+fn lacks_udp(cluster: &Cluster) -> bool {
+    cluster.all_stats().is_ok_and(|stats| stats.links_without_udp > 0)
 }
 
 fn is_refusal(error: &Error) -> bool {

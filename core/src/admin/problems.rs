@@ -1,12 +1,15 @@
-//! What a node finds wrong with the voters, the arbiter and its claims. `seafoam status`, `seafoam doctor`
+//! What a node finds wrong with the voters, the arbiter, its claims and its links. `seafoam status`, `seafoam doctor`
 //! and the live page all show these texts.
 
 use std::sync::Arc;
 
-use seafoam_proto::unstable::{ArbiterTrouble, OtherList, VoteState, VoterReport, VoterStatus};
+use seafoam_proto::unstable::{
+    ArbiterTrouble, EngineExt, LinkFault, OtherList, VoteState, VoterReport, VoterStatus,
+};
 
 use super::health::Headline;
 use super::value::{ToJson, Value, object};
+use super::wording::list;
 use crate::api::error::Result;
 use crate::api::validity::{Validity, ValidityState};
 use crate::cluster::Cluster;
@@ -61,7 +64,41 @@ pub(super) fn find(cluster: &Cluster) -> Result<Vec<Problem>> {
     let claims = of_claims(stats.claims, stats.claims_limit);
     let is_led = cluster.leader()?.is_some();
     let arbiter = cluster.arbiter_trouble()?.map(|trouble| of_arbiter(trouble, is_led));
-    Ok(voters.into_iter().flatten().chain(arbiter).chain(claims).collect())
+    let faults = cluster.shared.with_engine(|engine, _| Ok(engine.link_faults()))?;
+    let links = [LinkFault::Cut, LinkFault::NoTcp, LinkFault::NoUdp]
+        .into_iter()
+        .filter_map(|kind| of_links(&faults, kind));
+    Ok(voters.into_iter().flatten().chain(arbiter).chain(claims).chain(links).collect())
+}
+
+fn of_links(faults: &[(Arc<str>, LinkFault)], kind: LinkFault) -> Option<Problem> {
+    let affected = faults.iter().filter(|(_, fault)| *fault == kind);
+    let names = Vec::from_iter(affected.map(|(name, _)| &**name));
+    let (title, detail, fix) = match kind {
+        LinkFault::Cut => (
+            "No link to",
+            "Neither direction works. Other members relay probes, but no messages of groups",
+            "check firewalls and routes between the hosts",
+        ),
+        LinkFault::NoTcp => (
+            "No TCP connection to",
+            "Messages of groups wait for it",
+            "open listen_port for TCP, and check routes and the MTU",
+        ),
+        LinkFault::NoUdp => (
+            "UDP does not reach",
+            "This node uses TCP instead",
+            "open listen_port for UDP in both directions, or set udp = false on all nodes",
+        ),
+    };
+    (!names.is_empty()).then(|| Problem {
+        check: "links",
+        is_severe: kind != LinkFault::NoUdp,
+        title: format!("{title} {}", list(&names, NAMED)),
+        detail: detail.to_owned(),
+        fix: Some(fix.to_owned()),
+        blocks_election: false,
+    })
 }
 
 fn of_arbiter(ArbiterTrouble { title, detail, fix }: ArbiterTrouble, is_led: bool) -> Problem {

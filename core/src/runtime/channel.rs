@@ -11,6 +11,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use super::aes;
+use super::pair::handshake::count_forgery;
+use super::pair::tls::Tls;
 use crate::limits;
 use crate::log::logged;
 use crate::shared::Shared;
@@ -53,10 +55,12 @@ pub(super) struct Parts {
 }
 
 /// A connection, after the greetings were exchanged.
-pub(super) struct Channel {
+pub(crate) struct Channel {
     stream: TcpStream,
     peer: SocketAddr,
     seal: Option<Seal>,
+    /// Replaces `seal` if the node that has opened the connection has `udp = false`.
+    tls: Option<Tls>,
     /// Decrypted bytes that have not been returned yet: the beginning of the next sequence.
     arrived: Vec<u8>,
     end: SequenceEnd,
@@ -67,12 +71,20 @@ impl Channel {
         if let Some((seal, aes)) = seal.as_mut().zip(aes::available()) {
             seal.opener.accept_aes(aes);
         }
-        Self { stream, peer, seal, arrived: Vec::new(), end: SequenceEnd::default() }
+        Self { stream, peer, seal, tls: None, arrived: Vec::new(), end: SequenceEnd::default() }
     }
 
     /// Returns an unencrypted connection from which the bytes `arrived` were read.
     pub(super) fn begun(stream: TcpStream, peer: SocketAddr, arrived: Vec<u8>) -> Self {
         Self { arrived, ..Self::new(stream, peer, None) }
+    }
+
+    pub(super) fn with_tls(self, tls: Option<Tls>) -> Self {
+        Self { tls, ..self }
+    }
+
+    pub(super) const fn has_tls(&self) -> bool {
+        self.tls.is_some()
     }
 
     /// Encrypts with AES from now on if both ends have it. `opening` is the sequence with which the other
@@ -87,6 +99,9 @@ impl Channel {
 
     /// Writes one sequence.
     pub(super) async fn write(&mut self, sequence: &[u8]) -> io::Result<()> {
+        if let Some(tls) = &mut self.tls {
+            return self.stream.write_all(&tls.encrypt_all(sequence)?).await;
+        }
         let Some(seal) = &mut self.seal else { return self.stream.write_all(sequence).await };
         let sealed = seal.sealer.seal(sequence).ok_or(io::ErrorKind::InvalidInput)?;
         self.stream.write_all(&sealed).await
@@ -138,11 +153,17 @@ impl Channel {
                 return Err(io::ErrorKind::FileTooLarge.into());
             }
             // Memory grows with the received bytes, not with the length that a frame announces.
-            let into = if self.seal.is_some() { &mut sealed } else { &mut self.arrived };
+            let into =
+                if self.seal.is_some() || self.has_tls() { &mut sealed } else { &mut self.arrived };
             into.reserve(CHUNK_BYTES);
             if self.stream.read_buf(into).await? == 0 {
                 let cut = std::mem::take(&mut self.arrived);
                 return Ok((!cut.is_empty()).then_some(cut));
+            }
+            if let Some(tls) = &mut self.tls {
+                let decrypted = tls.decrypt_all(&sealed, &mut self.arrived);
+                decrypted.inspect_err(|error| count_forgery(shared, self.peer, error))?;
+                sealed.clear();
             }
             let Some(seal) = &mut self.seal else { continue };
             if let Err(error) = seal.opener.push(&sealed, &mut self.arrived) {
@@ -165,6 +186,9 @@ impl Channel {
 
     /// Returns whether the key that encrypts this connection is still installed.
     pub(super) fn is_current(&self, shared: &Shared) -> bool {
+        if let Some(key) = self.tls.as_ref().map(Tls::key) {
+            return shared.engine.lock().ring().get(key.id()) == Some(key);
+        }
         let Some(seal) = &self.seal else { return true };
         shared.feed(|engine, _| engine.has_key_of(&seal.greeting)) == Some(true)
     }

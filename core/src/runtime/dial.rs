@@ -3,7 +3,7 @@
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use seafoam_os::{choose_port_at_connect, is_exhausted, report_refusal_at_once};
@@ -15,6 +15,7 @@ use tokio::time::{sleep, timeout};
 
 use super::channel::{CHECK, Channel, Seal, await_response, greeting_of};
 use super::idle::IdleConnections;
+use super::pair::handshake::{Handshaker, Purpose};
 use crate::limits;
 use crate::log::{LogLimiter, logged};
 use crate::shared::Shared;
@@ -54,6 +55,7 @@ pub(super) struct Dialer {
     messages: Semaphore,
     idle: Arc<IdleConnections>,
     failing: LogLimiter,
+    handshaker: OnceLock<Arc<Handshaker>>,
 }
 
 impl Dialer {
@@ -70,7 +72,27 @@ impl Dialer {
             messages: Semaphore::new(limits::MESSAGE_STREAMS),
             idle: Arc::default(),
             failing: LogLimiter::default(),
+            handshaker: OnceLock::new(),
         }
+    }
+
+    pub(super) fn handshaker(&self, shared: &Shared) -> &Arc<Handshaker> {
+        self.handshaker.get_or_init(|| Arc::new(Handshaker::new(shared)))
+    }
+
+    /// Begins a new connection of an encrypted cluster. Without UDP, all members are recent enough for TLS.
+    async fn encrypt(
+        &self,
+        shared: &Shared,
+        stream: TcpStream,
+        to: SocketAddr,
+    ) -> io::Result<Channel> {
+        if shared.settings.read().udp {
+            return greet(shared, stream, to).await;
+        }
+        let handshake =
+            self.handshaker(shared).dial_address(shared, stream, to, Purpose::Exchanges);
+        Box::pin(handshake).await?.into_channel()
     }
 
     /// Sends a request and returns the answer.
@@ -133,7 +155,7 @@ impl Dialer {
         // The first response of the peer: its greeting, or the beginning of its answer.
         let sign = async {
             if sealed {
-                return greet(shared, stream, to).await;
+                return self.encrypt(shared, stream, to).await;
             }
             let mut channel = Channel::new(stream, to, None);
             send_request(&mut channel, request).await?;
@@ -173,7 +195,7 @@ impl Dialer {
         let round_trip = began.elapsed();
         let answer = async {
             let mut channel = match is_sealed(shared) {
-                true => greet(shared, stream, to).await?,
+                true => self.encrypt(shared, stream, to).await?,
                 false => Channel::new(stream, to, None),
             };
             channel.write(request).await?;
@@ -205,7 +227,7 @@ impl Dialer {
     ) -> Result<Channel, StreamFailure> {
         let handshake = |stream| async move {
             if is_sealed(shared) {
-                return greet(shared, stream, to).await;
+                return self.encrypt(shared, stream, to).await;
             }
             Ok(Channel::new(stream, to, None))
         };

@@ -69,6 +69,7 @@ pub(super) struct Driver {
     /// The time at which the alarm goes off.
     alarm_time: Time,
     out: Vec<Transmit>,
+    tunneled: Vec<(SocketAddr, Vec<u8>)>,
     /// Buffers of sent datagrams, which the engine reuses.
     free_buffers: Vec<Vec<u8>>,
     failing: LogLimiter,
@@ -121,6 +122,7 @@ impl Driver {
             alarm,
             alarm_time: Time::NEVER,
             out: Vec::new(),
+            tunneled: Vec::new(),
             free_buffers: Vec::new(),
             failing: LogLimiter::default(),
             follower,
@@ -265,13 +267,14 @@ impl Driver {
         if bytes.len() > limits::DATAGRAM_BYTES {
             return;
         }
-        let Self { shared, out, will_out, watch_out, free_buffers, .. } = self;
+        let Self { shared, out, will_out, watch_out, tunneled, free_buffers, .. } = self;
         shared.feed(|engine, now| {
             free_buffers.drain(..).for_each(|bytes| engine.recycle(bytes));
             engine.handle_datagram(now, from, bytes);
             will_out.extend(std::iter::from_fn(|| engine.poll_will(now)));
             watch_out.extend(std::iter::from_fn(|| engine.poll_watch()));
             out.extend(std::iter::from_fn(|| engine.poll_transmit()));
+            tunneled.extend(std::iter::from_fn(|| engine.poll_tunneled()));
         });
     }
 
@@ -287,13 +290,14 @@ impl Driver {
 
     /// Passes an input without a datagram to the engine, and sends the resulting packets.
     fn turn(&mut self, input: impl FnOnce(&mut Engine, Time)) {
-        let Self { shared, out, will_out, watch_out, free_buffers, .. } = self;
+        let Self { shared, out, will_out, watch_out, tunneled, free_buffers, .. } = self;
         shared.feed(|engine, now| {
             free_buffers.drain(..).for_each(|bytes| engine.recycle(bytes));
             input(engine, now);
             will_out.extend(std::iter::from_fn(|| engine.poll_will(now)));
             watch_out.extend(std::iter::from_fn(|| engine.poll_watch()));
             out.extend(std::iter::from_fn(|| engine.poll_transmit()));
+            tunneled.extend(std::iter::from_fn(|| engine.poll_tunneled()));
         });
         self.send();
     }
@@ -308,6 +312,7 @@ impl Driver {
         }
         if will.forbids_packets() {
             self.out.clear();
+            self.tunneled.clear();
         }
     }
 
@@ -315,6 +320,9 @@ impl Driver {
         self.update_will();
         for action in self.watch_out.drain(..) {
             self.watches.act(&self.shared, &self.dialer, action);
+        }
+        for (to, packet) in self.tunneled.drain(..) {
+            self.pairs.tunnels.send(to, &packet);
         }
         let mut out = std::mem::take(&mut self.out);
         for transmit in out.drain(..) {

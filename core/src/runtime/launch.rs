@@ -95,6 +95,7 @@ impl Launch {
             0 => DEFAULT_PORT,
             port => port,
         };
+        settings.multicast_enabled = settings.multicast_enabled && settings.udp;
         let join = || Arc::new(Multicast::join(&settings, me.address.ip()));
         let multicast = settings.multicast_enabled.then(join);
         let seeds = seeds::seeds_of(&settings, &me.name);
@@ -126,6 +127,7 @@ impl Launch {
             engine.use_arbiter(Time::ZERO);
         }
         engine.offer_shared_connections();
+        engine.enable_tunnels();
         engine.set_about(&describe(&settings, started));
         if engine.is_sealed() && aes::available().is_some() {
             engine.offer_aes();

@@ -151,7 +151,7 @@ async fn serve(
             while read.len() < MAGIC.len() && stream.read_buf(&mut read).await? > 0 {}
             if read.starts_with(&MAGIC) {
                 if let Some(offer) = limits.pairs.authenticate(stream, from, read).await? {
-                    limits.pairs.accept(offer, slot);
+                    limits.pairs.accept(offer, slot)?; // exchanges begin in this way only with keys
                 }
                 return Ok(None);
             }
@@ -164,7 +164,10 @@ async fn serve(
             limits.watches.accept(shared, &request, channel);
             return Ok(None);
         }
-        if let Some((token, answer)) = accept_group(shared, &request) {
+        // `per_group` cannot continue with TLS.
+        if !channel.has_tls()
+            && let Some((token, answer)) = accept_group(shared, &request)
+        {
             channel.write(&answer).await?;
             channel.choose_cipher(shared, &request);
             return Ok(Some((channel, slot, Some(token))));
@@ -279,10 +282,12 @@ async fn accept_sealed(
     };
     let request = first_of(request, watch).await;
     if let Some(offer) = offer {
-        match limits.slots.take(from.ip()) {
-            Some(slot) => limits.pairs.accept(offer, slot),
-            None => shared.counters.streams_refused.one(),
-        }
+        let Some(slot) = limits.slots.take(from.ip()) else {
+            shared.counters.streams_refused.one();
+            return Ok(None);
+        };
+        let Some((mut channel, slot)) = limits.pairs.accept(offer, slot)? else { return Ok(None) };
+        return Ok(channel.read(shared).await?.map(|request| (channel, request, slot)));
     }
     let Some(channel) = greeted else { return request.map(|_| None) };
     let accepted = request.and_then(|request| {

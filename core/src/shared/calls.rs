@@ -293,8 +293,9 @@ fn not_acknowledged(to: &str) -> Error {
 }
 
 fn not_in_group(to: &str) -> Error {
-    let text =
-        format!("{to} has died or left the group; it may have received the message nevertheless");
+    let text = format!(
+        "{to} has died or left the group, or is unreachable; it may have received the message nevertheless"
+    );
     Error::new(ErrorCode::Timeout, text)
 }
 

@@ -33,7 +33,7 @@ fn a_process_that_ended_behind_a_proxy_is_dead_within_three_seconds() {
             for stream in proxy.incoming() {
                 let mut bytes = [0; CHECK.len()];
                 stream.unwrap().read_exact(&mut bytes).unwrap();
-                assert_eq!(bytes, CHECK);
+                assert!(bytes == CHECK || bytes.starts_with(b"SFC2"), "a probe or a tunnel");
             }
         });
         let took =

@@ -49,4 +49,5 @@ mod state;
 mod tasks;
 #[cfg(feature = "tracing")]
 mod tracing;
+mod tunnels;
 mod validity;

@@ -267,6 +267,8 @@ config_table! {
         "Longest broadcast payload that this node sends, in bytes. With keys and the default `max_datagram_bytes`, at most 972.";
     max_datagram_bytes: u32 = "1200", "SEAFOAM_MAX_DATAGRAM_BYTES", Accepts::Range(508, limits::DATAGRAM_BYTES as u64), start, stands,
         "Largest UDP payload that this node sends, in bytes.";
+    #[later] udp: bool = "true", "SEAFOAM_UDP", Accepts::Bool, start, stands,
+        "Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys only TLS, and no multicast. All members then need version 0.3.0.";
     multicast_enabled: bool = "true", "SEAFOAM_MULTICAST_ENABLED", Accepts::Bool, start, stands,
         "Announce this node by multicast at start, and listen for announcements of others.";
     multicast_announce_interval_seconds: u32 = "0", "SEAFOAM_MULTICAST_ANNOUNCE_INTERVAL", Accepts::Range(0, 86_400), live, stands,

@@ -155,4 +155,6 @@ stats! {
     arbiter_requests: counter, "Requests of this node to the arbiter.";
     arbiter_failures: counter, "Requests to the arbiter that failed or timed out.";
     arbiter_failing: gauge, "1 while the requests of this node to the arbiter fail, otherwise 0.";
+    links_broken: gauge, "Healthy members that this node cannot reach, at all or by TCP.";
+    links_without_udp: gauge, "Healthy members that this node reaches by TCP, but not by UDP.";
 }

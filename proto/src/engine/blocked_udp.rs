@@ -1,4 +1,5 @@
-//! Detects members that answer over TCP but not over UDP, as behind a firewall that blocks UDP.
+//! Detects members that answer over TCP but not over UDP, and not through a tunnel either, which nodes
+//! before version 0.3.0 lack.
 //!
 //! Such a member is reported dead and returns with each table exchange, again and again. Its status
 //! does not show the reason, so this node logs one warning with the addresses. A missing key has the
@@ -37,7 +38,11 @@ impl Blocked {
 impl Engine {
     /// Records that a member sent its table over TCP.
     pub(super) fn note_stream_of(&mut self, now: Time, id: MemberId) {
-        let fails = self.ctx.members.get(id).is_some_and(|member| member.timeouts > 0);
+        let Some(member) = self.ctx.members.get(id) else { return };
+        let fails = member.timeouts > 0;
+        if fails {
+            self.doubt_udp(now, member.address());
+        }
         let blocked = &mut self.probing.blocked.0;
         if let Some(silence) = blocked.get_mut(&id) {
             silence.heard = now;
@@ -63,6 +68,12 @@ impl Engine {
             let text = format!(
                 "{keys}. {name} is therefore reported as dead again and again. Install both keys on \
                  both nodes, and rotate again"
+            );
+            return self.ctx.log(LogLevel::Warn, text);
+        }
+        if self.tunnels.is_udp_off {
+            let text = format!(
+                "{name} at {theirs} responds to no probe over TCP. With udp = false, all members need version 0.3.0"
             );
             return self.ctx.log(LogLevel::Warn, text);
         }

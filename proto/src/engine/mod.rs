@@ -71,6 +71,7 @@ use crate::membership::links::LinkMonitor;
 use crate::membership::members::tags::Tags;
 use crate::membership::members::{Member, MemberId, SELF};
 use crate::membership::rtt::PingHistory;
+use crate::membership::tunnels::Tunnels;
 use crate::messaging::broadcast::Broadcasts;
 use crate::messaging::groups::Groups;
 use crate::messaging::unicast::Unicast;
@@ -122,6 +123,7 @@ pub struct Engine {
     watch_connections: WatchConnections,
     exit_marks: exit_marks::ExitMarks,
     links: LinkMonitor,
+    tunnels: Tunnels,
     gossip: Gossip,
     join_wave: JoinWave,
     broadcasts: Broadcasts,
@@ -213,6 +215,7 @@ impl Engine {
             watch_connections: WatchConnections::default(),
             exit_marks: exit_marks::ExitMarks::default(),
             links: LinkMonitor::default(),
+            tunnels: Tunnels::default(),
             gossip: Gossip::default(),
             join_wave: JoinWave::default(),
             broadcasts: Broadcasts::default(),
@@ -293,6 +296,7 @@ impl Engine {
             match timer {
                 Timer::ProbeInterval => {
                     self.probe_tick(now);
+                    self.tunnels.tick(&self.ctx, now);
                     self.watch_work(now);
                     self.with_claims(now, |claims, ctx| claims.tick(ctx, now));
                 }
@@ -320,7 +324,7 @@ impl Engine {
                 Timer::GroupEntries => self.publish_groups(now),
                 Timer::MissingBroadcasts => self.broadcasts.missing_timer(&mut self.ctx, now),
                 Timer::Roles => self.ctx.request_roles(now),
-                Timer::GroupConnect => self.with_groups(now, Groups::connect_timer),
+                Timer::GroupConnect => self.group_connect_timer(now),
                 Timer::GroupState(id) => self.group_state_timer(now, id),
                 Timer::GroupSubjects(id) => self.subjects_timer(now, id),
                 Timer::GroupWork(id) => self.key_work_timer(now, id, KeyWork::division_timer),
@@ -386,16 +390,17 @@ impl Engine {
         if self.name_taken && !self.established {
             // Another process has the name of this node, and no member has heard of this one yet.
             self.ctx.transmits.clear();
+            self.tunnels.clear_output();
             return None;
         }
         let Some(channel) = &mut self.channel else {
-            return self.ctx.pop_transmit();
+            return self.tunnels.pop_transmit(&mut self.ctx);
         };
         if let Some((to, bytes)) = channel.poll_out() {
             return Some(Transmit::Datagram { to, bytes });
         }
         // A packet that waits for a challenge leaves the channel later, through `poll_out`.
-        while let Some(transmit) = self.ctx.pop_transmit() {
+        while let Some(transmit) = self.tunnels.pop_transmit(&mut self.ctx) {
             let encrypted = match transmit {
                 Transmit::Datagram { to, bytes } => {
                     let encrypted = channel.seal(to, &bytes, &mut self.ctx.spare);
@@ -424,6 +429,7 @@ impl Engine {
     #[must_use]
     pub fn has_transmits(&self) -> bool {
         !self.ctx.transmits.is_empty()
+            || self.tunnels.has_output()
             || self.watch_connections.has_actions()
             || self.exit_marks.has_checks()
             || self.channel.as_ref().is_some_and(|channel| channel.has_out())

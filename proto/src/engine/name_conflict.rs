@@ -188,6 +188,7 @@ impl Engine {
 
     /// Applies the keys that `Settings` lacks. The driver calls this before any input.
     pub(crate) fn apply_later_settings(&mut self, settings: &AllSettings) {
+        self.tunnels.is_udp_off = !settings.udp;
         self.own_name.waits = settings.wait_for_name;
         self.ctx.store_policy = StorePolicy::of(settings);
         self.tasks.apply_settings(settings);

@@ -474,6 +474,11 @@ impl Engine {
         let mut probe = probe;
         if probe.repeats < 2 {
             probe.repeats += 1;
+            // These have no TCP probe, which otherwise starts the tunnel.
+            if probe.repeats == 2 && matches!(probe.kind, ProbeKind::Link | ProbeKind::User { .. })
+            {
+                self.doubt_udp(now, probe.address);
+            }
             self.send_ping(now, sequence, &probe);
             if probe.repeats == 2 && probe.kind.asks() {
                 self.ask_relays(now, sequence, &mut probe);
@@ -633,6 +638,7 @@ impl Engine {
         incarnation: u32,
     ) {
         let Some(probe) = self.probing.waiting.get(sequence).copied() else {
+            self.tunnels.on_ack(&mut self.ctx, now, sequence);
             match self.on_heartbeat(now, sequence, short_id) {
                 Some(id) => self.take_incarnation(now, id, short_id, incarnation),
                 None => self.handle_late_ack(now, from, sequence, short_id),

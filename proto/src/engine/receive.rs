@@ -36,13 +36,21 @@ impl Engine {
     /// counted.
     pub fn handle_datagram(&mut self, now: Time, from: SocketAddr, bytes: &[u8]) {
         let Some(channel) = &mut self.channel else {
+            self.tunnels.on_udp(&self.ctx, now, from);
             return self.handle_plain(now, from, bytes);
         };
         let mut plain = self.ctx.spare.take();
         if channel.open(now, from, bytes, &mut plain) {
+            self.tunnels.on_udp(&self.ctx, now, from);
             self.handle_plain(now, from, &plain);
         }
         self.ctx.spare.give(plain);
+    }
+
+    /// Handles a packet from the tunnel with the node at `from`. With keys, the driver has authenticated it.
+    pub(crate) fn handle_tunneled(&mut self, now: Time, from: SocketAddr, packet: &[u8]) {
+        self.tunnels.doubt_unless_trusted(&self.ctx, now, from); // the response probably needs the tunnel too
+        self.handle_plain(now, from, packet);
     }
 
     fn handle_plain(&mut self, now: Time, from: SocketAddr, bytes: &[u8]) {

@@ -6,6 +6,7 @@ use super::discovery::ASKED;
 use crate::api::stats::AllStats;
 use crate::coordination::arbiter::Arbiter;
 use crate::limits;
+use crate::membership::links::LinkFault;
 
 /// Limits of the remaining timers: of key surveys and links, those that exist once, and those of
 /// announcements, of which two per second are answered within the longest probe interval of a
@@ -37,8 +38,12 @@ impl Engine {
         let claims =
             arbiter.map_or(self.claims.table().len(), |arbiter| arbiter.claims.stored_claims());
         let (arbiter_requests, arbiter_failures) = arbiter.map_or((0, 0), |it| it.counts);
+        let faults = self.link_faults();
+        let without_udp = faults.iter().filter(|(_, fault)| *fault == LinkFault::NoUdp).count();
         AllStats {
             base: self.stats(),
+            links_broken: (faults.len() - without_udp) as u64,
+            links_without_udp: without_udp as u64,
             claims: claims as u64,
             claims_limit: limits::CLAIMS as u64,
             arbiter_requests,
@@ -69,6 +74,7 @@ impl Engine {
             ("late probes", self.probing.late.len(), probes),
             ("knocks", self.tcp_probes.under_way.len(), limits::TCP_PROBES),
             ("links", self.links.len(), limits::LINKS),
+            ("tunnels", self.tunnels.len(), members),
             ("exchanges", self.syncs.under_way.len(), limits::CONNECTING),
             ("broadcasts", self.broadcasts.waiting(), 2 * limits::BROADCAST_QUEUE),
             ("postponed leaves", self.pending_leaves.len(), members),

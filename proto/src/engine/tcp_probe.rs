@@ -55,11 +55,14 @@ impl Engine {
     /// paused.
     pub fn tcp_probe_accepted(&mut self, now: Time, token: u64) -> bool {
         self.tcp_probes.answered = now;
-        let sequence = self.tcp_probes.under_way.get(&token).copied();
-        let probe = sequence.and_then(|sequence| self.probing.waiting.get_mut(sequence));
-        let Some(probe) = probe else { return false };
+        let Some(sequence) = self.tcp_probes.under_way.get(&token).copied() else { return false };
+        let Some(probe) = self.probing.waiting.get_mut(sequence) else { return false };
         self.ctx.stats.knocks_accepted += 1;
         (probe.evidence, probe.hint) = (Evidence::Hung, Hint::Hung);
+        let probe = *probe;
+        if self.doubt_udp(now, probe.address) {
+            self.send_ping(now, sequence, &probe);
+        }
         true
     }
 

@@ -1,4 +1,4 @@
-//! Detects links that work in one direction only.
+//! Detects links that work in one direction only, or in none.
 //!
 //! If a member answers probes only through relays, its direct link is broken in at least one
 //! direction. The monitor then probes the member in rounds. The relays of these probes carry a
@@ -11,7 +11,7 @@
 //! | works | broken | `inbound` |
 //! | broken | works | `outbound` |
 //! | works | works | none: packet loss |
-//! | broken | broken | none: a cut in both directions |
+//! | broken | broken | none: [`LinkFault::Cut`] |
 //!
 //! If the member dies or leaves, only its status is reported.
 
@@ -40,6 +40,17 @@ const INTERVAL: Duration = Duration::from_millis(500);
 const STEADY_INTERVAL: Duration = Duration::from_secs(2);
 /// Value of `millis` in a reply if no datagram ever arrived directly.
 const NEVER_MILLIS: u32 = u32::MAX;
+
+/// What is wrong with the link to a healthy member, other than working one way.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum LinkFault {
+    /// Datagrams need the tunnel.
+    NoUdp,
+    /// Messages of groups wait for a connection.
+    NoTcp,
+    /// The member responds only through relays, and neither direction works.
+    Cut,
+}
 
 /// A record about a link, on a packet that a relay passes on. `peer` is the short id of the node
 /// that sent the query.
@@ -80,6 +91,8 @@ struct Link {
     reached: Time,
     /// The one-way direction that was reported to the program.
     reported: Option<LinkDirection>,
+    /// Whether neither direction works.
+    is_cut: bool,
 }
 
 impl Link {
@@ -92,7 +105,12 @@ impl Link {
             rounds: 0,
             reached: Time::ZERO,
             reported: None,
+            is_cut: false,
         }
+    }
+
+    const fn is_broken(&self) -> bool {
+        self.reported.is_some() || self.is_cut
     }
 }
 
@@ -113,6 +131,11 @@ impl LinkMonitor {
     /// Number of links that are reported as one-way.
     pub(crate) fn one_way(&self) -> u64 {
         self.links.values().filter(|link| link.reported.is_some()).count() as u64
+    }
+
+    /// Returns the members whose links work in neither direction.
+    pub(crate) fn cut(&self) -> impl Iterator<Item = MemberId> {
+        self.links.iter().filter(|(_, link)| link.is_cut).map(|(id, _)| *id)
     }
 
     /// Starts a packet: drops the record of the packet before.
@@ -204,11 +227,11 @@ impl LinkMonitor {
             link.series_start = now;
         }
         link.rounds += 1;
-        if link.reported.is_none() && link.rounds > MAX_ROUNDS {
+        if !link.is_broken() && link.rounds > MAX_ROUNDS {
             self.unwatch(ctx, id);
             return false;
         }
-        let is_steady = link.reported.is_some() && link.good == 0;
+        let is_steady = link.is_broken() && link.good == 0;
         let interval = if is_steady { STEADY_INTERVAL } else { INTERVAL };
         ctx.timers.arm(now + interval, Timer::Link(id));
         true
@@ -218,19 +241,24 @@ impl LinkMonitor {
     pub(crate) fn on_direct_answer(&mut self, ctx: &mut Context, now: Time, id: MemberId) {
         let Some(link) = self.links.get_mut(&id) else { return };
         (link.failed, link.good) = (0, link.good + 1);
-        if link.reported.is_none() {
+        if !link.is_broken() {
             self.unwatch(ctx, id);
         } else if link.good >= GOOD_ROUNDS {
+            if link.reported.is_some() {
+                report(ctx, id, LinkDirection::Both);
+            } else if let Some(node) = ctx.node(id) {
+                ctx.log(LogLevel::Info, format!("the link to {} works again", node.name));
+            }
             self.unwatch(ctx, id);
-            report(ctx, id, LinkDirection::Both);
         } else if link.good == 1 {
             ctx.timers.arm(now + INTERVAL, Timer::Link(id));
         }
     }
 
-    /// Handles an answer to a round that only a relay received.
-    pub(crate) fn on_relayed_answer(&mut self, ctx: &mut Context, now: Time, id: MemberId) {
-        let Some(link) = self.links.get_mut(&id) else { return };
+    /// Handles an answer to a round that only a relay received. Returns true at the end of each series that
+    /// finds the link broken.
+    pub(crate) fn on_relayed_answer(&mut self, ctx: &mut Context, now: Time, id: MemberId) -> bool {
+        let Some(link) = self.links.get_mut(&id) else { return false };
         if let Some(LinkRecord::Reply { peer, millis }) = self.received
             && peer == ctx.short_id()
             && millis != NEVER_MILLIS
@@ -240,24 +268,39 @@ impl LinkMonitor {
         link.good = 0;
         link.failed += 1;
         if link.failed < FAILED_ROUNDS {
-            return;
+            return false;
         }
         link.failed = 0;
         let heard = ctx.members.get(id).map_or(Time::ZERO, |member| member.direct);
         let direction = match (heard > link.series_start, link.reached > link.series_start) {
             (true, false) => LinkDirection::Inbound,
             (false, true) => LinkDirection::Outbound,
-            // Packet loss, or a cut in both directions.
-            (true, true) | (false, false) => {
-                if link.reported.is_none() {
+            (false, false) => {
+                if !std::mem::replace(&mut link.is_cut, true)
+                    && let Some(node) = ctx.node(id)
+                {
+                    let text = format!(
+                        "the link to {} at {} is broken in both directions: it responds only through other \
+                         members. Check firewalls and routes",
+                        node.name, node.address
+                    );
+                    ctx.log(LogLevel::Warn, text);
+                }
+                return true;
+            }
+            // Packet loss.
+            (true, true) => {
+                if !link.is_broken() {
                     self.unwatch(ctx, id);
                 }
-                return;
+                return false;
             }
         };
+        link.is_cut = false;
         if link.reported.replace(direction) != Some(direction) {
             report(ctx, id, direction);
         }
+        true
     }
 }
 
@@ -332,10 +375,10 @@ mod tests {
     }
 
     #[test]
-    fn packet_loss_and_a_cut_in_both_directions_are_not_reported() {
+    fn packet_loss_and_a_cut_in_both_directions_cause_no_event() {
         for works in [true, false] {
             let (monitor, reported) = fail_rounds(works, works);
-            assert_eq!((monitor.len(), reported), (0, vec![]));
+            assert_eq!((monitor.cut().count(), reported), (usize::from(!works), vec![]));
         }
     }
 

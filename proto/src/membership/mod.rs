@@ -7,4 +7,5 @@ pub(crate) mod members;
 pub(crate) mod roles;
 pub(crate) mod rtt;
 pub(crate) mod seed_evidence;
+pub(crate) mod tunnels;
 pub(crate) mod turns;

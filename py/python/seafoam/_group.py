@@ -312,9 +312,10 @@ class Group(GroupCalls):
         skipped. With `subject`, only its subscribers get it.
 
         The call applies backpressure: it completes when each member has queued the message for its
-        application, or is gone. It waits only 0.1 s for a member whose application does not read.
-        The receipt then names that member as missing, and the message stays queued for it. With
-        `timeout`, the call waits that long for every member.
+        application, or is gone. It waits only 0.1 s for a member whose application does not read,
+        and 4 s for one that this node cannot reach. The receipt then names that member as missing,
+        and the message stays queued for it. With `timeout`, the call waits that long for every
+        member.
 
         Note: `timeout` is in seconds. An abandoned call does not stop the message.
 
@@ -337,9 +338,10 @@ class Group(GroupCalls):
         Note: `timeout` is in seconds.
 
         Raises `unknown_node` if the node is not a member of the group; `timeout` if the member has
-        died or left; `timeout` if its queue stays full for `timeout`, although it can still get the
-        message; `not_available` if the member only sends; `payload_too_large`; `busy` if the send
-        queue for the member is full (64 MiB).
+        died or left; `timeout` if this node cannot reach the member for 4 s, although it can still
+        get the message; `timeout` if its queue stays full for `timeout`, although it can still get
+        the message; `not_available` if the member only sends; `payload_too_large`; `busy` if the
+        send queue for the member is full (64 MiB).
         """
         timeout = to_seconds("timeout", timeout)
         await result(self._native.send(node, bytes, timeout))
@@ -352,8 +354,8 @@ class Group(GroupCalls):
         The argument `node` is a name, an address or a Node. `timeout` is in seconds; None waits
         without a limit.
 
-        Raises `timeout` if the member has died, has left or did not respond in time;
-        `not_available` if its application rejected the request; those of `send`.
+        Raises `timeout` if the member has died, has left, is unreachable or did not respond in
+        time; `not_available` if its application rejected the request; those of `send`.
         """
         timeout = to_seconds("timeout", timeout)
         answer: builtins.bytes = await result(self._native.request(node, bytes, timeout))
@@ -586,9 +588,10 @@ class BlockingGroup(GroupCalls):
         skipped. With `subject`, only its subscribers get it.
 
         The call applies backpressure: it completes when each member has queued the message for its
-        application, or is gone. It waits only 0.1 s for a member whose application does not read.
-        The receipt then names that member as missing, and the message stays queued for it. With
-        `timeout`, the call waits that long for every member.
+        application, or is gone. It waits only 0.1 s for a member whose application does not read,
+        and 4 s for one that this node cannot reach. The receipt then names that member as missing,
+        and the message stays queued for it. With `timeout`, the call waits that long for every
+        member.
 
         Note: `timeout` is in seconds. An abandoned call does not stop the message.
 
@@ -611,9 +614,10 @@ class BlockingGroup(GroupCalls):
         Note: `timeout` is in seconds.
 
         Raises `unknown_node` if the node is not a member of the group; `timeout` if the member has
-        died or left; `timeout` if its queue stays full for `timeout`, although it can still get the
-        message; `not_available` if the member only sends; `payload_too_large`; `busy` if the send
-        queue for the member is full (64 MiB).
+        died or left; `timeout` if this node cannot reach the member for 4 s, although it can still
+        get the message; `timeout` if its queue stays full for `timeout`, although it can still get
+        the message; `not_available` if the member only sends; `payload_too_large`; `busy` if the
+        send queue for the member is full (64 MiB).
         """
         timeout = to_seconds("timeout", timeout)
         self._native.send(node, bytes, timeout).wait()
@@ -624,8 +628,8 @@ class BlockingGroup(GroupCalls):
         The argument `node` is a name, an address or a Node. `timeout` is in seconds; None waits
         without a limit.
 
-        Raises `timeout` if the member has died, has left or did not respond in time;
-        `not_available` if its application rejected the request; those of `send`.
+        Raises `timeout` if the member has died, has left, is unreachable or did not respond in
+        time; `not_available` if its application rejected the request; those of `send`.
         """
         timeout = to_seconds("timeout", timeout)
         answer: builtins.bytes = self._native.request(node, bytes, timeout).wait()

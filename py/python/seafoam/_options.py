@@ -72,6 +72,12 @@ class Options(TypedDict, total=False):
 
     Environment: SEAFOAM_MAX_DATAGRAM_BYTES. Default: 1200.
     """
+    udp: bool | str | None
+    """Use UDP where it passes, and TCP elsewhere. With `false`, this node uses only TCP, with keys
+    only TLS, and no multicast. All members then need version 0.3.0.
+
+    Environment: SEAFOAM_UDP. Default: true.
+    """
     multicast_enabled: bool | str | None
     """Announce this node by multicast at start, and listen for announcements of others.
 

@@ -87,7 +87,7 @@ impl Tickets {
         let Some(asked) = self.asked.get_mut(&ticket) else { return };
         asked.outcome = Some(match missing.first().filter(|_| asked.needs_receiver) {
             Some(gone) => Err(timeout(&format!(
-                "{} has died or left the group; it may have received the message nevertheless",
+                "{} has died or left the group, or is unreachable; it may have received the message nevertheless",
                 gone.name
             ))),
             None => Ok(()),

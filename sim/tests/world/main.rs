@@ -38,6 +38,7 @@ mod mixed_settings;
 mod moving;
 mod operator;
 mod ordering;
+mod reachability;
 mod relist;
 mod scenarios;
 mod sealed;

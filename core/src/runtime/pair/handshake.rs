@@ -19,6 +19,7 @@ use super::credential::Credential;
 use super::segment::Hello;
 use super::socket::Socket;
 use super::tls::Tls;
+use crate::runtime::channel::Channel;
 use crate::shared::Shared;
 use crate::sync::Mutex;
 use seafoam_proto::secure::{Key, KeyId, StreamError};
@@ -37,6 +38,24 @@ pub(super) fn replaces(offered: u64, current: Option<u64>) -> bool {
     current.is_some_and(|current| offered > current)
 }
 
+/// The receiver in the hello of a connection to any process at an address. Version 0.2.0 closes it.
+const ANY_INSTANCE: u64 = 0;
+
+/// What a connection to [`ANY_INSTANCE`] carries. The number is the serial of its only hello.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    Tunnel = 1,
+    /// Requests and responses, as on a stream without TLS.
+    Exchanges = 2,
+}
+
+impl Purpose {
+    pub(super) fn of(hello: Hello) -> Option<Self> {
+        let mut all = [Self::Tunnel, Self::Exchanges].into_iter();
+        all.find(|purpose| hello.to == ANY_INSTANCE && hello.serial == *purpose as u64)
+    }
+}
+
 /// A connection during or after its handshake.
 pub(crate) struct Opened {
     pub(super) socket: Socket,
@@ -50,6 +69,13 @@ impl Opened {
         let mut arrived = Vec::new();
         socket.receive(read, &mut |bytes| io::Write::write_all(&mut arrived, bytes))?;
         Ok(Self { socket, arrived, has_sent_hello: false })
+    }
+
+    /// Continues a connection for [`Purpose::Exchanges`].
+    pub(crate) fn into_channel(self) -> io::Result<Channel> {
+        let peer = self.socket.peer;
+        let (stream, tls) = self.socket.detach()?;
+        Ok(Channel::begun(stream, peer, self.arrived).with_tls(tls))
     }
 
     /// Writes what is due, and reads once.
@@ -84,7 +110,7 @@ pub(crate) struct Offer {
 }
 
 /// This node's side of all handshakes.
-pub(super) struct Handshaker {
+pub(crate) struct Handshaker {
     own: LocalEnd,
     serial: AtomicU64,
     /// At most one for each installed key.
@@ -92,7 +118,7 @@ pub(super) struct Handshaker {
 }
 
 impl Handshaker {
-    pub(super) fn new(shared: &Shared) -> Self {
+    pub(crate) fn new(shared: &Shared) -> Self {
         let own = shared.engine.lock().local_end();
         Self { own, serial: AtomicU64::new(Hello::CROSSED + 1), credentials: Mutex::default() }
     }
@@ -128,13 +154,12 @@ impl Handshaker {
         Ok(derived)
     }
 
-    /// Makes the handshake on a connection to the process with the instance id `peer`.
-    pub(super) async fn dial(
+    /// Sends the preface, and makes the handshake of TLS if there are keys.
+    async fn secure(
         &self,
         shared: &Shared,
         stream: TcpStream,
         to: SocketAddr,
-        peer: u64,
     ) -> io::Result<Opened> {
         let key = shared.engine.lock().ring().first().cloned();
         let id = key.as_ref().map(Key::id).unwrap_or_default();
@@ -148,6 +173,34 @@ impl Handshaker {
         while opened.socket.tls.as_ref().is_some_and(Tls::is_handshaking) {
             opened.exchange().await?;
         }
+        Ok(opened)
+    }
+
+    /// Makes the handshake on a connection to any process at the address `to`.
+    pub(crate) async fn dial_address(
+        &self,
+        shared: &Shared,
+        stream: TcpStream,
+        to: SocketAddr,
+        purpose: Purpose,
+    ) -> io::Result<Opened> {
+        let opened = self.secure(shared, stream, to).await;
+        let mut opened = opened.inspect_err(|error| count_forgery(shared, to, error))?;
+        let hello = Hello { from: self.own.instance, to: ANY_INSTANCE, serial: purpose as u64 };
+        poll_fn(|context| Poll::Ready(opened.send_hello(context, hello))).await?;
+        poll_fn(|context| opened.socket.poll_flush(context)).await;
+        Ok(opened)
+    }
+
+    /// Makes the handshake on a connection to the process with the instance id `peer`.
+    pub(super) async fn dial(
+        &self,
+        shared: &Shared,
+        stream: TcpStream,
+        to: SocketAddr,
+        peer: u64,
+    ) -> io::Result<Opened> {
+        let mut opened = self.secure(shared, stream, to).await?;
         if self.is_chooser(peer) {
             return Ok(opened);
         }
@@ -178,6 +231,10 @@ impl Handshaker {
         let tls = key.map(|key| Tls::server(self.credential(shared, key)?)).transpose()?;
         let mut opened = Opened::new(Socket::new(stream, from, tls, Vec::new()), rest)?;
         let hello = opened.read_hello().await?;
+        if Purpose::of(hello).is_some() {
+            opened.arrived.drain(..hello.encode().len());
+            return Ok(Offer { opened, hello });
+        }
         // The peer may want a process that had this address before.
         if hello.to != self.own.instance || hello.from == self.own.instance {
             return Err(io::ErrorKind::NotFound.into());
@@ -204,7 +261,7 @@ impl Handshaker {
 }
 
 /// Counts and logs a connection whose bytes TLS has rejected.
-pub(super) fn count_forgery(shared: &Shared, from: SocketAddr, error: &io::Error) {
+pub(crate) fn count_forgery(shared: &Shared, from: SocketAddr, error: &io::Error) {
     if error.kind() == io::ErrorKind::PermissionDenied {
         shared.feed(|engine, now| engine.refuse_stream(now, from, StreamError::Forged));
     }

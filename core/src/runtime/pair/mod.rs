@@ -6,7 +6,7 @@
 mod batch;
 mod connection;
 mod credential;
-mod handshake;
+pub(super) mod handshake;
 mod inflow;
 mod mux;
 mod pacing;
@@ -15,7 +15,8 @@ mod socket;
 mod streams;
 #[cfg(test)]
 mod tests;
-mod tls;
+pub(super) mod tls;
+mod tunnel;
 
 use std::future::poll_fn;
 use std::io;
@@ -30,6 +31,7 @@ use std::time::Instant;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
+use super::channel::Channel;
 use super::dial::Dialer;
 use super::per_group;
 use super::slots::Slot;
@@ -41,11 +43,12 @@ use crate::system::executor::is_engine_thread;
 use crate::wakeups;
 use connection::Connection;
 pub(super) use handshake::MAGIC;
-use handshake::{Handshaker, Offer, Opened, count_forgery, replaces};
+use handshake::{Handshaker, Offer, Opened, Purpose, count_forgery, replaces};
 use pacing::{Pacing, UNPACED_MEMBERS};
 use seafoam_proto::unstable::{EngineExt, Route};
 use seafoam_proto::{SortedMap, StreamFailure};
 use segment::Hello;
+use tunnel::Tunnels;
 
 /// Number of transferred bytes after which a task lets other sockets and timers run. Tokio would allow 128
 /// system calls.
@@ -68,7 +71,8 @@ struct Entry {
 pub(super) struct Pairs {
     shared: Arc<Shared>,
     dialer: Arc<Dialer>,
-    handshaker: Handshaker,
+    handshaker: Arc<Handshaker>,
+    pub(super) tunnels: Arc<Tunnels>,
     pacing: Pacing,
     /// The running tasks, by the instance ids of their peers.
     tasks: Mutex<SortedMap<u64, Entry>>,
@@ -78,7 +82,8 @@ impl Pairs {
     pub(super) fn new(shared: &Arc<Shared>, dialer: &Arc<Dialer>) -> Arc<Self> {
         let (shared, dialer) = (Arc::clone(shared), Arc::clone(dialer));
         Arc::new(Self {
-            handshaker: Handshaker::new(&shared),
+            handshaker: Arc::clone(dialer.handshaker(&shared)),
+            tunnels: Tunnels::new(&shared, &dialer),
             pacing: Pacing::new(),
             shared,
             dialer,
@@ -116,8 +121,18 @@ impl Pairs {
         }
     }
 
-    pub(super) fn accept(self: &Arc<Self>, offer: Offer, slot: Slot) {
-        self.post(offer.hello.from, Arrival::Offer(Box::new(offer), slot));
+    /// Takes over an authenticated connection. Returns it if it carries exchanges, which the caller serves.
+    pub(super) fn accept(
+        self: &Arc<Self>,
+        offer: Offer,
+        slot: Slot,
+    ) -> io::Result<Option<(Channel, Slot)>> {
+        match Purpose::of(offer.hello) {
+            Some(Purpose::Exchanges) => return Ok(Some((offer.opened.into_channel()?, slot))),
+            Some(Purpose::Tunnel) => self.tunnels.accept(offer.opened),
+            None => self.post(offer.hello.from, Arrival::Offer(Box::new(offer), slot)),
+        }
+        Ok(None)
     }
 
     /// Ends the idle connections whose key was removed. The others notice it with their next frame.

@@ -43,6 +43,8 @@ struct Output {
     stream: TcpStream,
     /// Bytes for which the kernel had no capacity.
     unsent: Vec<u8>,
+    /// Whether the connection continues with another descriptor.
+    is_detached: bool,
 }
 
 impl Output {
@@ -71,7 +73,9 @@ impl Output {
 
 impl Drop for Output {
     fn drop(&mut self) {
-        self.shut(); // a forked child can have a copy of the descriptor
+        if !self.is_detached {
+            self.shut(); // a forked child can have a copy of the descriptor
+        }
     }
 }
 
@@ -92,7 +96,15 @@ impl Socket {
         let _ = stream.set_nodelay(true); // otherwise small messages are late
         let keepalive = TcpKeepalive::new().with_time(KEEPALIVE);
         let _ = SockRef::from(&stream).set_tcp_keepalive(&keepalive); // it also works without
-        Self { output: Output { stream, unsent: preface }, peer, tls }
+        Self { output: Output { stream, unsent: preface, is_detached: false }, peer, tls }
+    }
+
+    /// Takes a flushed connection apart without ending it.
+    pub(super) fn detach(mut self) -> io::Result<(TcpStream, Option<Tls>)> {
+        let copy = SockRef::from(&self.output.stream).try_clone()?;
+        copy.set_nonblocking(true)?;
+        self.output.is_detached = true;
+        Ok((TcpStream::from_std(copy.into())?, self.tls))
     }
 
     /// Waits for the first bytes of the peer, and fails with `ResourceBusy` if they are a rejection.

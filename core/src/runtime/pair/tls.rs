@@ -9,6 +9,7 @@ use rustls::client::UnbufferedClientConnection;
 use rustls::server::UnbufferedServerConnection;
 use rustls::unbuffered::{ConnectionState, EncodeError, UnbufferedStatus};
 use rustls::{CipherSuite, CommonState};
+use seafoam_proto::secure::Key;
 
 use super::credential::Credential;
 use super::segment::violation;
@@ -28,7 +29,7 @@ enum End {
     Server(Box<UnbufferedServerConnection>),
 }
 
-pub(super) struct Tls {
+pub(crate) struct Tls {
     end: End,
     pub(super) credential: Arc<Credential>,
     /// Received bytes that rustls needs again.
@@ -93,6 +94,25 @@ impl Tls {
         }
         self.incomplete = input.to_vec();
         Ok(())
+    }
+
+    pub(crate) fn key(&self) -> &Key {
+        &self.credential.key
+    }
+
+    /// Appends the plaintext of received bytes to `plain`, after the handshake.
+    pub(crate) fn decrypt_all(&mut self, received: &[u8], plain: &mut Vec<u8>) -> io::Result<()> {
+        let mut input = [self.incomplete(), received].concat();
+        self.decrypt(&mut input, &mut Vec::new(), &mut |bytes| io::Write::write_all(plain, bytes))
+    }
+
+    pub(crate) fn encrypt_all(&mut self, plain: &[u8]) -> io::Result<Vec<u8>> {
+        let (mut all, mut record) = (Vec::new(), vec![0; ENCRYPTED_BYTES]);
+        for part in plain.chunks(RECORD_BYTES) {
+            let length = self.encrypt(part, &mut record)?;
+            all.extend_from_slice(&record[..length]);
+        }
+        Ok(all)
     }
 
     /// Encrypts up to [`RECORD_BYTES`], and returns the length of the result.

@@ -3,14 +3,62 @@
 //!
 //! [`LinkMonitor`]: crate::membership::links::LinkMonitor
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use crate::engine::Engine;
 use crate::engine::probe::{Probe, ProbeKind};
+use crate::membership::links::LinkFault;
 use crate::membership::members::MemberId;
+use crate::messaging::groups::Groups;
 use crate::time::Time;
+use crate::wire::Status;
 
 impl Engine {
+    /// Lets datagrams travel over TCP. The driver must then call [`poll_tunneled`](Self::poll_tunneled) after
+    /// [`poll_transmit`](Self::poll_transmit).
+    pub(crate) const fn enable_tunnels(&mut self) {
+        self.tunnels.is_enabled = true;
+    }
+
+    /// Returns the next packet for the tunnel to an address. It is not encrypted yet.
+    pub(crate) fn poll_tunneled(&mut self) -> Option<(SocketAddr, Vec<u8>)> {
+        self.tunnels.poll_tunneled()
+    }
+
+    /// Tries the tunnel to a member that has not responded, unless a missing key explains that. Returns false if
+    /// nothing has changed.
+    pub(in crate::engine) fn doubt_udp(&mut self, now: Time, address: SocketAddr) -> bool {
+        let other_key = self.channel.as_ref().and_then(|channel| channel.other_key(now, address));
+        let is_member = self.ctx.members.by_address(address).is_some();
+        is_member && other_key.is_none() && self.tunnels.doubt(&self.ctx, now, address)
+    }
+
+    /// Returns the members that are ALIVE although the link to them has a fault, each with the worst one.
+    pub(crate) fn link_faults(&self) -> Vec<(Arc<str>, LinkFault)> {
+        let members = &self.ctx.members;
+        let blocked = self.tunnels.blocked().filter_map(|address| members.by_address(address));
+        let mut faults = BTreeMap::new();
+        faults.extend(blocked.map(|id| (id, LinkFault::NoUdp)));
+        faults.extend(self.groups.unreachable().map(|id| (id, LinkFault::NoTcp)));
+        faults.extend(self.links.cut().map(|id| (id, LinkFault::Cut)));
+        let named = faults.into_iter().filter_map(|(id, fault)| {
+            let member = members.get(id).filter(|member| member.status == Status::Alive)?;
+            Some((Arc::clone(&member.identity.name), fault))
+        });
+        named.collect()
+    }
+
+    /// Checks the connections of groups. The link to an unreachable member is examined without waiting for its turn,
+    /// which also informs that member.
+    pub(in crate::engine) fn group_connect_timer(&mut self, now: Time) {
+        self.with_groups(now, Groups::connect_timer);
+        for id in self.groups.unreachable() {
+            self.links.watch(&mut self.ctx, now, id);
+        }
+    }
+
     /// Whether a datagram of the member `id` came without a relay. A member may send from several
     /// addresses, but not from the address of another member.
     pub(in crate::engine) fn is_direct(&self, id: MemberId, from: SocketAddr) -> bool {
@@ -29,8 +77,10 @@ impl Engine {
             self.links.on_direct_answer(&mut self.ctx, now, id);
         } else if matches!(probe.kind, ProbeKind::Periodic | ProbeKind::CrossDatacenter) {
             self.links.watch(&mut self.ctx, now, id);
-        } else if probe.kind == ProbeKind::Link {
-            self.links.on_relayed_answer(&mut self.ctx, now, id);
+        } else if probe.kind == ProbeKind::Link
+            && self.links.on_relayed_answer(&mut self.ctx, now, id)
+        {
+            self.with_groups(now, |groups, env| groups.on_broken_link(env, id));
         }
     }
 

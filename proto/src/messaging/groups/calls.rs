@@ -148,6 +148,23 @@ impl Calls {
         }
     }
 
+    /// Ends the wait for the response of an unreachable member. Returns false for a request of the engine.
+    pub(super) fn fail_unreachable(
+        &mut self,
+        ctx: &mut Context,
+        ticket: Ticket,
+        id: MemberId,
+        node: &Arc<Node>,
+    ) -> bool {
+        let is_call = self.requests.get(ticket).is_some();
+        let text = format!(
+            "{} is healthy, but this node cannot reach it. It may still handle the request",
+            node.name
+        );
+        self.end_answer(ctx, ticket, id, node, Err(Error::new(ErrorCode::Timeout, text)));
+        is_call
+    }
+
     /// A member has answered a request, or says why it does not.
     pub(super) fn answer(
         &mut self,

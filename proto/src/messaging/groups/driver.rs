@@ -46,6 +46,7 @@ impl Groups {
                 .peers
                 .values_mut()
                 .for_each(|it| it.channel.advance(io.transport, io.ctx, io.now));
+            super::reach::check(group, io);
         });
     }
 

@@ -14,6 +14,7 @@ mod leaving;
 mod membership;
 mod peer;
 mod questions;
+mod reach;
 mod receiving;
 mod replies;
 mod routing;

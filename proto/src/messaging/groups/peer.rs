@@ -11,6 +11,7 @@ use crate::limits;
 use crate::membership::members::MemberId;
 use crate::membership::roles::Role;
 use crate::messaging::groups::group::Io;
+use crate::messaging::groups::reach::{self, Reach};
 use crate::messaging::transport::{Channel, GroupFrameKind};
 use crate::output::Notice;
 use crate::support::invariant::Invariant;
@@ -36,6 +37,7 @@ pub(super) const STUCK_AFTER: Duration = Duration::from_secs(1);
 pub(super) struct Peer {
     pub(super) channel: Channel,
     pub(super) role: Role,
+    pub(super) reach: Reach,
     /// Snapshot of the member for events. It is taken again after the member has changed.
     pub(super) node: Option<Arc<Node>>,
     pub(super) left: Option<Left>,
@@ -70,6 +72,7 @@ impl Peer {
         Self {
             channel,
             role,
+            reach: Reach::WORKS,
             node: Some(node),
             left: None,
             admitted: None,
@@ -170,9 +173,14 @@ impl Peer {
         !self.channel.is_receiving() && self.left.is_none_or(is_over)
     }
 
-    /// Whether calls do not wait for the member, because it has taken nothing for a second.
+    pub(super) fn is_unreachable(&self) -> bool {
+        self.reach.silence >= reach::PATIENCE
+            && self.reach.acknowledged == self.channel.sending.progress().1
+    }
+
+    /// Whether calls do not wait for the member, because it has taken nothing for a second or is unreachable.
     pub(super) fn is_stuck(&self, now: Time) -> bool {
         let since = self.channel.sending.full_since().into_iter().chain(self.suspected_since).min();
-        since.is_some_and(|since| since + STUCK_AFTER <= now)
+        since.is_some_and(|since| since + STUCK_AFTER <= now) || self.is_unreachable()
     }
 }

@@ -89,6 +89,9 @@ impl Group {
         if !peer.is_some_and(|peer| peer.channel.follow_numbering(io.transport, &copies)) {
             return;
         }
+        if copies.reports_blockage() {
+            return super::reach::report_delay(self, io);
+        }
         if copies.frames.iter().any(|frame| frame.kind.is_extension(&frame.payload)) {
             // The application may know the member before its tag has arrived, and send to its subjects.
             self.known_peer(member).into_iter().for_each(|it| it.channel.has_revision_2 = true);

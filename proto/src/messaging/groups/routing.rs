@@ -111,7 +111,9 @@ impl Routing {
         let subscribers = self.subjects.subscribers(subject).filter_map(|id| peers.get(&id));
         let chosen = subscribers.filter(|peer| peer.reads()).min_by_key(|peer| {
             let sending = &peer.channel.sending;
-            let is_in_trouble = peer.suspected_since.is_some() || sending.full_since().is_some();
+            let is_in_trouble = peer.suspected_since.is_some()
+                || sending.full_since().is_some()
+                || peer.is_unreachable();
             (is_in_trouble, sending.load(), peer.last_chosen, peer.channel.instance() ^ salt)
         });
         let id = chosen?.id();

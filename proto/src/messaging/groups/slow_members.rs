@@ -133,6 +133,9 @@ impl Peer {
     fn stop_waiting(&mut self, io: &mut Io<'_>, ticket: Ticket) {
         let is_publish = io.calls.wait(ticket) == Some(Wait::Readers);
         if let Some(node) = self.current_node(io.ctx) {
+            if self.is_unreachable() {
+                return io.calls.fail(io.ctx, ticket, self.id(), &node);
+            }
             io.calls.give_up(io.ctx, ticket, &node);
         }
         let is_due = self.warned_at.is_none_or(|at| at + WARNING_INTERVAL <= io.now);
@@ -161,7 +164,12 @@ impl Peer {
         }
     }
 
-    fn log(&self, ctx: &mut Context, level: LogLevel, text: impl Fn(&str, &str) -> String) {
+    pub(super) fn log(
+        &self,
+        ctx: &mut Context,
+        level: LogLevel,
+        text: impl Fn(&str, &str) -> String,
+    ) {
         if let Some(node) = self.current_node(ctx) {
             ctx.log(level, text(&node.name, self.channel.group_name()));
         }

@@ -23,6 +23,8 @@
 //! - A node that leaves the group polls members with the entry `~` by a GROUP_COPY without frames.
 //!   A member that knows of the leave and has no unacknowledged frames replies with a GROUP_COPY:
 //!   kind 7 with the number 0, then kind 7 for each answer that it lacks.
+//! - Kind 7 with the highest u64 reports that frames have waited long for a connection. Nodes before
+//!   version 0.3.0 drop it as a gap.
 //!
 //! Nodes that do not know these messages drop them, and get everything on the connection.
 
@@ -54,7 +56,23 @@ fn want(number: u64) -> GroupFrame {
     GroupFrame { kind: GroupFrameKind::Want, number, payload: Arc::default() }
 }
 
+/// The number of the frame which reports that the sender cannot connect.
+const BLOCKAGE: u64 = u64::MAX;
+
+impl Copies<'_> {
+    pub(crate) fn reports_blockage(&self) -> bool {
+        self.frames
+            .iter()
+            .any(|frame| frame.kind == GroupFrameKind::Want && frame.number == BLOCKAGE)
+    }
+}
+
 impl Channel {
+    /// Informs the member that its frames wait for a connection.
+    pub(crate) fn report_blockage(&self, ctx: &mut Context) {
+        self.send_copy(ctx, &[want(BLOCKAGE)]);
+    }
+
     /// Sends the copies that are due, and sets the timer for the next ones.
     pub(crate) fn send_copies(&mut self, ctx: &mut Context, now: Time) {
         let delayed = first_copy(ctx, now, self.peer.member);

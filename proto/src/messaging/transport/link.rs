@@ -94,6 +94,14 @@ impl Channel {
         transport.connections.close(id);
     }
 
+    /// Lets a connection that only waits for responses stall, unless a frame arrives on it.
+    pub(crate) fn doubt_connection(&self, transport: &mut Transport) {
+        let id = self.sending.link.connection().filter(|_| self.sending.is_busy());
+        if let Some(connection) = id.and_then(|id| transport.connections.get_mut(id)) {
+            connection.watch.note_written();
+        }
+    }
+
     /// Accepts a connection of the member. Returns its id and the response.
     pub(crate) fn accept(
         &mut self,

@@ -49,6 +49,7 @@ pub use frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
 pub(crate) use opening::{Opening, is_opening, offers_aes, read as read_opening};
 pub(crate) use receiving::Arrival;
 pub(crate) use sending::{cost, read_missed};
+pub(crate) use stall::CHECK_INTERVAL;
 
 /// Takes the encoded head and the payload of a frame, and returns whether it has room for another one.
 pub(crate) type FrameSink<'a> = &'a mut dyn FnMut(&[u8], &Arc<[u8]>) -> bool;

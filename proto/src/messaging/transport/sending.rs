@@ -134,6 +134,15 @@ impl Sending {
         matches!(self.link, Link::Open(_))
     }
 
+    pub(crate) const fn stalls(&self) -> u8 {
+        self.stalls
+    }
+
+    /// Stops expecting responses for the calls for which `ends` returns true.
+    pub(crate) fn forget_requests(&mut self, mut ends: impl FnMut(Ticket) -> bool) {
+        self.asked.retain(|_, question| !ends(question.ticket));
+    }
+
     /// Whether a connection is open or being opened.
     pub(crate) const fn has_connection(&self) -> bool {
         self.link.connection().is_some()

@@ -10,7 +10,7 @@ use crate::messaging::transport::sending::Sending;
 use crate::time::Time;
 
 /// Interval between two checks of the outgoing connections.
-pub(super) const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+pub(crate) const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 /// Time for which a member may send nothing on a connection although it owes an acknowledgement.
 const PATIENCE: Duration = Duration::from_secs(3);
 /// The same for a member whose application may not be reading. Such a member sends nothing either.

@@ -102,6 +102,15 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
+   * Use UDP where it passes, and TCP elsewhere. With <code>false</code>, this node uses only TCP,
+   * with keys only TLS, and no multicast. All members then need version 0.3.0. Takes true or false.
+   * Default: <code>true</code>. Variable: <code>SEAFOAM_UDP</code>.
+   */
+  public Config udp(boolean value) {
+    return set("udp", Boolean.toString(value));
+  }
+
+  /**
    * Announce this node by multicast at start, and listen for announcements of others. Takes true or
    * false. Default: <code>true</code>. Variable: <code>SEAFOAM_MULTICAST_ENABLED</code>.
    */

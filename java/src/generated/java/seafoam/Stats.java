@@ -515,6 +515,16 @@ public final class Stats {
     return values.get("arbiter_failing");
   }
 
+  /** Healthy members that this node cannot reach, at all or by TCP. A gauge. */
+  public long linksBroken() {
+    return values.get("links_broken");
+  }
+
+  /** Healthy members that this node reaches by TCP, but not by UDP. A gauge. */
+  public long linksWithoutUdp() {
+    return values.get("links_without_udp");
+  }
+
   @Override
   public String toString() {
     return "Stats" + values;

@@ -130,8 +130,9 @@ public final class Group implements AutoCloseable {
    * Sends up to 64 MiB to all other members, in order, and returns a receipt.
    *
    * <p>The call applies backpressure: it completes when each member has queued the message for its
-   * application, or is gone. It waits only 0.1 s for a member whose application does not read. The
-   * receipt then names that member as missing, and the message stays queued for it.
+   * application, or is gone. It waits only 0.1 s for a member whose application does not read, and
+   * 4 s for one that this node cannot reach. The receipt then names that member as missing, and the
+   * message stays queued for it.
    *
    * @throws SeafoamException {@code PAYLOAD_TOO_LARGE}; {@code BUSY} if the send queue for a member
    *     is full (64 MiB). Nothing was sent in these cases.
@@ -254,8 +255,10 @@ public final class Group implements AutoCloseable {
    * <p>The argument {@code node} is a name or an address.
    *
    * @throws SeafoamException {@code UNKNOWN_NODE} if the node is not a member of the group; {@code
-   *     TIMEOUT} if the member has died or left; {@code NOT_AVAILABLE} if the member only sends;
-   *     {@code PAYLOAD_TOO_LARGE}; {@code BUSY} if the send queue for the member is full (64 MiB).
+   *     TIMEOUT} if the member has died or left; {@code TIMEOUT} if this node cannot reach the
+   *     member for 4 s, although it can still get the message; {@code NOT_AVAILABLE} if the member
+   *     only sends; {@code PAYLOAD_TOO_LARGE}; {@code BUSY} if the send queue for the member is
+   *     full (64 MiB).
    */
   public void send(String node, byte[] bytes) throws InterruptedException {
     sending(node, bytes).to(node).get();
@@ -301,9 +304,9 @@ public final class Group implements AutoCloseable {
    *
    * <p>The argument {@code node} is a name or an address.
    *
-   * @throws SeafoamException {@code TIMEOUT} if the member has died, has left or did not respond in
-   *     time; {@code NOT_AVAILABLE} if its application rejected the request; those of {@link
-   *     #send}.
+   * @throws SeafoamException {@code TIMEOUT} if the member has died, has left, is unreachable or
+   *     did not respond in time; {@code NOT_AVAILABLE} if its application rejected the request;
+   *     those of {@link #send}.
    */
   public byte[] request(String node, byte[] bytes, Duration timeout) throws InterruptedException {
     return requesting(node, bytes, timeout).get();

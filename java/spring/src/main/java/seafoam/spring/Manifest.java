@@ -17,6 +17,7 @@ final class Manifest {
           new Settings.Key("initial_hosts", Settings.Shape.LIST),
           new Settings.Key("max_broadcast_bytes", Settings.Shape.TEXT),
           new Settings.Key("max_datagram_bytes", Settings.Shape.TEXT),
+          new Settings.Key("udp", Settings.Shape.TEXT),
           new Settings.Key("multicast_enabled", Settings.Shape.TEXT),
           new Settings.Key("multicast_announce_interval_seconds", Settings.Shape.TEXT),
           new Settings.Key("multicast_address", Settings.Shape.TEXT),
@@ -153,7 +154,9 @@ final class Manifest {
           new ClusterMetrics.Statistic("claims_limit", false, "Number of stored claims from which this node rejects new ones."),
           new ClusterMetrics.Statistic("arbiter_requests", true, "Requests of this node to the arbiter."),
           new ClusterMetrics.Statistic("arbiter_failures", true, "Requests to the arbiter that failed or timed out."),
-          new ClusterMetrics.Statistic("arbiter_failing", false, "1 while the requests of this node to the arbiter fail, otherwise 0."));
+          new ClusterMetrics.Statistic("arbiter_failing", false, "1 while the requests of this node to the arbiter fail, otherwise 0."),
+          new ClusterMetrics.Statistic("links_broken", false, "Healthy members that this node cannot reach, at all or by TCP."),
+          new ClusterMetrics.Statistic("links_without_udp", false, "Healthy members that this node reaches by TCP, but not by UDP."));
 
   private Manifest() {}
 }

@@ -1,0 +1,227 @@
+//! Decides which datagrams travel through a tunnel: a TCP connection that carries them where UDP does not pass.
+//!
+//! While UDP to an address is in doubt, each datagram takes both paths. A check sends one PING on each path. The
+//! sequence number of an ACK shows which PING has arrived, however the ACK returns, so each node decides about its own
+//! direction. One PING that arrives by UDP ends the doubt.
+
+use std::collections::VecDeque;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use crate::api::level::LogLevel;
+use crate::context::Context;
+use crate::membership::members::SELF;
+use crate::output::Transmit;
+use crate::support::sorted::SortedMap;
+use crate::time::Time;
+use crate::wire::{HEADER_BYTES, Message, PacketWriter, kind};
+
+/// Number of checks that only the tunnel passes until UDP counts as blocked.
+const BLOCKED_AFTER: u32 = 6;
+/// Minimum interval between two checks, before and after that.
+const INTERVAL: Duration = Duration::from_millis(400);
+const STEADY_INTERVAL: Duration = Duration::from_secs(5);
+/// Time for which an address stays in doubt although the tunnel passes no check either.
+const TRIAL: Duration = Duration::from_secs(5);
+/// Time for which a working address is not doubted again because its node still uses the tunnel.
+const TRUST: Duration = Duration::from_secs(1);
+/// Time without UDP from other hosts after which a node that needs one tunnel doubts all addresses.
+const UDP_SILENCE: Duration = Duration::from_secs(2);
+/// Minimum interval between two warnings.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+
+/// An address that UDP may not reach.
+struct Doubt {
+    since: Time,
+    next_check: Time,
+    /// Sequence numbers of the PINGs. They stay the same, so that late ACKs count.
+    udp_sequence: u32,
+    tunnel_sequence: u32,
+    /// Whether the last check waits for its ACK. A process that was paused responds to many checks together.
+    is_checking: bool,
+    /// Number of checks that the tunnel has passed.
+    passed: u32,
+    /// Whether this node has sent more than ACKs since the last check. An unused tunnel can close.
+    is_used: bool,
+}
+
+impl Doubt {
+    const fn is_blocked(&self) -> bool {
+        self.passed >= BLOCKED_AFTER
+    }
+}
+
+/// The paths of this node's datagrams. It tracks at most `max_members` addresses.
+#[derive(Default)]
+pub(crate) struct Tunnels {
+    /// Whether the driver has tunnels.
+    pub(crate) is_enabled: bool,
+    /// The setting `udp = false`.
+    pub(crate) is_udp_off: bool,
+    doubts: SortedMap<SocketAddr, Doubt>,
+    /// Addresses that UDP has just reached, with the end of [`TRUST`].
+    trusted: SortedMap<SocketAddr, Time>,
+    /// When UDP last arrived from another host.
+    udp_received: Option<Time>,
+    /// The time of the last tick, if UDP seems to reach no other host.
+    doubts_all: Option<Time>,
+    /// Counts down, away from the sequence numbers of probes.
+    sequence: u32,
+    next_warning: Time,
+    /// The PINGs of checks that must take UDP alone.
+    udp_checks: VecDeque<(SocketAddr, Vec<u8>)>,
+    /// Packets for the tunnels. The driver encrypts them.
+    tunneled: VecDeque<(SocketAddr, Vec<u8>)>,
+}
+
+impl Tunnels {
+    pub(crate) fn len(&self) -> usize {
+        self.doubts.len() + self.trusted.len()
+    }
+
+    /// Returns the addresses that only the tunnel reaches.
+    pub(crate) fn blocked(&self) -> impl Iterator<Item = SocketAddr> {
+        self.doubts.iter().filter(|(_, doubt)| doubt.is_blocked()).map(|(address, _)| *address)
+    }
+
+    pub(crate) fn has_output(&self) -> bool {
+        !self.udp_checks.is_empty() || !self.tunneled.is_empty()
+    }
+
+    pub(crate) fn clear_output(&mut self) {
+        self.udp_checks.clear();
+        self.tunneled.clear();
+    }
+
+    /// Returns the engine's next output that is not for a tunnel.
+    pub(crate) fn pop_transmit(&mut self, ctx: &mut Context) -> Option<Transmit> {
+        while let Some(transmit) = ctx.pop_transmit() {
+            let Transmit::Datagram { to, bytes } = &transmit else { return Some(transmit) };
+            if self.route(ctx, *to, bytes) {
+                return Some(transmit);
+            }
+        }
+        self.udp_checks.pop_front().map(|(to, bytes)| Transmit::Datagram { to, bytes })
+    }
+
+    pub(crate) fn poll_tunneled(&mut self) -> Option<(SocketAddr, Vec<u8>)> {
+        self.tunneled.pop_front()
+    }
+
+    /// Begins to use the tunnel to an address as well. Returns false if nothing has changed.
+    pub(crate) fn doubt(&mut self, ctx: &Context, now: Time, address: SocketAddr) -> bool {
+        let is_full = self.len() >= ctx.settings.max_members as usize;
+        if !self.is_enabled || self.is_udp_off || is_full || self.doubts.contains_key(&address) {
+            return false;
+        }
+        self.sequence = self.sequence.wrapping_sub(2);
+        let doubt = Doubt {
+            since: now,
+            next_check: now,
+            udp_sequence: self.sequence,
+            tunnel_sequence: self.sequence + 1,
+            is_checking: false,
+            passed: 0,
+            is_used: false,
+        };
+        self.doubts.insert(address, doubt);
+        true
+    }
+
+    /// Queues a packet for the tunnel if it needs that. Returns whether it takes UDP.
+    fn route(&mut self, ctx: &Context, to: SocketAddr, packet: &[u8]) -> bool {
+        if let Some(now) = self.doubts_all.filter(|_| is_remote(ctx, to)) {
+            self.doubt_unless_trusted(ctx, now, to);
+        }
+        let doubt = self.doubts.get_mut(&to);
+        if self.is_enabled && self.is_udp_off || doubt.is_some() {
+            self.tunneled.push_back((to, packet.to_vec()));
+        }
+        if let Some(doubt) = doubt {
+            doubt.is_used |= packet.get(HEADER_BYTES) != Some(&kind::ACK);
+        }
+        !self.is_udp_off
+    }
+
+    /// As [`doubt`](Self::doubt), without a failed PING of this node.
+    pub(crate) fn doubt_unless_trusted(&mut self, ctx: &Context, now: Time, address: SocketAddr) {
+        if !self.trusted.contains_key(&address) {
+            self.doubt(ctx, now, address);
+        }
+    }
+
+    /// Notes a packet that has arrived by UDP.
+    pub(crate) fn on_udp(&mut self, ctx: &Context, now: Time, from: SocketAddr) {
+        if is_remote(ctx, from) {
+            (self.udp_received, self.doubts_all) = (Some(now), None);
+        }
+    }
+
+    /// Handles an ACK that belongs to no probe.
+    pub(crate) fn on_ack(&mut self, ctx: &mut Context, now: Time, sequence: u32) {
+        let is_own =
+            |doubt: &Doubt| [doubt.udp_sequence, doubt.tunnel_sequence].contains(&sequence);
+        let Some((&address, doubt)) = self.doubts.iter_mut().find(|(_, doubt)| is_own(doubt))
+        else {
+            return;
+        };
+        if sequence == doubt.udp_sequence {
+            if doubt.is_blocked() {
+                ctx.log(LogLevel::Info, format!("UDP reaches {address} again"));
+            }
+            self.doubts.remove(&address);
+            self.trusted.insert(address, now + TRUST);
+        } else if std::mem::take(&mut doubt.is_checking) && !doubt.is_blocked() {
+            doubt.passed += 1;
+            if doubt.is_blocked() && now >= self.next_warning {
+                self.next_warning = now + WARNING_INTERVAL;
+                let text = format!(
+                    "UDP does not reach {address}, so this node uses TCP instead. Open the port for UDP in both \
+                     directions, or set udp = false on all nodes"
+                );
+                ctx.log(LogLevel::Warn, text);
+            }
+        }
+    }
+
+    /// Sends the checks that are due. Call it in each probe interval.
+    pub(crate) fn tick(&mut self, ctx: &Context, now: Time) {
+        self.trusted.retain(|_, until| now < *until);
+        self.doubts.retain(|address, doubt| {
+            let is_needed = doubt.passed > 0 && ctx.members.by_address(*address).is_some();
+            is_needed || doubt.next_check < doubt.since + TRIAL && !doubt.is_blocked()
+        });
+        let is_silent = self.udp_received.is_none_or(|at| at + UDP_SILENCE <= now);
+        let has_tunnel = self.doubts.values().any(|doubt| doubt.passed > 0);
+        self.doubts_all = (is_silent && has_tunnel).then_some(now);
+        for (address, doubt) in self.doubts.iter_mut() {
+            let is_steady = doubt.is_blocked() || doubt.next_check >= doubt.since + TRIAL;
+            if now < doubt.next_check || is_steady && !doubt.is_used {
+                continue;
+            }
+            doubt.next_check = now + if is_steady { STEADY_INTERVAL } else { INTERVAL };
+            (doubt.is_checking, doubt.is_used) = (true, false);
+            self.udp_checks.push_back((*address, ping(ctx, doubt.udp_sequence)));
+            if !doubt.is_blocked() {
+                self.tunneled.push_back((*address, ping(ctx, doubt.tunnel_sequence)));
+            }
+        }
+    }
+}
+
+fn is_remote(ctx: &Context, address: SocketAddr) -> bool {
+    let own = ctx.members.get(SELF);
+    own.is_some_and(|own| own.address().ip() != address.ip())
+}
+
+fn ping(ctx: &Context, sequence: u32) -> Vec<u8> {
+    let message = Message::Ping { sequence, from: ctx.short_id(), to: 0 };
+    let mut packet = Vec::new();
+    PacketWriter::new(
+        &mut packet,
+        ctx.cluster_tag,
+        &message,
+        ctx.settings.max_datagram_bytes as usize,
+    );
+    packet
+}

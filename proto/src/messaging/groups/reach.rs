@@ -1,0 +1,152 @@
+//! Members that are healthy, but that this node cannot reach: other members relay probes, but no messages.
+//!
+//! Calls stop waiting for such a member. Its messages stay queued, and arrive when the link works again.
+
+use std::time::Duration;
+
+use crate::api::event::GroupEvent;
+use crate::api::level::LogLevel;
+use crate::membership::members::MemberId;
+use crate::messaging::groups::Groups;
+use crate::messaging::groups::group::{Env, Group, Io};
+use crate::messaging::groups::peer::Peer;
+use crate::messaging::transport::CHECK_INTERVAL;
+use crate::time::Time;
+use crate::timers::Timer;
+
+/// Time without a connection and without an acknowledgement after which a member is unreachable. It begins at the
+/// first check, and lets TCP retransmit a lost SYN.
+pub(super) const PATIENCE: Duration = Duration::from_secs(3);
+/// What remains of that after a connection has stalled, which has taken as long.
+const RECONNECT_TIME: Duration = Duration::from_millis(300);
+/// The same time after which requests fail.
+const REQUEST_PATIENCE: Duration = Duration::from_secs(10);
+/// The same time after which a datagram informs the member, and the interval at which that is repeated.
+const FIRST_NOTICE: Duration = Duration::from_secs(5);
+const NOTICE_INTERVAL: Duration = Duration::from_secs(10);
+/// Time for which the report of a broken link counts. The link monitor repeats it earlier.
+const REPORT_LIFE: Duration = Duration::from_secs(15);
+
+/// Whether the frames for one member of a group reach it.
+#[derive(Clone, Copy)]
+pub(super) struct Reach {
+    /// The last check, if the member owed something then.
+    checked_at: Option<Time>,
+    /// The last acknowledged number at that check.
+    pub(super) acknowledged: u64,
+    pub(super) silence: Duration,
+    /// The silence at which the member is informed next.
+    next_notice: Duration,
+    /// Until when datagrams are known not to pass either.
+    broken_until: Time,
+}
+
+impl Reach {
+    pub(super) const WORKS: Self = Self {
+        checked_at: None,
+        acknowledged: 0,
+        silence: Duration::ZERO,
+        next_notice: FIRST_NOTICE,
+        broken_until: Time::ZERO,
+    };
+}
+
+impl Peer {
+    /// Whether the member owes something that only the network can delay.
+    fn is_cut_off(&self, now: Time) -> bool {
+        let sending = &self.channel.sending;
+        let owes_ack = sending.has_queued() && sending.full_since().is_none();
+        if sending.is_connected() {
+            // With a wrong MTU, connections open but carry no long packets.
+            return owes_ack && sending.stalls() > 1;
+        }
+        owes_ack || sending.is_busy() && now < self.reach.broken_until
+    }
+
+    fn measure_silence(&mut self, io: &mut Io<'_>) {
+        let is_cut_off = self.left.is_none() && self.is_cut_off(io.now);
+        let (sending, reach) = (&self.channel.sending, &mut self.reach);
+        let (_, acknowledged) = sending.progress();
+        if !is_cut_off || acknowledged != reach.acknowledged {
+            *reach = Reach { acknowledged, broken_until: reach.broken_until, ..Reach::WORKS };
+        }
+        if !is_cut_off {
+            return;
+        }
+        match reach.checked_at.replace(io.now) {
+            _ if self.suspected_since.is_some() => {} // its status explains the silence
+            // A pause of this process counts as one interval.
+            Some(before) => reach.silence += io.now.since(before).min(CHECK_INTERVAL),
+            None if sending.stalls() > 0 => {
+                reach.silence = PATIENCE.saturating_sub(RECONNECT_TIME);
+                io.ctx.timers.arm_by(io.now + RECONNECT_TIME, Timer::GroupConnect);
+            }
+            None => {}
+        }
+        io.ctx.timers.arm_by(io.now + CHECK_INTERVAL, Timer::GroupConnect);
+    }
+
+    /// Ends the calls that have waited long enough. Returns whether the member has just become unreachable.
+    fn check_reach(&mut self, io: &mut Io<'_>) -> bool {
+        let was_unreachable = self.is_unreachable();
+        self.measure_silence(io);
+        if self.reach.silence >= self.reach.next_notice {
+            self.reach.next_notice += NOTICE_INTERVAL;
+            self.channel.report_blockage(io.ctx);
+        }
+        if self.reach.silence >= REQUEST_PATIENCE
+            && let Some(node) = self.snapshot(io.ctx)
+        {
+            let id = self.id();
+            self.channel
+                .sending
+                .forget_requests(|ticket| io.calls.fail_unreachable(io.ctx, ticket, id, &node));
+        }
+        if was_unreachable || !self.is_unreachable() {
+            return false;
+        }
+        self.log(io.ctx, LogLevel::Warn, |name, group| {
+            format!(
+                "{name} is healthy, but this node cannot reach it by TCP. Its messages in the group {group:?} stay \
+                 queued, and calls do not wait for it. Check firewalls and routes"
+            )
+        });
+        self.slow_timer(io);
+        true
+    }
+}
+
+/// Reports that messages for this node may be waiting behind a broken link.
+pub(super) fn report_delay(group: &Group, io: &mut Io<'_>) {
+    if !group.is_leaving() && !group.only_sends {
+        group.emit(io.ctx, GroupEvent::Lagged { missed: 0 });
+    }
+}
+
+/// Checks all members of a group.
+pub(super) fn check(group: &mut Group, io: &mut Io<'_>) {
+    let peers = group.peers.values_mut();
+    let lost: Vec<_> = peers.filter_map(|peer| peer.check_reach(io).then(|| peer.id())).collect();
+    for id in lost {
+        group.router().advance(io, Some(id));
+    }
+}
+
+impl Groups {
+    /// Returns the unreachable members, once for each group.
+    pub(crate) fn unreachable(&self) -> impl Iterator<Item = MemberId> {
+        let peers = self.iter().flat_map(|group| group.peers.values());
+        peers.filter(|peer| peer.is_unreachable()).map(Peer::id)
+    }
+
+    /// Handles a report that datagrams to or from a healthy member do not pass. That member cannot report what this
+    /// node misses.
+    pub(crate) fn on_broken_link(&mut self, env: Env<'_>, id: MemberId) {
+        self.each(env, |group, io| {
+            let Some(peer) = group.peers.get_mut(&id) else { return };
+            peer.reach.broken_until = io.now + REPORT_LIFE;
+            peer.channel.doubt_connection(io.transport);
+            report_delay(group, io);
+        });
+    }
+}
