@@ -215,12 +215,15 @@ func (g *Group) Send(ctx context.Context, node string, payload []byte) error {
 
 // Request sends a request to one member and returns its response.
 //
+// The member can be this node, such as when it owns a key.
+//
 // The argument node is a name or an address.
 //
 // Note: The timeout is the deadline of ctx.
 //
 // Errors: ErrTimeout if the member has died, has left, is unreachable or did not respond in time;
-// ErrNotAvailable if its application rejected the request; those of [Group.Send].
+// ErrNotAvailable if its application rejected the request; ErrBusy if 16,384 requests wait for the
+// member; those of [Group.Send].
 func (g *Group) Request(ctx context.Context, node string, payload []byte) ([]byte, error) {
 	return await(ctx, "request", func(call uintptr) error {
 		return g.callWith(seafoamGroupRequestAsync, pass().text("node", node).bytes(payload).word(timeoutOf(ctx, forever), call))
@@ -240,7 +243,8 @@ func takePayload(event uintptr) []byte {
 // There is one AnswerEvent for each member. It has an error if the member dies, leaves, rejects the
 // request, or does not respond in time.
 //
-// Note: The timeout is the deadline of ctx, or 5 s.
+// Note: The timeout is the deadline of ctx, or 5 s. To cancel the request, leave the loop;
+// cancelling ctx has no effect.
 //
 // Errors: ErrPayloadTooLarge, ErrBusy, ErrClosed.
 func (g *Group) Ask(ctx context.Context, payload []byte) (iter.Seq[*AnswerEvent], error) {

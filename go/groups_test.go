@@ -137,3 +137,18 @@ func TestArgumentsOfCallsForAPartOfAGroup(t *testing.T) {
 		t.Errorf("a name with a NUL byte: %v", err)
 	}
 }
+
+func TestSlowCancelledRequestsFreeTheirPlaces(t *testing.T) {
+	skipUnlessSlow(t)
+	group := join(t, startAll(t, "a"), "jobs")[0]
+	for range 17_000 { // more than the limit
+		ctx, cancel := context.WithCancel(context.Background())
+		go func() {
+			_, _ = group.Next(ctx) // the request has arrived
+			cancel()
+		}()
+		if _, err := group.Request(ctx, "a", nil); !errors.Is(err, context.Canceled) {
+			t.Fatal(err)
+		}
+	}
+}

@@ -2590,6 +2590,8 @@ seafoam_code seafoam_group_send_within(const seafoam_group *group,
 /**
  * Sends a request to one member and returns its response.
  *
+ * The member can be this node, such as when it owns a key.
+ *
  * The argument `node` is a name or an address. A negative `timeout_millis` waits without limit.
  *
  * Note: `*answer` is a `SEAFOAM_EVENT_ANSWER`, whose `seafoam_event_bytes` are the payload.
@@ -2598,8 +2600,8 @@ seafoam_code seafoam_group_send_within(const seafoam_group *group,
  * Threads: any.
  *
  * Errors: `SEAFOAM_TIMEOUT` if the member has died, has left, is unreachable or did not respond in
- * time; `SEAFOAM_NOT_AVAILABLE` if its application rejected the request; those of
- * `seafoam_group_send`.
+ * time; `SEAFOAM_NOT_AVAILABLE` if its application rejected the request; `SEAFOAM_BUSY` if 16,384
+ * requests wait for the member; those of `seafoam_group_send`.
  */
 seafoam_code seafoam_group_request(const seafoam_group *group,
                                    const char *node,

@@ -199,8 +199,16 @@ impl<E: EventType> Events<E> {
         if !self.queue.home.is_here() {
             return;
         }
-        self.hub.remove(&self.queue);
+        self.detach();
         self.queue.push([Arc::new(E::closed(None))]);
+    }
+
+    /// Stops the source of the events.
+    fn detach(&self) {
+        match &self.queue.canceller {
+            Some(canceller) => canceller.cancel(),
+            None => self.hub.remove(&self.queue),
+        }
     }
 }
 
@@ -290,7 +298,7 @@ impl std::task::Wake for Readable {
 impl<E: EventType> Drop for Events<E> {
     fn drop(&mut self) {
         if self.queue.home.is_here() {
-            self.hub.remove(&self.queue);
+            self.detach();
         }
     }
 }

@@ -360,11 +360,14 @@ impl Group {
 
     /// Sends a request to one member and returns its response.
     ///
+    /// The member can be this node, such as when it owns a key.
+    ///
     /// The argument `node` is a name or an address.
     ///
     /// # Errors
     /// `timeout` if the member has died, has left, is unreachable or did not respond in time;
-    /// `not_available` if its application rejected the request; those of [`send`](Self::send).
+    /// `not_available` if its application rejected the request; `busy` if 16,384 requests wait for
+    /// the member; those of [`send`](Self::send).
     pub fn request(&self, node: &str, bytes: &[u8], timeout: Duration) -> Pending<Arc<[u8]>> {
         self.request_as(Call::Request, node, bytes, timeout)
     }
@@ -636,8 +639,7 @@ pub(crate) fn results_as_events(
     command: impl FnOnce(&mut Engine, Time, u64) -> Result<()>,
 ) -> Result<Events<GroupEvent>> {
     shared.check()?;
-    let queue = Arc::new(Queue::lossless(None));
-    let ticket = shared.calls.add(Call::Ask(Arc::clone(&queue)));
+    let (ticket, queue) = shared.calls.add_queue();
     shared
         .with_engine(|engine, now| command(engine, now, ticket))
         .inspect_err(|error| shared.calls.complete(ticket, Reply::Failed(error.clone())))?;

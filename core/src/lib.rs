@@ -101,6 +101,8 @@ mod caches;
 #[cfg(feature = "runtime")]
 mod callbacks;
 #[cfg(feature = "runtime")]
+mod cancellation;
+#[cfg(feature = "runtime")]
 mod claims;
 #[cfg(feature = "runtime")]
 mod clock;

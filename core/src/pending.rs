@@ -9,6 +9,7 @@ use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant};
 
 use crate::api::error::{Error, ErrorCode, Result};
+use crate::cancellation::Canceller;
 use crate::fork::Home;
 use crate::hook::call_hook;
 use crate::limits;
@@ -29,6 +30,7 @@ pub struct Pending<T> {
     shared: Arc<Shared<T>>,
     before_timeout: Option<Check>,
     on_drop: Option<Check>,
+    canceller: Option<Canceller>,
 }
 
 /// Function that delivers results that are due. It runs on the waiting thread.
@@ -109,7 +111,7 @@ pub(crate) fn pending<T>() -> (Promise<T>, Pending<T>) {
     });
     (
         Promise { shared: Arc::clone(&shared), is_kept: false },
-        Pending { shared, before_timeout: None, on_drop: None },
+        Pending { shared, before_timeout: None, on_drop: None, canceller: None },
     )
 }
 
@@ -253,6 +255,12 @@ impl<T> Pending<T> {
         self
     }
 
+    /// Cancels a call of the engine if this value is dropped before the result has arrived.
+    pub(crate) fn cancel_on_drop(mut self, canceller: Canceller) -> Self {
+        self.canceller = Some(canceller);
+        self
+    }
+
     /// Blocks this thread until the result arrives. Every operation has its own timeout.
     ///
     /// # Errors
@@ -362,6 +370,9 @@ impl<T> Drop for Pending<T> {
         }
         let mut state = self.shared.state.lock();
         state.abandoned = true;
+        if let Some(canceller) = self.canceller.as_ref().filter(|_| !state.delivered) {
+            canceller.cancel();
+        }
         let hooks = (state.waker.take(), state.wake.take());
         drop(state);
         drop(hooks); // without the lock, because they are code of the program

@@ -400,6 +400,8 @@ pub unsafe extern "C" fn seafoam_group_send_within(
 
 /// Sends a request to one member and returns its response.
 ///
+/// The member can be this node, such as when it owns a key.
+///
 /// The argument `node` is a name or an address. A negative `timeout_millis` waits without limit.
 ///
 /// Note: `*answer` is a `SEAFOAM_EVENT_ANSWER`, whose `seafoam_event_bytes` are the payload.
@@ -408,8 +410,8 @@ pub unsafe extern "C" fn seafoam_group_send_within(
 /// Threads: any.
 ///
 /// Errors: `SEAFOAM_TIMEOUT` if the member has died, has left, is unreachable or did not respond in
-/// time; `SEAFOAM_NOT_AVAILABLE` if its application rejected the request; those of
-/// `seafoam_group_send`.
+/// time; `SEAFOAM_NOT_AVAILABLE` if its application rejected the request; `SEAFOAM_BUSY` if 16,384
+/// requests wait for the member; those of `seafoam_group_send`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_group_request(
     group: *const seafoam_group,

@@ -169,10 +169,13 @@ public:
 
   /// Sends a request to one member and returns its response.
   ///
+  /// The member can be this node, such as when it owns a key.
+  ///
   /// The argument `node` is a name, an address or a `Node`.
   ///
   /// Throws `timeout` if the member has died, has left, is unreachable or did not respond in time;
-  /// `not_available` if its application rejected the request; those of `send`.
+  /// `not_available` if its application rejected the request; `busy` if 16,384 requests wait for
+  /// the member; those of `send`.
   std::string request(const NodeArgument& node, std::string_view bytes, Millis timeout) const {
     return response(seafoam_group_request, node.c_str(), bytes, timeout);
   }

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 
 import { Cluster } from 'seafoam'
 
-import { cluster, first, freshName, LONG, local, until, within } from './helpers.mjs'
+import { cluster, first, freshName, LONG, local, slow, until, within } from './helpers.mjs'
 
 const timeoutMillis = LONG
 const nameOf = (node) => node.localNode().name
@@ -229,5 +229,17 @@ test('the sender of each message has its current tags', async (t) => {
     await until('the tags', () => receiver.node(nameOf(node)).tags.role === role)
     one.post('')
     assert.equal((await within('the message', messages(other, 1)))[0].sender.tags.role, role)
+  }
+})
+
+slow('aborted requests free their places', async (t) => {
+  const [nodes, [group]] = await joined(t, 2, 'jobs')
+  // Together, the rounds exceed the limit for one member.
+  for (let round = 0; round < 2; round++) {
+    const controller = new AbortController()
+    const options = { timeoutMillis, signal: controller.signal }
+    const calls = Array.from({ length: 9000 }, () => group.request(nameOf(nodes[1]), '', options))
+    controller.abort()
+    for (const { reason } of await Promise.allSettled(calls)) assert.equal(reason, controller.signal.reason)
   }
 })

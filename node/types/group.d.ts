@@ -182,10 +182,13 @@ export interface Group {
   /**
    * Sends a request to one member and returns its response.
    *
+   * The member can be this node, such as when it owns a key.
+   *
    * The argument `node` is a name, an address or a `Node`.
    *
    * @throws {SeafoamError} `timeout` if the member has died, has left, is unreachable or did not
-   * respond in time; `not_available` if its application rejected the request; those of `send`.
+   * respond in time; `not_available` if its application rejected the request; `busy` if 16,384
+   * requests wait for the member; those of `send`.
    */
   request(node: NodeArgument, payload: string | Uint8Array, options?: GroupWaitOptions): Promise<Buffer>
   /**

@@ -102,8 +102,8 @@ pub(crate) const SUBJECT_TOKENS: u32 = 16;
 pub(crate) const SUBJECT_PATTERNS: usize = 1_000_000;
 /// Maximum number of arrangements of wildcards among them. Each costs every sender a lookup per message.
 pub(crate) const SUBJECT_SHAPES: usize = 64;
-/// Number of removed subscriptions and presence entries that a node remembers. A member that is further behind
-/// gets a snapshot.
+/// Number of removed subscriptions and presence entries that a node remembers, plus one for each that exists. A member
+/// that is further behind gets a snapshot.
 pub(crate) const SUBJECT_REMOVALS: usize = 8192;
 /// Maximum number of presence entries of a node in one group.
 pub(crate) const PRESENCE_ENTRIES: usize = 100_000;
@@ -128,11 +128,16 @@ pub const GROUP_MESSAGE_BYTES: usize = 64 << 20;
 pub const GROUP_QUEUE_BYTES: usize = 64 << 20;
 /// Bytes that count for each waiting message of a group in addition to its payload.
 pub const GROUP_ITEM_BYTES: usize = 64;
-/// Maximum number of requests that the program has not answered. The oldest one makes room.
+/// Maximum number of outstanding requests between this node and one member of a group, in each direction.
 pub const GROUP_REQUESTS: usize = 16_384;
-/// Maximum number of small answers that a node keeps to repeat them as datagrams. The oldest one
-/// makes room.
-pub const GROUP_ANSWERS_KEPT: usize = 1024;
+/// Number of calls with a timeout that can always wait for one member of a group. Further ones are accepted while
+/// the node has fewer than [`GROUP_REQUESTS`].
+pub(crate) const GROUP_RESERVED_CALLS: usize = 1024;
+/// Maximum number of short responses that a node keeps for retransmission, and of long ones. The oldest one is
+/// dropped first.
+pub const GROUP_ANSWERS_KEPT: usize = 16_384;
+/// Maximum total size of each of these two kinds, in bytes. A single response can exceed it.
+pub(crate) const GROUP_ANSWERS_KEPT_BYTES: usize = 16 << 20;
 /// Time for which a node keeps such an answer.
 pub const GROUP_ANSWER_KEPT: Duration = Duration::from_secs(10);
 /// Number of former members of groups whose messages are recognised if they come again.

@@ -80,7 +80,7 @@ pub(crate) enum Timer {
     GroupConnect,
     /// Exchanges the state of a group with one of its members.
     GroupState(GroupId),
-    /// Continues the calls about the subjects of a group that wait for members.
+    /// Continues the calls about the subjects of a group that wait for members, and the work on its tables.
     GroupSubjects(GroupId),
     /// Divides the work of a group among its members.
     GroupWork(GroupId),

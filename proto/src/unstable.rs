@@ -130,6 +130,7 @@ engine_ext! {
         fn restore_lock_term(stored: u64);
         fn group_frame_arriving(token: u64);
         fn end_work_wait(now: Time, group: u64, has_stopped: bool);
+        fn cancel_call(now: Time, ticket: u64);
         fn subject_call(now: Time, group: u64, call: SubjectCall<'_>) -> Result<()>;
         fn send_to_subject(now: Time, group: u64, message: &SubjectMessage<'_>, ticket: Option<u64>, timeout: Option<Duration>) -> Result<()>;
         fn handle_group_batch(now: Time, token: u64, batch: GroupRun, frames: &[u8]) -> Option<(u64, Arc<Node>)>;

@@ -210,3 +210,21 @@ def test_serve_reports_why_the_cluster_closed_itself() -> None:
 
         with pytest.raises(seafoam.SeafoamError, match="conflict"):
             run(serve())
+
+
+def test_a_message_handler_can_wait_for_a_request_to_its_own_node() -> None:
+    with ExitStack() as stack:
+        clusters = joined_blocking(stack, 2)
+        sender, owner = (cluster.group("limits") for cluster in clusters)
+        responses: list[bytes] = []
+
+        def on_message(_sender: seafoam.Node, data: bytes) -> None:
+            try:
+                responses.append(owner.request("n1", data, timeout=SECONDS))
+            finally:
+                owner.leave()
+
+        sender.ready(2, timeout=SECONDS)
+        sender.post(b"key")
+        owner.serve(message=on_message, request=lambda _sender, data: data + b"!")
+        assert responses == [b"key!"]

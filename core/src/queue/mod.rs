@@ -11,6 +11,7 @@ use std::task::Waker;
 use crate::api::error::{Error, Result};
 use crate::api::event::{Event, EventKind, EventKinds, GroupEvent, StateKey};
 use crate::api::node::NodeStatus;
+use crate::cancellation::Canceller;
 use crate::fork::Home;
 use crate::hook::{Wake, call_hook};
 use crate::limits;
@@ -133,6 +134,8 @@ pub(crate) struct Queue<E = Event> {
     pub(crate) home: Home,
     /// Set for the queues of groups, which lose nothing: their senders wait for the reader.
     on_read: Option<OnRead>,
+    /// Set if the events are the results of a call.
+    pub(crate) canceller: Option<Canceller>,
     lost: Arc<AtomicU64>,
     pub(crate) inner: Mutex<Inner<E>>,
     pub(crate) arrived: Arc<Condvar>,
@@ -403,6 +406,7 @@ impl<E: EventType> Queue<E> {
         Self {
             home: Home::here(),
             on_read: None,
+            canceller: None,
             lost,
             inner: Mutex::new(Inner::new(kinds, capacity)),
             arrived: Arc::default(),

@@ -15,6 +15,7 @@ use crate::api::label::Label;
 use crate::api::receipt::Receipt;
 use crate::api::task::{LockRecord, TaskRecord};
 use crate::api::work::WorkReport;
+use crate::cancellation::{Cancellations, Canceller};
 use crate::limits;
 use crate::pending::Promise;
 use crate::presence::PresenceEntry;
@@ -185,6 +186,7 @@ impl Call {
 pub(crate) struct Calls {
     next_ticket: AtomicU64,
     state: Mutex<State>,
+    cancellations: Arc<Cancellations>,
 }
 
 #[derive(Default)]
@@ -203,6 +205,20 @@ impl Calls {
     /// Adds a call and returns its ticket. The call fails at once if the cluster has closed.
     pub(crate) fn add(&self, call: Call) -> u64 {
         let ticket = self.ticket();
+        self.insert(ticket, call);
+        ticket
+    }
+
+    /// Adds a call whose results arrive as events. Returns its ticket and their queue.
+    pub(crate) fn add_queue(&self) -> (u64, Arc<Queue<GroupEvent>>) {
+        let (ticket, mut queue) = (self.ticket(), Queue::lossless(None));
+        queue.canceller = Some(self.canceller(ticket));
+        let queue = Arc::new(queue);
+        self.insert(ticket, Call::Ask(Arc::clone(&queue)));
+        (ticket, queue)
+    }
+
+    fn insert(&self, ticket: u64, call: Call) {
         let mut state = self.state.lock();
         match state.closed.clone() {
             None => state.waiting.insert(ticket, call),
@@ -211,7 +227,20 @@ impl Calls {
                 call.fail(closed);
             }
         }
-        ticket
+    }
+
+    pub(crate) fn canceller(&self, ticket: u64) -> Canceller {
+        self.cancellations.canceller(ticket)
+    }
+
+    /// Removes cancelled calls, and returns their tickets for the engine. Must run without locks.
+    pub(crate) fn remove_cancelled(&self) -> Vec<u64> {
+        let mut tickets = self.cancellations.take();
+        tickets.retain(|ticket| {
+            let call = self.state.lock().waiting.remove(*ticket);
+            call.is_some() // it is dropped without the lock, because a queue owns a wake function
+        });
+        tickets
     }
 
     /// Passes a reply to the call with this ticket, if one waits. This runs wake functions of the
@@ -299,7 +328,7 @@ fn not_in_group(to: &str) -> Error {
     Error::new(ErrorCode::Timeout, text)
 }
 
-fn left_group() -> Error {
+pub(super) fn left_group() -> Error {
     Error::new(ErrorCode::Closed, "this cluster has left the group")
 }
 

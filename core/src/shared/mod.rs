@@ -266,11 +266,13 @@ impl Shared {
     /// The part of [`feed`](Self::feed) that is not generic. Returns false if the engine panicked.
     fn run(&self, input: Input<'_>) -> bool {
         let locked = AssertUnwindSafe(|| {
+            let cancelled = self.calls.remove_cancelled();
             let mut engine = self.engine.lock();
             engine.set_tracing(is_logged(crate::LogLevel::Trace));
             // The clock is read under the lock, so that the engine's time never goes back.
             let now = self.now();
             let refused = self.empty_outbox(&mut engine, now);
+            cancelled.into_iter().for_each(|ticket| engine.cancel_call(now, ticket));
             input(&mut engine, now);
             self.take_output(&mut engine, now, refused)
         });
@@ -294,7 +296,7 @@ impl Shared {
         if let Err(error) = self.with_engine(|engine, now| command(engine, now, ticket)) {
             self.calls.complete(ticket, Reply::Failed(error));
         }
-        pending
+        pending.cancel_on_drop(self.calls.canceller(ticket))
     }
 
     /// Publishes a message to a group. During a burst of short messages, it goes through the [`Outbox`].

@@ -153,7 +153,8 @@ impl Shared {
                     .push((ticket, Reply::Receipt(Receipt { label, confirmed, missing })));
             }
             Notice::Group { group, event } => {
-                output.changed |= matches!(event, GroupEvent::Member { .. });
+                output.changed |=
+                    matches!(event, GroupEvent::Member { .. } | GroupEvent::Closed { .. });
                 self.inboxes.publish(group, event);
             }
             Notice::GroupCurrent { group } => {
@@ -166,6 +167,10 @@ impl Shared {
                 let address = earlier.map_or_else(|| self.advertised(), |(address, _)| address);
                 let label = Label::new(address, number);
                 output.receipts.push((ticket, Receipt { label, confirmed, missing }));
+            }
+            // Under the engine's lock, so that the last result cannot overtake this one on another thread.
+            Notice::GroupAnswer { ticket, event, is_last: false } => {
+                self.calls.complete(ticket, Reply::Answer { event, is_last: false });
             }
             Notice::GroupAnswer { ticket, event, is_last } => {
                 output.replies.push((ticket, Reply::Answer { event, is_last }));

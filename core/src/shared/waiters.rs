@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::calls::left_group;
 use crate::api::error::{Cause, Error, ErrorCode, Result};
 use crate::api::validity::Validity;
 use crate::limits;
@@ -91,6 +92,14 @@ impl Wanted {
     /// No condition.
     pub(crate) const ANY: Self = Self { min_members: 0, valid: false, settled: false, group: None };
 
+    /// Returns the result of the call, or `None` if it must wait.
+    fn outcome(self, current: &Readiness) -> Option<Result<()>> {
+        if self.group.is_some_and(|group| !current.groups.contains_key(&group)) {
+            return Some(Err(left_group()));
+        }
+        self.is_met(current).then_some(Ok(()))
+    }
+
     fn is_met(self, current: &Readiness) -> bool {
         let (members, is_current) = current.members_of(self.group);
         members >= self.min_members
@@ -136,8 +145,8 @@ impl Waiters {
             return unit(promise, Err(closed.clone()));
         }
         let current = current();
-        if wanted.is_met(&current) {
-            return unit(promise, Ok(()));
+        if let Some(result) = wanted.outcome(&current) {
+            return unit(promise, result);
         }
         state.ready.retain(|other| !other.promise.is_abandoned());
         if state.ready.len() >= limits::SUBSCRIPTIONS {
@@ -266,12 +275,12 @@ impl Waiters {
         if !state.ready.is_empty() {
             let current = current();
             for mut ready in std::mem::take(&mut state.ready) {
-                if ready.wanted.is_met(&current) {
-                    out.0.push((ready.promise, Ok(())));
+                if let Some(result) = ready.wanted.outcome(&current) {
+                    out.0.push((ready.promise, result));
                 } else if ready.deadline <= now {
                     let error = Err(ready.timed_out(&current, &seeds));
                     out.0.push((ready.promise, error));
-                } else {
+                } else if !ready.promise.is_abandoned() {
                     ready.next_check = ready.wanted.next_check(now, &current);
                     state.ready.push(ready);
                 }

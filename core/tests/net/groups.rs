@@ -374,3 +374,43 @@ fn only_members_that_read_own_keys() {
         }
     }
 }
+
+#[test]
+fn dropping_a_request_or_its_responses_frees_its_place() {
+    let members = chat(2, false);
+    let (group, hung) = (&members[0].1, members[1].0.local_node().unwrap());
+    let request = || group.request(&hung.name, b"", Duration::MAX);
+    let responses = group.ask(b"", Duration::MAX).unwrap();
+    let mut waiting: Vec<_> = (1..limits::GROUP_REQUESTS).map(|_| request()).collect();
+    assert_eq!(request().try_take().unwrap().unwrap_err().code(), ErrorCode::Busy);
+    drop((responses, waiting.pop()));
+    let later = [request(), request(), request()];
+    assert_eq!(later.each_ref().map(|call| call.try_take().is_some()), [false, false, true]);
+}
+
+#[test]
+fn ready_fails_when_the_application_leaves_the_group() {
+    let members = chat(1, false);
+    let group = &members[0].1;
+    let waiting = group.ready(2, LONG);
+    group.leave();
+    assert_eq!(waiting.wait().unwrap_err().code(), ErrorCode::Closed);
+    assert_eq!(group.settled(LONG).wait().unwrap_err().code(), ErrorCode::Closed);
+}
+
+#[test]
+fn a_response_arrives_although_the_key_of_its_connection_is_retired() {
+    let members = chat(2, true);
+    let [(client, asker), (server, responder)] = &members[..] else { panic!("two members") };
+    let response = asker.request(&server.local_node().unwrap().name, &[0; 5000], LONG);
+    let (request, _) = wait_for(responder.events(), "request", |event| event.payload().is_some());
+    let GroupEvent::Request { id, .. } = *request else { panic!("{request:?}") };
+    let (old, key) = (client.keyring().list().unwrap().remove(0).id, generate_key().unwrap());
+    let [new, _] = [client, server].map(|node| node.keyring().install(&key).unwrap());
+    for node in [client, server] {
+        node.keyring().use_key(&new).unwrap();
+    }
+    client.keyring().retire(&old).unwrap();
+    responder.reply(id, &[7; 5000]).unwrap();
+    assert_eq!(*response.wait().unwrap(), [7; 5000]);
+}

@@ -60,6 +60,7 @@ impl Engine {
         let messages = limits::MESSAGES_WAITING;
         let groups = limits::GROUPS;
         let of_groups = self.groups.sizes();
+        let requests = limits::GROUP_REQUESTS.saturating_mul(of_groups.groups * members);
         let rows = [
             ("members", self.ctx.members.len(), members),
             ("named addresses", self.discovery.named.len(), members),
@@ -87,9 +88,9 @@ impl Engine {
             ("groups", of_groups.groups, groups),
             ("connections of groups", of_groups.connections, 3 * groups * members),
             ("absent members of groups", of_groups.absent, limits::GROUP_FORMER_MEMBERS),
-            ("requests to groups", of_groups.requests, limits::GROUP_REQUESTS),
-            ("requests without a reply", of_groups.questions, limits::GROUP_REQUESTS),
-            ("answers kept", of_groups.kept_answers, limits::GROUP_ANSWERS_KEPT),
+            ("requests to groups", of_groups.requests, requests),
+            ("requests without a reply", of_groups.questions, requests),
+            ("answers kept", of_groups.kept_answers, 2 * limits::GROUP_ANSWERS_KEPT),
             ("rows of claims", self.claims.table().len(), limits::CLAIM_ROWS),
             ("votes on claims", self.claims.pending_votes(), limits::CLAIM_ANSWERS),
             ("registers", self.claims.registers(), limits::REGISTER_ROWS),
@@ -109,7 +110,7 @@ impl Engine {
                     + 2 * limits::CLAIM_CALLS
                     + 2 * limits::RUN_CALLS
                     + messages
-                    + 2 * limits::GROUP_REQUESTS
+                    + 2 * requests
                     + OTHERS,
             ),
         ];

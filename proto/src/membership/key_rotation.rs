@@ -95,6 +95,14 @@ impl KeyRotation {
         Ok(())
     }
 
+    /// Ends a survey that only lists keys.
+    pub(crate) fn cancel(&mut self, ctx: &mut Context, ticket: Ticket) {
+        if self.surveys.get(&ticket).is_some_and(|survey| survey.goal == Goal::Report) {
+            self.surveys.remove(&ticket);
+            ctx.timers.disarm(Timer::KeySurvey(ticket));
+        }
+    }
+
     fn next_sequence(&mut self) -> u32 {
         self.last_sequence = self.last_sequence.wrapping_add(1);
         self.last_sequence

@@ -99,6 +99,11 @@ impl<K: Ord + Copy + Into<u64>, V> Ordered<K, V> {
         self.row.iter().filter(|(_, value)| wanted(value)).map(|(key, _)| *key).collect()
     }
 
+    /// The lowest key whose value is `wanted`.
+    pub(crate) fn first_key_of(&self, wanted: impl Fn(&V) -> bool) -> Option<K> {
+        self.row.iter().find(|(_, value)| wanted(value)).map(|(key, _)| *key)
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.row.len()
     }

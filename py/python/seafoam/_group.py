@@ -351,11 +351,14 @@ class Group(GroupCalls):
     ) -> bytes:
         """Send a request to one member and return its response.
 
+        The member can be this node, such as when it owns a key.
+
         The argument `node` is a name, an address or a Node. `timeout` is in seconds; None waits
         without a limit.
 
         Raises `timeout` if the member has died, has left, is unreachable or did not respond in
-        time; `not_available` if its application rejected the request; those of `send`.
+        time; `not_available` if its application rejected the request; `busy` if 16,384 requests
+        wait for the member; those of `send`.
         """
         timeout = to_seconds("timeout", timeout)
         answer: builtins.bytes = await result(self._native.request(node, bytes, timeout))
@@ -374,9 +377,10 @@ class Group(GroupCalls):
         Raises `payload_too_large`, `busy`.
         """
         timeout = to_seconds("timeout", timeout)
-        async for event in Events(self._native.ask(bytes, timeout)):
-            if isinstance(event, AnswerEvent):
-                yield event
+        async with Events(self._native.ask(bytes, timeout)) as events:
+            async for event in events:
+                if isinstance(event, AnswerEvent):
+                    yield event
 
     async def subscribe(self, subject: str) -> None:
         """Subscribe to the messages and requests that other members send to a subject.
@@ -625,11 +629,14 @@ class BlockingGroup(GroupCalls):
     def request(self, node: Node | str, bytes: Payload, timeout: Duration | None = 5.0) -> bytes:
         """Send a request to one member and return its response.
 
+        The member can be this node, such as when it owns a key.
+
         The argument `node` is a name, an address or a Node. `timeout` is in seconds; None waits
         without a limit.
 
         Raises `timeout` if the member has died, has left, is unreachable or did not respond in
-        time; `not_available` if its application rejected the request; those of `send`.
+        time; `not_available` if its application rejected the request; `busy` if 16,384 requests
+        wait for the member; those of `send`.
         """
         timeout = to_seconds("timeout", timeout)
         answer: builtins.bytes = self._native.request(node, bytes, timeout).wait()

@@ -148,6 +148,18 @@ impl Run {
                 own.pending.insert(ticket);
                 self.call(node, SubjectCall::Announce { subject, key, value, ticket });
             }
+            6 if ticket.is_multiple_of(8) => {
+                // Enough for a stream of updates.
+                let value = &ticket.to_le_bytes().repeat(128);
+                for key in (0..150).map(|number| number.to_string()) {
+                    self.all[node].entries.insert(("bulk".into(), key.clone()), value.clone());
+                    let (group, call) = (
+                        self.all[node].group,
+                        SubjectCall::Announce { subject: "bulk", key: &key, value, ticket },
+                    );
+                    self.world.command(node, |engine, now| engine.subject_call(now, group, call));
+                }
+            }
             6 => {
                 own.entries.remove(&(subject.into(), key.into()));
                 self.call(node, SubjectCall::Withdraw { subject, key });

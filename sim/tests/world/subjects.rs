@@ -10,22 +10,22 @@ use seafoam_sim::World;
 
 use crate::groups::{chat, join};
 
-const MOMENT: Duration = Duration::from_millis(30);
-const LONG: Duration = Duration::from_secs(40);
+pub(crate) const MOMENT: Duration = Duration::from_millis(30);
+pub(crate) const LONG: Duration = Duration::from_secs(40);
 
-struct Chat {
-    world: World,
-    groups: Vec<u64>,
-    ticket: u64,
+pub(crate) struct Chat {
+    pub(crate) world: World,
+    pub(crate) groups: Vec<u64>,
+    pub(crate) ticket: u64,
 }
 
 impl Chat {
-    fn new(count: usize) -> Self {
+    pub(crate) fn new(count: usize) -> Self {
         let (world, groups) = chat(1, count);
         Self { world, groups, ticket: 0 }
     }
 
-    fn call<'a>(
+    pub(crate) fn call<'a>(
         &mut self,
         node: usize,
         call: impl FnOnce(u64) -> SubjectCall<'a>,
@@ -37,22 +37,22 @@ impl Chat {
     }
 
     /// Returns whether the call has completed in time.
-    fn subscribe(&mut self, node: usize, pattern: &str, within: Duration) -> bool {
+    pub(crate) fn subscribe(&mut self, node: usize, pattern: &str, within: Duration) -> bool {
         assert_eq!(self.call(node, |ticket| SubjectCall::Subscribe { pattern, ticket }), Ok(()));
         let done = (node, Notice::Sent { ticket: self.ticket, acknowledged: true });
         self.world.run_until(within, |world| world.notices.last() == Some(&done))
     }
 
-    fn announce(&mut self, node: usize, key: &str) -> Result<(), ErrorCode> {
+    pub(crate) fn announce(&mut self, node: usize, key: &str) -> Result<(), ErrorCode> {
         self.call(node, |ticket| SubjectCall::Announce { subject: "room", key, value: b"", ticket })
     }
 
-    fn request(&mut self, subject: &str) -> Result<(), ErrorCode> {
+    pub(crate) fn request(&mut self, subject: &str) -> Result<(), ErrorCode> {
         self.call(0, |ticket| SubjectCall::Request { subject, bytes: b"", ticket, timeout: LONG })
     }
 
     /// Returns the number of members to which the message is sent.
-    fn post(&mut self, node: usize, subject: &str, length: usize) -> u64 {
+    pub(crate) fn post(&mut self, node: usize, subject: &str, length: usize) -> u64 {
         let message = SubjectMessage::new(subject, &vec![0; length]).expect("valid");
         let sent = self.world.command(node, |engine, now| {
             let before = engine.stats().messages_sent;
@@ -66,7 +66,7 @@ impl Chat {
     }
 
     /// Lets time pass, and describes the events since the last call, except those about members.
-    fn events(&mut self, span: Duration) -> Vec<String> {
+    pub(crate) fn events(&mut self, span: Duration) -> Vec<String> {
         self.world.run(span);
         let events = self.world.seen_in_groups.drain(..).filter_map(|seen| {
             if let GroupEvent::Presence { key, joined, .. } = &seen.event {

@@ -15,7 +15,7 @@ use crate::ids::{ConnectionId, GroupId, Ticket};
 use crate::membership::members::tags::Tags;
 use crate::membership::members::{MemberId, SELF};
 use crate::messaging::groups::{
-    Audience, Call, Env, Group, Groups, Io, Participation, check_payload, left,
+    Audience, Call, Env, Group, Groups, Io, Participation, ask_self, check_payload, left,
 };
 use crate::messaging::transport::{
     Copied, Copies, FrameSink, GroupAction, GroupFlow, GroupFrame, GroupFrameKind, GroupRun,
@@ -286,6 +286,12 @@ impl Engine {
         (ticket, timeout): (u64, Duration),
     ) -> Result<()> {
         let to = self.audience(to)?;
+        if matches!(to, Audience::One(SELF)) {
+            let asked = self.with_group(now, GroupId(group), |group, io| {
+                ask_self(group, io, payload, Ticket(ticket), timeout)
+            });
+            return asked.unwrap_or_else(|| Err(left()));
+        }
         self.send_in_group(now, GroupId(group), |group, io| {
             group.sender().ask(io, to, GroupFrameKind::Request, payload, Ticket(ticket), timeout)
         })

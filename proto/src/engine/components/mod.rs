@@ -3,6 +3,7 @@
 
 mod arbiter;
 mod broadcasts;
+mod cancellation;
 mod claims;
 mod decider;
 mod descriptions;

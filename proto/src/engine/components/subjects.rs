@@ -39,9 +39,6 @@ impl Engine {
     }
 
     pub(in crate::engine) fn subjects_timer(&mut self, now: Time, id: GroupId) {
-        self.with_group(now, id, |group, io| {
-            group.router().advance(io, None);
-            group.router().retry_queries(io);
-        });
+        self.with_groups(now, |groups, env| groups.subjects_timer(env, id));
     }
 }

@@ -112,7 +112,7 @@ impl Broadcasts {
         ticket: Ticket,
         timeout: Duration,
     ) -> Result<Started> {
-        self.receipts.check_limit()?;
+        self.receipts.reserve(ctx)?;
         let (started, record) = self.start(ctx, now, bytes, true, fanout)?;
         self.receipts.expect(ctx, now, record, ticket, timeout);
         Ok(started)
@@ -294,6 +294,10 @@ impl Broadcasts {
     /// old.
     pub(crate) fn has_received(&self, origin: &Identity, index: u32) -> bool {
         self.received.get(origin).is_some_and(|received| received.indexes.has(index))
+    }
+
+    pub(crate) fn cancel_receipt(&mut self, ticket: Ticket) {
+        self.receipts.cancel(ticket);
     }
 
     /// Handles the timer of a broadcast with receipts: repeats it to the members that have not

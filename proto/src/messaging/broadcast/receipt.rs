@@ -32,6 +32,7 @@ pub(super) struct Receipts {
 
 struct PendingReceipts {
     ticket: Ticket,
+    is_cancelled: bool,
     until: Time,
     record: BroadcastRecord,
     /// Members that have not confirmed the broadcast. The key is the short id, which differs
@@ -41,10 +42,25 @@ struct PendingReceipts {
 }
 
 impl Receipts {
+    /// Notes that no call waits for a broadcast. It is retransmitted until another one needs its place.
+    pub(super) fn cancel(&mut self, ticket: Ticket) {
+        self.pending
+            .values_mut()
+            .for_each(|pending| pending.is_cancelled |= pending.ticket == ticket);
+    }
+
+    /// Ensures that there is capacity for another broadcast.
+    ///
     /// # Errors
     /// `busy` if the maximum number of broadcasts is waiting for receipts.
-    pub(super) fn check_limit(&self) -> Result<()> {
+    pub(super) fn reserve(&mut self, ctx: &mut Context) -> Result<()> {
         if self.pending.len() < limits::RECEIPTS {
+            return Ok(());
+        }
+        let cancelled = self.pending.iter().find(|(_, pending)| pending.is_cancelled);
+        if let Some((&index, _)) = cancelled {
+            self.pending.remove(&index);
+            ctx.timers.disarm(Timer::Receipt(index));
             return Ok(());
         }
         let text = format!(
@@ -67,8 +83,14 @@ impl Receipts {
         let missing = others.filter_map(|(id, member)| Some((member.short_id, ctx.node(id)?)));
         let missing = missing.collect();
         let (index, until) = (record.index, now + timeout);
-        let pending =
-            PendingReceipts { ticket, until, record, missing, confirmed: SortedMap::new() };
+        let pending = PendingReceipts {
+            ticket,
+            is_cancelled: false,
+            until,
+            record,
+            missing,
+            confirmed: SortedMap::new(),
+        };
         self.pending.insert(index, pending);
         ctx.timers.arm((now + ROUND).min(until), Timer::Receipt(index));
         self.report_if_done(ctx, now, index);

@@ -1,6 +1,6 @@
 //! Calls of the program that wait for members of a group: deliveries and requests.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::api::event::GroupEvent;
 use crate::api::level::LogLevel;
 use crate::api::node::Node;
 use crate::context::Context;
-use crate::ids::Ticket;
+use crate::ids::{GroupId, Ticket};
 use crate::membership::members::MemberId;
 use crate::output::Notice;
 use crate::support::ordered::Ordered;
@@ -56,10 +56,12 @@ pub(super) struct Calls {
     requests: Ordered<Ticket, Request>,
 }
 
-struct Request {
-    /// The members that have not answered.
-    waiting: BTreeSet<MemberId>,
-    until: Time,
+pub(super) struct Request {
+    pub(super) group: GroupId,
+    /// The members that have not responded, each with the number of the frame. For this node, it is the id of the
+    /// event.
+    pub(super) waiting: BTreeMap<MemberId, u64>,
+    pub(super) until: Time,
 }
 
 impl Calls {
@@ -82,14 +84,12 @@ impl Calls {
         &mut self,
         ctx: &mut Context,
         ticket: Ticket,
-        from: &[MemberId],
         now: Time,
-        until: Time,
+        request: Request,
     ) {
-        if !from.is_empty() {
-            let waiting = from.iter().copied().collect();
-            self.requests.insert(ticket, Request { waiting, until });
-            ctx.timers.arm(until.min(now + LONG_WAIT), Timer::GroupRequest(ticket));
+        if !request.waiting.is_empty() {
+            ctx.timers.arm(request.until.min(now + LONG_WAIT), Timer::GroupRequest(ticket));
+            self.requests.insert(ticket, request);
         } else {
             ctx.notices.push_back(Notice::GroupAnswer {
                 ticket: ticket.0,
@@ -181,16 +181,16 @@ impl Calls {
         self.end_answer(ctx, ticket, id, node, answer);
     }
 
-    /// Ends a request whose time is up, and returns the members that have not answered. Before that, writes
+    /// Ends a request whose time is up, and returns it. Before that, writes
     /// to the log for whom it has waited long.
     pub(super) fn request_timer(
         &mut self,
         ctx: &mut Context,
         now: Time,
         ticket: Ticket,
-    ) -> Vec<MemberId> {
-        let Some(Request { waiting, until }) = self.requests.get(ticket) else { return Vec::new() };
-        let remaining: Vec<_> = waiting.iter().copied().collect();
+    ) -> Option<Request> {
+        let Request { group, waiting, until } = self.requests.get(ticket)?;
+        let remaining: Vec<_> = waiting.keys().copied().collect();
         if *until > now {
             ctx.timers.arm(*until, Timer::GroupRequest(ticket));
             let names = remaining.iter().filter_map(|id| ctx.members.get(*id));
@@ -200,8 +200,9 @@ impl Calls {
             let seconds = LONG_WAIT.as_secs();
             let text = format!("a request has waited for {seconds} s for {names}{others}");
             ctx.log(LogLevel::Warn, text);
-            return Vec::new();
+            return None;
         }
+        let ended = Request { group: *group, waiting: waiting.clone(), until: *until };
         for id in &remaining {
             if let Some(node) = ctx.node(*id) {
                 let text = format!("{} did not answer in time", node.name);
@@ -209,7 +210,18 @@ impl Calls {
             }
         }
         self.requests.remove(ticket);
-        remaining
+        Some(ended)
+    }
+
+    /// Removes a call that only a timer would end. Returns it if it is a request.
+    pub(super) fn cancel(&mut self, ctx: &mut Context, ticket: Ticket) -> Option<Request> {
+        if self.wait(ticket) == Some(Wait::All) {
+            self.deliveries.remove(ticket);
+            self.limited -= 1;
+            ctx.timers.disarm(Timer::GroupDelivery(ticket));
+        }
+        ctx.timers.disarm(Timer::GroupRequest(ticket));
+        self.requests.remove(ticket)
     }
 
     /// The number of requests without all answers.
@@ -226,7 +238,7 @@ impl Calls {
         answer: Result<Arc<[u8]>, Error>,
     ) {
         let Some(request) = self.requests.get_mut(ticket) else { return };
-        if !request.waiting.remove(&id) {
+        if request.waiting.remove(&id).is_none() {
             return;
         }
         let is_last = request.waiting.is_empty();

@@ -86,6 +86,7 @@ impl Groups {
         };
         let (at, io) = (peer.channel.peer(), &mut self.shared.io(env));
         peer.on_acknowledged(io, done);
+        peer.channel.recover_responses(io.ctx, io.now);
         group_of(&mut self.joined, at)
             .into_iter()
             .for_each(|it| it.router().advance(io, Some(at.member)));

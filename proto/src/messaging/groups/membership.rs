@@ -146,7 +146,7 @@ impl Group {
     fn clear_role(&mut self, io: &mut Io<'_>, id: MemberId) {
         let Some(peer) = self.known_peer(id) else { return };
         let before = std::mem::take(&mut peer.role);
-        self.routing.subjects.remove_member(io.now, id);
+        self.routing.subjects.remove_member(io.now, id, io.ctx.node(id).as_ref());
         self.router().advance(io, Some(SELF)); // no update is due, least of all for that member
         self.miss_state(io, id, before.state);
         self.on_role_changed(io, id, before, Role::default());

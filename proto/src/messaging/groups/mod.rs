@@ -11,6 +11,7 @@ mod farewell;
 mod group;
 mod last_state;
 mod leaving;
+mod local_requests;
 mod membership;
 mod peer;
 mod questions;
@@ -22,6 +23,7 @@ mod sending;
 mod slow_members;
 mod state;
 mod subject_calls;
+mod turn;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -34,15 +36,18 @@ use crate::ids::{GroupId, PeerRef, Ticket};
 use crate::limits;
 use crate::membership::members::{MemberId, SELF};
 use crate::membership::roles::{Role, is_valid_group_name};
+use crate::messaging::subjects::{Slice, Subjects};
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::Timer;
+use calls::Request;
 use group::Shared;
 use membership::MemberNews;
 use peer::Peer;
 
 pub(crate) use group::{Env, Group, Io, Participation};
+pub(crate) use local_requests::ask_self;
 pub(crate) use sending::{Audience, Call, check_payload};
 pub use subject_calls::{SubjectCall, SubjectMessage};
 
@@ -54,6 +59,8 @@ pub(crate) struct Groups {
     /// The last groups with subjects that this node has left. If it joins one again before the members have noticed,
     /// they still store its subscriptions and presence entries.
     left_with_subjects: VecDeque<Arc<str>>,
+    /// The tables of groups that this node has left, while they are being freed.
+    discarded: SortedMap<GroupId, Subjects>,
 }
 
 /// The sizes of the tables that depend on other members.
@@ -186,9 +193,28 @@ impl Groups {
             group.emit(io.ctx, GroupEvent::Closed { error: None });
         }
         std::mem::take(&mut group.peers).into_values().for_each(|peer| peer.close(io, false));
+        local_requests::reject_all(io, &group);
         io.questions.retain(|question| question.peer.group != id);
         io.transport.forget_group(id);
         io.ctx.timers.disarm(Timer::GroupState(id));
+        if group.routing.is_active && self.discarded.len() < limits::GROUPS {
+            self.discarded.insert(id, group.routing.subjects);
+            io.ctx.timers.arm(io.now + routing::SLICE_INTERVAL, Timer::GroupSubjects(id));
+        }
+    }
+
+    pub(crate) fn subjects_timer(&mut self, env: Env<'_>, id: GroupId) {
+        let Some(subjects) = self.discarded.get_mut(&id) else {
+            self.with(env, id, |group, io| group.router().on_timer(io));
+            return;
+        };
+        let slice = &mut Slice::new();
+        subjects.discard(slice);
+        if slice.is_used_up() {
+            env.ctx.timers.arm(env.now + routing::SLICE_INTERVAL, Timer::GroupSubjects(id));
+        } else {
+            self.discarded.remove(&id);
+        }
     }
 
     /// Applies a change of a member to all groups.
@@ -240,9 +266,29 @@ impl Groups {
 
     /// Ends a request whose time is up. Before that, writes to the log for whom it has waited long.
     pub(crate) fn request_timer(&mut self, ctx: &mut Context, now: Time, ticket: Ticket) {
-        for id in self.shared.calls.request_timer(ctx, now, ticket) {
-            let peers = self.joined.values_mut().filter_map(|group| group.peers.get_mut(&id));
-            peers.for_each(|peer| peer.channel.sending.forget_request(ticket));
+        if let Some(request) = self.shared.calls.request_timer(ctx, now, ticket) {
+            self.forget_request(now, request);
+        }
+    }
+
+    /// Frees what a call has taken. What it has sent is still delivered.
+    pub(crate) fn cancel(&mut self, ctx: &mut Context, now: Time, ticket: Ticket) {
+        match self.shared.calls.cancel(ctx, ticket) {
+            Some(request) => self.forget_request(now, request),
+            None => self.joined.values_mut().for_each(|group| group.routing.cancel_query(ticket)),
+        }
+    }
+
+    /// Stops expecting the responses to a request that has ended.
+    fn forget_request(&mut self, now: Time, Request { group, waiting, .. }: Request) {
+        let Some(group) = self.joined.get_mut(&group) else { return };
+        for (member, number) in waiting {
+            if member == SELF {
+                self.shared.questions.remove(number);
+            } else if let Some(peer) = group.peers.get_mut(&member) {
+                peer.channel.sending.answered(number);
+                peer.turn.note_unanswered(now, number);
+            }
         }
     }
 

@@ -12,6 +12,7 @@ use crate::membership::members::MemberId;
 use crate::membership::roles::Role;
 use crate::messaging::groups::group::Io;
 use crate::messaging::groups::reach::{self, Reach};
+use crate::messaging::groups::turn::Turn;
 use crate::messaging::transport::{Channel, GroupFrameKind};
 use crate::output::Notice;
 use crate::support::invariant::Invariant;
@@ -53,8 +54,7 @@ pub(super) struct Peer {
     /// While this node leaves: whether the member has nothing more to send, and when to ask it next.
     pub(super) is_drained: bool,
     pub(super) next_poll: Time,
-    /// The number of the last request to a subject that went to the member.
-    pub(super) last_chosen: u64,
+    pub(super) turn: Turn,
 }
 
 /// When a member has left the group, or the cluster after that. It finishes what it has begun.
@@ -68,7 +68,7 @@ pub(super) struct Left {
 }
 
 impl Peer {
-    pub(super) const fn new(channel: Channel, role: Role, node: Arc<Node>) -> Self {
+    pub(super) fn new(channel: Channel, role: Role, node: Arc<Node>) -> Self {
         Self {
             channel,
             role,
@@ -81,7 +81,7 @@ impl Peer {
             warned_at: None,
             is_drained: false,
             next_poll: Time::ZERO,
-            last_chosen: 0,
+            turn: Turn::default(),
         }
     }
 

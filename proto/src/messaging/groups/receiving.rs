@@ -108,7 +108,7 @@ impl Group {
             }
         }
         if let Some(peer) = self.known_peer(member) {
-            peer.channel.reply_to_copies(io.transport, io.ctx, &reply);
+            peer.channel.reply_to_copies(io.transport, io.ctx, io.now, &reply);
         }
     }
 
@@ -232,6 +232,7 @@ impl Group {
     /// Passes a response to the state exchange, the work or the call that waits for it.
     fn on_response(&mut self, io: &mut Io<'_>, member: MemberId, frame: GroupFrame) {
         let Some(peer) = self.known_peer(member) else { return };
+        peer.turn.note_response(frame.number);
         let Some(ticket) = peer.channel.sending.answered(frame.number) else { return }; // it came too late
         let Some(node) = peer.snapshot(io.ctx) else { return };
         let response = match frame.kind == GroupFrameKind::Answer {

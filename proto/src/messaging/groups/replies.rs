@@ -3,8 +3,11 @@
 use std::sync::Arc;
 
 use crate::api::error::{Error, ErrorCode, Result};
+use crate::ids::Ticket;
 use crate::limits;
+use crate::membership::members::SELF;
 use crate::messaging::groups::group::{Group, Io};
+use crate::messaging::groups::local_requests;
 use crate::messaging::groups::peer::Peer;
 use crate::messaging::groups::questions::{Purpose, Question};
 use crate::messaging::transport::{GroupFrame, GroupFrameKind};
@@ -25,6 +28,9 @@ impl Group {
         let Some(Question { peer, purpose, .. }) = question else { return Ok(()) };
         let is_leaving = self.is_leaving();
         match purpose {
+            Purpose::Answer(ticket) if peer.member == SELF => {
+                local_requests::respond(io, Ticket(ticket), reply);
+            }
             Purpose::Answer(number) => {
                 if self.exchange.is_offer(id) && reply.is_ok() {
                     self.exchange.on_merged(io, peer.member, true, is_leaving);

@@ -7,7 +7,6 @@ use std::time::Duration;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::event::GroupEvent;
 use crate::api::level::LogLevel;
-use crate::api::node::Node;
 use crate::context::Context;
 use crate::ids::Ticket;
 use crate::membership::members::{MemberId, SELF};
@@ -15,7 +14,7 @@ use crate::messaging::groups::group::{Group, Inbox, Io};
 use crate::messaging::groups::left;
 use crate::messaging::groups::peer::Peer;
 use crate::messaging::groups::sending::{Audience, Sender};
-use crate::messaging::subjects::{Condition, PATIENCE, PresenceChange, Subjects};
+use crate::messaging::subjects::{Condition, PATIENCE, Position, PresenceChange, Slice, Subjects};
 use crate::messaging::transport::{Extension, cost};
 use crate::output::Notice;
 use crate::support::invariant::Invariant;
@@ -25,6 +24,10 @@ use crate::timers::Timer;
 
 /// Interval at which waiting calls check whether a member has become stuck.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+/// Interval between two slices of work on large tables.
+pub(super) const SLICE_INTERVAL: Duration = Duration::from_millis(1);
+/// Maximum number of updates for one member in one step.
+const UPDATES_PER_STEP: usize = 4;
 /// Minimum interval between two warnings about incomplete presence.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
@@ -39,13 +42,15 @@ pub(super) struct Routing {
     pub(super) observes: bool,
     /// Calls that wait until the members have a version of this node's log, the oldest one first.
     pub(super) changes: VecDeque<(u64, Ticket)>,
-    /// Calls that wait for the snapshots of members.
+    /// Calls that wait for the snapshots of members, or for their next slice.
     pub(super) queries: Vec<Query>,
     /// The total [`cost`] of the queries.
     pub(super) query_cost: usize,
     /// Counts the requests to subjects.
     requests: u64,
     next_warning: Time,
+    /// Whether a slice was used up, so that only the timer continues the work.
+    awaits_timer: bool,
 }
 
 /// A call that depends on the subscriptions or entries of other members.
@@ -54,9 +59,15 @@ pub(super) struct Query {
     pub(super) subject: Box<str>,
     /// The encoded request and its deadline, or `None` for a list of presence entries.
     pub(super) request: Option<(Arc<[u8]>, Time)>,
+    /// Where a list continues once it has begun.
+    next: Option<Position>,
 }
 
 impl Query {
+    pub(super) fn new(ticket: u64, subject: &str, request: Option<(Arc<[u8]>, Time)>) -> Self {
+        Self { ticket: Ticket(ticket), subject: subject.into(), request, next: None }
+    }
+
     pub(super) fn cost(&self) -> usize {
         cost(self.subject.len() + self.request.as_ref().map_or(0, |(payload, _)| payload.len()))
     }
@@ -82,22 +93,30 @@ impl Routing {
         ctx.notices.extend(self.changes.drain(..).map(failed));
     }
 
+    pub(super) fn cancel_query(&mut self, ticket: Ticket) {
+        if let Some(position) = self.queries.iter().position(|query| query.ticket == ticket) {
+            self.query_cost -= self.queries.remove(position).cost();
+        }
+    }
+
     fn send_update(&mut self, io: &mut Io<'_>, peer: &mut Peer) {
         if peer.left.is_some() || !peer.channel.has_revision_2 {
             return;
         }
         self.subjects.add_member(io.now, peer.id(), peer.channel.instance());
-        let sending = &peer.channel.sending;
-        let update = self.subjects.next_update(
-            io.now,
-            peer.id(),
-            sending.progress().1,
-            sending.next_number(),
-        );
-        if let Some(update) = update {
+        for _ in 0..UPDATES_PER_STEP {
+            let sending = &peer.channel.sending;
+            let (acknowledged, number) = (sending.progress().1, sending.next_number());
+            let Some(update) = self.subjects.next_update(io.now, peer.id(), acknowledged, number)
+            else {
+                return;
+            };
             let payloads = [Extension::Update(&update).encode()];
             peer.channel.send(io.transport, io.ctx, io.now, Extension::KIND, &payloads, None);
         }
+        io.ctx
+            .timers
+            .arm_by(io.now + SLICE_INTERVAL, Timer::GroupSubjects(peer.channel.peer().group));
     }
 
     /// Returns the subscriber with the fewest unanswered requests of this node, preferring healthy ones. Equal ones
@@ -106,6 +125,7 @@ impl Routing {
         &mut self,
         peers: &mut SortedMap<MemberId, Peer>,
         subject: &str,
+        now: Time,
         salt: u64,
     ) -> Option<MemberId> {
         let subscribers = self.subjects.subscribers(subject).filter_map(|id| peers.get(&id));
@@ -114,11 +134,17 @@ impl Routing {
             let is_in_trouble = peer.suspected_since.is_some()
                 || sending.full_since().is_some()
                 || peer.is_unreachable();
-            (is_in_trouble, sending.load(), peer.last_chosen, peer.channel.instance() ^ salt)
+            (
+                is_in_trouble,
+                peer.turn.is_unresponsive(now),
+                sending.load(),
+                peer.turn.last_chosen,
+                peer.channel.instance() ^ salt,
+            )
         });
         let id = chosen?.id();
         self.requests += 1;
-        peers.get_mut(&id)?.last_chosen = self.requests;
+        peers.get_mut(&id)?.turn.last_chosen = self.requests;
         Some(id)
     }
 }
@@ -131,22 +157,14 @@ fn condition(peers: &SortedMap<MemberId, Peer>, now: Time, id: MemberId) -> Cond
     }
 }
 
-/// Adds the node to each entry.
-fn with_nodes(
-    ctx: &Context,
-    entries: impl IntoIterator<Item = PresenceChange>,
-) -> Vec<(PresenceChange, Arc<Node>)> {
+fn presence_events(ctx: &Context, changes: Vec<PresenceChange>) -> Vec<GroupEvent> {
     let mut nodes = SortedMap::new();
-    let with_node = |entry: PresenceChange| {
-        let node = nodes.get_or_insert_with(entry.member, || ctx.node(entry.member)).clone();
-        Some((entry, node.invariant("a member leaves its groups before the table")?))
+    let event = |PresenceChange { member, former, name, value, joined }| {
+        let node = former.or_else(|| nodes.get_or_insert_with(member, || ctx.node(member)).clone());
+        let node = node.invariant("a member leaves its groups before the table")?;
+        Some(GroupEvent::Presence { node, subject: name.subject, key: name.key, value, joined })
     };
-    entries.into_iter().filter_map(with_node).collect()
-}
-
-fn presence_event((entry, node): (PresenceChange, Arc<Node>)) -> GroupEvent {
-    let PresenceChange { name, value, joined, .. } = entry;
-    GroupEvent::Presence { node, subject: name.subject, key: name.key, value, joined }
+    changes.into_iter().filter_map(event).collect()
 }
 
 /// The part of a group that subjects and presence use.
@@ -184,37 +202,67 @@ impl Router<'_> {
         if !self.routing.is_active {
             return;
         }
-        let changes = with_nodes(io.ctx, self.routing.subjects.take_presence_changes());
+        let slice = &mut Slice::new();
+        if !self.routing.awaits_timer {
+            self.routing.subjects.maintain(slice);
+            self.continue_after(io, slice);
+        }
+        let changes = self.routing.subjects.take_presence_changes();
         if self.is_leaving {
             return;
         }
-        for change in changes {
-            self.inbox.unread += cost(change.0.value.len());
-            io.ctx.notices.push_back(Notice::Group {
-                group: self.sender.id.0,
-                event: presence_event(change),
-            });
+        for event in presence_events(io.ctx, changes) {
+            self.inbox.unread += cost(event.payload().map_or(0, <[u8]>::len));
+            io.ctx.notices.push_back(Notice::Group { group: self.sender.id.0, event });
         }
         let Self { routing, sender: Sender { peers, .. }, .. } = self;
         match only {
             Some(id) => peers.get_mut(&id).into_iter().for_each(|it| routing.send_update(io, it)),
             None => peers.values_mut().for_each(|it| routing.send_update(io, it)),
         }
-        while let Some(&(version, Ticket(ticket))) = routing.changes.front()
-            && routing.subjects.complete(io.now, version, |id| condition(peers, io.now, id))
-        {
-            routing.changes.pop_front();
-            io.ctx.notices.push_back(Notice::Sent { ticket, acknowledged: true });
-        }
-        if !routing.changes.is_empty() {
-            io.ctx.timers.arm_by(io.now + CHECK_INTERVAL, Timer::GroupSubjects(self.sender.id));
+        self.complete_changes(io);
+    }
+
+    /// Completes the calls of `subscribe` and `announce` that wait for no member.
+    fn complete_changes(&mut self, io: &mut Io<'_>) {
+        let (Routing { changes, subjects, .. }, now) = (&mut *self.routing, io.now);
+        let mut completed = std::iter::from_fn(|| {
+            let (version, _) = changes.front()?;
+            let is_complete =
+                subjects.complete(now, *version, |id| condition(self.sender.peers, now, id));
+            is_complete.then(|| changes.pop_front())?
+        });
+        let slice = &mut Slice::new();
+        let sent = |(_, Ticket(ticket))| Notice::Sent { ticket, acknowledged: true };
+        io.ctx.notices.extend(slice.take(&mut completed).map(sent));
+        self.continue_after(io, slice);
+        if !self.routing.changes.is_empty() {
+            io.ctx.timers.arm_by(now + CHECK_INTERVAL, Timer::GroupSubjects(self.sender.id));
         }
     }
 
-    /// Continues the calls that wait for snapshots.
-    pub(crate) fn retry_queries(&mut self, io: &mut Io<'_>) {
-        for query in std::mem::take(&mut self.routing.queries) {
-            if self.try_query(io, &query).map_err(|error| query.fail(io.ctx, error)) == Ok(false) {
+    /// Sets the timer for the next slice if this one is used up.
+    fn continue_after(&mut self, io: &mut Io<'_>, slice: &Slice) {
+        if slice.is_used_up() {
+            self.routing.awaits_timer = true;
+            io.ctx.timers.arm_by(io.now + SLICE_INTERVAL, Timer::GroupSubjects(self.sender.id));
+        }
+    }
+
+    pub(super) fn on_timer(&mut self, io: &mut Io<'_>) {
+        self.routing.awaits_timer = false;
+        self.advance(io, None);
+        self.retry_queries(io);
+    }
+
+    fn retry_queries(&mut self, io: &mut Io<'_>) {
+        let slice = &mut Slice::new();
+        for mut query in std::mem::take(&mut self.routing.queries) {
+            let must_wait = query.request.is_none() && slice.is_used_up();
+            if must_wait
+                || self.try_query(io, &mut query, slice).map_err(|error| query.fail(io.ctx, error))
+                    == Ok(false)
+            {
                 self.routing.queries.push(query);
             } else {
                 self.routing.query_cost -= query.cost();
@@ -222,12 +270,24 @@ impl Router<'_> {
         }
     }
 
-    /// Sends a request or lists presence entries. Returns false if the call must wait for a snapshot.
-    pub(super) fn try_query(&mut self, io: &mut Io<'_>, query: &Query) -> Result<bool> {
-        let Query { ticket, subject, request } = query;
+    /// Sends a request or lists presence entries. Returns false if the call must wait for a snapshot or another slice.
+    pub(super) fn try_query(
+        &mut self,
+        io: &mut Io<'_>,
+        query: &mut Query,
+        slice: &mut Slice,
+    ) -> Result<bool> {
+        if query.next.is_some() {
+            return self.list(io, query, slice);
+        }
+        let Query { ticket, subject, request, .. } = &*query;
         if let Some((payload, until)) = request
-            && let Some(id) =
-                self.routing.choose(self.sender.peers, subject, u64::from(io.ctx.short_id()) << 32)
+            && let Some(id) = self.routing.choose(
+                self.sender.peers,
+                subject,
+                io.now,
+                u64::from(io.ctx.short_id()) << 32,
+            )
         {
             let timeout = until.since(io.now);
             return self
@@ -235,7 +295,6 @@ impl Router<'_> {
                 .ask(io, Audience::One(id), Extension::KIND, payload, *ticket, timeout)
                 .map(|()| true);
         }
-        let entries = self.routing.subjects.entries(subject)?;
         let is_awaited = |(id, since): (MemberId, Time)| {
             io.now < since + PATIENCE
                 && self.sender.peers.get(&id).is_some_and(|it| !it.is_stuck(io.now))
@@ -263,7 +322,6 @@ impl Router<'_> {
             );
             return Err(Error::new(ErrorCode::NotAvailable, text));
         }
-        let mut entries = with_nodes(io.ctx, entries);
         if let Some(name) = unknown.filter(|_| self.routing.next_warning <= io.now) {
             self.routing.next_warning = io.now + WARNING_INTERVAL;
             let group = self.sender.name;
@@ -272,13 +330,26 @@ impl Router<'_> {
             );
             io.ctx.log(LogLevel::Warn, text);
         }
-        entries
-            .sort_by(|one, other| (&one.0.name, &one.1.name).cmp(&(&other.0.name, &other.1.name)));
-        for event in entries.into_iter().map(presence_event).map(Some).chain([None]) {
-            let is_last = event.is_none();
-            io.ctx.notices.push_back(Notice::GroupAnswer { ticket: ticket.0, event, is_last });
+        self.list(io, query, slice)
+    }
+
+    /// Reports the next presence entries of a list. Returns whether it is complete.
+    fn list(&mut self, io: &mut Io<'_>, query: &mut Query, slice: &mut Slice) -> Result<bool> {
+        let (Ticket(ticket), from) = (query.ticket, query.next.take().unwrap_or_default());
+        let (entries, next) = self.routing.subjects.list(&query.subject, from, slice)?;
+        for event in presence_events(io.ctx, entries) {
+            io.ctx.notices.push_back(Notice::GroupAnswer {
+                ticket,
+                event: Some(event),
+                is_last: false,
+            });
         }
-        Ok(true)
+        if next.is_none() {
+            io.ctx.notices.push_back(Notice::GroupAnswer { ticket, event: None, is_last: true });
+        }
+        self.continue_after(io, slice);
+        query.next = next;
+        Ok(query.next.is_none())
     }
 
     /// Handles an update of a member. Returns `None` if it breaks the rules.
@@ -288,13 +359,16 @@ impl Router<'_> {
         if peer.left.is_none() {
             self.routing.subjects.add_member(io.now, id, peer.channel.instance());
         }
-        let has_missed = self.routing.subjects.on_update(io.now, id, update);
+        let name = &io.ctx.members.get(id).invariant("a peer is a member")?.identity.name;
+        let has_missed = self.routing.subjects.on_update(io.now, id, name, update);
         if has_missed == Some(true) {
             peer.channel.send_missed_unknown(io.transport, io.ctx, io.now);
         }
         self.activate(io);
         self.advance(io, Some(id));
-        self.retry_queries(io);
+        if !self.routing.awaits_timer {
+            self.retry_queries(io);
+        }
         has_missed.map(drop)
     }
 }

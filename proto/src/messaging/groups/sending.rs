@@ -4,11 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::api::error::{Error, ErrorCode, Result};
+use crate::context::Context;
 use crate::coordination::work::KeyListRequest;
 use crate::ids::{GroupId, Ticket};
 use crate::limits;
-use crate::membership::members::MemberId;
-use crate::messaging::groups::calls::Wait;
+use crate::membership::members::{MemberId, SELF};
+use crate::messaging::groups::calls::{Request, Wait};
 use crate::messaging::groups::group::{Group, Io};
 use crate::messaging::groups::peer::Peer;
 use crate::messaging::transport::{AbsentAudience, Extension, GroupFrameKind, cost};
@@ -106,8 +107,13 @@ impl Sender<'_> {
         let kind = if has_subject { Extension::KIND } else { GroupFrameKind::Message };
         let Receivers { ready, full } = self.receivers(io, to, kind, payloads, call.is_some())?;
         let has_timeout = call.is_some_and(|call| call.timeout.is_some());
-        if has_timeout && io.calls.limited() >= limits::GROUP_REQUESTS {
-            return Err(too_many("calls with a timeout wait for members"));
+        let is_behind =
+            |peer: &&Peer| peer.channel.sending.waiting_calls() >= limits::GROUP_RESERVED_CALLS;
+        if has_timeout
+            && io.calls.limited() >= limits::GROUP_REQUESTS
+            && let Some(peer) = ready.iter().filter_map(|id| self.peers.get(id)).find(is_behind)
+        {
+            return Err(too_many(io.ctx, "calls with a timeout wait, many of them for", peer.id()));
         }
         *self.published = self.published.wrapping_add(payloads.len() as u32);
         io.ctx.stats.messages_sent += (ready.len() * payloads.len()) as u64;
@@ -166,24 +172,28 @@ impl Sender<'_> {
     ) -> Result<()> {
         let Receivers { ready, full } =
             self.receivers(io, to, kind, std::slice::from_ref(payload), true)?;
-        if io.calls.requests() >= limits::GROUP_REQUESTS {
-            return Err(too_many("requests wait for answers"));
+        let sending = |id: &MemberId| self.peers.get(id).map(|peer| &peer.channel.sending);
+        let numbered = |id: &MemberId| Some((*id, sending(id)?.next_number()));
+        let waiting = ready.iter().chain(&full).filter_map(numbered).collect();
+        let (ready, overloaded): (Vec<_>, Vec<_>) = ready.into_iter().partition(|id| {
+            sending(id).is_some_and(|sending| sending.load() < limits::GROUP_REQUESTS)
+        });
+        if let Some(id) = to.one().filter(|_| !overloaded.is_empty()) {
+            return Err(too_many(io.ctx, "requests wait for answers of", id));
         }
         io.ctx.stats.messages_sent += ready.len() as u64;
-        io.calls.begin_request(
-            io.ctx,
-            ticket,
-            &[&*ready, &*full].concat(),
-            io.now,
-            io.now + timeout,
-        );
+        let request = Request { group: self.id, waiting, until: io.now + timeout };
+        io.calls.begin_request(io.ctx, ticket, io.now, request);
         self.each_peer(ready, |peer| peer.request(io, kind, payload, ticket));
-        self.each_peer(full, |peer| {
-            if let Some(node) = peer.current_node(io.ctx) {
-                let refusal = Err("its program does not read".into());
-                io.calls.answer(io.ctx, ticket, peer.id(), &node, refusal);
-            }
-        });
+        for (members, reason) in
+            [(full, "its program does not read"), (overloaded, "too many requests wait for it")]
+        {
+            self.each_peer(members, |peer| {
+                if let Some(node) = peer.current_node(io.ctx) {
+                    io.calls.answer(io.ctx, ticket, peer.id(), &node, Err(reason.into()));
+                }
+            });
+        }
         Ok(())
     }
 
@@ -220,7 +230,14 @@ impl Sender<'_> {
             |id| ctx.members.get(id).map_or_else(Arc::default, |it| it.identity.name.clone());
         let is_member = |id: &MemberId| self.peers.get(id).is_some_and(|peer| peer.left.is_none());
         if let Some(to) = to.one().filter(|to| !is_member(to)) {
-            let text = format!("{} is not a member of the group {:?}", name(to), self.name);
+            let (name, group) = (name(to), self.name);
+            let text = match to {
+                SELF => format!(
+                    "{name} is not a member to which this node can send in the group {group:?}: it is this node \
+                     itself. Call the handler directly, or use request"
+                ),
+                _ => format!("{name} is not a member of the group {group:?}"),
+            };
             return Err(Error::new(ErrorCode::UnknownNode, text));
         }
         if let Some(to) = to.one().filter(|to| !self.peers.get(to).is_some_and(Peer::reads)) {
@@ -252,9 +269,13 @@ impl Sender<'_> {
     }
 }
 
-fn too_many(what: &str) -> Error {
+pub(super) fn too_many(ctx: &Context, what: &str, member: MemberId) -> Error {
+    let name = ctx.members.get(member).map_or("", |member| &*member.identity.name);
     let most = limits::GROUP_REQUESTS;
-    Error::new(ErrorCode::Busy, format!("{most} {what}, which is the limit; nothing was sent"))
+    Error::new(
+        ErrorCode::Busy,
+        format!("{most} {what} {name}, which is the limit; nothing was sent"),
+    )
 }
 
 /// # Errors

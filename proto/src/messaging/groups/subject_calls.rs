@@ -6,12 +6,13 @@ use std::time::Duration;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::ids::Ticket;
 use crate::limits;
+use crate::membership::members::SELF;
 use crate::messaging::groups::group::Io;
 use crate::messaging::groups::left;
 use crate::messaging::groups::peer::Peer;
 use crate::messaging::groups::routing::{Query, Router};
 use crate::messaging::groups::sending::{Audience, Call, check_payload};
-use crate::messaging::subjects::check_subject;
+use crate::messaging::subjects::{Slice, check_pattern, check_subject};
 use crate::messaging::transport::Extension;
 
 /// A call of the application, which `calls.md` describes.
@@ -83,7 +84,8 @@ impl Router<'_> {
             SubjectCall::Subscribe { pattern, .. } => subjects.subscribe(pattern)?,
             SubjectCall::Unsubscribe { pattern } => subjects.unsubscribe(pattern)?,
             SubjectCall::Announce { subject, key, value, .. } => {
-                subjects.announce(subject, key, value)?;
+                let me = io.ctx.members.get(SELF).ok_or_else(left)?;
+                subjects.announce(&me.identity.name, subject, key, value)?;
             }
             SubjectCall::Withdraw { subject, key } => subjects.withdraw(subject, key)?,
             SubjectCall::Watch { pattern } => subjects.watch(pattern)?,
@@ -91,18 +93,14 @@ impl Router<'_> {
             SubjectCall::IncludeOlderMembers => self.routing.includes_older = true,
             SubjectCall::Observe => self.routing.observes = true,
             SubjectCall::List { pattern, ticket } => {
-                drop(subjects.entries(pattern)?);
-                return self.query(
-                    io,
-                    Query { ticket: Ticket(ticket), subject: pattern.into(), request: None },
-                );
+                check_pattern(pattern)?;
+                return self.query(io, Query::new(ticket, pattern, None));
             }
             SubjectCall::Request { subject, bytes, ticket, timeout } => {
                 check_subject(subject).and(check_payload(bytes.len()))?;
                 let request =
                     Some((Extension::Request { subject, bytes }.encode(), io.now + timeout));
-                return self
-                    .query(io, Query { ticket: Ticket(ticket), subject: subject.into(), request });
+                return self.query(io, Query::new(ticket, subject, request));
             }
         }
         if let SubjectCall::Subscribe { ticket, .. } | SubjectCall::Announce { ticket, .. } = call {
@@ -154,9 +152,9 @@ impl Router<'_> {
         Err(Error::new(code, text))
     }
 
-    fn query(&mut self, io: &mut Io<'_>, query: Query) -> Result<()> {
+    fn query(&mut self, io: &mut Io<'_>, mut query: Query) -> Result<()> {
         self.activate(io);
-        if self.try_query(io, &query)? {
+        if self.try_query(io, &mut query, &mut Slice::new())? {
             return Ok(());
         }
         let (calls, bytes) = (limits::GROUP_REQUESTS, limits::GROUP_QUEUE_BYTES);

@@ -2,12 +2,15 @@
 //!
 //! Updates wait behind messages while the application's queue is full. This node therefore stops filtering before it
 //! reports a full queue, and the member's `subscribe` need not wait until the next acknowledgement. The first update
-//! after that may be old. The second one was made after the first was acknowledged, so filtering resumes with it.
+//! after that may be old. A later complete one was made after the first was acknowledged, so filtering resumes with it.
 
+use std::sync::Arc;
+
+use crate::api::node::Node;
 use crate::limits;
 use crate::membership::members::MemberId;
-use crate::messaging::subjects::presence::Presence;
-use crate::messaging::subjects::routes::Routes;
+use crate::messaging::subjects::presence::{Presence, SnapshotId};
+use crate::messaging::subjects::routes::{Routes, Subscriber};
 use crate::messaging::subjects::update::{Change, Item, flags};
 use crate::time::Time;
 
@@ -23,28 +26,24 @@ pub(super) struct Tables {
 
 pub(super) struct Inbound {
     member: MemberId,
-    /// Number of snapshots that have begun.
-    snapshots: u64,
+    /// Where the tables store the changes. `None` before the first snapshot.
+    stored: Option<(Subscriber, SnapshotId)>,
     /// While a snapshot is missing or incomplete: when it last made progress.
     loading_since: Option<Time>,
     /// Number of updates that must arrive before filtering resumes.
     updates_needed: u8,
     /// Whether the member will send another update without a poll.
     expects_update: bool,
-    subscriptions: usize,
-    entries: usize,
 }
 
 impl Inbound {
     pub(super) const fn new(member: MemberId, now: Time) -> Self {
         Self {
             member,
-            snapshots: 0,
+            stored: None,
             loading_since: Some(now),
             updates_needed: 2,
             expects_update: true,
-            subscriptions: 0,
-            entries: 0,
         }
     }
 
@@ -71,6 +70,7 @@ impl Inbound {
         &mut self,
         tables: &mut Tables,
         now: Time,
+        member_name: &Arc<str>,
         flags: u8,
         changes: Vec<Change>,
     ) -> Option<()> {
@@ -80,11 +80,27 @@ impl Inbound {
         }
         if has(flags::RESET) {
             self.remove_subscriptions(tables);
-            (self.snapshots, self.loading_since) = (self.snapshots + 1, Some(now));
-        } else if self.snapshots == 0 {
-            return Some(()); // it continues what this node has discarded, and a snapshot follows
+            let snapshot = tables.presence.begin_snapshot(self.member, member_name);
+            self.stored = Some((tables.routes.add_subscriber(self.member), snapshot));
+            self.loading_since = Some(now);
         }
-        changes.into_iter().try_for_each(|change| self.apply_change(tables, change))?;
+        let Some((subscriber, snapshot)) = &mut self.stored else {
+            return Some(()); // it continues what this node has discarded, and a snapshot follows
+        };
+        let Tables { routes, presence } = tables;
+        if subscriber.subscriptions + changes.len() > SLACK * limits::SUBJECT_PATTERNS
+            || presence.count(self.member) + changes.len() > SLACK * limits::PRESENCE_ENTRIES
+        {
+            return None;
+        }
+        for Change { item, value } in changes {
+            match (item, value) {
+                (Item::Subscription(pattern), Some(_)) => routes.insert(subscriber, pattern),
+                (Item::Subscription(pattern), None) => routes.remove(subscriber, pattern),
+                (Item::Entry(name), Some(value)) => presence.insert(*snapshot, name, value),
+                (Item::Entry(name), None) => _ = presence.remove(*snapshot, name),
+            }
+        }
         self.expects_update = has(flags::RESET) || !has(flags::COMPLETE);
         if !has(flags::COMPLETE) {
             self.updates_needed = self.updates_needed.min(1);
@@ -92,58 +108,26 @@ impl Inbound {
             return Some(());
         }
         self.updates_needed = self.updates_needed.saturating_sub(1);
-        if self.loading_since.take().is_some() && self.snapshots > 1 {
-            self.remove_entries_before(tables, self.snapshots);
+        if self.loading_since.take().is_some() {
+            presence.remove_before(self.member, *snapshot, None);
         }
         Some(())
     }
 
-    fn apply_change(
-        &mut self,
-        Tables { routes, presence }: &mut Tables,
-        Change { item, value }: Change,
-    ) -> Option<()> {
-        match (item, value) {
-            (Item::Subscription(it), Some(_)) => {
-                self.subscriptions += usize::from(routes.insert(self.member, it));
-            }
-            (Item::Subscription(it), None) => {
-                self.subscriptions -= usize::from(routes.remove(self.member, it));
-            }
-            (Item::Entry(name), Some(value)) => {
-                self.entries +=
-                    usize::from(presence.insert(self.member, name, value, self.snapshots));
-            }
-            (Item::Entry(name), None) => {
-                self.entries -= usize::from(presence.remove(self.member, name));
-            }
-        }
-        let fits = self.subscriptions <= SLACK * limits::SUBJECT_PATTERNS
-            && self.entries <= SLACK * limits::PRESENCE_ENTRIES;
-        fits.then_some(())
-    }
-
-    /// Removes everything of the member from the tables.
-    pub(super) fn clear(&mut self, tables: &mut Tables, now: Time) {
+    /// Removes everything of the member from the tables. `former` is the member if it has left.
+    pub(super) fn clear(&mut self, tables: &mut Tables, now: Time, former: Option<&Arc<Node>>) {
         self.remove_subscriptions(tables);
-        self.remove_entries_before(tables, u64::MAX);
-        debug_assert_eq!(self.entries, 0);
+        tables.presence.remove_before(self.member, SnapshotId::MAX, former);
         *self = Self::new(self.member, now);
     }
 
-    pub(super) const fn has_subscriptions(&self) -> bool {
-        self.subscriptions > 0
+    pub(super) fn has_subscriptions(&self) -> bool {
+        self.stored.as_ref().is_some_and(|(subscriber, _)| subscriber.subscriptions > 0)
     }
 
     fn remove_subscriptions(&mut self, tables: &mut Tables) {
-        if std::mem::take(&mut self.subscriptions) > 0 {
-            tables.routes.remove_member(self.member);
-        }
-    }
-
-    fn remove_entries_before(&mut self, tables: &mut Tables, snapshot: u64) {
-        if self.entries > 0 {
-            self.entries -= tables.presence.remove_before(self.member, snapshot);
+        if let Some((subscriber, _)) = self.stored.take() {
+            tables.routes.remove_subscriber(&subscriber);
         }
     }
 }

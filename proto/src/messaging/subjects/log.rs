@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::limits;
+use crate::messaging::subjects::slice::Slice;
 use crate::messaging::subjects::update::{Change, Item};
 
 #[derive(Default)]
@@ -13,6 +14,8 @@ pub(super) struct Log {
     versions: BTreeMap<Item, u64>,
     /// The versions of the last removals, including those that a later change has replaced.
     removals: VecDeque<u64>,
+    /// Number of subscriptions and entries that exist.
+    existing: usize,
     latest: u64,
     forgotten: u64,
 }
@@ -29,20 +32,30 @@ impl Log {
 
     pub(super) fn append(&mut self, change: Change) {
         self.latest += 1;
-        if let Some(replaced) = self.versions.insert(change.item.clone(), self.latest) {
-            self.changes.remove(&replaced);
+        if let Some(version) = self.versions.insert(change.item.clone(), self.latest)
+            && let Some(replaced) = self.changes.remove(&version)
+        {
+            self.existing -= usize::from(replaced.value.is_some());
         }
-        if change.value.is_none() {
-            self.removals.push_back(self.latest);
+        match change.value {
+            Some(_) => self.existing += 1,
+            None => self.removals.push_back(self.latest),
         }
         self.changes.insert(self.latest, change);
-        if self.removals.len() > limits::SUBJECT_REMOVALS
-            && let Some(version) = self.removals.pop_front()
-            && let Some(removal) = self.changes.remove(&version)
-        {
-            self.versions.remove(&removal.item);
-            self.forgotten = version;
+        // The limit grows with the snapshot, so that any churn that is slower than the connection lets it finish.
+        while self.removals.len() > limits::SUBJECT_REMOVALS + self.existing {
+            if let Some(version) = self.removals.pop_front()
+                && let Some(removal) = self.changes.remove(&version)
+            {
+                self.versions.remove(&removal.item);
+                self.forgotten = version;
+            }
         }
+    }
+
+    pub(super) fn discard(&mut self, slice: &mut Slice) {
+        slice.discard(|| self.changes.pop_first());
+        slice.discard(|| self.versions.pop_first());
     }
 
     pub(super) fn after(&self, version: u64) -> impl Iterator<Item = (u64, &Change)> {

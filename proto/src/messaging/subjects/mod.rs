@@ -10,6 +10,7 @@ mod outbound;
 mod pattern;
 mod presence;
 mod routes;
+mod slice;
 mod update;
 
 use std::collections::VecDeque;
@@ -17,6 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::node::Node;
 use crate::limits;
 use crate::membership::members::{MemberId, SELF};
 use crate::support::sorted::SortedMap;
@@ -25,11 +27,12 @@ use inbound::{Inbound, Tables};
 use log::Log;
 use outbound::Outbound;
 use pattern::{Pattern, PatternSet};
-use presence::{EntryName, checked_value};
+use presence::{EntryName, SnapshotId, checked_value};
 use update::{Change, Item, flags};
 
-pub(crate) use pattern::check_subject;
-pub(crate) use presence::PresenceChange;
+pub(crate) use pattern::{check_pattern, check_subject};
+pub(crate) use presence::{Position, PresenceChange};
+pub(crate) use slice::Slice;
 
 /// Time for which calls wait for an update or its acknowledgement from a member that seems healthy.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(5);
@@ -59,7 +62,8 @@ pub(crate) struct Subjects {
     subscriptions: PatternSet,
     /// The version of the newest subscription.
     subscribed: u64,
-    own_entries: usize,
+    /// Holds the presence entries of this node, from the first one on.
+    own_snapshot: Option<SnapshotId>,
     log: Log,
     tables: Tables,
     replicas: SortedMap<MemberId, Replica>,
@@ -86,9 +90,18 @@ impl Subjects {
         Ok(())
     }
 
-    pub(crate) fn announce(&mut self, subject: &str, key: &str, value: &[u8]) -> Result<()> {
+    pub(crate) fn announce(
+        &mut self,
+        own_name: &Arc<str>,
+        subject: &str,
+        key: &str,
+        value: &[u8],
+    ) -> Result<()> {
         let (name, value) = (EntryName::new(subject, key)?, checked_value(value)?);
-        if self.own_entries >= limits::PRESENCE_ENTRIES && !self.tables.presence.has_own(&name) {
+        let presence = &mut self.tables.presence;
+        let own = *self.own_snapshot.get_or_insert_with(|| presence.begin_snapshot(SELF, own_name));
+        if presence.count(SELF) >= limits::PRESENCE_ENTRIES && !presence.contains(own, name.clone())
+        {
             let text = format!(
                 "cannot announce {key:?}: this application has {} presence entries in the group, which is the limit",
                 limits::PRESENCE_ENTRIES
@@ -97,14 +110,13 @@ impl Subjects {
         }
         self.log
             .append(Change { item: Item::Entry(name.clone()), value: Some(Arc::clone(&value)) });
-        self.own_entries += usize::from(self.tables.presence.insert(SELF, name, value, 0));
+        presence.insert(own, name, value);
         Ok(())
     }
 
     pub(crate) fn withdraw(&mut self, subject: &str, key: &str) -> Result<()> {
         let name = EntryName::new(subject, key)?;
-        if self.tables.presence.remove(SELF, name.clone()) {
-            self.own_entries -= 1;
+        if self.own_snapshot.is_some_and(|own| self.tables.presence.remove(own, name.clone())) {
             self.log.append(Change { item: Item::Entry(name), value: None });
         }
         Ok(())
@@ -118,8 +130,32 @@ impl Subjects {
         Pattern::parse(pattern).map(|pattern| self.tables.presence.unwatch(pattern))
     }
 
-    pub(crate) fn entries(&self, pattern: &str) -> Result<impl Iterator<Item = PresenceChange>> {
-        Ok(self.tables.presence.list(Pattern::parse(pattern)?))
+    /// Returns the matching entries of one slice, and the position of the next slice unless this is the last one.
+    pub(crate) fn list(
+        &self,
+        pattern: &str,
+        from: Position,
+        slice: &mut Slice,
+    ) -> Result<(Vec<PresenceChange>, Option<Position>)> {
+        Ok(self.tables.presence.list(Pattern::parse(pattern)?, from, slice))
+    }
+}
+
+/// Work on whole tables. More is left if the slice is used up.
+impl Subjects {
+    /// Continues new watches, and the removal of what former members and replaced snapshots have left.
+    pub(crate) fn maintain(&mut self, slice: &mut Slice) {
+        self.tables.presence.extend_watches(slice);
+        self.tables.presence.sweep(slice);
+        self.tables.routes.sweep(slice);
+    }
+
+    /// Frees the memory of a group that this node has left. No other method may be called afterwards.
+    pub(crate) fn discard(&mut self, slice: &mut Slice) {
+        self.tables.presence.discard(slice);
+        self.tables.routes.discard(slice);
+        self.subscriptions.discard(slice);
+        self.log.discard(slice);
     }
 }
 
@@ -177,9 +213,9 @@ impl Subjects {
         self.replicas.get(&id).is_some_and(|it| it.inbound.has_subscriptions())
     }
 
-    pub(crate) fn remove_member(&mut self, now: Time, id: MemberId) {
+    pub(crate) fn remove_member(&mut self, now: Time, id: MemberId, node: Option<&Arc<Node>>) {
         let Some(mut replica) = self.replicas.remove(&id) else { return };
-        replica.inbound.clear(&mut self.tables, now);
+        replica.inbound.clear(&mut self.tables, now, node);
         if self.former.len() >= limits::GROUP_FORMER_MEMBERS {
             self.former.pop_front();
         }
@@ -193,13 +229,19 @@ impl Subjects {
 
     /// Applies an update. Returns whether the member may have missed a message for a subscription that this node
     /// has learned of too late, or `None` if the update breaks the rules.
-    pub(crate) fn on_update(&mut self, now: Time, id: MemberId, update: &[u8]) -> Option<bool> {
+    pub(crate) fn on_update(
+        &mut self,
+        now: Time,
+        id: MemberId,
+        name: &Arc<str>,
+        update: &[u8],
+    ) -> Option<bool> {
         let Some(replica) = self.replicas.get_mut(&id) else { return Some(false) }; // it has left
         let applied = update::decode(update).and_then(|(flags, changes)| {
-            replica.inbound.apply(&mut self.tables, now, flags, changes).map(|()| flags)
+            replica.inbound.apply(&mut self.tables, now, name, flags, changes).map(|()| flags)
         });
         let Some(flags) = applied else {
-            replica.inbound.clear(&mut self.tables, now);
+            replica.inbound.clear(&mut self.tables, now, None);
             return None;
         };
         let has = |flag| flags & flag != 0;
@@ -222,7 +264,7 @@ impl Subjects {
         next_number: u64,
     ) -> Option<Vec<u8>> {
         let outbound = &mut self.replicas.get_mut(&id)?.outbound;
-        outbound.acknowledge(acknowledged);
+        outbound.acknowledge(now, acknowledged);
         outbound.next(&self.log, now, next_number)
     }
 
@@ -239,7 +281,7 @@ impl Subjects {
         condition: impl Fn(MemberId) -> Condition,
     ) -> bool {
         let is_awaited = |(id, it): (&MemberId, &Replica)| {
-            it.outbound.confirmed() < version
+            !it.outbound.covers(version)
                 && condition(*id) == Condition::Healthy
                 && it.outbound.waiting_since().is_none_or(|since| now < since + PATIENCE)
         };
@@ -247,9 +289,7 @@ impl Subjects {
             return false;
         }
         for (id, Replica { outbound, .. }) in self.replicas.iter_mut() {
-            if outbound.confirmed() < version.min(self.subscribed)
-                && condition(*id) != Condition::Full
-            {
+            if !outbound.covers(version.min(self.subscribed)) && condition(*id) != Condition::Full {
                 outbound.owe(flags::LATE);
             }
         }

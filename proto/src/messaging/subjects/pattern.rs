@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::hash;
 use crate::limits::{SUBJECT_BYTES, SUBJECT_PATTERNS, SUBJECT_SHAPES, SUBJECT_TOKENS};
+use crate::messaging::subjects::slice::Slice;
 
 /// Bits 0 to 15 mark the tokens `*`, bits 16 to 20 count all tokens, and bit 21 marks a last token `>`. A pattern
 /// without wildcards has the shape 0.
@@ -93,6 +94,10 @@ impl<'a> Pattern<'a> {
         Ok(Self { text, shape })
     }
 
+    pub(super) const fn text(self) -> &'a str {
+        self.text
+    }
+
     pub(super) fn fingerprint(self) -> Fingerprint {
         Fingerprint { hash: hash::subject_pattern(self.text), shape: self.shape }
     }
@@ -110,6 +115,12 @@ impl<'a> Pattern<'a> {
         let found = self.text.split_once(['*', '>']).filter(|_| !self.is_literal());
         found.map_or(self.text, |(prefix, _)| prefix)
     }
+}
+
+/// # Errors
+/// `invalid_config` unless the text is a subject, with or without wildcards.
+pub(crate) fn check_pattern(text: &str) -> Result<()> {
+    Pattern::parse(text).map(drop)
 }
 
 /// # Errors
@@ -191,8 +202,18 @@ impl PatternSet {
     }
 
     pub(super) fn matches(&self, subject: &str) -> bool {
-        let mut candidates = self.shapes.candidates(subject);
-        candidates.any(|(fingerprint, text)| self.texts(fingerprint).any(|own| own == text))
+        self.matching(subject).next().is_some()
+    }
+
+    /// Returns the patterns that match a subject.
+    pub(super) fn matching(&self, subject: &str) -> impl Iterator<Item = &str> {
+        let candidates = self.shapes.candidates(subject);
+        candidates
+            .filter_map(|(fingerprint, text)| self.texts(fingerprint).find(|own| *own == text))
+    }
+
+    pub(super) fn discard(&mut self, slice: &mut Slice) {
+        slice.discard(|| self.patterns.pop_first());
     }
 
     fn texts(&self, fingerprint: Fingerprint) -> impl Iterator<Item = &str> {

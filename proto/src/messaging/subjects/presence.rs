@@ -1,15 +1,21 @@
 //! The presence entries of all members, and the changes that the application watches.
+//!
+//! Lists, new watches and the removal of a member's entries visit the table in [slices](Slice).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::node::Node;
 use crate::limits::{PRESENCE_KEY_BYTES, PRESENCE_VALUE_BYTES};
-use crate::membership::members::{MemberId, SELF};
+use crate::membership::members::MemberId;
 use crate::messaging::subjects::pattern::{Pattern, PatternSet, check_subject};
+use crate::messaging::subjects::slice::Slice;
+use crate::support::invariant::Invariant;
+use crate::support::sorted::SortedMap;
 
 /// Identifies an entry among those of one member.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct EntryName {
     pub(crate) subject: Arc<str>,
     pub(crate) key: Arc<str>,
@@ -45,98 +51,268 @@ pub(super) fn checked_value(value: &[u8]) -> Result<Arc<[u8]>> {
 /// An entry that exists, or that was removed.
 pub(crate) struct PresenceChange {
     pub(crate) member: MemberId,
+    /// Set if the member has left the group. The member table may no longer have it.
+    pub(crate) former: Option<Arc<Node>>,
     pub(crate) name: EntryName,
     pub(crate) value: Arc<[u8]>,
     pub(crate) joined: bool,
 }
 
+/// The place of an entry in the table, which is sorted as lists are. The default precedes all entries.
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Position {
+    name: EntryName,
+    member_name: Arc<str>,
+}
+
+/// Identifies a [`Snapshot`]. Later ones have higher ids.
+pub(super) type SnapshotId = u64;
+
+/// The entries that a member has set since one of its snapshots began, and before the next one.
+struct Snapshot {
+    member: MemberId,
+    member_name: Arc<str>,
+    former: Option<Arc<Node>>,
+    entries: usize,
+    /// Whether the entries only wait for their removal. Lists and new watches omit them.
+    is_obsolete: bool,
+}
+
+impl Snapshot {
+    fn change(&self, position: &Position, value: &Arc<[u8]>, joined: bool) -> PresenceChange {
+        let (name, value) = (position.name.clone(), Arc::clone(value));
+        PresenceChange { member: self.member, former: self.former.clone(), name, value, joined }
+    }
+}
+
+#[derive(Clone)]
 struct Stored {
     value: Arc<[u8]>,
-    /// Counts the snapshots of its member, up to the last one that had the entry.
-    snapshot: u64,
+    snapshot: SnapshotId,
 }
 
 #[derive(Default)]
 pub(super) struct Presence {
-    entries: BTreeMap<(EntryName, MemberId), Stored>,
+    entries: BTreeMap<Position, Stored>,
+    snapshots: SortedMap<SnapshotId, Snapshot>,
+    last_snapshot: SnapshotId,
+    /// Number of entries of obsolete snapshots, and where the search for them continues.
+    obsolete: usize,
+    next_swept: Position,
     watched: PatternSet,
+    /// The watches that have not reported all existing entries. Each applies only before its position.
+    new_watches: BTreeMap<Box<str>, Position>,
     /// Changes of watched entries. The group takes them after each input.
     pub(super) changes: Vec<PresenceChange>,
 }
 
+/// Changes of the table.
 impl Presence {
-    pub(super) fn has_own(&self, name: &EntryName) -> bool {
-        self.entries.contains_key(&(name.clone(), SELF))
+    pub(super) fn begin_snapshot(&mut self, member: MemberId, name: &Arc<str>) -> SnapshotId {
+        self.snapshots.retain(|_, earlier| earlier.member != member || earlier.entries > 0);
+        self.last_snapshot += 1;
+        let member_name = Arc::clone(name);
+        let snapshot =
+            Snapshot { member, member_name, former: None, entries: 0, is_obsolete: false };
+        self.snapshots.insert(self.last_snapshot, snapshot);
+        self.last_snapshot
     }
 
-    pub(super) fn is_watched(&self, subject: &str) -> bool {
-        self.watched.matches(subject)
-    }
-
-    /// Returns whether the entry is new.
-    pub(super) fn insert(
+    /// Begins to remove the entries of a member that are older than a snapshot. `former` is the member if it has left.
+    pub(super) fn remove_before(
         &mut self,
         member: MemberId,
-        name: EntryName,
-        value: Arc<[u8]>,
-        snapshot: u64,
-    ) -> bool {
-        let stored = Stored { value: Arc::clone(&value), snapshot };
-        let before = self.entries.insert((name.clone(), member), stored);
-        if before.as_ref().is_none_or(|it| it.value != value) && self.is_watched(&name.subject) {
-            self.changes.push(PresenceChange { member, name, value, joined: true });
+        end: SnapshotId,
+        former: Option<&Arc<Node>>,
+    ) {
+        self.snapshots.retain(|id, snapshot| {
+            if snapshot.member != member || snapshot.former.is_some() || *id >= end {
+                return true;
+            }
+            snapshot.former = former.cloned();
+            if !std::mem::replace(&mut snapshot.is_obsolete, true) {
+                self.obsolete += snapshot.entries;
+            }
+            snapshot.entries > 0
+        });
+    }
+
+    /// The number of entries of a member, including obsolete ones.
+    pub(super) fn count(&self, member: MemberId) -> usize {
+        let snapshots = self.snapshots.values().filter(|snapshot| snapshot.member == member);
+        snapshots.map(|snapshot| snapshot.entries).sum()
+    }
+
+    fn position(&self, snapshot: SnapshotId, name: EntryName) -> Option<Position> {
+        let snapshot = self.snapshots.get(&snapshot).invariant("the snapshot is current")?;
+        Some(Position { name, member_name: Arc::clone(&snapshot.member_name) })
+    }
+
+    pub(super) fn contains(&self, snapshot: SnapshotId, name: EntryName) -> bool {
+        self.position(snapshot, name).is_some_and(|position| self.entries.contains_key(&position))
+    }
+
+    pub(super) fn insert(&mut self, snapshot: SnapshotId, name: EntryName, value: Arc<[u8]>) {
+        let Some(position) = self.position(snapshot, name) else { return };
+        let (stored, mut has_changed) = (Stored { value, snapshot }, true);
+        self.snapshots.get_mut(&snapshot).into_iter().for_each(|snapshot| snapshot.entries += 1);
+        if let Some(before) = self.entries.insert(position.clone(), stored.clone()) {
+            if self.is_obsolete(&before) {
+                self.report(&position, &before, false);
+            } else {
+                has_changed = before.value != stored.value;
+            }
+            self.count_removal(before.snapshot);
         }
-        before.is_none()
+        if has_changed {
+            self.report(&position, &stored, true);
+        }
     }
 
     /// Returns whether the entry existed.
-    pub(super) fn remove(&mut self, member: MemberId, name: EntryName) -> bool {
-        let removed = self.entries.remove_entry(&(name, member));
-        let Some(((name, _), Stored { value, .. })) = removed else { return false };
-        if self.is_watched(&name.subject) {
-            self.changes.push(PresenceChange { member, name, value, joined: false });
-        }
+    pub(super) fn remove(&mut self, snapshot: SnapshotId, name: EntryName) -> bool {
+        self.position(snapshot, name).is_some_and(|position| self.remove_at(&position))
+    }
+
+    fn remove_at(&mut self, position: &Position) -> bool {
+        let Some(stored) = self.entries.remove(position) else { return false };
+        self.report(position, &stored, false);
+        self.count_removal(stored.snapshot);
         true
     }
 
-    /// Removes the entries of a member that are older than this snapshot, and returns their number.
-    pub(super) fn remove_before(&mut self, member: MemberId, snapshot: u64) -> usize {
-        let old =
-            self.entries.iter().filter(|(it, stored)| it.1 == member && stored.snapshot < snapshot);
-        let old: Vec<_> = old.map(|((name, _), _)| name.clone()).collect();
-        old.into_iter().map(|name| usize::from(self.remove(member, name))).sum()
+    fn count_removal(&mut self, id: SnapshotId) {
+        let Some(snapshot) = self.snapshots.get_mut(&id).invariant("an entry has a snapshot")
+        else {
+            return;
+        };
+        snapshot.entries -= 1;
+        self.obsolete -= usize::from(snapshot.is_obsolete);
+        if snapshot.is_obsolete && snapshot.entries == 0 {
+            self.snapshots.remove(&id);
+        }
     }
 
-    /// Returns the matching entries, sorted by subject and key.
-    pub(super) fn list(&self, pattern: Pattern<'_>) -> impl Iterator<Item = PresenceChange> {
+    fn is_obsolete(&self, stored: &Stored) -> bool {
+        self.snapshots.get(&stored.snapshot).is_some_and(|snapshot| snapshot.is_obsolete)
+    }
+
+    /// Removes obsolete entries.
+    pub(super) fn sweep(&mut self, slice: &mut Slice) {
+        while self.obsolete > 0 && !slice.is_used_up() {
+            let mut rest = self.entries.range(&self.next_swept..);
+            let found = slice.take(&mut rest).filter(|(_, stored)| self.is_obsolete(stored));
+            let found: Vec<_> = found.map(|(position, _)| position.clone()).collect();
+            self.next_swept = rest.next().map(|(position, _)| position.clone()).unwrap_or_default();
+            for position in found {
+                self.remove_at(&position);
+            }
+        }
+    }
+
+    pub(super) fn discard(&mut self, slice: &mut Slice) {
+        slice.discard(|| self.entries.pop_first());
+        self.watched.discard(slice);
+    }
+}
+
+/// Lists and watches.
+impl Presence {
+    /// Returns the matching entries of one slice, and the position of the next slice unless this is the last one.
+    fn scan(
+        &self,
+        pattern: Pattern<'_>,
+        from: Position,
+        slice: &mut Slice,
+    ) -> (Vec<(Position, Stored)>, Option<Position>) {
         let prefix = pattern.prefix();
-        let first = EntryName { subject: prefix.into(), key: Arc::default() };
-        let can_match = move |subject: &str| match pattern.is_literal() {
+        let name = EntryName { subject: prefix.into(), key: Arc::default() };
+        let from = from.max(Position { name, member_name: Arc::default() });
+        let can_match = |subject: &str| match pattern.is_literal() {
             true => subject == prefix,
             false => subject.starts_with(prefix),
         };
-        self.entries
-            .range((first, SELF)..)
-            .take_while(move |((name, _), _)| can_match(&name.subject))
-            .filter(move |((name, _), _)| pattern.matches(&name.subject))
-            .map(|((name, member), stored)| PresenceChange {
-                member: *member,
-                name: name.clone(),
-                value: Arc::clone(&stored.value),
-                joined: true,
-            })
+        let mut rest = self
+            .entries
+            .range(from..)
+            .take_while(|(position, _)| can_match(&position.name.subject));
+        let found =
+            slice.take(&mut rest).filter(|(position, _)| pattern.matches(&position.name.subject));
+        let found = found.map(|(position, stored)| (position.clone(), stored.clone())).collect();
+        (found, rest.next().map(|(position, _)| position.clone()))
+    }
+
+    /// Does the same as [`scan`](Self::scan) for the application.
+    pub(super) fn list(
+        &self,
+        pattern: Pattern<'_>,
+        from: Position,
+        slice: &mut Slice,
+    ) -> (Vec<PresenceChange>, Option<Position>) {
+        let (found, next) = self.scan(pattern, from, slice);
+        let current = found.iter().filter_map(|(position, stored)| {
+            let snapshot = self.snapshots.get(&stored.snapshot)?;
+            (!snapshot.is_obsolete).then(|| snapshot.change(position, &stored.value, true))
+        });
+        (current.collect(), next)
+    }
+
+    fn is_watched(&self, position: &Position) -> bool {
+        let mut patterns = self.watched.matching(&position.name.subject);
+        patterns.any(|pattern| self.new_watches.get(pattern).is_none_or(|end| position < end))
+    }
+
+    fn report(&mut self, position: &Position, stored: &Stored, joined: bool) {
+        if self.is_watched(position)
+            && let Some(snapshot) = self.snapshots.get(&stored.snapshot)
+        {
+            self.changes.push(snapshot.change(position, &stored.value, joined));
+        }
     }
 
     /// Reports the matching entries that were not watched before, and later changes.
     pub(super) fn watch(&mut self, pattern: Pattern<'_>) -> Result<()> {
-        let new: Vec<_> =
-            self.list(pattern).filter(|it| !self.is_watched(&it.name.subject)).collect();
-        self.watched.insert(pattern)?;
-        self.changes.extend(new);
+        if self.watched.insert(pattern)? {
+            self.new_watches.insert(pattern.text().into(), Position::default());
+            self.extend_watch(pattern, Position::default(), &mut Slice::new());
+        }
         Ok(())
     }
 
     pub(super) fn unwatch(&mut self, pattern: Pattern<'_>) {
         self.watched.remove(pattern);
+        self.new_watches.remove(pattern.text());
+    }
+
+    /// Reports further existing entries for the new watches.
+    pub(super) fn extend_watches(&mut self, slice: &mut Slice) {
+        while let Some((text, from)) =
+            self.new_watches.first_key_value().filter(|_| !slice.is_used_up())
+        {
+            let (text, from) = (text.clone(), from.clone());
+            let Some(pattern) = Pattern::parse(&text).ok().invariant("a watch is valid") else {
+                return;
+            };
+            self.extend_watch(pattern, from, slice);
+        }
+    }
+
+    fn extend_watch(&mut self, pattern: Pattern<'_>, from: Position, slice: &mut Slice) {
+        let (found, next) = self.scan(pattern, from, slice);
+        let mut unreported = Vec::new();
+        for (position, stored) in found {
+            if self.is_obsolete(&stored) {
+                self.remove_at(&position); // before the watch applies, which would report the removal
+            } else if !self.is_watched(&position) {
+                unreported.push((position, stored));
+            }
+        }
+        match next {
+            Some(next) => self.new_watches.insert(pattern.text().into(), next),
+            None => self.new_watches.remove(pattern.text()),
+        };
+        for (position, stored) in unreported {
+            self.report(&position, &stored, true);
+        }
     }
 }

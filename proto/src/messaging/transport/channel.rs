@@ -281,12 +281,16 @@ impl Channel {
         if let Some(connection) = self.receiving.connection {
             transport.connections.write(connection);
         }
-        if is_small(ctx, &response.payload) {
-            if response.number <= self.receiving.copied {
-                self.send_copied(ctx, std::slice::from_ref(&response));
-            }
-            transport.kept.add(ctx, now, self.numbering(), response);
+        if is_small(ctx, &response.payload) && response.number <= self.receiving.copied {
+            self.send_copied(ctx, std::slice::from_ref(&response));
         }
+        transport.kept.add(
+            ctx,
+            now,
+            self.numbering(),
+            self.receiving.connection_serial(),
+            response,
+        );
         true
     }
 

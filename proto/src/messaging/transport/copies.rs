@@ -19,7 +19,8 @@
 //!   connection and of former ones: epochs rise within an instance. Copies of an older epoch are
 //!   dropped.
 //! - GROUP_COPIED acknowledges messages and repeated requests, and contains the answers that the
-//!   receiver still has. A new request gets none until the program answers.
+//!   receiver still has. A new request gets none until the program answers. A response that is too
+//!   long for a datagram is written again if the connection that carried it has been replaced.
 //! - A node that leaves the group polls members with the entry `~` by a GROUP_COPY without frames.
 //!   A member that knows of the leave and has no unacknowledged frames replies with a GROUP_COPY:
 //!   kind 7 with the number 0, then kind 7 for each answer that it lacks.
@@ -28,6 +29,7 @@
 //!
 //! Nodes that do not know these messages drop them, and get everything on the connection.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -49,7 +51,7 @@ const MIN_INTERVAL: Duration = Duration::from_millis(10);
 pub(crate) struct CopyReply {
     owes_ack: bool,
     /// The numbers of the requests in the datagram.
-    requests: Vec<u64>,
+    requests: BTreeSet<u64>,
 }
 
 fn want(number: u64) -> GroupFrame {
@@ -83,6 +85,14 @@ impl Channel {
         self.sending.copies_at = self.sending.next_copy().map(|at| at.max(now + MIN_INTERVAL));
         if let Some(at) = self.sending.copies_at {
             ctx.timers.arm(at, Timer::GroupCopies(self.peer));
+        }
+    }
+
+    /// Asks for the responses that an earlier connection may have lost. Call this when a connection has opened.
+    pub(crate) fn recover_responses(&mut self, ctx: &mut Context, now: Time) {
+        if std::mem::replace(&mut self.sending.was_connected, true) && self.sending.load() > 0 {
+            self.sending.want_responses_at(now);
+            self.send_copies(ctx, now);
         }
     }
 
@@ -140,7 +150,7 @@ impl Channel {
         let is_request = frame.kind.is_request(&frame.payload);
         if is_want || is_request {
             self.receiving.copied = self.receiving.copied.max(frame.number);
-            reply.requests.push(frame.number);
+            reply.requests.insert(frame.number);
         }
         // The response to a new request acknowledges it.
         reply.owes_ack |= !is_want && (!is_request || arrival == Arrival::Duplicate);
@@ -149,11 +159,17 @@ impl Channel {
 
     /// Acknowledges a datagram, and retransmits the responses to its requests.
     pub(crate) fn reply_to_copies(
-        &self,
-        transport: &Transport,
+        &mut self,
+        transport: &mut Transport,
         ctx: &mut Context,
+        now: Time,
         reply: &CopyReply,
     ) {
+        if let Some(connection) = self.receiving.connection.filter(|_| !reply.requests.is_empty())
+            && transport.kept.requeue(now, self.numbering(), &reply.requests, &mut self.receiving)
+        {
+            transport.connections.write(connection);
+        }
         let answers = transport.kept.find(self.numbering(), &reply.requests);
         if reply.owes_ack || !answers.is_empty() {
             self.send_copied(ctx, &answers);

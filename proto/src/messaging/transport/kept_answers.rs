@@ -1,65 +1,133 @@
-//! The last small answers of this node's program, in case their datagrams or connections are lost.
+//! The last responses of this node's application, in case their datagrams or connections are lost.
+//!
+//! Responses have no acknowledgement. A member asks for those that it lacks (`copies`), and gets short ones as a
+//! datagram and long ones on its next connection.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use crate::context::Context;
 use crate::limits;
 use crate::messaging::transport::Numbering;
+use crate::messaging::transport::datagram::is_small;
 use crate::messaging::transport::frame::GroupFrame;
+use crate::messaging::transport::receiving::Receiving;
 use crate::time::Time;
 use crate::timers::Timer;
 
 struct Kept {
     until: Time,
     to: Numbering,
+    /// The value of [`Receiving::connection_serial`] when the response was last queued.
+    connection_serial: u64,
     answer: GroupFrame,
 }
 
-/// Answers in the order in which the program gave them.
+/// Responses in the order in which the application gave them.
 #[derive(Default)]
-pub(super) struct KeptAnswers(VecDeque<Kept>);
+struct History {
+    kept: VecDeque<Kept>,
+    bytes: usize,
+}
 
-impl KeptAnswers {
-    /// Keeps an answer for [`limits::GROUP_ANSWER_KEPT`]. The oldest one makes room.
-    pub(super) fn add(&mut self, ctx: &mut Context, now: Time, to: Numbering, answer: GroupFrame) {
-        if self.0.len() >= limits::GROUP_ANSWERS_KEPT {
-            self.0.pop_front();
+impl History {
+    fn push(&mut self, kept: Kept) {
+        self.bytes += kept.answer.payload.len();
+        while self.kept.len() >= limits::GROUP_ANSWERS_KEPT
+            || self.bytes > limits::GROUP_ANSWERS_KEPT_BYTES && !self.kept.is_empty()
+        {
+            self.drop_oldest();
         }
-        let until = now + limits::GROUP_ANSWER_KEPT;
-        if self.0.is_empty() {
-            ctx.timers.arm(until, Timer::GroupAnswers);
-        }
-        self.0.push_back(Kept { until, to, answer });
+        self.kept.push_back(kept);
     }
 
-    /// Returns the answers to the requests with these numbers, as far as they are kept.
-    pub(super) fn find(&self, to: Numbering, numbers: &[u64]) -> Vec<GroupFrame> {
+    fn drop_oldest(&mut self) {
+        self.bytes -= self.kept.pop_front().map_or(0, |kept| kept.answer.payload.len());
+    }
+
+    fn expire(&mut self, ctx: &mut Context, now: Time) {
+        while self.kept.front().is_some_and(|kept| kept.until <= now) {
+            self.drop_oldest();
+        }
+        match self.kept.front() {
+            Some(kept) => ctx.timers.arm_by(kept.until, Timer::GroupAnswers),
+            None => self.kept = VecDeque::new(),
+        }
+    }
+}
+
+/// Long responses have their own limits, so that they do not displace the short ones.
+#[derive(Default)]
+pub(super) struct KeptAnswers {
+    short: History,
+    long: History,
+}
+
+impl KeptAnswers {
+    /// Keeps a response for [`limits::GROUP_ANSWER_KEPT`].
+    pub(super) fn add(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        to: Numbering,
+        connection_serial: u64,
+        answer: GroupFrame,
+    ) {
+        let until = now + limits::GROUP_ANSWER_KEPT;
+        if self.len() == 0 {
+            ctx.timers.arm(until, Timer::GroupAnswers);
+        }
+        let history = if is_small(ctx, &answer.payload) { &mut self.short } else { &mut self.long };
+        history.push(Kept { until, to, connection_serial, answer });
+    }
+
+    /// Returns the short responses to the requests with these numbers, as far as they are kept.
+    pub(super) fn find(&self, to: Numbering, numbers: &BTreeSet<u64>) -> Vec<GroupFrame> {
         if numbers.is_empty() {
             return Vec::new();
         }
-        let of_member = self.0.iter().filter(|kept| kept.to == to).map(|kept| &kept.answer);
+        let of_member =
+            self.short.kept.iter().filter(|kept| kept.to == to).map(|kept| &kept.answer);
         of_member.filter(|answer| numbers.contains(&answer.number)).cloned().collect()
     }
 
-    /// Returns the answers that the program gave after `since`, the last one first.
+    /// Queues the long responses to these requests again if they were written to an earlier connection. Returns
+    /// whether there was one.
+    pub(super) fn requeue(
+        &mut self,
+        now: Time,
+        to: Numbering,
+        numbers: &BTreeSet<u64>,
+        receiving: &mut Receiving,
+    ) -> bool {
+        let (current, mut has_queued) = (receiving.connection_serial(), false);
+        for kept in &mut self.long.kept {
+            let number = kept.answer.number;
+            let is_lost =
+                kept.to == to && kept.connection_serial != current && numbers.contains(&number);
+            if is_lost
+                && (receiving.has_answer(number) || receiving.answer(now, kept.answer.clone()))
+            {
+                kept.connection_serial = current;
+                has_queued = true;
+            }
+        }
+        has_queued
+    }
+
+    /// Returns the short responses that the application gave after `since`, the last one first.
     pub(super) fn last(&self, to: Numbering, since: Time) -> Vec<GroupFrame> {
-        let kept = self.0.iter().rev();
+        let kept = self.short.kept.iter().rev();
         let recent = kept.take_while(|kept| kept.until > since + limits::GROUP_ANSWER_KEPT);
         recent.filter(|kept| kept.to == to).map(|kept| kept.answer.clone()).collect()
     }
 
-    /// Removes the answers whose time is up.
+    /// Removes the responses whose time is up.
     pub(super) fn expire(&mut self, ctx: &mut Context, now: Time) {
-        while self.0.front().is_some_and(|kept| kept.until <= now) {
-            self.0.pop_front();
-        }
-        match self.0.front() {
-            Some(kept) => ctx.timers.arm(kept.until, Timer::GroupAnswers),
-            None => self.0 = VecDeque::new(),
-        }
+        self.short.expire(ctx, now);
+        self.long.expire(ctx, now);
     }
 
     pub(super) fn len(&self) -> usize {
-        self.0.len()
+        self.short.kept.len() + self.long.kept.len()
     }
 }

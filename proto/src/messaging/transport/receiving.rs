@@ -39,6 +39,8 @@ pub(super) struct Receiving {
     delivered: u64,
     /// The connection on which the member sends.
     pub(super) connection: Option<ConnectionId>,
+    /// Number of connections that have begun.
+    connections: u64,
     /// Whether an acknowledgement must be sent.
     pub(super) owes_ack: bool,
     pub(super) pace: AckPace,
@@ -86,6 +88,7 @@ impl Receiving {
         self.count_from(epoch, delivered);
         self.owes_ack = false; // the answer to the request has the number
         self.pace = AckPace::default();
+        self.connections += 1;
         self.connection.replace(connection)
     }
 
@@ -109,6 +112,16 @@ impl Receiving {
         self.cost += cost;
         self.answers.push_back(frame);
         true
+    }
+
+    /// Identifies the connection that carries the next response: the open one, or else the next one.
+    pub(super) fn connection_serial(&self) -> u64 {
+        self.connections + u64::from(self.connection.is_none())
+    }
+
+    /// Whether the response to the request with this number waits to be written.
+    pub(super) fn has_answer(&self, number: u64) -> bool {
+        self.answers.iter().any(|answer| answer.number == number)
     }
 
     /// The payloads of the answers that no connection has carried.

@@ -1,6 +1,6 @@
 //! The frames that a channel sends, in order and until the member has acknowledged them.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
@@ -9,7 +9,6 @@ use crate::limits;
 use crate::messaging::transport::frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
 use crate::messaging::transport::pace::DelayPermit;
 use crate::support::retransmit::Retransmit;
-use crate::support::sorted::SortedMap;
 use crate::time::Time;
 
 /// Number of waiting calls up to which a program counts as one that waits for each call. Its messages are
@@ -81,7 +80,9 @@ pub(crate) struct Sending {
     /// Sum of [`cost`] of all queued messages.
     cost: usize,
     /// Requests without an answer, by their numbers.
-    asked: SortedMap<u64, Question>,
+    asked: BTreeMap<u64, Question>,
+    /// Whether a connection has ever been open.
+    pub(super) was_connected: bool,
     /// When the first queued messages are sent again as a datagram. `None` after an acknowledgement.
     resend: Option<Retransmit>,
     /// Deadline of the timer for datagrams.
@@ -111,7 +112,8 @@ impl Sending {
             queue: VecDeque::new(),
             written: 0,
             cost: 0,
-            asked: SortedMap::new(),
+            asked: BTreeMap::new(),
+            was_connected: false,
             resend: None,
             copies_at: None,
             full_since: None,
@@ -169,8 +171,13 @@ impl Sending {
     }
 
     /// The number of requests without a response.
-    pub(crate) const fn load(&self) -> usize {
+    pub(crate) fn load(&self) -> usize {
         self.asked.len()
+    }
+
+    /// The number of calls that wait for an acknowledgement.
+    pub(crate) const fn waiting_calls(&self) -> usize {
+        self.calls
     }
 
     /// Whether a call may add messages of this total [`cost`] to a full queue, and wait.
@@ -399,9 +406,9 @@ impl Sending {
         self.asked.remove(&number).map(|question| question.ticket)
     }
 
-    /// Stops to expect answers for a call that has ended.
-    pub(crate) fn forget_request(&mut self, ticket: Ticket) {
-        self.asked.retain(|_, question| question.ticket != ticket);
+    /// Sets when the member is next asked for the missing responses.
+    pub(super) fn want_responses_at(&mut self, at: Time) {
+        self.asked.values_mut().for_each(|question| question.resend.schedule(at));
     }
 
     /// Returns the calls that wait for the delivery of a message and for which `ends` returns true.

@@ -302,11 +302,13 @@ public final class Group implements AutoCloseable {
   /**
    * Sends a request to one member and returns its response.
    *
+   * <p>The member can be this node, such as when it owns a key.
+   *
    * <p>The argument {@code node} is a name or an address.
    *
    * @throws SeafoamException {@code TIMEOUT} if the member has died, has left, is unreachable or
    *     did not respond in time; {@code NOT_AVAILABLE} if its application rejected the request;
-   *     those of {@link #send}.
+   *     {@code BUSY} if 16,384 requests wait for the member; those of {@link #send}.
    */
   public byte[] request(String node, byte[] bytes, Duration timeout) throws InterruptedException {
     return requesting(node, bytes, timeout).get();

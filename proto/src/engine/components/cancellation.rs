@@ -1,0 +1,17 @@
+//! Calls for whose outcome the application no longer waits.
+
+use crate::engine::Engine;
+use crate::ids::Ticket;
+use crate::time::Time;
+
+impl Engine {
+    /// Frees what the call with this ticket counts against a limit. Its outcome may still be reported.
+    ///
+    /// Nothing is undone: messages are delivered, and a subscription, a claim or a key rotation continues.
+    pub(crate) fn cancel_call(&mut self, now: Time, ticket: u64) {
+        let ticket = Ticket(ticket);
+        self.groups.cancel(&mut self.ctx, now, ticket);
+        self.broadcasts.cancel_receipt(ticket);
+        self.key_rotation.cancel(&mut self.ctx, ticket);
+    }
+}

@@ -1,0 +1,65 @@
+//! Requests of the application to its own node, such as those to the owner of a key.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::event::GroupEvent;
+use crate::ids::Ticket;
+use crate::limits;
+use crate::membership::members::SELF;
+use crate::messaging::groups::calls::Request;
+use crate::messaging::groups::group::{Group, Io};
+use crate::messaging::groups::left;
+use crate::messaging::groups::questions::{Purpose, Question};
+use crate::messaging::groups::sending::{check_payload, too_many};
+use crate::messaging::transport::cost;
+
+/// Queues a request for this node's application, within the limits that apply to another member.
+pub(crate) fn ask_self(
+    group: &mut Group,
+    io: &mut Io<'_>,
+    bytes: &Arc<[u8]>,
+    ticket: Ticket,
+    timeout: Duration,
+) -> Result<()> {
+    check_payload(bytes.len())?;
+    let sender = io.ctx.node(SELF).filter(|_| !group.is_closed()).ok_or_else(left)?;
+    if group.only_sends {
+        let text = format!("{} has joined the group {:?} only to send", sender.name, group.name);
+        return Err(Error::new(ErrorCode::NotAvailable, text));
+    }
+    if io.questions.is_full(group.at(SELF)) {
+        return Err(too_many(io.ctx, "requests wait for answers of", SELF));
+    }
+    if group.inbox.unread >= limits::GROUP_QUEUE_BYTES {
+        let (most, name) = (limits::GROUP_QUEUE_BYTES >> 20, &sender.name);
+        let text = format!("{most} MiB wait for {name}, which is the limit; nothing was sent");
+        return Err(Error::new(ErrorCode::Busy, text));
+    }
+    let id = io.questions.add(io.ctx, io.now, group.at(SELF), Purpose::Answer(ticket.0));
+    let request =
+        Request { group: group.id, waiting: [(SELF, id)].into(), until: io.now + timeout };
+    io.calls.begin_request(io.ctx, ticket, io.now, request);
+    group.inbox.unread += cost(bytes.len());
+    group.emit(io.ctx, GroupEvent::Request { sender, id, bytes: Arc::clone(bytes) });
+    Ok(())
+}
+
+/// Completes a request of this node with the application's reply.
+pub(super) fn respond(io: &mut Io<'_>, ticket: Ticket, reply: Result<Arc<[u8]>, &str>) {
+    if let Some(node) = io.ctx.node(SELF) {
+        io.calls.answer(io.ctx, ticket, SELF, &node, reply.map_err(str::to_owned));
+    }
+}
+
+/// Rejects the requests without a reply in a group that this node has left.
+pub(super) fn reject_all(io: &mut Io<'_>, group: &Group) {
+    for id in io.questions.ids_of(group.id) {
+        if let Some(Question { peer, purpose: Purpose::Answer(ticket), .. }) = io.questions.get(id)
+            && peer.member == SELF
+        {
+            respond(io, Ticket(ticket), Err("it has left the group"));
+        }
+    }
+}
