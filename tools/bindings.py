@@ -33,7 +33,7 @@ _OPTIONS = {
     # With one test among the targets, the dependencies get the features that they have in tests.
     "debug": f"{TESTED} --lib --bins --test parity",
     "quick": f"--profile quick {_BINDINGS}",
-    "release": f"--release {_BINDINGS} -p seafoam-examples",
+    "release": f"--release {_BINDINGS} -p seafoam-examples -p seafoam-cli",
 }
 
 

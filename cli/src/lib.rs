@@ -22,6 +22,7 @@ mod show;
 mod signals;
 mod sql;
 mod stdio;
+mod store;
 mod subjects;
 #[cfg(unix)]
 mod system;
@@ -168,6 +169,10 @@ enum Action {
     #[command(display_order = 18)]
     Sql(sql::Sql),
 
+    /// Show or change the format in which PostgreSQL stores the claims, tasks and locks
+    #[command(display_order = 18)]
+    Store(Box<store::Store>),
+
     /// Play with a simulated cluster in the browser: kill nodes, cut the network, and watch
     #[command(display_order = 19)]
     Play(play::Play),
@@ -216,6 +221,7 @@ impl Action {
             Self::Leave(command) => command.run().await,
             Self::Doctor(command) => command.run().await,
             Self::Sql(command) => command.run(),
+            Self::Store(command) => command.run().await,
             Self::Play(command) => command.run().await,
             Self::Completions(command) => command.run(),
             Self::Manual(command) => command.run(),

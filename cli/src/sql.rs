@@ -1,6 +1,7 @@
 //! `seafoam sql`: the migration that creates the table of the arbiter.
 
 use clap::Args;
+use seafoam::unstable::{Table, migration};
 
 use crate::outcome::Outcome;
 use crate::show;
@@ -17,12 +18,17 @@ pub struct Sql {
     /// Role that runs nodes, and may be given several times; no other role can then change the table
     #[arg(long = "role", value_name = "NAME", value_parser = name)]
     roles: Vec<String>,
+
+    /// Create the additional table that `seafoam store rows` needs
+    #[arg(long)]
+    rows: bool,
 }
 
 impl Sql {
     pub fn run(self) -> Outcome {
         let roles = Vec::from_iter(self.roles.iter().map(String::as_str));
-        show::print(&seafoam::unstable::migration(self.schema.as_deref(), &roles)).map(|()| 0)
+        let table = if self.rows { Table::Names } else { Table::Records };
+        show::print(&migration(table, self.schema.as_deref(), &roles)).map(|()| 0)
     }
 }
 

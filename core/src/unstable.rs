@@ -5,10 +5,11 @@ pub use crate::admin::key_access::{KeySource, Realm};
 pub use crate::admin::wording::{count, list};
 pub use crate::arbiter::check::{Readiness, check_arbiter};
 #[cfg(feature = "postgres")]
-pub use crate::arbiter::postgres::migration;
-#[cfg(feature = "postgres")]
 pub use crate::arbiter::postgres::{
+    Table,
     driver::{DriverAction, DriverCommand},
+    migration,
+    rows::conversion::{StoreFormat, StoreSurvey, convert_store},
     with_driver::with_driver,
 };
 pub use crate::caches::{CacheLink, Invalidation};

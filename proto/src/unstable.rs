@@ -11,7 +11,7 @@ pub use crate::api::arbiter::{ArbiterAddress, ArbiterKind};
 pub use crate::api::defaults::{objections, pending_changes};
 use crate::api::task::{LockOptions, LockRecord, TaskOptions, TaskRecord};
 pub use crate::coordination::arbiter::store::{
-    Record, RecordWrite, Snapshot, StoreRequest, StoreResponse,
+    Access, Record, RecordWrite, Snapshot, StoreRequest, StoreResponse,
 };
 pub use crate::coordination::arbiter::trouble::ArbiterTrouble;
 pub use crate::coordination::election::report::{Obstacle, OtherList, VoterReport, VoterStatus};
@@ -28,6 +28,19 @@ pub use crate::messaging::groups::{SubjectCall, SubjectMessage};
 pub use crate::wire::registers::RegisterRow;
 pub use crate::wire::voter_change::{VoterChange, VoterProgress};
 use crate::{AllSettings, AllStats, Engine, GroupRun, Lease, Node, Result, Time};
+
+/// The row format of the arbiter, for its stores.
+pub mod rows {
+    pub use crate::coordination::arbiter::rows::MARKER;
+    pub use crate::coordination::arbiter::rows::conversion::{
+        Conversion, Converted, EMPTY_RECORD, record_names,
+    };
+    pub use crate::coordination::arbiter::rows::table::{
+        Exchange, Header, Integrity, NewRow, Premise, RowAccess, RowOutcome, RowRequest,
+        RowResponse, StoredRow,
+    };
+    pub use crate::wire::registers::Content;
+}
 
 /// The rules of the arbiter, for the model checker.
 pub mod arbiter_rules {

@@ -2,7 +2,8 @@
 
 Commands: `members`, `claim NAME`, `task NAME SCHEDULED` (the attempt that ran here, or 0),
 `hang NAME SCHEDULED` (reports `running`, and never returns), `lock NAME [AT_MOST]` (the token, or
-`held by HOLDER`), `unlock NAME`, `lead` (the term), `holds NAME`, and in the current version
+`held by HOLDER`), `unlock NAME`, `lead` (the term), `holds NAME`, `error COMMAND...` (the
+code with which that fails), and in the current version
 `await NAME` (the token).
 """
 
@@ -60,10 +61,19 @@ def lead() -> int:
         return tenure.term
 
 
+def error_of(command: str, *arguments: str) -> object:
+    """Return the code of a command's error, or else its result."""
+    try:
+        return COMMANDS[command](*arguments)
+    except seafoam.SeafoamError as error:
+        return error.code
+
+
 COMMANDS: dict[str, Callable[..., object]] = {
     "members": lambda: len(cluster.healthy_nodes()),
     "lead": lead,
-    "claim": cluster.claim,
+    "error": error_of,
+    "claim": lambda name: cluster.claim(name, timeout=20),
     "task": lambda *words: run_task(*words, hangs=False),
     "hang": lambda *words: run_task(*words, hangs=True),
     "lock": try_lock,

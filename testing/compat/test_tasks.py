@@ -14,7 +14,7 @@ import pytest
 
 from members import KEYS, SECONDS, Fleet, Member
 from releases import CURRENT_PACKAGES, Packages, Release, current_command
-from stores import POSTGRES, Postgres, call
+from stores import POSTGRES, Postgres, call, convert_store
 
 pytestmark = pytest.mark.with_claims
 
@@ -90,6 +90,27 @@ def test_both_versions_share_tasks_and_locks(
         take_lock_away(old, waiter=new, admin=admin)
         crash_with_work(doomed_old, heir=new)
         crash_with_work(doomed_new, heir=old)
+
+
+@pytest.mark.with_arbiter
+def test_a_released_node_gets_no_row_and_finds_everything_after_the_way_back(
+    release: Release, postgres: Postgres
+) -> None:
+    variables = {"SEAFOAM_ARBITER": postgres.url(), "SEAFOAM_CLUSTER_NAME": "shop"}
+    occurrence = f"report {int(time.time())}"
+    with Fleet(Path(), Path(), keys=KEYS[0], arbiter=postgres.url(), cluster_name="shop") as fleet:
+        old, new = start(fleet, "a", release.packages()), start(fleet, "b", CURRENT_PACKAGES)
+        old.ask("lock", "before 3600")
+        convert_store("rows", **variables)
+        assert new.ask("lock", "before") == "held by a"
+        assert (new.ask("claim", "order"), new.ask("task", occurrence)) == ("True", "1")
+        token = int(new.ask("lock", "migrate"))
+        assert old.ask("error", "lock migrate") == old.ask("error", "claim order") == "timeout"
+        convert_store("records", **variables)
+        assert (old.ask("claim", "order"), old.ask("task", occurrence)) == ("False", "0")
+        assert old.ask("lock", "migrate") == "held by b"
+        new.ask("unlock", "migrate")
+        assert int(old.ask("lock", "migrate")) > token
 
 
 def take_lock_away(holder: Member, waiter: Member, admin: str) -> None:

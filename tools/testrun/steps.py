@@ -206,6 +206,7 @@ _LINT = (
     _types("ffi-c", "--exclude", "^ffi-c/cpp/"),
     _types("examples/fenced/run_job.py", "examples/fenced/run_crawler.py"),
     replace(_types(f"{_PAGE}/test"), env={"MYPYPATH": f"{_PAGE}/test"}),
+    _types("testing/bench/locks"),
     replace(_types(_RIVALS), env={"MYPYPATH": _RIVALS}),
     replace(_lint("benchmark style", _make(_RIVALS, "lint"), f"{_RIVALS}/*"), needs=_GO_NEEDS),
     _lint("generated sources", "python3 tools/generate.py --check", "*"),

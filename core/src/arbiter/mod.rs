@@ -3,6 +3,7 @@
 //! PostgreSQL and Kubernetes need the Cargo features `postgres` and `kubernetes`. For another database,
 //! implement [`Store`].
 
+mod access;
 pub(crate) mod check;
 #[cfg(any(feature = "postgres", feature = "kubernetes"))]
 mod files;
@@ -19,6 +20,7 @@ mod tls;
 
 use std::pin::Pin;
 
+use seafoam_proto::unstable::{Access, StoreResponse};
 #[doc(inline)]
 pub use seafoam_proto::unstable::{ArbiterAddress, ArbiterKind, Record, RecordWrite, Snapshot};
 
@@ -35,7 +37,7 @@ pub type StoreFuture<'a, T> =
 /// have up to 9 lowercase letters, digits and hyphens.
 ///
 /// The futures run on seafoam's thread, in a tokio runtime, and must not block it. Three can run at the
-/// same time. After a timeout, a future is dropped; its write may still take effect.
+/// same time, or ten with `defaults = "0.3"`. After a timeout, a future is dropped; its write may still take effect.
 ///
 /// ```
 /// use std::collections::HashMap;
@@ -92,4 +94,16 @@ pub trait Store: Send + Sync + 'static {
 
     /// Closes the connections that are not in use. Most nodes need the store rarely.
     fn close_idle(&self) {}
+
+    /// Performs a whole request of the engine. Only for the built-in stores: any release can change it.
+    #[doc(hidden)]
+    fn serve_engine<'a>(&'a self, access: &'a Access) -> StoreFuture<'a, StoreResponse> {
+        Box::pin(async move { Ok(access::one_by_one(self, access).await) })
+    }
+
+    /// Follows each request that has succeeded. Only for the built-in stores: any release can change it.
+    #[doc(hidden)]
+    fn sweep_rows(&self) -> StoreFuture<'_, ()> {
+        Box::pin(std::future::ready(Ok(())))
+    }
 }

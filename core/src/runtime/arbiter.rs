@@ -30,12 +30,16 @@ pub(super) async fn run(shared: Arc<Shared>, store: Arc<dyn Store>) {
             let is_search = std::mem::take(&mut is_first);
             super::spawn(&shared, async move {
                 let response = perform(&*store, &request).await;
+                let has_succeeded = response.failure().is_none();
                 of.feed(|engine, now| engine.handle_store(now, request.token, response));
                 if is_search {
                     of.search.tried();
                     of.check_waiters().deliver();
                 }
                 of.seeds.evidence_changed.notify_one();
+                if has_succeeded {
+                    let _ = timeout(request.timeout, store.sweep_rows()).await; // a later one catches up
+                }
                 drop(count);
             });
             let pause = closed_at.take().map(|closed_at| idle + closed_at.elapsed());
@@ -57,14 +61,7 @@ pub(super) async fn run(shared: Arc<Shared>, store: Arc<dyn Store>) {
 }
 
 async fn perform(store: &dyn Store, request: &StoreRequest) -> StoreResponse {
-    let response = async {
-        let Some(write) = &request.write else {
-            return store.read(&request.name).await.map(StoreResponse::Read);
-        };
-        let version = store.write(&request.name, write).await?;
-        Ok(version.map_or(StoreResponse::Conflict, StoreResponse::Written))
-    };
-    match timeout(request.timeout, response).await {
+    match timeout(request.timeout, store.serve_engine(&request.access)).await {
         Ok(response) => response.unwrap_or_else(StoreResponse::Failed),
         Err(_) => {
             store.close_idle(); // after a failover, they hang too

@@ -100,6 +100,11 @@ const CHANGES: &[Change] = &[
         text: "claims, tasks and locks slow down before their writes endanger etcd",
     },
     Change {
+        applies: |settings| has_store(settings, ArbiterKind::Custom),
+        effect: Effect::Behaviour,
+        text: "the store gets up to ten concurrent operations instead of three",
+    },
+    Change {
         applies: |settings| settings.arbiter.is_some(),
         effect: Effect::Behaviour,
         text: "the node decides nothing while an earlier cluster with other keys uses its records",

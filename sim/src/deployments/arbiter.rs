@@ -29,6 +29,15 @@ impl Platform {
         }
     }
 
+    /// Moves most records of a store to rows, or some of them back.
+    pub(super) fn convert_store(&mut self) {
+        if self.world.store.is_in_use(self.world.now) {
+            let to_rows = self.random.chance(750);
+            let result = self.world.convert_store(to_rows, if to_rows { 900 } else { 500 });
+            self.note(format_args!("the store is converted (to rows: {to_rows}): {result:?}"));
+        }
+    }
+
     pub(super) fn kill(&mut self) {
         let Some(node) = self.victim() else { return };
         let (role, name) = (self.pods[&node].role, self.pods[&node].name.clone());

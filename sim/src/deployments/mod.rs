@@ -82,6 +82,9 @@ pub fn run(seed: u64, options: &Options) -> Outcome {
     while let Some(kind) = next {
         deployments.push(kind);
         platform.deploy(kind);
+        if seed % 3 == 1 {
+            platform.convert_store();
+        }
         let continues = deployments.len() < DEPLOYMENTS && !platform.report.is_stuck();
         next = platform.draw_deployment(&options.only).filter(|_| continues);
     }

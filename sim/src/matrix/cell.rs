@@ -35,6 +35,8 @@ pub enum Decider {
     Postgres,
     /// A store with a write budget, whose clock has whole seconds.
     Kubernetes,
+    /// PostgreSQL with one row for each name.
+    Rows,
 }
 
 /// What happens to the holder.
@@ -101,15 +103,23 @@ impl Cell {
         ];
         let mut cells = Vec::new();
         for kind in [Kind::Lead, Kind::Job, Kind::Key, Kind::Task, Kind::Lock, Kind::Timed] {
-            for decider in
-                [Decider::Machine, Decider::Voters, Decider::Postgres, Decider::Kubernetes]
-            {
+            for decider in [
+                Decider::Machine,
+                Decider::Voters,
+                Decider::Postgres,
+                Decider::Kubernetes,
+                Decider::Rows,
+            ] {
                 cells.extend(endings.map(|ending| Self { kind, decider, ending }));
             }
         }
         // A process cannot lose contact with its own kernel.
         cells.retain(|cell| {
             cell.decider != Decider::Machine || !matches!(cell.ending, Partition | Outage)
+        });
+        // The record of the leader decides these in both formats.
+        cells.retain(|cell| {
+            cell.decider != Decider::Rows || !matches!(cell.kind, Kind::Lead | Kind::Key)
         });
         for wanted in filter.split_terminator('/') {
             cells.retain(|cell| cell.to_string().split('/').any(|part| part == wanted));
@@ -122,7 +132,7 @@ impl Cell {
     }
 
     pub(super) const fn has_store(self) -> bool {
-        matches!(self.decider, Decider::Postgres | Decider::Kubernetes)
+        matches!(self.decider, Decider::Postgres | Decider::Rows | Decider::Kubernetes)
     }
 
     /// Returns whether the hold is a task's run or a lock.
@@ -134,7 +144,7 @@ impl Cell {
     pub(super) const fn lease(self) -> Duration {
         Duration::from_secs(match self.decider {
             Decider::Machine | Decider::Voters => 3,
-            Decider::Postgres => 5,
+            Decider::Postgres | Decider::Rows => 5,
             Decider::Kubernetes => 10,
         })
     }
@@ -163,6 +173,8 @@ pub(super) struct Setup {
     pub(super) has_long_lease: bool,
     /// Whether the replicas call `lock`, or else `try_lock` in a loop.
     pub(super) waits_for_lock: bool,
+    /// Whether an operator keeps converting the store from rows to records and back.
+    pub(super) converts_store: bool,
     /// Maximum delay of a packet.
     pub(super) delay: Duration,
     pub(super) loss_permille: u64,
@@ -196,6 +208,7 @@ impl Setup {
             stop_time: random.span(longest_stop / 2, longest_stop),
             has_long_lease: cell.kind == Kind::Task && has_new_defaults && random.chance(300),
             waits_for_lock: random.chance(500),
+            converts_store: cell.decider == Decider::Rows && random.chance(300),
         }
     }
 

@@ -221,7 +221,7 @@ impl Site {
             (false, true) => return self.restart_voters(&VOTERS, span),
             (false, false) => VOTERS.into_iter().for_each(|voter| self.world.pause(voter, span)),
         }
-        if restarts && self.setup.cell.decider == Decider::Postgres {
+        if restarts && matches!(self.setup.cell.decider, Decider::Postgres | Decider::Rows) {
             self.world.store.restart();
         }
         self.wait(span);
@@ -252,8 +252,12 @@ impl Site {
                 self.restart_voters(&[voter], Duration::ZERO);
                 self.finish_within(holder, self.setup.cell.lease());
             }
-            Decider::Postgres if self.random.chance(600) => self.fail_over(holder),
-            Decider::Postgres | Decider::Kubernetes => {
+            Decider::Postgres | Decider::Rows if self.random.chance(600) => self.fail_over(holder),
+            Decider::Rows if self.random.chance(700) => {
+                self.note("all rows are deleted");
+                self.world.store.delete_rows();
+            }
+            Decider::Postgres | Decider::Rows | Decider::Kubernetes => {
                 self.note("all records are deleted");
                 self.world.store.delete_all();
                 // A process that starts immediately cannot distinguish the store from a new one.
@@ -297,7 +301,7 @@ impl Site {
         let hosts = match cell.decider {
             Decider::Machine => 0..self.world.nodes(),
             Decider::Voters => 0..VOTERS.len(),
-            Decider::Postgres | Decider::Kubernetes => 0..0,
+            Decider::Postgres | Decider::Rows | Decider::Kubernetes => 0..0,
         };
         self.world.store.clock_step_millis += millis;
         for node in hosts {

@@ -60,8 +60,17 @@ impl Site {
             replicas: BTreeMap::new(),
             machine: Machine::default(),
         };
+        if cell.decider == Decider::Rows {
+            site.convert_store(true);
+        }
         site.add_replicas(REPLICAS);
         site
+    }
+
+    pub(super) fn convert_store(&mut self, to_rows: bool) {
+        self.note(if to_rows { "the store moves to rows" } else { "the store moves to records" });
+        let failure = self.world.convert_store(to_rows, 1000).err();
+        self.judge.check(self.world.now, Rule::Progress, failure);
     }
 
     pub(super) fn note(&mut self, text: impl std::fmt::Display) {
@@ -116,6 +125,14 @@ impl Site {
                 return false;
             }
             self.world.step_until(end.min(self.world.now + TICK));
+            // A conversion cannot distinguish an empty store from a new one.
+            if self.setup.converts_store
+                && self.random.chance(2)
+                && self.world.store.is_in_use(self.world.now)
+            {
+                let to_rows = self.random.chance(500);
+                self.convert_store(to_rows);
+            }
             self.take_outputs();
             self.run_replicas();
         }
@@ -170,7 +187,7 @@ fn config(setup: &Setup) -> Config {
             let voters = VOTERS.map(|node| World::address(node).to_string());
             config.lighthouses(voters.to_vec()).job_leases(setup.has_job_leases)
         }
-        Decider::Postgres => config.arbiter("postgres://database.invalid/shop"),
+        Decider::Postgres | Decider::Rows => config.arbiter("postgres://database.invalid/shop"),
         Decider::Kubernetes => config.arbiter("kubernetes"),
     }
 }

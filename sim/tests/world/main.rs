@@ -46,6 +46,7 @@ mod scenarios;
 mod sealed;
 mod store_budget;
 mod store_identity;
+mod store_load;
 mod subject_faults;
 mod subjects;
 mod swarm;

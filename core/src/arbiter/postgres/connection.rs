@@ -1,25 +1,30 @@
 //! One connection to PostgreSQL. `postgres-protocol` encodes the messages.
 //!
-//! There are no named statements, and behind a pooler no session settings. A pooler in transaction mode
-//! therefore works.
+//! Behind a pooler, it has no named statements, no session settings, and one transaction in flight. A pooler in
+//! transaction mode therefore works.
 
+use std::collections::BTreeSet;
 use std::fmt;
+use std::future::poll_fn;
 use std::io;
-use std::pin::Pin;
-use std::task::{Context, Waker};
+use std::pin::{Pin, pin};
+use std::task::{Context, Poll, Waker, ready};
 
-use bytes::BytesMut;
+use bytes::{Buf, BytesMut};
 use fallible_iterator::FallibleIterator;
 use postgres_protocol::IsNull;
 use postgres_protocol::message::backend::{DataRowBody, ErrorResponseBody, Message};
 use postgres_protocol::message::frontend;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use seafoam_proto::hash::checksum;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 
 use super::closed::CloseGuard;
 use crate::arbiter::net::one_line;
 
 /// Maximum size of a message from the server. A record has a tenth of this.
 const MESSAGE_BYTES: usize = 1 << 20;
+/// Maximum number of statements that a connection reuses.
+const PREPARED: usize = 32;
 
 pub(super) trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
 impl<T: AsyncRead + AsyncWrite + Unpin + Send> Stream for T {}
@@ -67,6 +72,14 @@ pub(super) struct Connection {
     pub(super) is_logged_in: bool,
     /// The process id that the server has stated. A pooler makes one up.
     pub(super) server_process: i32,
+    /// Whether that process serves this connection alone.
+    pub(super) is_direct: bool,
+    /// Marks its writes. It stays the same, so that they can be prepared.
+    pub(super) tag: Option<String>,
+    /// The checksums of the prepared statements, which are also their names.
+    prepared: BTreeSet<u64>,
+    /// What has arrived of the result of the oldest transaction.
+    result: Result<Vec<Row>, Failure>,
     /// `None` for a Unix socket.
     _guard: Option<CloseGuard>,
 }
@@ -80,6 +93,10 @@ impl Connection {
             output: BytesMut::new(),
             is_logged_in: false,
             server_process: 0,
+            is_direct: false,
+            tag: None,
+            prepared: BTreeSet::new(),
+            result: Ok(Vec::new()),
             _guard: guard,
         }
     }
@@ -89,53 +106,102 @@ impl Connection {
         &mut self,
         statements: &[Statement<'_>],
     ) -> Result<Vec<Row>, Failure> {
+        self.enqueue(statements)?;
+        poll_fn(|context| self.poll_result(context)).await
+    }
+
+    /// Queues a transaction, which [`poll_result`](Self::poll_result) sends.
+    pub(super) fn enqueue(&mut self, statements: &[Statement<'_>]) -> io::Result<()> {
         for (statement, values) in statements {
-            frontend::parse("", statement, [], &mut self.output)?;
+            let name = self.prepare(statement)?;
             let encode = |value: &&str, bytes: &mut BytesMut| {
                 bytes.extend_from_slice(value.as_bytes());
                 Ok(IsNull::No)
             };
-            frontend::bind("", "", [], *values, encode, [], &mut self.output)
+            frontend::bind("", &name, [], *values, encode, [], &mut self.output)
                 .map_err(|_| io::Error::other("a parameter is too large"))?;
             frontend::execute("", 0, &mut self.output)?;
         }
         frontend::sync(&mut self.output);
-        let mut result = Ok(Vec::new());
+        Ok(())
+    }
+
+    /// Returns the name of a statement. The server needs longer to plan ours than to run them.
+    fn prepare(&mut self, statement: &str) -> io::Result<String> {
+        let sum = checksum(statement.as_bytes());
+        let mut name = format!("seafoam_{sum:x}");
+        if self.prepared.contains(&sum) {
+            return Ok(name);
+        }
+        if self.is_direct && self.prepared.len() < PREPARED {
+            self.prepared.insert(sum);
+            frontend::close(b'S', &name, &mut self.output)?;
+        } else {
+            name.clear();
+        }
+        frontend::parse(&name, statement, [], &mut self.output)?;
+        Ok(name)
+    }
+
+    /// Returns the rows of the last statement of the oldest transaction.
+    pub(super) fn poll_result(
+        &mut self,
+        context: &mut Context<'_>,
+    ) -> Poll<Result<Vec<Row>, Failure>> {
         loop {
             // After a fatal error, the server closes the connection.
-            let message = self.receive().await.map_err(|error| match &result {
-                Err(failure) => io::Error::other(format!("{failure}")),
-                Ok(_) => error,
-            })?;
-            if let (Message::DataRow(row), Ok(rows)) = (&message, &mut result) {
+            let message =
+                ready!(self.poll_receive(context)).map_err(|error| match &self.result {
+                    Err(failure) => io::Error::other(format!("{failure}")),
+                    Ok(_) => error,
+                })?;
+            if let (Message::DataRow(row), Ok(rows)) = (&message, &mut self.result) {
                 rows.push(texts(row)?);
             } else if let Message::ErrorResponse(error) = &message {
-                result = Err(rejection(error));
+                self.result = Err(rejection(error));
+                self.prepared.clear(); // the server skips the rest of the transaction
             } else if matches!(message, Message::BindComplete) {
-                result = Ok(Vec::new());
+                self.result = Ok(Vec::new());
             } else if matches!(message, Message::ReadyForQuery(_)) {
-                return result;
+                return Poll::Ready(std::mem::replace(&mut self.result, Ok(Vec::new())));
             }
         }
     }
 
     /// Sends what is queued, and returns the next message.
     pub(super) async fn receive(&mut self) -> io::Result<Message> {
-        self.stream.write_all(&std::mem::take(&mut self.output)).await?;
-        self.stream.flush().await?;
+        poll_fn(|context| self.poll_receive(context)).await
+    }
+
+    fn poll_send(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        while !self.output.is_empty() {
+            match ready!(Pin::new(&mut self.stream).poll_write(context, &self.output))? {
+                0 => return Poll::Ready(Err(io::ErrorKind::WriteZero.into())),
+                written => self.output.advance(written),
+            }
+        }
+        self.output = BytesMut::new();
+        Pin::new(&mut self.stream).poll_flush(context)
+    }
+
+    fn poll_receive(&mut self, context: &mut Context<'_>) -> Poll<io::Result<Message>> {
+        // The server may not read on before its earlier results are taken.
+        let _ = self.poll_send(context)?;
         loop {
             // Check the length first, because the parser allocates as much as the header states.
             let length = self.input.get(1..).and_then(<[u8]>::first_chunk).copied();
             if length.is_some_and(|it| u32::from_be_bytes(it) as usize > MESSAGE_BYTES) {
-                return Err(unexpected());
+                return Poll::Ready(Err(unexpected()));
             }
             match Message::parse(&mut self.input)? {
                 Some(Message::NoticeResponse(_)) => {}
-                Some(message) => return Ok(message),
+                Some(message) => return Poll::Ready(Ok(message)),
                 None => {
                     self.input.reserve(1024);
-                    if self.stream.read_buf(&mut self.input).await? == 0 {
-                        return Err(io::Error::other("the server has closed the connection"));
+                    if ready!(pin!(self.stream.read_buf(&mut self.input)).poll(context))? == 0 {
+                        return Poll::Ready(Err(io::Error::other(
+                            "the server has closed the connection",
+                        )));
                     }
                 }
             }
@@ -146,7 +212,7 @@ impl Connection {
 impl Drop for Connection {
     /// Says goodbye if that is possible without waiting. Otherwise the server logs an error.
     fn drop(&mut self) {
-        if !self.is_logged_in {
+        if !self.is_logged_in || !self.output.is_empty() {
             return; // the server would log a violation of the protocol
         }
         let mut message = BytesMut::new();

@@ -24,8 +24,7 @@ use crate::arbiter::net::{self, Rotation, Server};
 use crate::arbiter::tls::{handshake, server_end_point};
 use crate::system::executor::waiting_for_disk;
 
-const ROLE_OF_SERVER: &str =
-    "SELECT pg_catalog.pg_is_in_recovery(), pg_catalog.current_setting('transaction_read_only')";
+const ROLE_OF_SERVER: &str = "SELECT pg_catalog.pg_is_in_recovery(), pg_catalog.current_setting('transaction_read_only'), pg_catalog.pg_backend_pid()";
 /// Lets the server end a session whose close was lost, which takes two hours by default. The condition leaves
 /// the shared sessions of a pooler unchanged.
 const KEEPALIVES: &str = "SELECT set_config('tcp_keepalives_idle', '10', false), \
@@ -242,7 +241,10 @@ impl Connector {
 /// Of a write that a replica rejects, the caller could not tell the cause.
 async fn set_up(mut session: Session, process: &str) -> io::Result<Session> {
     let rows = session.query(&[(KEEPALIVES, &[process]), (ROLE_OF_SERVER, &[])]).await;
-    let row = rows.map_err(|failure| io::Error::other(failure.to_string()))?.concat();
+    let mut row = rows.map_err(|failure| io::Error::other(failure.to_string()))?.concat();
+    if let (Some(backend), Session::Native(connection)) = (row.pop(), &mut session) {
+        connection.is_direct = backend == process;
+    }
     if row == ["f", "off"] {
         Ok(session)
     } else if row == ["f", "on"] {

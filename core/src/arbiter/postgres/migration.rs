@@ -1,9 +1,52 @@
-//! The SQL that creates the table. Nodes run it, and `seafoam sql` prints it.
+//! The SQL that creates the tables. Nodes run it, and `seafoam sql` prints it.
 
 use postgres_protocol::escape::{escape_identifier as identifier, escape_literal as literal};
 
-const COLUMNS: &str = "cluster text NOT NULL, name text NOT NULL, value text NOT NULL, \
-    written text NOT NULL, PRIMARY KEY (cluster, name)";
+/// A table of the arbiter.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Table {
+    /// Each cluster needs it.
+    Records,
+    /// The row format needs it too.
+    Names,
+}
+
+impl Table {
+    pub(super) const fn name(self) -> &'static str {
+        match self {
+            Self::Records => "seafoam_records",
+            Self::Names => "seafoam_names",
+        }
+    }
+
+    pub(super) fn name_in(self, schema: Option<&str>) -> String {
+        schema.map_or_else(String::new, |schema| identifier(schema) + ".") + self.name()
+    }
+
+    const fn columns(self) -> &'static str {
+        match self {
+            Self::Records => {
+                "cluster text NOT NULL, name text NOT NULL, value text NOT NULL, \
+                 written text NOT NULL, PRIMARY KEY (cluster, name)"
+            }
+            // The WAL omits the leading columns that an update leaves unchanged.
+            Self::Names => {
+                "cluster text NOT NULL, record text NOT NULL, key bytea NOT NULL, kind text NOT NULL, \
+                 name text NOT NULL, holder text NOT NULL, token bigint NOT NULL, \
+                 held_until timestamptz NOT NULL, kept_until timestamptz NOT NULL, \
+                 value bytea NOT NULL, PRIMARY KEY (cluster, record, key)"
+            }
+        }
+    }
+
+    pub(super) const fn privileges(self) -> &'static str {
+        match self {
+            Self::Records => "SELECT, INSERT, UPDATE",
+            Self::Names => "SELECT, INSERT, UPDATE, DELETE",
+        }
+    }
+}
 
 /// Which roles lose the privileges that `ALTER DEFAULT PRIVILEGES` gives them on the new table. Anonymous
 /// roles, whose privileges no login inherits, always lose all of them. Other roles can still read, because a
@@ -15,38 +58,42 @@ pub(super) enum Writers {
     OwnerOnly,
 }
 
-/// Returns the statements that create the table of the arbiter in PostgreSQL, and let these roles use it.
+/// Returns the statements that create a table of the arbiter in PostgreSQL, and let these roles use it.
 /// They leave an existing table as it is. Without a schema, the search path applies.
 #[must_use]
-pub fn migration(schema: Option<&str>, roles: &[&str]) -> String {
+pub fn migration(table: Table, schema: Option<&str>, roles: &[&str]) -> String {
     let writers = if roles.is_empty() { Writers::Logins } else { Writers::OwnerOnly };
-    let mut sql = create_table(schema, writers) + ";\n";
-    for grant in roles.iter().flat_map(|role| grants(schema, role)) {
+    let mut sql = create_table(table, schema, writers) + ";\n";
+    for grant in roles.iter().flat_map(|role| grants(table, schema, role)) {
         sql += &format!("{grant};\n");
     }
     sql
 }
 
 /// Returns a migration that fits into an error message. It leaves default privileges as they are.
-pub(super) fn shortest_migration(schema: &str, role: &str) -> String {
+pub(super) fn shortest_migration(table: Table, schema: &str, role: &str) -> String {
     let create_schema = format!("CREATE SCHEMA IF NOT EXISTS {}", identifier(schema));
     let mut statements = Vec::from_iter((schema != "public").then_some(create_schema));
-    statements.push(format!("CREATE TABLE IF NOT EXISTS {} ({COLUMNS})", table_in(Some(schema))));
-    statements.extend(grants(Some(schema), role));
+    statements.push(format!(
+        "CREATE TABLE IF NOT EXISTS {} ({})",
+        table.name_in(Some(schema)),
+        table.columns()
+    ));
+    statements.extend(grants(table, Some(schema), role));
     statements.join("; ")
 }
 
-fn grants(schema: Option<&str>, role: &str) -> Vec<String> {
+fn grants(table: Table, schema: Option<&str>, role: &str) -> Vec<String> {
     let role = identifier(role);
     let private = schema.filter(|schema| *schema != "public").map(identifier);
     let usage = private.map(|schema| format!("GRANT USAGE ON SCHEMA {schema} TO {role}"));
-    let table = format!("GRANT SELECT, INSERT, UPDATE ON {} TO {role}", table_in(schema));
+    let table = format!("GRANT {} ON {} TO {role}", table.privileges(), table.name_in(schema));
     usage.into_iter().chain([table]).collect()
 }
 
 /// Returns one statement. It has no percent sign and no colon, which migration tools take for placeholders.
-pub(super) fn create_table(schema: Option<&str>, writers: Writers) -> String {
-    let table = table_in(schema);
+pub(super) fn create_table(table: Table, schema: Option<&str>, writers: Writers) -> String {
+    let (columns, table) = (table.columns(), table.name_in(schema));
     let name = literal(&table);
     // IF NOT EXISTS would need the privilege to create schemas.
     let create_schema = schema.map(identifier).map_or_else(String::new, |schema| {
@@ -66,7 +113,7 @@ DECLARE other regrole;
 BEGIN{create_schema}
   IF to_regclass({name}) IS NOT NULL THEN RETURN; END IF;
   CREATE TABLE {table} (
-    {COLUMNS});
+    {columns});
   REVOKE {writes} ON {table} FROM PUBLIC;
   FOR other IN SELECT DISTINCT grantee FROM pg_class, aclexplode(relacl)
     WHERE oid = to_regclass({name}) AND grantee NOT IN (0, relowner)
@@ -85,8 +132,4 @@ END
         quote.insert(1, 'x');
     }
     format!("DO {quote}{body}{quote}")
-}
-
-pub(super) fn table_in(schema: Option<&str>) -> String {
-    schema.map_or_else(String::new, |schema| identifier(schema) + ".") + "seafoam_records"
 }

@@ -5,14 +5,16 @@
 //! the standby lacks. An abandoned write therefore counts as a connection until the server no longer lists it.
 
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::Instant;
 
 use super::connection::{Failure, Row, Statement};
 use super::connector::Connector;
+use super::pipeline::{AbandonedWrite, Follower, Line, SentWrite, Transaction};
 use super::session::Session;
 use crate::sync::Mutex;
 
@@ -27,9 +29,12 @@ const UNOBSERVED_WAIT: Duration = Duration::from_secs(30);
 /// application's pooler, so it gives up quickly.
 const TIMEOUTS: &str =
     "SELECT set_config('lock_timeout', '20ms', true), set_config('statement_timeout', '5s', true)";
+/// Lets each statement see what was committed before it. Unlike `SET TRANSACTION`, this needs no `BEGIN`, and it
+/// ends with the transaction too.
+const READ_COMMITTED: &str = "SET transaction_isolation = 'read committed'";
 /// Precedes each write. The commit must be durable. The keepalives free the locks of a client that vanishes
 /// in the middle of a large value, which no timeout interrupts.
-const WRITE_SETTINGS: &str = "SELECT set_config('tcp_keepalives_idle', '10', true), \
+pub(super) const WRITE_SETTINGS: &str = "SELECT set_config('tcp_keepalives_idle', '10', true), \
     set_config('tcp_keepalives_interval', '2', true), \
     CASE WHEN current_setting('synchronous_commit') = 'off' \
     THEN set_config('synchronous_commit', 'on', true) END";
@@ -40,42 +45,24 @@ const RUNNING_WRITES: &str = "/* seafoam self */ SELECT split_part(query, ' ', 3
     wait_event = 'SyncRep' AND query_start < now() - interval '3 seconds' \
     FROM pg_catalog.pg_stat_activity WHERE state = 'active' AND query LIKE '/* seafoam %'";
 
-const INSUFFICIENT_PRIVILEGE: &str = "42501";
+pub(super) const INSUFFICIENT_PRIVILEGE: &str = "42501";
 const READ_ONLY_TRANSACTION: &str = "25006";
 
 pub(super) struct Pool {
     pub(super) connector: Connector,
     idle: Mutex<Vec<Session>>,
     /// A connection is opened only with a permit, and only if none is idle.
-    connections: Semaphore,
-    writes: Semaphore,
+    connections: Arc<Semaphore>,
+    writes: Arc<Semaphore>,
     /// Each of these keeps a permit of both semaphores.
-    abandoned: Mutex<Vec<AbandonedWrite>>,
+    abandoned: Arc<Mutex<Vec<AbandonedWrite>>>,
+    /// Leads to the writes that share a connection. It is closed while there are none.
+    line: Mutex<Option<mpsc::UnboundedSender<Follower>>>,
+    /// Whether the connection of the last write was direct.
+    is_direct: AtomicBool,
     /// Whether this node has seen that commits complete. Otherwise each short-lived process would leave
     /// another waiting commit behind.
     has_checked: AtomicBool,
-}
-
-struct AbandonedWrite {
-    tag: String,
-    since: Instant,
-}
-
-/// A write that was sent. If this is dropped with its permits, the write is abandoned.
-struct SentWrite<'a> {
-    pool: &'a Pool,
-    tag: String,
-    permits: Option<[SemaphorePermit<'a>; 2]>,
-}
-
-impl Drop for SentWrite<'_> {
-    fn drop(&mut self) {
-        if let Some(permits) = self.permits.take() {
-            permits.into_iter().for_each(SemaphorePermit::forget);
-            let tag = std::mem::take(&mut self.tag);
-            self.pool.abandoned.lock().push(AbandonedWrite { tag, since: Instant::now() });
-        }
-    }
 }
 
 impl Pool {
@@ -83,9 +70,11 @@ impl Pool {
         Self {
             connector,
             idle: Mutex::default(),
-            connections: Semaphore::new(CONNECTIONS),
-            writes: Semaphore::new(WRITES),
-            abandoned: Mutex::default(),
+            connections: Semaphore::new(CONNECTIONS).into(),
+            writes: Semaphore::new(WRITES).into(),
+            abandoned: Arc::default(),
+            line: Mutex::default(),
+            is_direct: AtomicBool::new(false),
             has_checked: AtomicBool::new(false),
         }
     }
@@ -102,8 +91,10 @@ impl Pool {
         let statements = [&[(TIMEOUTS, &[][..])], statements].concat();
         let _permit = self.connections.acquire().await.map_err(io::Error::other)?;
         loop {
-            let (connection, was_idle) = self.take().await?;
-            match self.run(connection, &statements).await {
+            let (mut connection, was_idle) = self.take().await?;
+            let result = connection.query(&statements).await;
+            self.put_back(connection, &result);
+            match result {
                 Err(Failure::Connection(_)) if was_idle => self.close_idle(),
                 result => return result,
             }
@@ -112,26 +103,72 @@ impl Pool {
 
     /// Runs a statement that must be safe to retry, because the server may have closed an idle connection.
     pub(super) async fn write(&self, sql: &str, values: &[&str]) -> Result<Vec<Row>, Failure> {
+        let statements = [(TIMEOUTS, &[][..]), (WRITE_SETTINGS, &[]), (sql, values)];
+        self.open_line(&Transaction::new(&statements), mpsc::unbounded_channel().1).await
+    }
+
+    /// Does the same on the connection of the other such writes, which leaves one for the leader's record.
+    pub(super) async fn write_in_line(
+        &self,
+        statements: &[Statement<'_>],
+    ) -> Result<Vec<Row>, Failure> {
+        let settings = [(READ_COMMITTED, &[][..]), (TIMEOUTS, &[]), (WRITE_SETTINGS, &[])];
+        let transaction = Arc::new(Transaction::new(&[&settings[..], statements].concat()));
+        let (turn, handed_over) = oneshot::channel();
+        let follower = Follower { transaction: Arc::clone(&transaction), turn };
+        // Beside an abandoned write, a line that never ends would keep the last permit.
+        let open = self.line.lock().clone().filter(|_| self.abandoned.lock().is_empty());
+        if open.is_some_and(|line| line.send(follower).is_ok()) {
+            let broken = |_| io::Error::other("an earlier request on the connection has failed");
+            return self.run(handed_over.await.map_err(broken)?, &transaction).await;
+        }
+        let (line, arrivals) = mpsc::unbounded_channel();
+        *self.line.lock() = Some(line);
+        self.open_line(&transaction, arrivals).await
+    }
+
+    /// Returns whether such writes are sent without waiting for each other.
+    pub(super) fn pipelines(&self) -> bool {
+        self.is_direct.load(Ordering::Relaxed) && self.abandoned.lock().is_empty()
+    }
+
+    async fn open_line(
+        &self,
+        transaction: &Transaction,
+        mut arrivals: mpsc::UnboundedReceiver<Follower>,
+    ) -> Result<Vec<Row>, Failure> {
         let mut may_retry = true;
         loop {
             self.check_earlier_writes().await?;
-            let write_permit = self.writes.acquire().await.map_err(io::Error::other)?;
-            let permit = self.connections.acquire().await.map_err(io::Error::other)?;
-            let (connection, was_idle) = self.take().await?;
+            let write_permit =
+                Arc::clone(&self.writes).acquire_owned().await.map_err(io::Error::other)?;
+            let permit =
+                Arc::clone(&self.connections).acquire_owned().await.map_err(io::Error::other)?;
+            let (mut session, was_idle) = self.take().await?;
             let random = getrandom::u64().map_err(|error| io::Error::other(error.to_string()))?;
-            let tag = format!("{random:016x}");
-            let sql = format!("/* seafoam {tag} */ {sql}");
-            let mut sent = SentWrite { pool: self, tag, permits: Some([write_permit, permit]) };
-            let statements = [(TIMEOUTS, &[][..]), (WRITE_SETTINGS, &[]), (&sql, values)];
-            let result = self.run(connection, &statements).await;
-            if !matches!(result, Err(Failure::Connection(_))) {
-                sent.permits = None;
-            } else if was_idle && std::mem::take(&mut may_retry) {
-                self.close_idle();
-                continue;
+            let mut tag = format!("{random:016x}");
+            if let Some(connection) = session.direct() {
+                tag = connection.tag.get_or_insert(tag).clone();
             }
-            return result;
+            self.is_direct.store(session.direct().is_some(), Ordering::Relaxed);
+            let abandoned = Arc::clone(&self.abandoned);
+            let sent = SentWrite { abandoned, tag, permits: Some([write_permit, permit]) };
+            match self.run(Line::new(session, sent, arrivals), transaction).await {
+                Err(Failure::Connection(_)) if was_idle && may_retry => self.close_idle(),
+                result => return result,
+            }
+            (may_retry, arrivals) = (false, mpsc::unbounded_channel().1);
         }
+    }
+
+    async fn run(&self, mut line: Line, transaction: &Transaction) -> Result<Vec<Row>, Failure> {
+        let result = line.run(transaction).await;
+        if !matches!(result, Err(Failure::Connection(_)))
+            && let Some((session, _permits)) = line.pass_on()
+        {
+            self.put_back(session, &result);
+        }
+        result
     }
 
     /// Returns a connection, and whether it was idle.
@@ -147,13 +184,8 @@ impl Pool {
         }
     }
 
-    async fn run(
-        &self,
-        mut connection: Session,
-        statements: &[Statement<'_>],
-    ) -> Result<Vec<Row>, Failure> {
-        let result = connection.query(statements).await;
-        match &result {
+    fn put_back(&self, connection: Session, result: &Result<Vec<Row>, Failure>) {
+        match result {
             Err(Failure::Connection(_)) => {}
             // A new connection may reach the primary.
             Err(failure) if failure.has_code(READ_ONLY_TRANSACTION) => self.close_idle(),
@@ -161,7 +193,6 @@ impl Pool {
                 if failure.has_code(INSUFFICIENT_PRIVILEGE) && connection.may_change_role() => {}
             Ok(_) | Err(Failure::Statement(..)) => self.idle.lock().push(connection),
         }
-        result
     }
 
     /// Takes back the permits of the abandoned writes that have ended. Fails if another write would hang too.
@@ -177,13 +208,10 @@ impl Pool {
         let is_listed =
             |tag: &str| rows.iter().any(|row| row.first().is_some_and(|own| own == tag));
         let mut abandoned = self.abandoned.lock();
-        let before = abandoned.len();
         abandoned.retain(|write| match is_listed("self") {
             true => write.since > began || is_listed(&write.tag),
             false => write.since.elapsed() < UNOBSERVED_WAIT,
         });
-        self.connections.add_permits(before - abandoned.len());
-        self.writes.add_permits(before - abandoned.len());
         if rows.iter().any(|row| row.last().is_some_and(|awaits_standby| awaits_standby == "t")) {
             return Err(io::Error::other("commits are waiting for a synchronous standby").into());
         }

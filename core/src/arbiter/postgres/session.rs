@@ -22,6 +22,14 @@ impl Session {
         }
     }
 
+    /// Returns the connection if it can pipeline transactions.
+    pub(super) fn direct(&mut self) -> Option<&mut Connection> {
+        match self {
+            Self::Native(connection) if connection.is_direct => Some(connection),
+            Self::Native(_) | Self::Driver(_) => None,
+        }
+    }
+
     /// Returns whether the next login can have another role, as with credentials from a vault.
     pub(super) const fn may_change_role(&self) -> bool {
         matches!(self, Self::Driver(_))

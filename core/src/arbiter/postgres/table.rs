@@ -8,7 +8,7 @@ use std::io;
 use std::time::Duration;
 
 use super::connection::{Failure, Row};
-use super::migration::{Writers, create_table, shortest_migration, table_in};
+use super::migration::{Table, Writers, create_table, shortest_migration};
 use super::pool::Pool;
 use crate::log::logged;
 
@@ -27,7 +27,7 @@ const OTHER_TABLES: usize = 4;
 /// publication that would send it to a subscriber. `pg_depend` also works before version 15, which added
 /// publications of schemas.
 const SCHEMA_FACTS: &str = "SELECT has_schema_privilege(n.oid, 'CREATE'), \
-    EXISTS (SELECT FROM pg_class WHERE relnamespace = n.oid AND relname = 'seafoam_records'), \
+    EXISTS (SELECT FROM pg_class WHERE relnamespace = n.oid AND relname = $2), \
     (SELECT min(pubname::text) FROM pg_publication p WHERE puballtables OR EXISTS ( \
       SELECT FROM pg_depend a JOIN pg_depend b USING (classid, objid) \
       WHERE classid = to_regclass('pg_catalog.pg_publication_namespace') \
@@ -46,6 +46,8 @@ const OTHER_WRITERS: &str = "SELECT DISTINCT grantee::regrole FROM pg_class, acl
     WHERE oid = to_regclass($1) AND grantee <> relowner AND privilege_type IN ('UPDATE', 'DELETE')";
 
 pub(super) struct TableSetup<'a> {
+    /// The table to create. The schema is always that of the records.
+    pub(super) table: Table,
     pub(super) pool: &'a Pool,
     pub(super) cluster: &'a str,
     pub(super) has_defaults_0_3: bool,
@@ -97,11 +99,13 @@ impl TableSetup<'_> {
     }
 
     /// Returns those of the schemas whose table has records of this cluster.
-    async fn with_records(&self, schemas: Vec<String>) -> Result<Vec<String>, Failure> {
+    pub(super) async fn with_records(&self, schemas: Vec<String>) -> Result<Vec<String>, Failure> {
         let mut found = Vec::new();
         for schema in schemas.into_iter().take(OTHER_TABLES) {
-            let sql =
-                format!("SELECT 1 FROM {} WHERE cluster = $1 LIMIT 1", table_in(Some(&schema)));
+            let sql = format!(
+                "SELECT 1 FROM {} WHERE cluster = $1 LIMIT 1",
+                Table::Records.name_in(Some(&schema))
+            );
             if !self.pool.read(&[(&sql, &[self.cluster])]).await?.is_empty() {
                 found.push(schema);
             }
@@ -111,7 +115,7 @@ impl TableSetup<'_> {
 
     /// Returns whether the table is missing. Fails if it is, and a node must not create it.
     pub(super) async fn needs_creation(&self, schema: &str) -> Result<bool, Failure> {
-        let facts = columns(self.pool.read(&[(SCHEMA_FACTS, &[schema])]).await?);
+        let facts = columns(self.pool.read(&[(SCHEMA_FACTS, &[schema, self.table.name()])]).await?);
         let Some([may_create, exists, publication]) = facts else {
             return Err(self.not_created(schema, &format!("the schema {schema:?} does not exist")));
         };
@@ -130,7 +134,7 @@ impl TableSetup<'_> {
             );
             return Err(self.not_created(schema, &why));
         }
-        if self.pool.connector.schemas().is_empty() {
+        if self.table == Table::Records && self.pool.connector.schemas().is_empty() {
             self.check_other_schemas(schema).await?;
         }
         Ok(true)
@@ -167,7 +171,8 @@ impl TableSetup<'_> {
         let is_recent = missing_for.is_some_and(|time| time < RESTORE_PATIENCE);
         match columns(clients) {
             Some([client]) if client == "pg_restore" || is_recent => Err(problem(format!(
-                "seafoam_records is missing, and {client} may be restoring it"
+                "{} is missing, and {client} may be restoring it",
+                self.table.name()
             ))),
             Some(_) | None => Ok(()),
         }
@@ -184,14 +189,14 @@ impl TableSetup<'_> {
             return Ok(());
         }
         let writers = if self.has_defaults_0_3 { Writers::OwnerOnly } else { Writers::Logins };
-        match self.pool.write(&create_table(Some(schema), writers), &[]).await {
+        match self.pool.write(&create_table(self.table, Some(schema), writers), &[]).await {
             // Another node may have been faster.
             Err(failure @ Failure::Statement(..)) => match self.needs_creation(schema).await? {
                 true => Err(problem(format!("cannot create the table: {failure}"))),
                 false => Ok(()),
             },
             Err(failure) => Err(failure),
-            Ok(_) => self.warn_of_other_writers(&table_in(Some(schema))).await,
+            Ok(_) => self.warn_of_other_writers(&self.table.name_in(Some(schema))).await,
         }
     }
 
@@ -208,9 +213,10 @@ impl TableSetup<'_> {
     }
 
     fn not_created(&self, schema: &str, why: &str) -> Failure {
-        let sql = shortest_migration(schema, self.pool.connector.user());
+        let option = if self.table == Table::Names { " --rows" } else { "" };
+        let sql = shortest_migration(self.table, schema, self.pool.connector.user());
         problem(format!(
-            "cannot create the table: {why}. Add the output of `seafoam sql` to your migrations. Or, as \
+            "cannot create the table: {why}. Add the output of `seafoam sql{option}` to your migrations. Or, as \
              the owner of the database, run: {sql}"
         ))
     }

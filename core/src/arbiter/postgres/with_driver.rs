@@ -22,7 +22,7 @@ pub fn with_driver(
     let driver = Arc::new(Driver::new(commands, is_borrowing));
     let open = move |settings: &AllSettings, url: &str| -> Result<Arc<dyn Store>, String> {
         let mut store = Postgres::new(settings, url)?;
-        store.pool.connector.driver = Some(Arc::clone(&driver));
+        store.records.pool.connector.driver = Some(Arc::clone(&driver));
         Ok(Arc::new(store))
     };
     (prepared.with_store_factory(Arc::new(open)), receiver)

@@ -25,6 +25,18 @@ pub(super) struct Row {
     pub(super) caller: Option<u64>,
 }
 
+impl Row {
+    pub(super) fn encode(self) -> [u8; 16] {
+        (u128::from(self.caller.unwrap_or(0)) << 64 | u128::from(self.expires)).to_le_bytes()
+    }
+
+    pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
+        let (expires, caller) = bytes.split_first_chunk()?;
+        let caller = Some(u64::from_le_bytes(*caller.first_chunk()?)).filter(|caller| *caller != 0);
+        Some(Self { expires: u64::from_le_bytes(*expires), caller })
+    }
+}
+
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct Bucket {
     /// Number of writes. It makes each value differ from the previous one.
@@ -46,8 +58,7 @@ impl Bucket {
         let mut bytes = Vec::with_capacity(self.rows.len() * ROW_BYTES);
         for (key, row) in &self.rows {
             bytes.extend(key);
-            bytes.extend(row.expires.to_le_bytes());
-            bytes.extend(row.caller.unwrap_or(0).to_le_bytes());
+            bytes.extend(row.encode());
         }
         let (count, rows) = (self.rows.len(), Base64Unpadded::encode_string(&bytes));
         format!(
@@ -64,9 +75,7 @@ impl Bucket {
         let count: usize = field(text, "count")?.parse().ok().filter(|count| *count <= ROWS)?;
         let rows = bytes.chunks(ROW_BYTES).map(|row| {
             let (key, row) = row.split_first_chunk()?;
-            let (expires, caller) = row.split_first_chunk()?;
-            let caller = Some(u64::from_le_bytes(*caller.first_chunk()?)).filter(|it| *it != 0);
-            Some((*key, Row { expires: u64::from_le_bytes(*expires), caller }))
+            Some((*key, Row::decode(row)?))
         });
         let (writes, rows) = (field(text, "writes")?.parse().ok()?, rows.collect::<Option<_>>()?);
         Some(Self { writes, account: Account::decode(text), rows })

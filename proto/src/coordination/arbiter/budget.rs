@@ -36,6 +36,8 @@ pub(crate) struct StorePolicy {
     pub(crate) is_kubernetes: bool,
     /// Whether calls wait for the budget. Otherwise the node only warns.
     enforces_budget: bool,
+    /// Whether the store can rely on at most three concurrent operations.
+    pub(super) is_sequential: bool,
 }
 
 impl StorePolicy {
@@ -45,6 +47,7 @@ impl StorePolicy {
         Self {
             respects_incumbent: settings.has_defaults_0_3(),
             is_kubernetes,
+            is_sequential: kind == Some(ArbiterKind::Custom) && !settings.has_defaults_0_3(),
             enforces_budget: is_kubernetes && settings.has_defaults_0_3(),
         }
     }
@@ -176,6 +179,8 @@ pub(super) struct Budget {
     reads_spent_until: Time,
     next_warning: Time,
     last_delay: Option<(Excess, Time)>,
+    /// When a full record has rejected a call, if that was recently.
+    pub(super) full_at: Option<Time>,
 }
 
 impl Budget {
@@ -210,6 +215,7 @@ impl Budget {
     }
 
     pub(super) fn expire(&mut self, now: Time) {
+        self.full_at.take_if(|at| now > *at + WARNING_INTERVAL);
         self.last_delay.take_if(|(_, at)| now > *at + WARNING_INTERVAL);
     }
 

@@ -14,7 +14,10 @@ use std::time::Duration;
 
 use super::bucket::{self, BUCKETS, Bucket, ROW_BYTES, ROWS, Row};
 use super::budget::{self, Budget, Delay, Demand, first_due};
-use super::store::{Lane, ReadTime, RecordWrite, Snapshot, StoreResponse};
+use super::rows::claims::Excerpt;
+use super::rows::table::{RowOutcome, RowResponse};
+use super::rows::{MARKER, Moved};
+use super::store::{Access, Lane, ReadTime, Record, RecordWrite, Snapshot, StoreResponse};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
 use crate::coordination::claims::{check_call, has_exited, not_decided, not_decided_before_leave};
@@ -86,6 +89,15 @@ impl Queue {
         !self.settlements.is_empty() || !self.lookups.is_empty()
     }
 
+    fn keys(&self) -> impl Iterator<Item = ClaimKey> {
+        let calls = self.calls.values().map(|call| call.key);
+        calls.chain(self.settled_keys()).chain(self.lookups.iter().map(|lookup| lookup.key))
+    }
+
+    fn settled_keys(&self) -> impl Iterator<Item = ClaimKey> {
+        self.settlements.iter().map(|settlement| settlement.key)
+    }
+
     /// Returns the time of the next read. `for_calls` is the earliest one that only calls need.
     fn due(&self, for_calls: Time) -> Time {
         if self.needs_store() {
@@ -95,11 +107,48 @@ impl Queue {
     }
 }
 
+/// Where a bucket was read, with what its write must expect.
+enum Source {
+    Record(Option<String>),
+    Rows(Excerpt),
+}
+
+/// A bucket that was read, and is being changed.
+struct Draft {
+    bucket: Bucket,
+    source: Source,
+}
+
+impl Draft {
+    /// Returns `None` if the record is damaged.
+    fn of_record(record: Option<Record>) -> Option<Self> {
+        let decode = |record: &Record| Bucket::decode(&record.value);
+        let bucket = record.as_ref().map_or(Some(Bucket::default()), decode)?;
+        Some(Self { bucket, source: Source::Record(record.map(|record| record.version)) })
+    }
+
+    fn of_rows(excerpt: Excerpt) -> Self {
+        Self { bucket: excerpt.bucket(), source: Source::Rows(excerpt) }
+    }
+
+    /// Returns whether the whole write has succeeded.
+    fn on_written(&mut self, response: StoreResponse) -> bool {
+        match (&mut self.source, response) {
+            (Source::Record(version), StoreResponse::Written(new)) => {
+                *version = Some(new);
+                true
+            }
+            (Source::Rows(excerpt), StoreResponse::Rows(response)) => excerpt.on_written(response),
+            _ => false,
+        }
+    }
+}
+
 /// The request in flight.
 struct Operation {
     index: u8,
     /// For a write: the new content, and the number of settlements that it includes.
-    write: Option<(Bucket, usize)>,
+    write: Option<(Draft, usize)>,
 }
 
 #[derive(Default)]
@@ -108,6 +157,7 @@ pub(crate) struct StoreClaims {
     /// Only records with calls or settlements have a queue.
     queues: BTreeMap<u8, Queue>,
     operation: Option<Operation>,
+    moved: Moved,
     /// The record of the last request.
     last_index: u8,
     pub(super) budget: Budget,
@@ -169,9 +219,13 @@ impl StoreClaims {
     }
 
     /// Completes the lookups of a record, or removes the rows that they release.
-    fn look_up(&mut self, index: u8, bucket: &mut Bucket, clock: Duration) {
+    fn look_up(&mut self, index: u8, draft: &mut Draft, clock: Duration) {
+        let Draft { bucket, source } = draft;
         let Some(queue) = self.queues.get_mut(&index) else { return };
         queue.lookups.retain_mut(|it| {
+            if matches!(source, Source::Rows(excerpt) if !excerpt.covers(&it.key)) {
+                return true;
+            }
             let row = bucket.rows.get(&it.key).copied();
             let left = |row: Row| (row, Duration::from_millis(row.expires).saturating_sub(clock));
             it.found = it.found.or(row.map(left));
@@ -267,21 +321,34 @@ impl StoreClaims {
             self.budget.count_read(ctx, now);
         }
         self.last_index = index;
-        self.send(ctx, now, Operation { index, write: None }, None);
+        let access = if self.moved.contains(index) {
+            let keys = self.queues.get(&index).into_iter().flat_map(Queue::keys);
+            Access::Rows(Excerpt::request(index, keys.collect()))
+        } else {
+            Access::Record { name: bucket::name_of(index), write: None }
+        };
+        self.lane.start(now, ctx.next_token(), ctx.settings.leader_lease(), access);
+        self.operation = Some(Operation { index, write: None });
         Time::NEVER
     }
 
-    fn send(&mut self, ctx: &mut Context, now: Time, it: Operation, expected: Option<String>) {
-        let value = it.write.as_ref().map(|(bucket, _)| bucket.encode());
-        let write = value.map(|value| RecordWrite { expected, value, holder: None });
-        self.lane.send(
-            now,
-            ctx.next_token(),
-            ctx.settings.leader_lease(),
-            bucket::name_of(it.index),
-            write,
-        );
-        self.operation = Some(it);
+    fn write(&mut self, ctx: &mut Context, now: Time, index: u8, mut draft: Draft, settled: usize) {
+        draft.bucket.writes += 1;
+        let access = match &mut draft.source {
+            Source::Record(version) => {
+                let (expected, value) = (version.take(), draft.bucket.encode());
+                let write = Some(RecordWrite { expected, value, holder: None });
+                Access::Record { name: bucket::name_of(index), write }
+            }
+            Source::Rows(excerpt) => {
+                let queue = self.queues.entry(index).or_default();
+                let names = queue.calls.values().map(|call| (call.key, Arc::clone(&call.name)));
+                let (names, holder) = (names.collect(), ctx.me().identity.name);
+                Access::Rows(excerpt.write(&draft.bucket, queue.settled_keys(), &names, &holder))
+            }
+        };
+        self.lane.start(now, ctx.next_token(), ctx.settings.leader_lease(), access);
+        self.operation = Some(Operation { index, write: Some((draft, settled)) });
     }
 
     /// Handles the response to the request that began at `began`.
@@ -298,27 +365,66 @@ impl StoreClaims {
         else {
             return;
         };
-        match (response, write) {
+        let is_marked = |snapshot: &Snapshot| {
+            snapshot.record.as_ref().is_some_and(|record| record.value.starts_with(MARKER))
+        };
+        let is_unmarked =
+            |found: &RowResponse| found.rows.values().any(|row| *row == RowOutcome::NotMoved);
+        let (draft, time) = match (response, write) {
+            (StoreResponse::Read(snapshot), _) if is_marked(&snapshot) => {
+                return self.moved.insert(index);
+            }
+            (StoreResponse::Rows(found), _) if is_unmarked(&found) => {
+                return self.moved.remove(index);
+            }
             (StoreResponse::Read(snapshot), None) => {
-                self.on_read(ctx, began, now, index, snapshot, may_decide);
+                let time = ReadTime::of(ctx, began, now, &snapshot);
+                (Draft::of_record(snapshot.record), time)
             }
-            (StoreResponse::Written(version), Some((mut bucket, settled))) => {
-                let Some(queue) = self.queues.get_mut(&index) else { return };
-                queue.settlements.drain(..settled.min(queue.settlements.len()));
-                (queue.not_before, queue.pause) = (now, Duration::ZERO);
-                let row = |call: &Call| bucket.rows.get(&call.key);
-                let won = queue.calls.iter().filter(|(id, it)| it.has_won(now, **id, row(it)));
-                for caller in won.map(|(caller, _)| *caller).collect::<Vec<_>>() {
-                    self.finish(ctx, index, caller, Ok(true));
-                }
-                let settled = self.settle(index, &mut bucket);
-                if settled > 0 {
-                    bucket.writes += 1;
-                    let operation = Operation { index, write: Some((bucket, settled)) };
-                    self.send(ctx, now, operation, Some(version));
-                }
+            (StoreResponse::Rows(found), None) => {
+                let time = ReadTime::exact(found.clock);
+                (Excerpt::decode(index, found).map(Draft::of_rows), time)
             }
-            _ => self.back_off(ctx, now, index),
+            (response, Some((mut draft, settled))) => {
+                return match draft.on_written(response) {
+                    true => self.on_written(ctx, now, index, draft, settled),
+                    false => self.back_off(ctx, now, index),
+                };
+            }
+            (_, None) => return self.back_off(ctx, now, index),
+        };
+        let Some(draft) = draft else {
+            let reason = format!(
+                "its record {} is damaged, or needs a later version of seafoam; deleting it forgets \
+                 its claims",
+                bucket::name_of(index)
+            );
+            self.lane.fail(&reason, false);
+            return self.back_off(ctx, now, index);
+        };
+        self.on_read(ctx, began, now, draft, time, may_decide);
+    }
+
+    fn on_written(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        index: u8,
+        mut draft: Draft,
+        settled: usize,
+    ) {
+        let Some(queue) = self.queues.get_mut(&index) else { return };
+        queue.settlements.drain(..settled.min(queue.settlements.len()));
+        (queue.not_before, queue.pause) = (now, Duration::ZERO);
+        let row = |call: &Call| draft.bucket.rows.get(&call.key);
+        let won =
+            queue.calls.iter().filter(|(caller, call)| call.has_won(now, **caller, row(call)));
+        for caller in won.map(|(caller, _)| *caller).collect::<Vec<_>>() {
+            self.finish(ctx, index, caller, Ok(true));
+        }
+        let settled = self.settle(index, &mut draft.bucket);
+        if settled > 0 {
+            self.write(ctx, now, index, draft, settled);
         }
     }
 
@@ -339,42 +445,33 @@ impl StoreClaims {
         ctx: &mut Context,
         began: Time,
         now: Time,
-        index: u8,
-        snapshot: Snapshot,
+        mut draft: Draft,
+        time: ReadTime,
         may_decide: bool,
     ) {
-        let time = ReadTime::of(ctx, began, now, &snapshot);
-        let record = snapshot.record;
-        let bucket =
-            record.as_ref().map_or(Some(Bucket::default()), |it| Bucket::decode(&it.value));
-        let Some(mut bucket) = bucket else {
-            let reason = format!(
-                "its record {} is damaged, or needs a later version of seafoam; deleting it forgets \
-                 its claims",
-                bucket::name_of(index)
-            );
-            self.lane.fail(&reason, false);
-            return self.back_off(ctx, now, index);
-        };
-        bucket.rows.retain(|_, row| u128::from(row.expires) > time.earliest.as_millis());
-        self.last_rows = bucket.rows.len();
-        let found = bucket.rows.clone();
-        self.look_up(index, &mut bucket, time.earliest);
-        self.settle(index, &mut bucket);
+        let index = self.last_index;
+        draft.bucket.rows.retain(|_, row| u128::from(row.expires) > time.earliest.as_millis());
+        let found = draft.bucket.rows.clone();
+        self.last_rows = if self.moved.contains(index) { 0 } else { found.len() };
+        self.look_up(index, &mut draft, time.earliest);
+        self.settle(index, &mut draft.bucket);
         if may_decide {
-            self.decide(ctx, began, now, index, &mut bucket, time);
+            self.decide(ctx, began, now, index, &mut draft.bucket, time);
         }
-        let settled = self.settle(index, &mut bucket);
-        let version = record.map(|record| record.version);
+        let settled = self.settle(index, &mut draft.bucket);
         // Even without a change, a write keeps a late one of a failed call from succeeding.
-        let must_fence =
-            settled > 0 && self.lane.may_still_write(&bucket::name_of(index), version.as_deref());
-        if bucket.rows == found && !must_fence && now < self.lane.probe_at() {
+        let must_fence = settled > 0
+            && match &draft.source {
+                Source::Record(version) => {
+                    self.lane.may_still_write(&bucket::name_of(index), version.as_deref())
+                }
+                Source::Rows(_) => true,
+            };
+        if draft.bucket.rows == found && !must_fence && now < self.lane.probe_at() {
             self.queues.entry(index).and_modify(|queue| queue.settlements.clear());
             return self.back_off(ctx, now, index);
         }
-        bucket.writes += 1;
-        self.send(ctx, now, Operation { index, write: Some((bucket, settled)) }, version);
+        self.write(ctx, now, index, draft, settled);
     }
 
     /// Finishes the calls that a record decides, and adds the rows of those whose names are free.
@@ -407,7 +504,10 @@ impl StoreClaims {
                     call.delay = None;
                     is_abandoned(ctx, now, call, rival).then_some(Ok(false))
                 }
-                None if bucket.rows.len() >= ROWS => Some(Err(full())),
+                None if bucket.rows.len() >= ROWS => {
+                    self.budget.full_at = Some(now);
+                    Some(Err(full()))
+                }
                 Some(Some(_)) | None => {
                     let admit = || self.budget.admit(ctx, now, &mut bucket.account, &demand);
 

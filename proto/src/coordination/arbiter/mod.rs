@@ -8,12 +8,14 @@ mod bucket;
 pub(crate) mod budget;
 mod candidates;
 mod claims;
+mod contention;
 mod holder;
 pub(crate) mod identity;
 mod record;
 mod recovery;
 mod registers;
 mod rivals;
+pub(crate) mod rows;
 pub(crate) mod rules;
 mod shelf;
 mod standby;
@@ -189,8 +191,8 @@ impl Arbiter {
         heard_at.map_or(Time::ZERO, |at| at + self.announcements.lifetime())
     }
 
-    const fn lanes(&self) -> [&Lane; 3] {
-        [&self.lane, &self.claims.lane, &self.registers.lane]
+    const fn lanes(&self) -> [&Lane; 4] {
+        [&self.lane, &self.claims.lane, &self.registers.lane, &self.registers.rows.lane]
     }
 
     pub(crate) fn is_failing(&self) -> bool {
@@ -208,12 +210,17 @@ impl Arbiter {
     }
 
     pub(crate) fn has_request(&self) -> bool {
-        self.lanes().iter().any(|lane| lane.output.is_some())
+        self.lanes().iter().any(|lane| !lane.output.is_empty())
     }
 
     pub(crate) fn poll_request(&mut self) -> Option<StoreRequest> {
-        let lanes = [&mut self.lane, &mut self.registers.lane, &mut self.claims.lane];
-        lanes.into_iter().find_map(|lane| lane.output.take())
+        let lanes = [
+            &mut self.lane,
+            &mut self.registers.rows.lane,
+            &mut self.registers.lane,
+            &mut self.claims.lane,
+        ];
+        lanes.into_iter().find_map(|lane| lane.output.pop_front())
     }
 
     pub(crate) fn time_out_claim(&mut self, ctx: &mut Context, index: u8, caller: u64) {
@@ -229,8 +236,12 @@ impl Arbiter {
         response: StoreResponse,
     ) {
         self.counts.0 += 1;
-        let has_failed = matches!(response, StoreResponse::Failed(_) | StoreResponse::TimedOut);
-        self.counts.1 += u64::from(has_failed);
+        self.counts.1 += u64::from(response.failure().is_some());
+        if let Some(began) = self.registers.rows.lane.finish(now, token, &response) {
+            let knows_leader = self.knows_leader();
+            self.registers.rows.on_response(ctx, token, began, now, response, knows_leader);
+            return self.registers.take_from_rows(now);
+        }
         if let Some(began) = self.claims.lane.finish(now, token, &response) {
             return self.claims.on_response(ctx, began, now, response, self.may_decide());
         }
@@ -464,14 +475,8 @@ impl Registers for Arbiter {
         self.registers.cancel(key, caller)
     }
 
-    fn explain(&self, _: &Context, _: Time, _: ClaimKey) -> String {
-        match (self.barrier(), self.registers.lane.failure()) {
-            (Some(barrier), _) => barrier,
-            (None, Some(failure)) => format!("the arbiter has failed: {failure}"),
-            (None, None) => {
-                "the arbiter has not responded yet, or this process was paused".to_owned()
-            }
-        }
+    fn explain(&self, ctx: &Context, now: Time, key: ClaimKey) -> String {
+        self.barrier().unwrap_or_else(|| self.registers.explain(ctx, now, key))
     }
 
     fn explain_delay(&self, key: ClaimKey, caller: u64) -> Option<String> {
@@ -479,7 +484,7 @@ impl Registers for Arbiter {
     }
 
     fn renewal_time(&self, ctx: &Context, key: ClaimKey, basis: Time, interval: Duration) -> Time {
-        registers::renewal_time(ctx, key, basis, interval)
+        self.registers.renewal_time(ctx, key, basis, interval)
     }
 
     fn poll_response(&mut self, ctx: &mut Context, now: Time) -> Option<Response> {

@@ -41,6 +41,15 @@ impl Doubt {
     }
 }
 
+/// Returns a token above those that were lost, if a recovery is `needed`. They have followed the stored one, or the
+/// clock of a server that may have been replaced.
+pub(super) fn token_above_lost(stored: u64, needed: Duration, wall_micros: u64) -> u64 {
+    if needed.is_zero() {
+        return stored;
+    }
+    stored.saturating_add(needed.as_micros() as u64).max(wall_micros)
+}
+
 /// The recovery of one record, in milliseconds by the store's clock.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) struct Recovery {

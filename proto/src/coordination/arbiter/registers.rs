@@ -1,13 +1,18 @@
-//! Registers that the store holds. All requests of a node that concern one record share its reads and writes.
+//! Registers that the store holds. All requests of a node that concern one record share its reads and writes,
+//! and several records share a round trip. The requests for a moved record go to [`RowRegisters`].
 //!
 //! Holds expire by the store's clock. A holder counts from the moment at which it sent the read of that clock.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
 use super::budget::{Budget, Delay, first_due};
+use super::contention::Contention;
+use super::rows::registers::RowRegisters;
+use super::rows::table::{RowOutcome, RowRequest};
+use super::rows::{MARKER, Moved};
 use super::shelf::{Outcome, SHELVES, Shelf, index_of, name_of};
-use super::store::{Lane, ReadTime, RecordWrite, Snapshot, StoreResponse};
+use super::store::{Access, Lane, ReadTime, RecordWrite, Snapshot, StoreResponse};
 use super::{LEADER, recovery};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
@@ -25,6 +30,10 @@ const LONGEST_PAUSE: Duration = Duration::from_millis(500);
 const DAMAGED_PAUSE: Duration = Duration::from_secs(1);
 /// Number of turns for renewals and releases after which a new call gets one.
 const URGENT_TURNS: u32 = 3;
+/// Maximum number of records in one turn.
+const WIDTH: usize = 8;
+/// Number of conflicts in a row from which a record counts as overloaded.
+const MANY_CONFLICTS: u32 = 3;
 
 /// A request without a result.
 struct Pending {
@@ -38,6 +47,9 @@ struct Queue {
     requests: Vec<Pending>,
     not_before: Time,
     pause: Duration,
+    /// Until when new calls leave the record to the renewal of another node.
+    yields_until: Time,
+    conflicts: u32,
 }
 
 impl Queue {
@@ -51,7 +63,7 @@ impl Queue {
             return self.not_before;
         }
         let delays = self.requests.iter().map(|pending| pending.delay);
-        self.not_before.max(budget.next_read()).max(first_due(delays))
+        self.not_before.max(self.yields_until).max(budget.next_read()).max(first_due(delays))
     }
 }
 
@@ -76,34 +88,33 @@ struct ShelfRead {
     shelf: Shelf,
     version: Option<String>,
     may_be_stale: bool,
+    /// Time for which it must grant nothing, or `None` if that depends on the record `leader`.
+    recovery: Option<Duration>,
     began: Time,
     time: ReadTime,
 }
 
-/// The request to the store that is in flight.
-enum InFlight {
-    Read(u8),
-    /// The read of the record `leader`, which shows whether a missing or stale record needs a [`recovery`].
-    Doubt {
-        read: ShelfRead,
-        knew_leader: bool,
-    },
-    /// `results` are by caller, and hold if the write succeeds. `basis` is the start of its read.
-    Write {
-        index: u8,
-        results: BTreeMap<u64, Result<Verdict>>,
-        basis: Time,
-        seen: Seen,
-    },
+/// What follows if the write of a record succeeds.
+struct ShelfWrite {
+    index: u8,
+    /// By caller.
+    results: BTreeMap<u64, Result<Verdict>>,
+    /// The start of its read.
+    basis: Time,
+    seen: Seen,
 }
 
-impl InFlight {
-    const fn index(&self) -> u8 {
-        match self {
-            Self::Read(index) | Self::Write { index, .. } => *index,
-            Self::Doubt { read, .. } => read.index,
-        }
-    }
+/// The request to the store that is in flight.
+enum InFlight {
+    Read(BTreeSet<u8>),
+    /// The read of the record `leader`, which shows whether a missing or stale record needs a [`recovery`].
+    Doubt {
+        reads: Vec<ShelfRead>,
+        knew_leader: bool,
+    },
+    Write(Vec<ShelfWrite>),
+    /// The last request of a listing, for the rows of the moved records.
+    List,
 }
 
 /// The reads of all records for the lists of tasks and locks.
@@ -114,6 +125,7 @@ struct Listing {
     /// When it has last had its turn.
     read_at: Time,
     inventory: Inventory,
+    moved: Vec<u8>,
 }
 
 #[derive(Default)]
@@ -122,12 +134,17 @@ pub(super) struct StoreRegisters {
     /// Only records with requests have a queue.
     queues: BTreeMap<u8, Queue>,
     in_flight: Option<InFlight>,
-    /// The record of the last request.
+    /// The record of the last request that has not succeeded.
     last_index: u8,
     /// Number of turns in a row that urgent requests have had.
     urgent_turns: u32,
     pub(super) budget: Budget,
     seen: BTreeMap<u8, Seen>,
+    contention: BTreeMap<u8, Contention>,
+    /// Number of records that were due at the last turn, but had to wait.
+    backlog: usize,
+    moved: Moved,
+    pub(super) rows: RowRegisters,
     listing: Listing,
     pub(super) responses: VecDeque<Response>,
     pub(super) findings: VecDeque<(Ticket, Result<Finding>)>,
@@ -135,6 +152,9 @@ pub(super) struct StoreRegisters {
 
 impl StoreRegisters {
     pub(super) fn submit(&mut self, now: Time, key: ClaimKey, request: Request) {
+        if self.moved.contains(index_of(key)) {
+            return self.rows.submit(now, key, request);
+        }
         let queue = self.queues.entry(index_of(key)).or_default();
         if queue.requests.is_empty() || request.operation.is_urgent() {
             (queue.not_before, queue.pause) = (now, Duration::ZERO);
@@ -142,14 +162,69 @@ impl StoreRegisters {
         queue.requests.push(Pending { key, request, delay: None });
     }
 
+    /// Takes the results of the rows, and the requests that belong here after all.
+    pub(super) fn take_from_rows(&mut self, now: Time) {
+        self.responses.append(&mut self.rows.responses);
+        for (key, request) in std::mem::take(&mut self.rows.returned) {
+            // All records exist before the first one moves, so a missing one was lost.
+            let seen = self.seen.entry(index_of(key)).or_default();
+            seen.writes = seen.writes.max(1);
+            seen.token = seen.token.max(self.rows.highest_token());
+            self.moved.remove(index_of(key));
+            self.submit(now, key, request);
+        }
+    }
+
     pub(super) fn cancel(&mut self, key: ClaimKey, caller: u64) -> bool {
-        if let Some(InFlight::Write { results, .. }) = &mut self.in_flight {
-            results.remove(&caller);
+        if self.rows.cancel(key, caller) {
+            return true;
+        }
+        if let Some(InFlight::Write(writes)) = &mut self.in_flight {
+            for write in writes {
+                write.results.remove(&caller);
+            }
         }
         let Some(queue) = self.queues.get_mut(&index_of(key)) else { return false };
         let mut removed =
             queue.requests.extract_if(.., |pending| pending.request.operation.caller == caller);
         removed.next().is_some_and(|pending| pending.request.has_written)
+    }
+
+    pub(super) fn explain(&self, ctx: &Context, now: Time, key: ClaimKey) -> String {
+        if let Some(failure) = self.lane.failure().or(self.rows.lane.failure()) {
+            return format!("the arbiter has failed: {failure}");
+        }
+        let responds = now < self.lane.ended + self.lane.timeout(ctx.settings.leader_lease());
+        let cause = match self.queues.get(&index_of(key)).filter(|_| responds) {
+            Some(queue) if queue.conflicts >= MANY_CONFLICTS || now < queue.yields_until => {
+                format!("several nodes compete for its record {}", name_of(index_of(key)))
+            }
+            Some(_) if self.backlog > 0 => {
+                format!("{} records wait for their turn on this node", self.backlog)
+            }
+            Some(_) | None => {
+                return "the arbiter has not responded yet, or this process was paused".to_owned();
+            }
+        };
+        format!(
+            "the arbiter is overloaded: {cause}. Use fewer tasks and locks, or PostgreSQL with \
+             `seafoam store rows`"
+        )
+    }
+
+    /// Returns the next instant after `basis` at which this node renews its leases in the record of `key`, or in all
+    /// rows. They share one write, and other records and nodes have other instants.
+    pub(super) fn renewal_time(
+        &self,
+        ctx: &Context,
+        key: ClaimKey,
+        basis: Time,
+        interval: Duration,
+    ) -> Time {
+        let period = (interval.as_micros() as u64).max(1);
+        let index = if self.moved.contains(index_of(key)) { 0 } else { index_of(key) };
+        let phase = period * u64::from(index) / u64::from(SHELVES) + u64::from(ctx.short_id());
+        basis + Duration::from_micros(period - (basis.0 + phase) % period)
     }
 
     pub(super) fn explain_delay(&self, key: ClaimKey, caller: u64) -> Option<String> {
@@ -167,8 +242,16 @@ impl StoreRegisters {
         self.listing.tickets.len()
     }
 
-    /// Reads the record whose turn it is. Returns the time of the next thing to do.
+    /// Sends the requests that are due. Returns the time of the next thing to do.
     pub(super) fn update(&mut self, ctx: &mut Context, now: Time, may_decide: bool) -> Time {
+        self.rows.update(ctx, now, may_decide).min(self.take_turn(ctx, now, may_decide))
+    }
+
+    /// Reads the records whose turn it is.
+    fn take_turn(&mut self, ctx: &mut Context, now: Time, may_decide: bool) -> Time {
+        if !self.lane.is_idle() {
+            return Time::NEVER;
+        }
         self.queues.retain(|_, queue| !queue.requests.is_empty());
         let ready_at = self.lane.ready_at(FIRST_PAUSE * 25, LONGEST_PAUSE);
         // With a distant store, some renewal is always due. They give way unless that endangers a lease.
@@ -182,34 +265,48 @@ impl StoreRegisters {
             let goes_last = queue.is_urgent() == renewals_yield;
             (queue.due(&self.budget).max(now), goes_last, queue.not_before, *index)
         };
-        let first = self.queues.iter().filter(|_| may_decide).map(turn).min();
-        let listed = (self.listings() > 0).then_some((
-            self.budget.next_read().max(now),
-            !renewals_yield,
-            self.listing.read_at,
-            self.listing.next,
-        ));
-        let probe = (self.lane.probe_at().max(now), true, Time::NEVER, self.last_index);
-        let (due, .., index) = first.into_iter().chain(listed).fold(probe, Ord::min);
-        let due = due.max(ready_at);
+        let mut turns = Vec::from_iter(self.queues.iter().filter(|_| may_decide).map(turn));
+        if self.listings() > 0 {
+            let (due, Listing { next, read_at, .. }) =
+                (self.budget.next_read().max(now), &self.listing);
+            // The index after the last record stands for the rows.
+            let indices = *next..SHELVES.max(next + 1);
+            turns.extend(indices.map(|index| (due, !renewals_yield, *read_at, index)));
+        }
+        turns.push((self.lane.probe_at().max(now), true, Time::NEVER, self.last_index));
+        turns.sort_unstable();
+        let due = turns.first().map_or(Time::NEVER, |(due, ..)| ready_at.max(*due));
         if now < due {
             let is_barred = !may_decide && !self.queues.is_empty();
             return if is_barred { due.min(now + LONGEST_PAUSE) } else { due };
         }
-        if self.queues.get(&index).is_some_and(Queue::is_urgent) {
-            self.urgent_turns = self.urgent_turns.saturating_add(1);
-        } else {
-            self.urgent_turns = 0;
-            self.budget.count_read(ctx, now);
-        }
-        self.last_index = index;
-        self.send(ctx, now, index, None);
-        self.in_flight = Some(InFlight::Read(index));
+        turns.retain(|(due, ..)| *due <= now);
+        let is_narrow = ctx.store_policy.is_sequential || self.lane.failures > 0;
+        let width = if is_narrow { 1 } else { WIDTH };
+        self.backlog = turns.len().saturating_sub(width);
+        self.read(ctx, now, turns.into_iter().take(width).map(|(.., index)| index).collect());
         Time::NEVER
     }
 
-    fn send(&mut self, ctx: &mut Context, now: Time, index: u8, write: Option<RecordWrite>) {
-        self.lane.send(now, ctx.next_token(), ctx.settings.leader_lease(), name_of(index), write);
+    fn read(&mut self, ctx: &mut Context, now: Time, indices: BTreeSet<u8>) {
+        if indices.contains(&SHELVES) {
+            let records = self.listing.moved.iter().copied().map(name_of).collect();
+            return self.send(ctx, now, Access::Rows(RowRequest::List(records)), InFlight::List);
+        }
+        self.urgent_turns = self.urgent_turns.saturating_add(1);
+        for index in &indices {
+            if !self.queues.get(index).is_some_and(Queue::is_urgent) {
+                self.urgent_turns = 0;
+                self.budget.count_read(ctx, now);
+            }
+        }
+        let names = indices.iter().copied().map(name_of).collect();
+        self.send(ctx, now, Access::ReadEach(names), InFlight::Read(indices));
+    }
+
+    fn send(&mut self, ctx: &mut Context, now: Time, access: Access, request: InFlight) {
+        self.lane.start(now, ctx.next_token(), ctx.settings.leader_lease(), access);
+        self.in_flight = Some(request);
     }
 
     /// Handles the response to the request that began at `began`.
@@ -221,26 +318,62 @@ impl StoreRegisters {
         response: StoreResponse,
         standing: Standing,
     ) {
-        match (self.in_flight.take().invariant("a response has a request"), response) {
-            (Some(InFlight::Read(index)), StoreResponse::Read(snapshot)) => {
-                self.on_read(ctx, began, now, index, standing, snapshot);
+        let mut parts = response.into_parts().into_iter();
+        match self.in_flight.take().invariant("a response has a request") {
+            Some(InFlight::Read(indices)) => {
+                let mut reads = Vec::new();
+                for index in indices {
+                    if let Some(StoreResponse::Read(snapshot)) = parts.next() {
+                        reads.extend(self.on_read(ctx, began, now, index, snapshot));
+                    } else {
+                        self.back_off(ctx, now, index);
+                    }
+                }
+                if reads.iter().all(|read| read.recovery.is_some()) {
+                    return self.write(ctx, now, reads, standing.may_decide);
+                }
+                let doubt = InFlight::Doubt { reads, knew_leader: standing.knows_leader };
+                self.send(ctx, now, Access::Record { name: LEADER.into(), write: None }, doubt);
             }
-            (Some(InFlight::Doubt { read, knew_leader }), StoreResponse::Read(leader)) => {
-                let lease = ctx.settings.leader_lease();
-                let needed =
-                    recovery::Doubt::of(leader.record.as_ref(), knew_leader, lease, read.time).left;
-                self.decide(ctx, now, read, needed, standing.may_decide);
+            Some(InFlight::Doubt { mut reads, knew_leader }) => {
+                let Some(StoreResponse::Read(leader)) = parts.next() else {
+                    return reads.iter().for_each(|read| self.back_off(ctx, now, read.index));
+                };
+                let (leader, lease) = (leader.record.as_ref(), ctx.settings.leader_lease());
+                for read in &mut reads {
+                    let doubt = recovery::Doubt::of(leader, knew_leader, lease, read.time);
+                    read.recovery.get_or_insert(doubt.left);
+                }
+                self.write(ctx, now, reads, standing.may_decide);
             }
-            (Some(InFlight::Write { index, results, basis, seen }), StoreResponse::Written(_)) => {
-                self.seen.insert(index, seen);
-                self.complete(now, index, results, basis);
+            Some(InFlight::Write(writes)) => {
+                for ShelfWrite { index, results, basis, seen } in writes {
+                    if let Some(StoreResponse::Written(_)) = parts.next() {
+                        self.seen.insert(index, seen);
+                        self.contention.entry(index).or_default().wrote_at = now;
+                        self.complete(now, index, results, basis);
+                    } else {
+                        self.back_off(ctx, now, index);
+                    }
+                }
             }
-            (Some(request), _) => self.back_off(ctx, now, request.index()),
-            (None, _) => {}
+            Some(InFlight::List) => {
+                let Some(StoreResponse::Rows(listed)) = parts.next() else {
+                    return self.back_off(ctx, now, self.last_index);
+                };
+                for (key, outcome) in listed.rows {
+                    if let RowOutcome::Found(Some(row)) = outcome {
+                        self.listing.inventory.0.push((key, row.content));
+                    }
+                }
+                self.finish_listing(ctx);
+            }
+            None => {}
         }
     }
 
     fn back_off(&mut self, ctx: &mut Context, now: Time, index: u8) {
+        self.last_index = index;
         if let Some(failure) = self.lane.failure() {
             let error =
                 Error::new(ErrorCode::Timeout, format!("the arbiter has failed: {failure}"));
@@ -249,6 +382,7 @@ impl StoreRegisters {
                 .extend(tickets.into_iter().map(|(ticket, _)| (ticket, Err(error.clone()))));
         }
         let Some(queue) = self.queues.get_mut(&index) else { return };
+        queue.conflicts = queue.conflicts.saturating_add(self.lane.failure().is_none().into());
         let longest = if queue.is_urgent() { LONGEST_PAUSE / 10 } else { LONGEST_PAUSE };
         queue.pause = (queue.pause * 2).clamp(FIRST_PAUSE, longest);
         queue.not_before = now + Duration::from_micros(ctx.below(queue.pause.as_micros() as u64));
@@ -263,22 +397,32 @@ impl StoreRegisters {
     ) {
         let Some(queue) = self.queues.get_mut(&index) else { return };
         (queue.not_before, queue.pause) = (now, Duration::ZERO);
+        queue.conflicts = 0;
         queue.requests.retain(|Pending { request, .. }| {
             let result = results.remove(&request.operation.caller);
             result.map(|result| self.responses.push_back(request.response(basis, result))).is_none()
         });
     }
 
+    /// Returns the record if it has requests to decide.
     fn on_read(
         &mut self,
         ctx: &mut Context,
         began: Time,
         now: Time,
         index: u8,
-        standing: Standing,
         snapshot: Snapshot,
-    ) {
+    ) -> Option<ShelfRead> {
         let record = snapshot.record.as_ref();
+        let is_listed = self.listings() > 0 && self.listing.next == index;
+        if record.is_some_and(|record| record.value.starts_with(MARKER)) {
+            self.on_marker(now, index, snapshot.clock);
+            if is_listed {
+                self.listing.moved.push(index);
+                self.advance_listing(ctx, now);
+            }
+            return None;
+        }
         let Some(mut shelf) = record.map_or(Some(Shelf::default()), |it| Shelf::decode(&it.value))
         else {
             let name = name_of(index);
@@ -289,13 +433,13 @@ impl StoreRegisters {
             self.lane.fail(&reason, false);
             self.back_off(ctx, now, index);
             self.queues.entry(index).and_modify(|queue| queue.not_before = now + DAMAGED_PAUSE);
-            return;
+            return None;
         };
         let time = ReadTime::of(ctx, began, now, &snapshot);
         shelf.remove_expired(ctx, time);
-        if self.listings() > 0 && self.listing.next == index {
-            self.listing.read_at = now;
-            self.add_to_listing(ctx, &shelf, time);
+        if is_listed {
+            self.listing.inventory.0.extend(shelf.contents(time));
+            self.advance_listing(ctx, now);
         }
         let may_be_stale = record.is_some_and(|record| record.may_be_stale);
         let is_reliable = record.is_some() && !may_be_stale;
@@ -306,30 +450,52 @@ impl StoreRegisters {
         }
         let has_lost_writes = shelf.writes < seen.writes;
         if !self.queues.contains_key(&index) && now < self.lane.probe_at() {
-            return; // a listing writes nothing
+            return None; // a listing writes nothing
         }
         let version = snapshot.record.map(|record| record.version);
-        let read = ShelfRead { index, shelf, version, may_be_stale, began, time };
-        let lease = ctx.settings.leader_lease();
-        if is_reliable || has_lost_writes {
-            let needed = if has_lost_writes { lease } else { Duration::ZERO };
-            self.decide(ctx, now, read, needed, standing.may_decide);
-        } else {
-            self.lane.send(now, ctx.next_token(), lease, LEADER.into(), None);
-            self.in_flight = Some(InFlight::Doubt { read, knew_leader: standing.knows_leader });
+        let recovery = match has_lost_writes {
+            true => Some(ctx.settings.leader_lease()),
+            false => is_reliable.then_some(Duration::ZERO),
+        };
+        Some(ShelfRead { index, shelf, version, may_be_stale, recovery, began, time })
+    }
+
+    fn on_marker(&mut self, now: Time, index: u8, clock: Duration) {
+        self.moved.insert(index);
+        self.contention.remove(&index);
+        self.lane.clear_write_failure();
+        self.rows.on_marker(now, clock);
+        for pending in self.queues.remove(&index).unwrap_or_default().requests {
+            self.rows.submit(now, pending.key, pending.request);
         }
     }
 
-    /// Applies the requests to a record that must grant nothing for the time `recovery`, and writes the result.
+    fn write(&mut self, ctx: &mut Context, now: Time, reads: Vec<ShelfRead>, may_decide: bool) {
+        let (mut records, mut writes) = (Vec::new(), Vec::new());
+        for read in reads {
+            if let Some((record, write)) = self.decide(ctx, now, read, may_decide) {
+                records.push((name_of(write.index), record));
+                writes.push(write);
+            }
+        }
+        if !writes.is_empty() {
+            self.send(ctx, now, Access::WriteEach(records), InFlight::Write(writes));
+        }
+    }
+
+    /// Applies the requests to a record. Completes them if they need no write.
     fn decide(
         &mut self,
         ctx: &mut Context,
         now: Time,
         read: ShelfRead,
-        recovery: Duration,
         may_decide: bool,
-    ) {
-        let ShelfRead { index, mut shelf, version: expected, may_be_stale, began, time } = read;
+    ) -> Option<(RecordWrite, ShelfWrite)> {
+        let ShelfRead { index, mut shelf, version: expected, may_be_stale, began, time, .. } = read;
+        let recovery = read.recovery.unwrap_or(ctx.settings.leader_lease());
+        let yields_until =
+            self.contention.entry(index).or_default().observe(ctx, now, &shelf, time);
+        self.queues.entry(index).and_modify(|queue| queue.yields_until = yields_until);
         let may_still_write = self.lane.may_still_write(&name_of(index), expected.as_deref());
         // Only a write can show that writes work again.
         let mut writes = now >= self.lane.probe_at();
@@ -339,6 +505,9 @@ impl StoreRegisters {
         for Pending { key, request, delay } in
             queue.into_iter().flat_map(|queue| &mut queue.requests)
         {
+            if now < yields_until && request.operation.is_seeking() && !request.has_written {
+                continue;
+            }
             writes |= request.has_written && may_still_write;
             *delay = delay.map(Delay::ended);
             let outcome =
@@ -354,38 +523,34 @@ impl StoreRegisters {
                 Outcome::Delayed(new) => *delay = Some(new),
             }
         }
+        let mut errors = results.values().filter_map(|result| result.as_ref().err());
+        if errors.any(|error| error.code() == ErrorCode::Busy) {
+            self.budget.full_at = Some(now);
+        }
         // A full record may get no other write.
         writes |= shelf.shorten_rows(time) && results.values().any(Result::is_err);
         if !writes {
-            return self.complete(now, index, results, began);
+            self.complete(now, index, results, began);
+            return None;
         }
         shelf.writes += 1;
-        self.send(
-            ctx,
-            now,
-            index,
-            Some(RecordWrite { expected, value: shelf.encode(), holder: None }),
-        );
+        let record = RecordWrite { expected, value: shelf.encode(), holder: None };
         let seen = Seen { writes: shelf.writes, token: shelf.token };
-        self.in_flight = Some(InFlight::Write { index, results, basis: began, seen });
+        Some((record, ShelfWrite { index, results, basis: began, seen }))
     }
 
-    fn add_to_listing(&mut self, ctx: &Context, shelf: &Shelf, time: ReadTime) {
-        self.listing.inventory.0.extend(shelf.contents(time));
+    fn advance_listing(&mut self, ctx: &Context, now: Time) {
+        self.listing.read_at = now;
         self.listing.next += 1;
-        if self.listing.next == SHELVES {
-            let Listing { tickets, inventory, .. } = std::mem::take(&mut self.listing);
-            for (ticket, listed) in tickets {
-                self.findings.push_back((ticket, Ok(inventory.finding(ctx, listed))));
-            }
+        if self.listing.next == SHELVES && self.listing.moved.is_empty() {
+            self.finish_listing(ctx);
         }
     }
-}
 
-/// Returns the next instant after `basis` at which this node renews its leases in the record of `key`. They share one
-/// write, and other records and nodes have other instants.
-pub(super) fn renewal_time(ctx: &Context, key: ClaimKey, basis: Time, interval: Duration) -> Time {
-    let period = (interval.as_micros() as u64).max(1);
-    let phase = period * u64::from(index_of(key)) / u64::from(SHELVES) + u64::from(ctx.short_id());
-    basis + Duration::from_micros(period - (basis.0 + phase) % period)
+    fn finish_listing(&mut self, ctx: &Context) {
+        let Listing { tickets, inventory, .. } = std::mem::take(&mut self.listing);
+        for (ticket, listed) in tickets {
+            self.findings.push_back((ticket, Ok(inventory.finding(ctx, listed))));
+        }
+    }
 }

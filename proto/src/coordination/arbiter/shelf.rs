@@ -9,7 +9,7 @@ use base64ct::{Base64Unpadded, Encoding};
 
 use super::budget::{self, Account, Delay, Demand};
 use super::record::field;
-use super::recovery::Recovery;
+use super::recovery::{Recovery, token_above_lost};
 use super::store::{LONGEST_TIMEOUT, ReadTime};
 use crate::api::error::Result;
 use crate::context::Context;
@@ -33,14 +33,14 @@ const TASK_RESERVE_BYTES: usize = 8000;
 /// Maximum size of a record's rows, which leaves its registers space to grow. It is below 100 kB in base64.
 const MOST_BYTES: usize = 74_000;
 /// Time for which the expired lock of a living holder is kept, so that the holder goes first after an outage.
-const LONGEST_OUTAGE: Duration = Duration::from_secs(3600);
+pub(super) const LONGEST_OUTAGE: Duration = Duration::from_secs(3600);
 
 /// A register. Its times are milliseconds since the epoch, by the store's clock.
 #[derive(Clone, PartialEq, Eq, Debug)]
-struct Row {
-    held_until: u64,
-    kept_until: u64,
-    value: Arc<[u8]>,
+pub(super) struct Row {
+    pub(super) held_until: u64,
+    pub(super) kept_until: u64,
+    pub(super) value: Arc<[u8]>,
 }
 
 /// The content of a record.
@@ -50,9 +50,9 @@ pub(super) struct Shelf {
     pub(super) writes: u64,
     /// The highest token that was granted. It outlasts the registers, but not a write of version 0.2.0.
     pub(super) token: u64,
-    recovery: Recovery,
-    account: Account,
-    rows: BTreeMap<ClaimKey, Row>,
+    pub(super) recovery: Recovery,
+    pub(super) account: Account,
+    pub(super) rows: BTreeMap<ClaimKey, Row>,
 }
 
 /// What an operation has done to a record.
@@ -71,17 +71,20 @@ pub(super) fn name_of(index: u8) -> Arc<str> {
 }
 
 impl Row {
-    fn content(&self, clock: Duration) -> Content {
+    pub(super) fn content(&self, clock: Duration) -> Content {
         let left = |until: u64| Duration::from_millis(until).saturating_sub(clock);
         let value = Arc::clone(&self.value);
         Content { value, held: left(self.held_until), kept: left(self.kept_until) }
     }
 
-    /// Returns for how long the holder may still wait for a lost request. Its timeout doubles during an outage.
     fn holder_delay(&self, clock: Duration) -> Duration {
-        let expired_for = clock.saturating_sub(Duration::from_millis(self.held_until));
-        expired_for.saturating_mul(3).min(LONGEST_TIMEOUT)
+        holder_delay(clock.saturating_sub(Duration::from_millis(self.held_until)))
     }
+}
+
+/// Returns for how long a holder may still wait for a lost request. Its timeout doubles during an outage.
+pub(super) fn holder_delay(expired_for: Duration) -> Duration {
+    expired_for.saturating_mul(3).min(LONGEST_TIMEOUT)
 }
 
 impl Shelf {
@@ -98,10 +101,7 @@ impl Shelf {
 
     /// Makes the record grant nothing for the time `needed`. Returns whether it must be written.
     pub(super) fn recover(&mut self, time: ReadTime, needed: Duration, wall_micros: u64) -> bool {
-        if !needed.is_zero() {
-            // Lost tokens have followed the stored one, or the clock of a server that may have been replaced.
-            self.token = self.token.saturating_add(needed.as_micros() as u64).max(wall_micros);
-        }
+        self.token = token_above_lost(self.token, needed, wall_micros);
         self.recovery.update(time, needed)
     }
 
@@ -176,6 +176,10 @@ impl Shelf {
         self.token = self.token.max(token_of(&new.value).unwrap_or(0));
         self.rows.insert(key, Row { held_until, kept_until, value: new.value });
         Outcome::Changed(verdict)
+    }
+
+    pub(super) fn fits(&self) -> bool {
+        self.rows.values().map(|row| ROW_BYTES + row.value.len()).sum::<usize>() <= MOST_BYTES
     }
 
     fn usage_without(&self, key: ClaimKey) -> Usage {

@@ -1,9 +1,10 @@
 //! What the engine asks of a store, and the state of one sequence of such requests.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::rows::table::{RowRequest, RowResponse};
 use crate::context::Context;
 use crate::time::Time;
 
@@ -22,12 +23,43 @@ const CLOCK_CORRECTION: Duration = Duration::from_secs(30);
 pub struct StoreRequest {
     /// Id of the request.
     pub token: u64,
-    /// Name of the record: `leader`, `claims-00` to `claims-63`, or `tasks-00` to `tasks-31`.
-    pub name: Arc<str>,
-    /// `None` for a read.
-    pub write: Option<RecordWrite>,
+    /// What it reads or writes.
+    pub access: Access,
     /// Time after which the request has failed.
     pub timeout: Duration,
+}
+
+/// What a request reads or writes.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Access {
+    /// One record.
+    Record {
+        /// `leader`, `claims-00` to `claims-63`, or `tasks-00` to `tasks-31`.
+        name: Arc<str>,
+        /// `None` for a read.
+        write: Option<RecordWrite>,
+    },
+    /// Concurrent reads of records.
+    ReadEach(Vec<Arc<str>>),
+    /// Concurrent writes of records, which succeed or fail independently.
+    WriteEach(Vec<(Arc<str>, RecordWrite)>),
+    /// The table of names.
+    Rows(RowRequest),
+}
+
+impl Access {
+    /// Returns whether it can change the store.
+    #[must_use]
+    pub fn is_write(&self) -> bool {
+        match self {
+            Self::Record { write, .. } => write.is_some(),
+            Self::ReadEach(_) | Self::Rows(RowRequest::List(_)) => false,
+            Self::WriteEach(_) | Self::Rows(RowRequest::Recover(_)) => true,
+            Self::Rows(RowRequest::Exchange(exchange)) => {
+                exchange.rows.iter().any(|row| row.write.is_some())
+            }
+        }
+    }
 }
 
 /// A write that takes effect only if the record has the expected version.
@@ -98,6 +130,10 @@ pub(super) struct ReadTime {
 }
 
 impl ReadTime {
+    pub(super) const fn exact(clock: Duration) -> Self {
+        Self { reported: clock, earliest: clock, latest: clock }
+    }
+
     /// Each API server of Kubernetes has its own clock, so a row must also expire by the wall clock of the node.
     /// It then lasts its time if either the servers or the nodes agree.
     pub(super) fn of(ctx: &Context, began: Time, now: Time, snapshot: &Snapshot) -> Self {
@@ -130,15 +166,42 @@ pub enum StoreResponse {
     Failed(String),
     /// The same after the timeout.
     TimedOut,
+    /// The result for each record of the request, in its order.
+    Each(Vec<Self>),
+    /// The result of a request for rows.
+    Rows(RowResponse),
 }
 
-/// Requests that are sent one after the other, with backoff after failures.
+impl StoreResponse {
+    /// Returns the result for each record.
+    pub(super) fn into_parts(self) -> Vec<Self> {
+        if let Self::Each(parts) = self { parts } else { vec![self] }
+    }
+
+    /// Returns the first part that has failed or timed out.
+    #[must_use]
+    pub fn failure(&self) -> Option<&Self> {
+        match self {
+            Self::Each(parts) => parts.iter().find_map(Self::failure),
+            Self::Failed(_) | Self::TimedOut => Some(self),
+            Self::Read(_) | Self::Written(_) | Self::Conflict | Self::Rows(_) => None,
+        }
+    }
+}
+
+struct Sent {
+    began: Time,
+    timeout: Duration,
+    is_write: bool,
+}
+
+/// The requests for one purpose, with backoff after failures.
 #[derive(Default)]
 pub(super) struct Lane {
-    /// The request that the driver has yet to take.
-    pub(super) output: Option<StoreRequest>,
-    /// The token, the start and the timeout of the request in flight, and whether it writes.
-    in_flight: Option<(u64, Time, Duration, bool)>,
+    /// The requests that the driver has yet to take.
+    pub(super) output: VecDeque<StoreRequest>,
+    /// By token.
+    in_flight: BTreeMap<u64, Sent>,
     /// Why the last request failed, and whether it was a write.
     failure: Option<(Arc<str>, bool)>,
     /// Number of failures since the last success.
@@ -152,8 +215,8 @@ pub(super) struct Lane {
 }
 
 impl Lane {
-    pub(super) const fn is_idle(&self) -> bool {
-        self.in_flight.is_none()
+    pub(super) fn is_idle(&self) -> bool {
+        self.in_flight.is_empty()
     }
 
     pub(super) fn failure(&self) -> Option<&Arc<str>> {
@@ -202,8 +265,13 @@ impl Lane {
         self.expected.get(name).is_some_and(|last| version.is_none() || last.as_deref() == version)
     }
 
-    /// Starts a request. The first timeout leaves time to renew a lease on a new connection. It doubles
-    /// with each timeout, so that a slow store is still usable.
+    /// The first timeout leaves time to renew a lease on a new connection. It doubles with each timeout, so that
+    /// a slow store is still usable.
+    pub(super) fn timeout(&self, lease: Duration) -> Duration {
+        (lease * 3 / 10).saturating_mul(1 << self.timeouts.min(16)).min(lease.max(LONGEST_TIMEOUT))
+    }
+
+    /// Starts a request for one record.
     pub(super) fn send(
         &mut self,
         now: Time,
@@ -212,14 +280,21 @@ impl Lane {
         name: Arc<str>,
         write: Option<RecordWrite>,
     ) {
-        debug_assert!(self.is_idle(), "a lane has one request in flight");
-        let timeout = (lease * 3 / 10).saturating_mul(1 << self.timeouts.min(16));
-        let timeout = timeout.min(lease.max(LONGEST_TIMEOUT));
-        self.in_flight = Some((token, now, timeout, write.is_some()));
-        if let Some(write) = &write {
-            self.expected.insert(Arc::clone(&name), write.expected.clone());
+        debug_assert!(self.is_idle(), "a record has one request in flight");
+        self.start(now, token, lease, Access::Record { name, write });
+    }
+
+    pub(super) fn start(&mut self, now: Time, token: u64, lease: Duration, access: Access) {
+        let timeout = self.timeout(lease);
+        self.in_flight.insert(token, Sent { began: now, timeout, is_write: access.is_write() });
+        if let Access::Record { name, write: Some(write) } = &access {
+            self.expected.insert(Arc::clone(name), write.expected.clone());
+        } else if let Access::WriteEach(writes) = &access {
+            for (name, write) in writes {
+                self.expected.insert(Arc::clone(name), write.expected.clone());
+            }
         }
-        self.output = Some(StoreRequest { token, name, write, timeout });
+        self.output.push_back(StoreRequest { token, access, timeout });
     }
 
     /// Ends the request with this token, and returns when it began. Returns `None` for another token.
@@ -229,15 +304,17 @@ impl Lane {
         token: u64,
         response: &StoreResponse,
     ) -> Option<Time> {
-        let (_, began, timeout, is_write) = self.in_flight.take_if(|(own, ..)| *own == token)?;
+        let Sent { began, timeout, is_write } = self.in_flight.remove(&token)?;
         self.ended = now;
-        match response {
-            StoreResponse::Failed(reason) => self.fail(reason, is_write),
-            StoreResponse::TimedOut => {
+        match response.failure() {
+            // Requests that were in flight together count as one failure.
+            Some(_) if self.failures > 0 && began < self.failed_at => {}
+            Some(StoreResponse::Failed(reason)) => self.fail(reason, is_write),
+            Some(_) => {
                 self.timeouts += 1;
                 self.fail(&format!("no response within {} ms", timeout.as_millis()), is_write);
             }
-            StoreResponse::Read(_) | StoreResponse::Written(_) | StoreResponse::Conflict => {
+            None => {
                 // A store that rejects writes can still serve reads.
                 if is_write || self.needs_read() {
                     self.clear_failure();

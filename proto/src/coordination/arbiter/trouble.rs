@@ -186,6 +186,23 @@ impl Arbiter {
         self.barrier().is_none()
     }
 
+    fn overload(&self) -> Option<ArbiterTrouble> {
+        let found = |title, detail, fix| Some(ArbiterTrouble { title, detail, fix });
+        if let Some(excess) =
+            self.claims.budget.recent_excess().or(self.registers.budget.recent_excess())
+        {
+            let fix = "until then, new calls wait, and fail with busy at their timeout";
+            return found("Calls wait for the write budget", excess.to_string(), fix);
+        }
+        let claims = self.claims.budget.full_at.map(|_| "claim");
+        let kind = claims.or(self.registers.budget.full_at.map(|_| "task or lock"))?;
+        found(
+            "The arbiter's records are full",
+            format!("a new {kind} was rejected in the last minute"),
+            "use fewer names, or PostgreSQL with `seafoam store rows`",
+        )
+    }
+
     pub(crate) fn trouble(&self, ctx: &Context) -> Option<ArbiterTrouble> {
         let found = |title, detail, fix| Some(ArbiterTrouble { title, detail, fix });
         if let Some(barrier) = self.watch.barrier().filter(|_| self.watch.voter.is_some()) {
@@ -223,11 +240,8 @@ impl Arbiter {
                 format!("{name} waits for the lead, and has none of the keys of this node");
             return found(OTHER_KEYS, detail, OTHER_KEYS_FIX);
         }
-        if let Some(excess) =
-            self.claims.budget.recent_excess().or(self.registers.budget.recent_excess())
-        {
-            let fix = "until then, new calls wait, and fail with busy at their timeout";
-            return found("Calls wait for the write budget", excess.to_string(), fix);
+        if let Some(overload) = self.overload() {
+            return Some(overload);
         }
         let is_lasting = |it: &&Stranger| it.writes.2.since(it.writes.1) >= self.timing.lease / 2;
         let Stranger { name, has_other_keys, .. } =

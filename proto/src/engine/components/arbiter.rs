@@ -31,7 +31,7 @@ impl Engine {
         self.arbiter.as_deref().is_some_and(Arbiter::has_request)
     }
 
-    /// Returns the next request to the store. At most three are in flight, and they must not wait for each
+    /// Returns the next request to the store. Several are in flight, and only those for rows may wait for each
     /// other.
     pub(crate) fn poll_store(&mut self) -> Option<StoreRequest> {
         self.arbiter.as_mut()?.poll_request()

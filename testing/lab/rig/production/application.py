@@ -24,6 +24,7 @@ class Application:
 
     def __init__(self, database: Database, history: History) -> None:
         """Create the application's table."""
+        self.tables = ["seafoam_records"]
         self._database = database
         self._history = history
         database.execute("SET ROLE shop", "CREATE TABLE orders (id bigserial PRIMARY KEY)")
@@ -69,7 +70,7 @@ class Application:
         """Change the schema in a transaction that locks seafoam's table for some time."""
         with self._recorded("migration"), self._connect() as connection, connection.transaction():
             connection.execute("SET LOCAL lock_timeout = '20s'")
-            connection.execute("LOCK TABLE seafoam_records")
+            connection.execute(f"LOCK TABLE {self.tables[-1]}")
             time.sleep(seconds)
             connection.execute("ALTER TABLE orders DROP IF EXISTS note, ADD note text")
 
@@ -84,6 +85,11 @@ class Application:
     def restore(self, file: Path) -> None:
         """Replace seafoam's rows with those of a backup."""
         with self._recorded("restore"):
-            rows = call(f"{POSTGRES}/pg_restore", "-a", "-t", "seafoam_records", "-f", "-", file)
+            chosen = [f"--table={table}" for table in self.tables]
+            rows = call(f"{POSTGRES}/pg_restore", "-a", *chosen, "-f", "-", file)
             psql = (f"{POSTGRES}/psql", "-X1", "-v", "ON_ERROR_STOP=1", "-f", "-")
-            call(*psql, self._database.direct_url, stdin=f"TRUNCATE seafoam_records;\n{rows}")
+            call(
+                *psql,
+                self._database.direct_url,
+                stdin=f"TRUNCATE {', '.join(self.tables)};\n{rows}",
+            )

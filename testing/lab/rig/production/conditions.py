@@ -33,6 +33,11 @@ class Conditions:
         return cls(decider, seed, round_trip_ms, lease_s or shortest_s, seed % 3 != 0)
 
     @property
+    def has_rows(self) -> bool:
+        """Whether the database has one row for each name."""
+        return self.decider in DATABASES and self.seed % 4 in (2, 3)
+
+    @property
     def name(self) -> str:
         """The name of the rig in its output, and of its directory."""
         return f"{self.decider}-{self.seed}"

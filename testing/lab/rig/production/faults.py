@@ -17,6 +17,7 @@ from rig.production.history import CutOff, Excuse
 from rig.production.replicas import KEYS, Replica
 from rig.production.site import STORE, VOTERS, Site
 from rig.waiting import until
+from stores import convert_store
 
 Fault = Callable[[Site], None]
 FAULTS: dict[Fault, Sequence[str]] = {}
@@ -310,6 +311,14 @@ def store_crash(site: Site) -> None:
 def migration(site: Site) -> None:
     """A migration locks seafoam's table."""
     site.application.migrate(site.leases(2, 5))
+
+
+@fault(*DATABASES)
+def conversion(site: Site) -> None:
+    """An operator converts the store to its other format, and back."""
+    for target in ("records", "rows") if site.conditions.has_rows else ("rows", "records"):
+        convert_store(target, **site.variables)
+        time.sleep(site.leases(0, 2))
 
 
 @fault(*DATABASES)

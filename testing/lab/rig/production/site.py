@@ -21,7 +21,7 @@ from rig.production.database import Database
 from rig.production.history import Breakdown, Excuse, History, Window
 from rig.production.replicas import COORDINATION, KEYS, MEMBER_ONLY, Replica, Workload
 from rig.waiting import LONG_S, StuckError, until
-from stores import POSTGRES, Kubernetes, Postgres, find, servers
+from stores import POSTGRES, Kubernetes, Postgres, convert_store, find, servers
 
 HOSTS = tuple("abcdefghijkl")
 VOTERS = HOSTS[:3]
@@ -105,6 +105,9 @@ class Site:
         self.database = Database(running, is_pooled=self.conditions.decider == "pgbouncer")
         self.application = Application(self.database, self.history)
         self.variables["SEAFOAM_ARBITER"] = self.database.url
+        if self.conditions.has_rows:
+            convert_store("rows", **self.variables)
+            self.application.tables.append("seafoam_names")
         self._subjects += ["query", "login"]
         self._in_background(self.application.keep_querying)
         self._in_background(self.application.keep_logging_in)

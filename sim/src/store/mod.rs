@@ -1,18 +1,26 @@
 //! The store of a world whose nodes have an arbiter.
 
+mod rows;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
 use seafoam_proto::Time;
-use seafoam_proto::unstable::{EngineExt, Record, Snapshot, StoreRequest, StoreResponse};
+use seafoam_proto::unstable::rows::{Conversion, EMPTY_RECORD, MARKER, record_names};
+use seafoam_proto::unstable::{
+    Access, EngineExt, Record, RecordWrite, Snapshot, StoreRequest, StoreResponse,
+};
 
 use crate::host::Arrival;
 use crate::world::World;
+use rows::Rows;
 
 const LEADER: &str = "leader";
 /// Number of earlier values of the record `leader` to which a failover can return.
 const HISTORY: usize = 8;
+/// The lease that a conversion assumes: the default with PostgreSQL.
+const LEASE: Duration = Duration::from_secs(5);
 
 /// A store and its faults. Any release can change it.
 #[derive(Debug, Default)]
@@ -23,6 +31,8 @@ pub struct Store {
     pub stalls_until: Time,
     /// The nodes whose requests never arrive.
     pub unreachable_from: BTreeSet<usize>,
+    /// Time by which the requests of a node arrive later.
+    pub distances: BTreeMap<usize, Duration>,
     /// Share of the responses that are lost.
     pub loss_permille: u64,
     /// Number of requests that have arrived.
@@ -40,6 +50,8 @@ pub struct Store {
     records: BTreeMap<Arc<str>, Record>,
     /// The records at the last call of [`replicate`](Self::replicate).
     standby: BTreeMap<Arc<str>, Record>,
+    rows: Rows,
+    standby_rows: Rows,
     history: VecDeque<String>,
     versions: u64,
     /// Changes with each failover, as that of PostgreSQL does.
@@ -59,14 +71,27 @@ impl Store {
         self.records.clear();
     }
 
+    /// Empties the table of the row format.
+    pub fn delete_rows(&mut self) {
+        self.rows.delete_all();
+    }
+
+    /// Returns the number of names in that table.
+    #[must_use]
+    pub fn row_count(&self) -> usize {
+        self.rows.len()
+    }
+
     /// Copies the records to the standby, which receives no later writes.
     pub fn replicate(&mut self) {
         self.standby = self.records.clone();
+        self.standby_rows = self.rows.clone();
     }
 
     /// Fails over to the standby.
     pub fn promote(&mut self) {
         self.records = self.standby.clone();
+        self.rows = self.standby_rows.clone();
         self.id += 1;
         self.restart();
     }
@@ -77,6 +102,7 @@ impl Store {
         for (name, record) in std::mem::take(&mut self.records) {
             self.put(name, record.value, true);
         }
+        self.rows.restart(self.versions);
     }
 
     /// Restores a dump of the records into a second store, which these nodes use from now on.
@@ -86,6 +112,11 @@ impl Store {
             copy.put(Arc::clone(name), record.value.clone(), true);
         }
         self.copy = Some((Box::new(copy), nodes.iter().copied().collect()));
+    }
+
+    /// Returns whether the store responds, and has the record `leader`.
+    pub(crate) fn is_in_use(&self, now: Time) -> bool {
+        now >= self.down_until.max(self.stalls_until) && self.records.contains_key(LEADER)
     }
 
     fn copy_of(&mut self, node: usize) -> Option<&mut Self> {
@@ -117,9 +148,29 @@ impl Store {
         version
     }
 
-    fn serve(
+    fn serve(&mut self, access: Access, clock: Duration) -> StoreResponse {
+        let is_rejected = self.rejects_work && access.is_write();
+        match access {
+            Access::Record { name, write } => self.serve_record(name, write, clock),
+            Access::ReadEach(names) => {
+                let read = |name| self.serve_record(name, None, clock);
+                StoreResponse::Each(names.into_iter().map(read).collect())
+            }
+            Access::WriteEach(writes) => {
+                let write = |(name, write)| self.serve_record(name, Some(write), clock);
+                StoreResponse::Each(writes.into_iter().map(write).collect())
+            }
+            Access::Rows(_) if is_rejected => StoreResponse::Failed("disk full".to_owned()),
+            Access::Rows(request) => {
+                StoreResponse::Rows(self.rows.serve(&self.records, request, clock))
+            }
+        }
+    }
+
+    fn serve_record(
         &mut self,
-        StoreRequest { name, write, .. }: StoreRequest,
+        name: Arc<str>,
+        write: Option<RecordWrite>,
         clock: Duration,
     ) -> StoreResponse {
         let record = self.records.get(&name);
@@ -154,6 +205,30 @@ impl World {
         &mut self.store
     }
 
+    /// Moves a share of the records to rows, or back, as `seafoam store` does.
+    ///
+    /// # Errors
+    /// A record is damaged, or too small for its rows.
+    #[doc(hidden)]
+    pub fn convert_store(&mut self, to_rows: bool, permille: u64) -> Result<(), String> {
+        let millis = self.wall_millis().saturating_add_signed(self.store.clock_step_millis);
+        let (store, clock) = (&mut self.store, Duration::from_millis(millis));
+        for name in record_names() {
+            if !store.records.contains_key(&name) {
+                store.put(Arc::clone(&name), EMPTY_RECORD.to_owned(), true);
+            }
+            let (record, leader) = (&store.records[&name], store.records.get(LEADER));
+            if record.value.starts_with(MARKER) != to_rows && self.network.random.chance(permille) {
+                let header = store.rows.header(clock);
+                let conversion =
+                    Conversion { name: &name, record, leader, header, clock, lease: LEASE };
+                let value = store.rows.convert(conversion)?;
+                store.put(name, value, false);
+            }
+        }
+        Ok(())
+    }
+
     /// Sends the requests of a node to the store.
     pub(crate) fn send_store_requests(&mut self, node: usize) {
         while let Some(host) = self.hosts.get_mut(node)
@@ -167,7 +242,8 @@ impl World {
                 Arrival::FromStore { run, token, response },
             );
             if !self.store.unreachable_from.contains(&node) {
-                let at = self.now.max(self.store.stalls_until) + self.network.delay();
+                let distance = self.store.distances.get(&node).copied().unwrap_or_default();
+                let at = self.now.max(self.store.stalls_until) + distance + self.network.delay();
                 self.post(at, node, Arrival::AtStore { run, request });
             }
         }
@@ -185,8 +261,8 @@ impl World {
         let response = match self.now < self.store.down_until {
             true => StoreResponse::Failed("connection refused".to_owned()),
             false => match self.store.copy_of(node) {
-                Some(copy) => copy.serve(request, clock),
-                None => self.store.serve(request, clock),
+                Some(copy) => copy.serve(request.access, clock),
+                None => self.store.serve(request.access, clock),
             },
         };
         if !self.network.random.chance(self.store.loss_permille) {

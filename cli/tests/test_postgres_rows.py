@@ -1,0 +1,183 @@
+"""The row format of PostgreSQL and the conversion to it, with a real server."""
+
+# Safety tests: never retried.
+
+from __future__ import annotations
+
+import json
+import subprocess
+import threading
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+from program import PROGRAM, environment, run, until
+from seafoam import blocking
+
+from stores import PASSWORD, POSTGRES, Postgres, find, free_port, servers
+
+pytestmark = [
+    pytest.mark.skipif(POSTGRES is None, reason="PostgreSQL is not installed"),
+    pytest.mark.xdist_group("postgres-rows"),
+]
+
+CLUSTER = 'it\'s a "shop"'
+MOVED = "SELECT count(*) FROM seafoam_records WHERE value LIKE 'format=2 %'"
+
+
+@pytest.fixture(scope="module")
+def server() -> Iterator[Postgres]:
+    with servers() as made:
+        yield Postgres(made).create()
+
+
+def recreate(server: Postgres, encoding: str) -> Postgres:
+    server.ask("DROP DATABASE shop WITH (FORCE)", "postgres")
+    options = f"TEMPLATE template0 LOCALE 'C' ENCODING '{encoding}'"
+    server.ask(f"CREATE DATABASE shop OWNER shop {options}", "postgres")
+    return server
+
+
+@pytest.fixture
+def postgres(server: Postgres) -> Postgres:
+    return recreate(server, "UTF8")
+
+
+def variables(url: str) -> dict[str, str]:
+    return environment(SEAFOAM_ARBITER=url, SEAFOAM_CLUSTER_NAME=CLUSTER)
+
+
+def store(url: str, *words: str) -> str:
+    _, output, errors = run("store", *words, env=variables(url))
+    return output + errors
+
+
+def node(url: str, name: str) -> blocking.Cluster:
+    return blocking.Cluster(arbiter=url, cluster_name=CLUSTER, name=name, listen_ip="127.0.0.1")
+
+
+def test_claims_tasks_and_locks_become_readable_rows_and_return(postgres: Postgres) -> None:
+    url, scheduled, odd = postgres.url(), time.time(), "caf\u00e9 \"'\\{,}"
+    with node(url, "north") as north, node(url, "south") as south:
+        assert north.claim("before")
+        assert north.run_task("report", scheduled, lambda _: None)
+        with north.lock(odd) as held:
+            assert "uses rows" in store(url, "rows")
+            assert north.claim("after")
+            named = "SELECT json_agg(ARRAY[kind, name, holder] ORDER BY kind) FROM seafoam_names"
+            assert json.loads(postgres.ask(f"{named} WHERE name <> ''")) == [
+                ["claim", "after", "north"],
+                ["lock", odd, "north"],
+                ["task", "report", "north"],
+            ]
+            token = "SELECT token FROM seafoam_names WHERE kind = 'lock' AND held_until > now()"
+            assert postgres.ask(token) == str(held.token)
+            for target in ("rows", "records"):
+                assert f"uses {target}" in store(url, target)
+                assert not south.claim("before")
+                assert not south.claim("after")
+                assert not south.run_task("report", scheduled, lambda _: None)
+                assert south.try_lock(odd).holder == "north"
+                assert [task.name for task in south.tasks()] == ["report"]
+        with south.try_lock(odd) as later:
+            assert later.token > held.token
+    assert postgres.ask("SELECT kind FROM seafoam_names") == "header"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("is_pooled", [False, True])
+def test_a_lock_has_one_holder_through_interrupted_conversions(
+    postgres: Postgres, *, is_pooled: bool
+) -> None:
+    if is_pooled and not find("pgbouncer"):
+        pytest.skip("pgbouncer is not installed")
+    postgres.ask("ALTER DATABASE shop SET default_transaction_isolation = 'repeatable read'")
+    url, stopping = postgres.pooler() if is_pooled else postgres.url(), threading.Event()
+    tokens: dict[str, list[int]] = {f"account {number}": [0] for number in range(4)}
+
+    def contend(cluster: blocking.Cluster, name: str) -> None:
+        while not stopping.wait(0.01):
+            with cluster.try_lock(name, at_most=60, timeout=30) as lock:
+                if lock:
+                    assert lock.token > tokens[name][-1]
+                    tokens[name].append(lock.token)
+                    stopping.wait(0.01)
+                    assert lock.token == tokens[name][-1]
+
+    with node(url, "north") as north, node(url, "south") as south, ThreadPoolExecutor(8) as pool:
+        assert north.claim("creates the table")
+        loops = [pool.submit(contend, own, name) for own in (north, south) for name in tokens]
+        try:
+            for target in ("rows", "records", "rows"):
+                words = [str(PROGRAM), "store", target]
+                with subprocess.Popen(words, env=variables(url)) as command:
+                    until("it has begun", lambda: postgres.ask(MOVED) not in ("0", "96"))
+                    command.kill()
+                assert "both formats" in store(url)
+                assert f"uses {target}" in store(url, target)
+        finally:
+            stopping.set()
+        for loop in loops:
+            loop.result()
+    assert all(len(granted) > 10 for granted in tokens.values())
+
+
+@pytest.mark.slow
+def test_a_role_with_the_grants_for_records_prevents_the_conversion(postgres: Postgres) -> None:
+    postgres.ask(f"CREATE ROLE worker LOGIN PASSWORD '{PASSWORD}'")
+    postgres.ask("SET ROLE shop;" + run("sql", "--role=worker")[1])
+    url = postgres.url(user="worker")
+    assert "seafoam sql --rows" in store(url, "rows")
+    assert "seafoam_names TO worker" in store(postgres.url(), "rows")
+    assert "uses records" in store(url)
+    postgres.ask(run("sql", "--rows", "--role=worker")[1])
+    assert "uses rows" in store(url, "rows")
+    postgres.ask("REVOKE DELETE ON seafoam_names FROM worker")
+    words = (
+        "doctor",
+        "--defaults=0.3",
+        "--listen-ip=127.0.0.1",
+        f"--admin-address=127.0.0.1:{free_port()}",
+    )
+    assert "lacks DELETE" in run(*words, env=variables(url))[1]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "loss",
+    [
+        "TRUNCATE seafoam_names",
+        "TRUNCATE seafoam_names; INSERT INTO seafoam_names TABLE backup",
+        "DROP TABLE seafoam_names",
+        "DROP TABLE seafoam_names, seafoam_records",
+        "TRUNCATE seafoam_records",
+    ],
+)
+def test_the_holder_of_a_lost_row_keeps_its_lock(postgres: Postgres, loss: str) -> None:
+    url = postgres.url()
+    assert "uses rows" in store(url, "rows")
+    postgres.ask("CREATE TABLE backup AS TABLE seafoam_names")
+    with node(url, "north") as north, node(url, "south") as south:
+        with north.try_lock("migrate", at_most=600) as held:
+            assert not south.try_lock("migrate")
+            postgres.ask(loss)
+            assert south.try_lock("migrate", timeout=30).holder == "north"
+        with south.try_lock("migrate", timeout=30) as later:
+            assert later.token > held.token
+
+
+@pytest.mark.slow
+def test_expired_rows_are_removed_and_leave_their_token(server: Postgres) -> None:
+    postgres = recreate(server, "LATIN1")
+    assert "uses rows" in store(postgres.url(), "rows")
+    with node(postgres.url(), "north") as north, north.lock("held \N{SNOWMAN}"):
+        tokens = []
+        for order in range(300):
+            with north.try_lock(f"order {order}", at_most=600) as lock:
+                tokens.append(lock.token)
+        kinds = "SELECT string_agg(kind, ' ' ORDER BY kind) FROM seafoam_names"
+        until("the rows are removed", lambda: postgres.ask(kinds) == "header lock")
+        header = "SELECT token FROM seafoam_names WHERE kind = 'header'"
+        assert postgres.ask(header) == str(max(tokens))
+        assert north.try_lock("no recovery", timeout=2)

@@ -1,0 +1,136 @@
+//! The row format: one row of the table `seafoam_names` for each claim, task and lock.
+
+pub(crate) mod conversion;
+mod sql;
+mod sweep;
+
+use std::io;
+
+use seafoam_proto::hash::checksum;
+use seafoam_proto::unstable::rows::{MARKER, RowOutcome, RowRequest, RowResponse};
+use tokio::time::Instant;
+
+use super::connection::{Failure, Row};
+use super::migration::Table;
+use super::records::{Records, UNDEFINED_TABLE};
+use super::table::columns;
+use crate::log::logged;
+use crate::sync::Mutex;
+use sql::Tables;
+use sweep::Sweeper;
+
+/// A plan is made once, perhaps for an empty table, and must suit a large one.
+const PLANS: &str = "set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true), \
+    set_config('jit', 'off', true), set_config('plan_cache_mode', 'force_generic_plan', true)";
+
+/// Returns the advisory lock that each transaction on the rows of a cluster shares, and a conversion takes alone.
+/// A statement therefore cannot see the marker of a record that has moved back before it commits.
+fn advisory_lock(cluster: &str) -> i64 {
+    checksum(format!("seafoam {cluster}").as_bytes()).cast_signed()
+}
+
+#[derive(Default)]
+pub(super) struct Rows {
+    sweeper: Mutex<Sweeper>,
+    missing_since: Mutex<Option<Instant>>,
+}
+
+impl Rows {
+    pub(super) async fn serve(
+        &self,
+        records: &Records,
+        request: &RowRequest,
+    ) -> Result<RowResponse, Failure> {
+        let schema = records.schema()?;
+        let tables = Tables::new(&schema);
+        let (sql, values) = tables.statement(&records.cluster, request);
+        let rows = match run(records, &tables, "500ms", &sql, &values).await {
+            Err(failure) if failure.has_code(UNDEFINED_TABLE) => {
+                return self.without_table(records, request).await?.ok_or(failure);
+            }
+            result => result?,
+        };
+        *self.missing_since.lock() = None;
+        let (response, visible) = sql::decode(rows)?;
+        if records.follow_search_path(&schema, &visible).await {
+            return Err(io::Error::other("the search path leads to another table now").into());
+        }
+        if let RowRequest::Exchange(exchange) = request {
+            let new = exchange.rows.iter().filter(|row| {
+                row.expected.is_none()
+                    && matches!(response.rows.get(&row.key), Some(RowOutcome::Written(_)))
+            });
+            self.sweeper.lock().count(new.count());
+        }
+        Ok(RowResponse { pipelines: records.pool.pipelines(), ..response })
+    }
+
+    /// Creates the tables that are needed. Returns a response if no record has moved.
+    async fn without_table(
+        &self,
+        records: &Records,
+        request: &RowRequest,
+    ) -> Result<Option<RowResponse>, Failure> {
+        let since = *self.missing_since.lock().get_or_insert_with(Instant::now);
+        records.select(&["leader"]).await?;
+        let schema = records.schema()?;
+        if count_moved(records, &schema).await? > 0 {
+            records.setup(Table::Names).create(&schema, Some(since.elapsed())).await?;
+            return Ok(None);
+        }
+        let mut response = RowResponse::default();
+        if let RowRequest::Exchange(exchange) = request {
+            response.rows.extend(exchange.rows.iter().map(|row| (row.key, RowOutcome::NotMoved)));
+        }
+        Ok(Some(response))
+    }
+
+    /// Removes some expired rows if that is due.
+    pub(super) async fn sweep(&self, records: &Records) {
+        let Some((after, count)) = self.sweeper.lock().begin() else { return };
+        let Ok(tables) = records.schema().map(|schema| Tables::new(&schema)) else { return };
+        let ([record, key], lock) = (after, !advisory_lock(&records.cluster));
+        let values = [records.cluster.clone(), record, key, count.to_string(), lock.to_string()];
+        // It locks rows in any order, and must be the one that gives up in a deadlock.
+        match run(records, &tables, "50ms", &tables.sweep(), &values).await {
+            Ok(last) => self.sweeper.lock().continue_after(columns(last)),
+            Err(failure) if failure.has_code(super::pool::INSUFFICIENT_PRIVILEGE) => {
+                logged!(
+                    Warn,
+                    "arbiter: expired rows stay, because the role lacks DELETE: {failure}"
+                );
+            }
+            Err(failure) => logged!(Debug, "arbiter: expired rows stay for now: {failure}"),
+        }
+    }
+}
+
+/// Runs a statement that waits at most `row_wait` for the write of another node.
+async fn run(
+    records: &Records,
+    tables: &Tables,
+    row_wait: &str,
+    sql: &str,
+    values: &[String],
+) -> Result<Vec<Row>, Failure> {
+    // The subquery locks both tables while the shorter timeout of the pool still applies.
+    let begin = format!(
+        "SELECT {PLANS}, set_config('lock_timeout', $1::text, true), pg_advisory_xact_lock_shared($2::bigint), \
+         EXISTS (SELECT FROM {}, {} WHERE false)",
+        tables.records, tables.names
+    );
+    let lock = advisory_lock(&records.cluster).to_string();
+    let values = Vec::from_iter(values.iter().map(String::as_str));
+    records.pool.write_in_line(&[(&begin, &[row_wait, &lock]), (sql, &values)]).await
+}
+
+fn count_moved_sql(schema: &str) -> String {
+    let table = Table::Records.name_in(Some(schema));
+    format!("SELECT count(*) FROM {table} WHERE cluster = $1 AND value LIKE '{MARKER}%'")
+}
+
+/// Returns the number of records whose names are rows.
+pub(super) async fn count_moved(records: &Records, schema: &str) -> Result<usize, Failure> {
+    let rows = records.pool.read(&[(&count_moved_sql(schema), &[&records.cluster])]).await?;
+    Ok(rows.concat().concat().parse().map_err(io::Error::other)?)
+}

@@ -1,0 +1,104 @@
+//! Claims that are rows. The rules of claims see a [`Bucket`] that has only the names of their calls.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::table::{Exchange, NewRow, RowAccess, RowOutcome, RowRequest, RowResponse};
+use crate::coordination::arbiter::bucket::{Bucket, Row, name_of};
+use crate::coordination::register::{Content, LINGER};
+use crate::wire::ClaimKey;
+
+/// Stands for a removed claim. Its row is not vacant, so a late write of a failed call cannot succeed.
+const REMOVED: Row = Row { expires: 0, caller: None };
+
+/// The rows of one record that a node has read.
+pub(crate) struct Excerpt {
+    index: u8,
+    clock: Duration,
+    /// `None` for a missing row.
+    versions: BTreeMap<ClaimKey, Option<String>>,
+    claims: BTreeMap<ClaimKey, Row>,
+    /// The keys of the write in flight.
+    unconfirmed: BTreeSet<ClaimKey>,
+}
+
+pub(super) fn new_row(claim: Row, clock: Duration) -> NewRow {
+    let held = Duration::from_millis(claim.expires).saturating_sub(clock);
+    let content = Content { value: claim.encode().into(), held, kept: held + LINGER };
+    NewRow { kind: "claim", name: Arc::default(), holder: Arc::default(), token: 0, content }
+}
+
+impl Excerpt {
+    pub(crate) fn request(index: u8, mut keys: BTreeSet<ClaimKey>) -> RowRequest {
+        if keys.is_empty() {
+            keys.insert([index; 16]); // no name has this key, which serves to test the store
+        }
+        let read = |key| RowAccess { record: name_of(index), key, expected: None, write: None };
+        let rows = keys.into_iter().map(read).collect();
+        RowRequest::Exchange(Exchange { rows, deadline: Duration::ZERO, premise: None })
+    }
+
+    /// Returns `None` if a row is damaged.
+    pub(crate) fn decode(index: u8, response: RowResponse) -> Option<Self> {
+        let (mut versions, mut claims) = (BTreeMap::new(), BTreeMap::new());
+        for (key, outcome) in response.rows {
+            let RowOutcome::Found(row) = outcome else { return None };
+            if let Some(row) = &row {
+                claims.insert(key, Row::decode(&row.content.value)?);
+            }
+            versions.insert(key, row.map(|row| row.version));
+        }
+        claims.retain(|_, claim| u128::from(claim.expires) > response.clock.as_millis());
+        Some(Self { index, clock: response.clock, versions, claims, unconfirmed: BTreeSet::new() })
+    }
+
+    pub(in crate::coordination::arbiter) fn bucket(&self) -> Bucket {
+        Bucket { rows: self.claims.clone(), ..Bucket::default() }
+    }
+
+    pub(crate) fn covers(&self, key: &ClaimKey) -> bool {
+        self.versions.contains_key(key)
+    }
+
+    /// Writes the rows that differ in `bucket`, and those of `settled` that it lacks. If there are none, it writes
+    /// one without a change. `names` has the names of the calls of the member `holder`.
+    pub(in crate::coordination::arbiter) fn write(
+        &mut self,
+        bucket: &Bucket,
+        settled: impl Iterator<Item = ClaimKey>,
+        names: &BTreeMap<ClaimKey, Arc<str>>,
+        holder: &Arc<str>,
+    ) -> RowRequest {
+        let before = std::mem::replace(&mut self.claims, bucket.rows.clone());
+        let mut keys = BTreeSet::from_iter(before.keys().chain(self.claims.keys()).copied());
+        keys.retain(|key| before.get(key) != self.claims.get(key));
+        keys.extend(settled.filter(|key| !self.claims.contains_key(key)));
+        if keys.is_empty() {
+            keys.extend(self.versions.keys().next());
+        }
+        let access = |key: ClaimKey| {
+            let mut row = new_row(self.claims.get(&key).copied().unwrap_or(REMOVED), self.clock);
+            if let Some(name) = names.get(&key).filter(|_| !before.contains_key(&key)) {
+                (row.name, row.holder) = (Arc::clone(name), Arc::clone(holder));
+            }
+            let expected = self.versions.get(&key).cloned().flatten();
+            RowAccess { record: name_of(self.index), key, expected, write: Some(row) }
+        };
+        let rows = keys.iter().copied().map(access).collect();
+        self.unconfirmed = keys;
+        RowRequest::Exchange(Exchange { rows, deadline: self.clock + LINGER, premise: None })
+    }
+
+    /// Returns whether all rows of the last write were written.
+    pub(crate) fn on_written(&mut self, response: RowResponse) -> bool {
+        self.clock = response.clock;
+        for (key, outcome) in response.rows {
+            if let RowOutcome::Written(version) = outcome {
+                self.unconfirmed.remove(&key);
+                self.versions.insert(key, Some(version));
+            }
+        }
+        self.unconfirmed.is_empty()
+    }
+}

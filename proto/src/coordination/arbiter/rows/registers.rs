@@ -1,0 +1,402 @@
+//! Registers that are rows. All operations that are ready share one request, and several requests are in flight.
+//!
+//! An operation is applied to the row that this node has last seen, or to a vacant one. The store writes the result
+//! only if that guess was right, and otherwise returns the row. A result without a write needs a row that was read
+//! after the operation was submitted. A holder counts from the moment at which it sent its write.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+use super::table::{
+    Exchange, Header, Integrity, NewRow, Premise, RowAccess, RowOutcome, RowRequest, RowResponse,
+    StoredRow,
+};
+use crate::api::error::Result;
+use crate::context::Context;
+use crate::coordination::arbiter::LEADER;
+use crate::coordination::arbiter::recovery::Doubt;
+use crate::coordination::arbiter::shelf::{holder_delay, index_of, name_of};
+use crate::coordination::arbiter::store::{Access, Lane, ReadTime, StoreResponse};
+use crate::coordination::register::LINGER;
+use crate::coordination::tasks::encoding::holder_of;
+use crate::coordination::tasks::entry::{LockEntry, LockState};
+use crate::coordination::tasks::operation::{Found, Verdict};
+use crate::coordination::tasks::registers::{Request, Response};
+use crate::support::invariant::Invariant;
+use crate::time::Time;
+use crate::wire::ClaimKey;
+
+/// Bounds of the pause after a failure. It doubles each time.
+const FIRST_PAUSE: Duration = Duration::from_millis(100);
+const LONGEST_PAUSE: Duration = Duration::from_millis(500);
+/// Maximum number of requests in flight. An operation waits for at most this fraction of a round trip.
+const DEPTH: u32 = 10;
+/// Minimum interval between requests in flight. A nearby server is faster with fewer and larger ones.
+const SPACING: Duration = Duration::from_millis(3);
+/// Time for which a renewal waits for the others that are due at the same instant.
+const GATHERING: Duration = Duration::from_millis(1);
+/// The row that shows whether writes work again.
+const PROBE: ClaimKey = [0; 16];
+
+/// A row as this node has read or written it.
+struct Known {
+    row: Option<StoredRow>,
+    received: Time,
+}
+
+/// Everything that concerns one row.
+#[derive(Default)]
+struct Name {
+    requests: Vec<Request>,
+    /// Number of leading requests that the exchange in flight serves, if there is one.
+    sent: Option<usize>,
+    /// The results of those requests by caller, and the new row, if that exchange writes.
+    draft: Option<Draft>,
+    known: Option<Known>,
+    /// Whether a failed write may still take effect. Only another write rules that out.
+    is_unsettled: bool,
+}
+
+struct Draft {
+    results: BTreeMap<u64, Result<Verdict>>,
+    write: Option<NewRow>,
+}
+
+enum InFlight {
+    Exchange(Vec<ClaimKey>),
+    /// The read of the record `leader`, which shows for how long this header must recover.
+    Doubt(Header),
+    Recover,
+}
+
+/// The last state of the store that this node has received.
+#[derive(Default)]
+struct Sample {
+    received: Time,
+    clock: Duration,
+    header: Header,
+    /// The highest token that this node has seen or tried to write.
+    token: u64,
+}
+
+#[derive(Default)]
+pub(crate) struct RowRegisters {
+    pub(in crate::coordination::arbiter) lane: Lane,
+    names: BTreeMap<ClaimKey, Name>,
+    /// The names that wait for the next exchange, and when that is due.
+    ready: BTreeSet<ClaimKey>,
+    due: Time,
+    in_flight: BTreeMap<u64, InFlight>,
+    sample: Sample,
+    sent_at: Time,
+    /// The duration of a request that has not waited for another one, or zero without pipelining.
+    round_trip: Duration,
+    /// The last request that was sent while none was in flight.
+    unhindered: u64,
+    pruned_at: Time,
+    pub(crate) responses: VecDeque<Response>,
+    /// Requests whose records have not moved.
+    pub(crate) returned: Vec<(ClaimKey, Request)>,
+}
+
+/// Returns an upper bound for what remains of a time span. Only the store's clock can show that it is over.
+fn aged(span: Duration, age: Duration) -> Duration {
+    span.saturating_sub(age - age / 500).max(span.min(Duration::from_millis(1)))
+}
+
+impl Sample {
+    fn clock_at(&self, now: Time) -> Duration {
+        self.clock + now.since(self.received)
+    }
+
+    fn least_token(&self, now: Time) -> u64 {
+        self.token.saturating_add(1).max(self.clock_at(now).as_micros() as u64)
+    }
+
+    /// Applies requests to a row, one after the other.
+    fn apply(
+        &self,
+        ctx: &Context,
+        now: Time,
+        known: Option<&Known>,
+        requests: &mut [Request],
+        must_write: bool,
+    ) -> Draft {
+        let row = known.and_then(|known| known.row.as_ref());
+        let age = known.map_or(Duration::ZERO, |known| now.since(known.received));
+        let stored = row.map(|row| row.content.clone()).filter(|content| !content.kept.is_zero());
+        let mut content = stored.unwrap_or_default();
+        (content.held, content.kept) = (aged(content.held, age), aged(content.kept, age));
+        let (mut results, mut writes) = (BTreeMap::new(), must_write);
+        for Request { operation, has_written } in requests {
+            if let Some(row) = row.filter(|_| content.value.is_empty() && !operation.is_for_task())
+            {
+                let (token, state) = (row.token, LockState::Free);
+                content.value = LockEntry { token, state, ..LockEntry::default() }.encode();
+            }
+            let found = Found {
+                recovery: aged(self.header.recovery, now.since(self.received)),
+                holder_delay: row.map_or(Duration::ZERO, |row| holder_delay(row.expired_for)),
+                ..Found::new(&content, now, self.least_token(now))
+            };
+            let result = operation.apply(ctx, found).map(|(change, verdict)| {
+                if let Some(new) = change {
+                    (content, *has_written, writes) = (new, true, true);
+                }
+                verdict
+            });
+            results.insert(operation.caller, result);
+        }
+        Draft { results, write: writes.then(|| NewRow::of_register(content)) }
+    }
+}
+
+impl RowRegisters {
+    pub(crate) const fn highest_token(&self) -> u64 {
+        self.sample.token
+    }
+
+    /// Takes over what the read of a moved record has shown, so that the first write can succeed.
+    pub(crate) fn on_marker(&mut self, now: Time, clock: Duration) {
+        if self.sample.clock.is_zero() {
+            (self.sample.received, self.sample.clock) = (now, clock);
+        }
+    }
+
+    pub(crate) fn submit(&mut self, now: Time, key: ClaimKey, request: Request) {
+        let due = if request.operation.is_renewal() { now + GATHERING } else { now };
+        let name = self.names.entry(key).or_default();
+        name.requests.push(request);
+        if name.sent.is_none() {
+            self.make_ready(key, due);
+        }
+    }
+
+    fn make_ready(&mut self, key: ClaimKey, due: Time) {
+        self.due = if self.ready.is_empty() { due } else { self.due.min(due) };
+        self.ready.insert(key);
+    }
+
+    pub(crate) fn cancel(&mut self, key: ClaimKey, caller: u64) -> bool {
+        let Some(name) = self.names.get_mut(&key) else { return false };
+        let place = name.requests.iter().position(|request| request.operation.caller == caller);
+        let Some(place) = place else { return false };
+        name.sent = name.sent.map(|sent| sent - usize::from(place < sent));
+        name.requests.remove(place).has_written
+    }
+
+    /// Sends what is due. Returns the time of the next thing to do.
+    pub(crate) fn update(&mut self, ctx: &mut Context, now: Time, may_decide: bool) -> Time {
+        self.prune(now, ctx.settings.leader_lease());
+        let wanted = if self.ready.is_empty() { Time::NEVER } else { self.due };
+        let due = wanted.min(self.lane.probe_at()).max(self.free_at());
+        if now < due {
+            return due;
+        }
+        if !may_decide {
+            return now + LONGEST_PAUSE;
+        }
+        if now >= self.lane.probe_at() {
+            self.names.entry(PROBE).or_default().is_unsettled = true;
+            self.make_ready(PROBE, now);
+        }
+        self.exchange(ctx, now);
+        self.lane.probe_at()
+    }
+
+    /// Forgets the rows of calls that have ended without a release.
+    fn prune(&mut self, now: Time, lease: Duration) {
+        if now >= self.pruned_at + lease {
+            self.pruned_at = now;
+            self.names.retain(|_, name| {
+                let is_recent = name.known.as_ref().is_some_and(|row| now < row.received + lease);
+                is_recent || name.sent.is_some() || !name.requests.is_empty()
+            });
+        }
+    }
+
+    /// Returns the earliest time of the next request.
+    fn free_at(&self) -> Time {
+        let depth = ((self.round_trip.as_micros() / SPACING.as_micros()) as u32).min(DEPTH);
+        let is_healthy =
+            self.lane.failures == 0 && self.sample.header.integrity == Integrity::Intact;
+        if is_healthy && (1..depth).contains(&(self.in_flight.len() as u32)) {
+            self.sent_at + self.round_trip / depth
+        } else {
+            self.lane.ready_at(FIRST_PAUSE, LONGEST_PAUSE)
+        }
+    }
+
+    fn exchange(&mut self, ctx: &mut Context, now: Time) {
+        let sample = &mut self.sample;
+        let mut rows = Vec::new();
+        for key in std::mem::take(&mut self.ready) {
+            let Some(name) = self.names.get_mut(&key) else { continue };
+            if name.requests.is_empty() && key != PROBE {
+                continue;
+            }
+            let is_new = |request: &Request| request.operation.is_seeking() && !request.has_written;
+            let known = name.known.take();
+            let can_guess = known.is_some() || name.requests.iter().all(is_new);
+            name.sent = Some(name.requests.len());
+            name.draft = can_guess.then(|| {
+                sample.apply(ctx, now, known.as_ref(), &mut name.requests, name.is_unsettled)
+            });
+            let mut write = name.draft.as_ref().and_then(|draft| draft.write.clone());
+            // A failed write expects a vacant row with a lower token. During a recovery, the header rejects it, and
+            // a higher token would keep a holder from writing its lost row again.
+            let fences = name.is_unsettled && sample.header.recovery.is_zero();
+            if let Some(row) = write.as_mut().filter(|row| fences && row.content.value.is_empty()) {
+                row.token = row.token.max(sample.token);
+            }
+            let expected = known.and_then(|known| known.row).map(|row| row.version);
+            rows.push(RowAccess { record: name_of(index_of(key)), key, expected, write });
+        }
+        if rows.is_empty() {
+            return;
+        }
+        let least_token = sample.least_token(now);
+        let tokens = rows.iter().flat_map(|row| &row.write).map(|row| row.token);
+        sample.token = tokens.fold(least_token, u64::max);
+        let premise = Premise { least_token, is_recovering: !sample.header.recovery.is_zero() };
+        let timeout = self.lane.timeout(ctx.settings.leader_lease());
+        let deadline = sample.clock_at(now) + timeout.min(LINGER);
+        let keys = rows.iter().map(|row| row.key).collect();
+        let request = RowRequest::Exchange(Exchange { rows, deadline, premise: Some(premise) });
+        self.send(ctx, now, Access::Rows(request), InFlight::Exchange(keys));
+    }
+
+    fn send(&mut self, ctx: &mut Context, now: Time, access: Access, request: InFlight) {
+        let token = ctx.next_token();
+        if self.in_flight.is_empty() {
+            self.unhindered = token;
+        }
+        self.sent_at = now;
+        self.in_flight.insert(token, request);
+        self.lane.start(now, token, ctx.settings.leader_lease(), access);
+    }
+
+    /// Handles the response to the request that began at `began`.
+    pub(crate) fn on_response(
+        &mut self,
+        ctx: &mut Context,
+        token: u64,
+        began: Time,
+        now: Time,
+        response: StoreResponse,
+        knows_leader: bool,
+    ) {
+        let lease = ctx.settings.leader_lease();
+        match (self.in_flight.remove(&token).invariant("a response has a request"), response) {
+            (Some(InFlight::Exchange(keys)), StoreResponse::Rows(response)) => {
+                let took = if response.pipelines { now.since(began) } else { Duration::ZERO };
+                if token == self.unhindered || took < self.round_trip {
+                    self.round_trip = took;
+                }
+                self.on_exchange(ctx, began, now, keys, response);
+            }
+            (Some(InFlight::Exchange(keys)), _) => {
+                for key in keys {
+                    let name = self.names.entry(key).or_default();
+                    name.sent = None;
+                    name.is_unsettled |= name.draft.take().is_some_and(|sent| sent.write.is_some());
+                    if key != PROBE {
+                        self.make_ready(key, now);
+                    }
+                }
+            }
+            (Some(InFlight::Doubt(header)), StoreResponse::Read(leader)) => {
+                let time = ReadTime::of(ctx, began, now, &leader);
+                let doubt = Doubt::of(leader.record.as_ref(), knows_leader, lease, time);
+                self.recover(ctx, now, header, doubt.left);
+            }
+            (Some(InFlight::Doubt(_) | InFlight::Recover) | None, _) => {}
+        }
+    }
+
+    fn on_exchange(
+        &mut self,
+        ctx: &mut Context,
+        began: Time,
+        now: Time,
+        keys: Vec<ClaimKey>,
+        response: RowResponse,
+    ) {
+        let RowResponse { clock, header, mut rows, .. } = response;
+        let token = self.sample.token.max(header.token);
+        self.sample = Sample { received: now, clock, header: header.clone(), token };
+        for key in keys {
+            let mut name = self.names.remove(&key).unwrap_or_default();
+            self.on_outcome(ctx, began, now, key, &mut name, rows.remove(&key));
+            if !name.requests.is_empty() {
+                self.make_ready(key, now);
+            }
+            if !name.requests.is_empty() || name.known.is_some() {
+                self.names.insert(key, name);
+            }
+        }
+        match header.integrity {
+            _ if self.ready.is_empty() || !self.in_flight.is_empty() => {}
+            Integrity::Intact => {}
+            Integrity::OtherServer => {
+                let access = Access::Record { name: LEADER.into(), write: None };
+                self.send(ctx, now, access, InFlight::Doubt(header));
+            }
+            Integrity::Lost => self.recover(ctx, now, header, ctx.settings.leader_lease()),
+        }
+    }
+
+    fn recover(&mut self, ctx: &mut Context, now: Time, header: Header, needed: Duration) {
+        let header = Header { token: self.sample.token, ..header };
+        let request = RowRequest::Recover(header.recovering(needed, ctx.wall_micros(now)));
+        self.send(ctx, now, Access::Rows(request), InFlight::Recover);
+    }
+
+    fn on_outcome(
+        &mut self,
+        ctx: &Context,
+        began: Time,
+        now: Time,
+        key: ClaimKey,
+        name: &mut Name,
+        outcome: Option<RowOutcome>,
+    ) {
+        let sent = name.sent.take().unwrap_or(0);
+        let mut results = match (outcome, name.draft.take()) {
+            (Some(RowOutcome::Written(version)), Some(Draft { results, write: Some(new) })) => {
+                let NewRow { token, content, .. } = new;
+                let row = StoredRow { version, token, content, expired_for: Duration::ZERO };
+                name.known = Some(Known { row: Some(row), received: now });
+                name.is_unsettled = false;
+                results
+            }
+            (Some(RowOutcome::Found(row)), _) => {
+                self.sample.token = self.sample.token.max(row.as_ref().map_or(0, |row| row.token));
+                if self.sample.header.integrity != Integrity::Intact {
+                    return;
+                }
+                let known = &*name.known.insert(Known { row, received: now });
+                let requests = &mut name.requests[..sent];
+                let draft = self.sample.apply(ctx, now, Some(known), requests, name.is_unsettled);
+                if draft.write.is_some() {
+                    return;
+                }
+                draft.results
+            }
+            (Some(RowOutcome::NotMoved), _) => {
+                return self.returned.extend(name.requests.drain(..).map(|request| (key, request)));
+            }
+            (Some(RowOutcome::Written(_)) | None, _) => return,
+        };
+        for request in name.requests.drain(..sent) {
+            let result = results.remove(&request.operation.caller).invariant("it was applied");
+            self.responses.extend(result.map(|result| request.response(began, result)));
+        }
+        // A row that another node can change is no better guess than a vacant one.
+        name.known.take_if(|known| {
+            let held = known.row.as_ref().filter(|row| !row.content.held.is_zero());
+            let holder = held.and_then(|row| holder_of(&row.content.value));
+            holder.is_none_or(|caller| caller as u32 != ctx.short_id())
+        });
+    }
+}

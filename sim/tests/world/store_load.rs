@@ -1,0 +1,165 @@
+//! Many calls at a distant store, in both of its formats, and the way from one format to the other.
+
+use seafoam_proto::api::task::LockOptions;
+use seafoam_proto::unstable::{EngineExt, RunStatus};
+use seafoam_proto::{Config, Result};
+use seafoam_sim::World;
+
+use crate::support::{millis, plain, seconds};
+use crate::task_calls::{Call, kubernetes, leased, running, store, timed};
+
+fn postgres() -> Config {
+    plain().arbiter("postgres://database.invalid/shop")
+}
+
+fn record(name: &str) -> u8 {
+    seafoam_proto::hash::claim(name)[0] % 32
+}
+
+fn with_rows(nodes: usize) -> World {
+    let mut world = running(postgres(), nodes);
+    world.convert_store(true, 1000).unwrap();
+    for node in 0..nodes {
+        Call::lock(&mut world, node, "first", leased()).run(&mut world).unwrap().unwrap();
+    }
+    world
+}
+
+/// Returns how many of these tasks of node 0 start and keep running, with the store 70 ms away.
+fn long_tasks(world: &mut World, count: usize) -> usize {
+    world.store().distances.insert(0, millis(70));
+    let calls = Vec::from_iter((0..count).map(|task| Call::task(world, 0, &format!("t{task}"))));
+    let mut waiting = calls.clone();
+    for _ in 0..30 {
+        world.run(millis(300));
+        waiting.retain(|call| call.start(world).is_none());
+    }
+    calls.iter().filter(|call| call.status(world) == RunStatus::Running).count()
+}
+
+fn claim(world: &mut World, node: usize, name: &str) -> Result<bool> {
+    world.command(node, |engine, now| engine.claim(now, name, (seconds(600), seconds(1)), 1));
+    assert!(world.run_until(seconds(2), |world| !world.claimed.is_empty()));
+    world.claimed.pop().unwrap().1
+}
+
+#[test]
+fn renewals_of_all_records_leave_time_for_new_calls() {
+    for config in [postgres(), kubernetes(), store().defaults("0.3")] {
+        let world = &mut running(config, 1);
+        assert_eq!(long_tasks(world, 150), 150);
+        let began = world.now;
+        Call::lock(world, 0, "migrate", leased()).held(world);
+        assert!(world.now < began + millis(500));
+    }
+}
+
+#[test]
+fn overload_is_called_overload() {
+    let world = &mut running(store(), 1);
+    long_tasks(world, 150);
+    let mut options = LockOptions::default();
+    options.timeout = millis(100);
+    let error = Call::lock(world, 0, "migrate", options).acquire(world).unwrap_err();
+    assert!(error.message().contains("the arbiter is overloaded"), "{error}");
+}
+
+#[test]
+fn a_full_record_is_reported_for_a_minute() {
+    let world = &mut running(store(), 1);
+    let names = (0..16_000).map(|order| format!("{order:0100}"));
+    for name in names.filter(|name| record(&format!("lock {name}")) == 0) {
+        Call::lock(world, 0, &name, leased());
+    }
+    world.run(seconds(1));
+    let trouble = |world: &World| Some(world.engine(0)?.arbiter_trouble()?.title);
+    assert_eq!(trouble(world), Some("The arbiter's records are full"));
+    world.run(seconds(70));
+    assert_eq!(trouble(world), None);
+}
+
+#[test]
+fn a_busy_lock_lets_a_distant_task_of_its_record_renew() {
+    let mut names = (0..1000).map(|account| format!("account {account}"));
+    let name = names.find(|name| record(&format!("lock {name}")) == record("task report")).unwrap();
+    let world = &mut running(store(), 2);
+    world.store().distances.insert(1, millis(70));
+    let task = Call::task(world, 1, "report").held(world);
+    let end = world.now + seconds(12);
+    while world.now < end {
+        Call::lock(world, 0, &name, leased()).run(world).unwrap().unwrap();
+    }
+    assert_eq!(task.status(world), RunStatus::Running);
+}
+
+#[test]
+fn one_request_renews_a_thousand_rows_and_a_lock_takes_one_round_trip() {
+    let world = &mut with_rows(1);
+    assert_eq!(long_tasks(world, 1000), 1000);
+    let before = world.store().requests;
+    world.run(seconds(5));
+    assert!(world.store().requests - before <= 10, "the leader makes five");
+    for _ in 0..5 {
+        Call::lock(world, 0, "in flight", leased());
+        world.run(millis(20));
+        let began = world.now;
+        let call = Call::lock(world, 0, "migrate", leased()).held(world);
+        assert!(world.now < began + millis(84), "{:?}", world.now.since(began));
+        call.release(world);
+    }
+}
+
+#[test]
+fn tokens_rise_after_a_row_was_removed_and_the_clock_set_back() {
+    let world = &mut with_rows(2);
+    world.store().clock_step_millis = 60_000;
+    let first = Call::lock(world, 0, "migrate", timed()).run(world).unwrap();
+    world.run(seconds(7));
+    Call::lock(world, 0, "other", timed()).run(world).unwrap();
+    assert_eq!(world.store().row_count(), 1);
+    world.store().clock_step_millis = 0;
+    assert!(Call::lock(world, 1, "migrate", timed()).run(world).unwrap() > first);
+}
+
+#[test]
+fn a_write_that_arrives_after_its_call_has_failed_takes_no_name() {
+    let world = &mut with_rows(2);
+    world.store().distances.insert(0, seconds(20));
+    let mut options = timed();
+    options.timeout = seconds(1);
+    Call::lock(world, 0, "migrate", options).acquire(world).unwrap_err();
+    world.store().distances.clear();
+    world.run(seconds(25));
+    Call::lock(world, 1, "migrate", timed()).held(world);
+}
+
+#[test]
+fn the_failed_write_of_a_rival_does_not_keep_a_holder_from_its_lost_row() {
+    let world = &mut with_rows(2);
+    let holder = Call::lock(world, 0, "migrate", timed()).held(world);
+    world.store().delete_rows();
+    world.store().down_until = world.now + millis(50);
+    assert_eq!(Call::lock(world, 1, "migrate", timed()).run(world), Ok(None));
+    assert_eq!(holder.status(world), RunStatus::Running);
+}
+
+#[test]
+fn claims_and_holds_survive_each_step_of_a_conversion_and_its_reversal() {
+    let world = &mut running(postgres(), 2);
+    let mut held = Vec::new();
+    for (to_rows, permille) in [(true, 0), (true, 500), (true, 1000), (false, 500), (false, 1000)] {
+        world.convert_store(to_rows, permille).unwrap();
+        for options in [leased(), timed(), leased(), timed()] {
+            let name = format!("order {}", held.len());
+            assert_eq!(claim(world, 0, &name), Ok(true));
+            held.push((Call::lock(world, 0, &name, options).held(world), name));
+        }
+        world.run(seconds(6));
+        for (call, name) in &held {
+            assert_eq!(claim(world, 1, name), Ok(false));
+            assert_eq!(Call::lock(world, 1, name, leased()).run(world), Ok(None));
+            assert_eq!(call.status(world), RunStatus::Running);
+        }
+    }
+    assert_eq!(world.store().row_count(), 0);
+}
