@@ -230,6 +230,7 @@ impl Cluster {
     /// # Errors
     /// `invalid_address`; `busy` if the table is full; `closed`, `forked`.
     pub fn add_node(&self, address: &str) -> Result<Arc<Node>> {
+        self.shared.check_peers("add_node")?;
         self.shared.add_node(address)
     }
 
@@ -251,7 +252,7 @@ impl Cluster {
     /// `busy` if other calls are contacting too many addresses; `closed`, `forked`. No address was
     /// contacted in these cases.
     pub fn join(&self, addresses: &[impl AsRef<str>], timeout: Duration) -> Pending<Joined> {
-        self.shared.join(addresses, timeout)
+        self.with_peers("join", || self.shared.join(addresses, timeout))
     }
 
     /// Removes a node from this node's member table only, and returns it.
@@ -301,7 +302,7 @@ impl Cluster {
     /// `timeout` after 2 s without a response; `unknown_node` if `node` is neither a member nor an
     /// address; `resolve_failed`, `busy`, `closed`, `forked`.
     pub fn ping_node(&self, node: &str) -> Pending<f64> {
-        self.shared.ping_node(node)
+        self.with_peers("ping_node", || self.shared.ping_node(node))
     }
 
     /// Reports the status of another member to the cluster.
@@ -377,6 +378,7 @@ impl Cluster {
         count: usize,
         tags: &BTreeMap<String, String>,
     ) -> Result<Vec<Arc<Node>>> {
+        self.shared.check_peers("the owner of a key")?;
         Ok(seafoam_proto::hash::owners(self.healthy_nodes()?, key, count, tags))
     }
 }
@@ -519,6 +521,7 @@ impl Cluster {
     /// `payload_too_large` if the payload exceeds `max_broadcast_bytes` (256 by default, 1024 at
     /// most); `busy` if the queue is full; `closed`, `forked`. On failure, nothing was sent.
     pub fn broadcast(&self, bytes: &[u8]) -> Result<String> {
+        self.shared.check_peers("broadcast")?;
         self.shared.broadcast(bytes)
     }
 
@@ -533,7 +536,7 @@ impl Cluster {
     /// `payload_too_large` if the payload exceeds `max_broadcast_bytes`; `busy` if the queue is
     /// full or 64 receipts are pending; `closed`, `forked`. On failure, nothing was sent.
     pub fn broadcast_with_receipt(&self, bytes: &[u8], timeout: Duration) -> Pending<Receipt> {
-        self.shared.broadcast_with_receipt(bytes, timeout)
+        self.with_peers("broadcast", || self.shared.broadcast_with_receipt(bytes, timeout))
     }
 
     /// Sends up to 64 KiB to one node, and waits for its acknowledgement.
@@ -552,7 +555,19 @@ impl Cluster {
     /// waiting; `timeout` if the message was not acknowledged, although the node may have received
     /// it; `closed`, `forked`.
     pub fn send(&self, node: &str, bytes: &[u8]) -> Pending<()> {
-        self.shared.send(node, bytes)
+        self.with_peers("send", || self.shared.send(node, bytes))
+    }
+
+    /// Starts a call that needs other members, unless this node has no peers.
+    pub(crate) fn with_peers<T>(
+        &self,
+        what: &str,
+        call: impl FnOnce() -> Pending<T>,
+    ) -> Pending<T> {
+        match self.shared.check_peers(what) {
+            Ok(()) => call(),
+            Err(error) => Pending::ready(Err(error)),
+        }
     }
 }
 

@@ -162,6 +162,7 @@ impl Cluster {
         pattern: Option<&str>,
     ) -> Result<Group> {
         let shared = &self.shared;
+        shared.check_peers("a group")?;
         let (id, queue) = shared.with_engine(|engine, now| {
             let id = match reader {
                 Some(options) => engine.join_group(now, name, options.shares_state)?,

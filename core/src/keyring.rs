@@ -147,7 +147,9 @@ impl Keyring {
     /// message; `bad_key` if the key is not installed on this node; `busy` if too many such calls
     /// are waiting; `closed`, `forked`.
     pub fn rotate(&self, key_id: &str, timeout: Duration) -> Pending<Vec<MemberKeys>> {
-        self.survey(KeyId::parse(key_id).map(Goal::Rotate), timeout)
+        let id =
+            self.cluster.shared.check_peers("a key rotation").and_then(|()| KeyId::parse(key_id));
+        self.survey(id.map(Goal::Rotate), timeout)
     }
 
     /// Asks the members whether a key can be retired without cutting one of them off. Keys that

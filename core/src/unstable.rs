@@ -2,6 +2,7 @@
 
 pub use crate::admin::health::{Headline, HealthState, Observation, ObservedMember};
 pub use crate::admin::key_access::{KeySource, Realm};
+pub use crate::admin::tasks::RecordRequest;
 pub use crate::admin::wording::{count, list};
 pub use crate::arbiter::check::{Readiness, check_arbiter};
 #[cfg(feature = "postgres")]

@@ -150,6 +150,14 @@ public:
     return self().set("arbiter", value);
   }
 
+  /// Whether this node communicates with other nodes. With `false`, it uses only its `arbiter`,
+  /// opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that
+  /// need other members fail with `not_available`.
+  /// Takes true or false; default `true`; fixed at start.
+  Self& peers(detail::Flag value) {
+    return self().set("peers", value.text());
+  }
+
   /// Number of lighthouses that a side of a partition must reach to be valid, that is to have a
   /// quorum.
   /// Takes majority, all, any, or a number from 1 to 15; default `majority`; fixed at start.

@@ -82,6 +82,10 @@ pub(crate) struct Context {
     pub(crate) accepts_aes: bool,
     /// Whether an arbiter decides who leads.
     pub(crate) has_arbiter: bool,
+    /// Whether this node can communicate with other nodes.
+    pub(crate) has_peers: bool,
+    /// The name of the host or pod, if that of this node is only its address.
+    pub(crate) host: Option<Arc<str>>,
     pub(crate) store_policy: StorePolicy,
     /// Whether jobs need a lease from the voters.
     pub(crate) has_job_leases: bool,
@@ -117,6 +121,8 @@ impl Context {
             traces: false,
             accepts_aes: false,
             has_arbiter: false,
+            has_peers: true,
+            host: None,
             store_policy: StorePolicy::default(),
             has_job_leases: false,
             unreached_seeds: None,
@@ -128,6 +134,12 @@ impl Context {
     pub(crate) fn me(&self) -> MemberRecord {
         // The local node is inserted by `Engine::new` and never removed.
         self.members.get(SELF).map_or_else(placeholder, Member::record)
+    }
+
+    /// Returns how the records of holds name this node to operators.
+    pub(crate) fn label(&self) -> Arc<str> {
+        let name = self.me().identity.name;
+        self.host.as_ref().map(|host| format!("{name}@{host}").into()).unwrap_or(name)
     }
 
     /// The short id of the local node.

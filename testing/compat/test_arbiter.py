@@ -120,6 +120,26 @@ def test_each_version_follows_the_other_and_takes_over_after_its_crash(
         assert wrong_leaders(fleet.history) == []
 
 
+@pytest.mark.parametrize("old_leads", ["true", "false"])
+def test_a_job_passes_between_permits_and_a_node_without_peers(
+    program: Path, released: Path, current: Path, granted: Postgres, old_leads: str
+) -> None:
+    settings = {**SETTINGS, "arbiter": granted.url(), "leader_lease_millis": "3000"}
+    with Fleet(program, Path(), **settings) as fleet:
+        fleet.start("a", released).ask("lead", "mailer")
+        tenure = fleet.leader()
+        fleet.start("b", current, peers="false", leader_eligible="false").ask("lead", "mailer")
+        fleet.start("c", current)  # it wants no job, and reports the lead instead
+        fleet.members["a"].leave()
+        tenure = fleet.leader(above=tenure.term)
+        assert tenure.member == "b"
+        if old_leads == "true":
+            fleet.members["c"].leave()
+        fleet.start("a", released, leader_eligible=old_leads).ask("lead", "mailer")
+        fleet.wait("the permit", lambda: tenures(fleet.history)[-1].member == "a" or None)
+        assert wrong_leaders(line for line in fleet.history if line.member != "c") == []
+
+
 @pytest.mark.parametrize("place", PLACES)
 def test_both_versions_use_one_table_whichever_creates_it(
     program: Path, released: Path, current: Path, postgres: Postgres, place: str

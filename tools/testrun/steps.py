@@ -540,7 +540,11 @@ _NIGHTLY = (
     ),
     *_part(
         "arbiter",
-        _with_stores("kubernetes", "pytest -m slow cli/tests/test_kubernetes.py", pytest),
+        _with_stores(
+            "kubernetes",
+            "pytest -m slow cli/tests/test_kubernetes.py cli/tests/test_without_peers.py",
+            pytest,
+        ),
         _rig(
             "rig with kubernetes",
             "--deciders kubernetes --rigs 3 --faults 500",

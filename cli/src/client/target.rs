@@ -8,7 +8,7 @@ use seafoam::api::text::{bare, trimmed};
 
 use super::{Address, Client, DEFAULT, Endpoints, Request, unreachable};
 use crate::input;
-use crate::outcome::{Failure, Outcome};
+use crate::outcome::{Failure, Outcome, UNREACHABLE};
 
 /// Variable that names the endpoint, for nodes and for this command.
 pub const ADDRESS_VARIABLE: &str = "SEAFOAM_ADMIN_ADDRESS";
@@ -42,6 +42,17 @@ pub fn variable(name: &str) -> Option<String> {
 impl Target {
     pub fn new(admin: Endpoints, token_file: Option<&Path>) -> Self {
         Self { admin: Some(admin), token_file: token_file.map(Path::to_path_buf) }
+    }
+
+    /// Returns whether `--admin` is not given, and no node responds at the endpoint of the environment.
+    pub async fn is_absent(&self) -> bool {
+        if self.admin.is_some() {
+            return false;
+        }
+        match self.client().await {
+            Ok(client) => if_node(client.address).await.is_none(),
+            Err(failure) => failure.exit == UNREACHABLE,
+        }
     }
 
     /// Returns a client of the node, or of the first node in a range of ports.

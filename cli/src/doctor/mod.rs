@@ -140,7 +140,8 @@ impl Doctor {
         let mut targets = self.targets(subject, &table.members).await;
         targets.addresses.retain(|at| Some(*at) != own && !(is_here && subject.listens_on(*at)));
         let Targets { addresses, findings, .. } = targets;
-        report.add(is_here.then(|| host::addresses(subject, &addresses, true)))?;
+        let has_peers = subject.get("peers") != "false";
+        report.add((is_here && has_peers).then(|| host::addresses(subject, &addresses, true)))?;
         report.add(host::settings(subject).into_iter().chain(findings))?;
         let mut reached = None;
         if is_here {
@@ -180,7 +181,9 @@ impl Doctor {
         report.add([Finding::note("subject", text)])?;
         let table = if self.members.is_empty() { &[] } else { table };
         let Targets { mut addresses, services, findings, .. } = self.targets(&subject, table).await;
-        report.add([host::addresses(&subject, &addresses, false), host::port(settings)])?;
+        if settings.peers {
+            report.add([host::addresses(&subject, &addresses, false), host::port(settings)])?;
+        }
         report.add(host::settings(&subject).into_iter().chain(findings))?;
         report.add(defaults::of_configuration(settings))?;
         if settings.arbiter.is_some() && self.members.is_empty() {

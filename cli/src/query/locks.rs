@@ -1,17 +1,12 @@
 //! `seafoam locks`: lists the locks that are held, or releases one.
 
-use std::time::Duration;
-
 use clap::Args;
-use hyper::Method;
+use seafoam::unstable::RecordRequest;
 use serde::Deserialize;
 
-use crate::client::{Request, Target, encoded};
+use super::records::Records;
 use crate::outcome::{NO, Outcome};
 use crate::show::{Cell, Screen, Table, complain, print, print_json, printable, span};
-
-/// Time for the voters or the arbiter to respond.
-const TIME: Duration = Duration::from_secs(10);
 
 /// Options of `seafoam locks`.
 #[derive(Args, Debug)]
@@ -26,7 +21,7 @@ pub struct Locks {
     json: bool,
 
     #[command(flatten)]
-    target: Target,
+    records: Records,
 }
 
 #[derive(Debug, Deserialize)]
@@ -70,9 +65,7 @@ impl Locks {
         if let Some(name) = &self.release {
             return self.release(name).await;
         }
-        let client = self.target.client().await?;
-        let response = client.ask(Request::get("/locks").takes(TIME)).await?;
-        let locks: Vec<HeldLock> = client.parse(&response)?;
+        let (locks, response) = self.records.ask::<Vec<HeldLock>>(RecordRequest::Locks).await?;
         if self.json {
             print_json(&response)?;
         } else if locks.is_empty() {
@@ -89,10 +82,16 @@ impl Locks {
     }
 
     async fn release(&self, name: &str) -> Outcome {
-        let client = self.target.client().await?;
-        let request = Request::new(Method::DELETE, format!("/locks?name={}", encoded(name)));
-        let response = client.ask(request.takes(TIME)).await?;
-        let Release { lock } = client.parse(&response)?;
+        let mut name = name.to_owned();
+        if name.starts_with("job:") {
+            // The lock of a job has another id than an application's lock with that name.
+            let (locks, _) = self.records.ask::<Vec<HeldLock>>(RecordRequest::Locks).await?;
+            if let [only] = Vec::from_iter(locks.iter().filter(|lock| lock.name == name))[..] {
+                name = format!("id:{}", only.id);
+            }
+        }
+        let (Release { lock }, response) =
+            self.records.ask(RecordRequest::ReleaseLock(&name)).await?;
         match &lock {
             _ if self.json => print_json(&response)?,
             Some(lock) => print(&format!(

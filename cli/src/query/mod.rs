@@ -14,6 +14,7 @@ mod payload;
 mod ping;
 mod presence;
 mod publish;
+mod records;
 mod request;
 mod resign;
 mod send;

@@ -1,17 +1,12 @@
 //! `seafoam tasks`: the last run of each scheduled task, or the removal of a record.
 
-use std::time::Duration;
-
 use clap::Args;
-use hyper::Method;
+use seafoam::unstable::RecordRequest;
 use serde::Deserialize;
 
-use crate::client::{Request, Target, encoded};
+use super::records::Records;
 use crate::outcome::{NO, Outcome};
 use crate::show::{Cell, Screen, Style, Table, complain, print, print_json, printable, span};
-
-/// Time for the voters or the arbiter to respond.
-const TIME: Duration = Duration::from_secs(10);
 
 /// Options of `seafoam tasks`.
 #[derive(Args, Debug)]
@@ -25,7 +20,7 @@ pub struct Tasks {
     json: bool,
 
     #[command(flatten)]
-    target: Target,
+    records: Records,
 }
 
 #[derive(Debug, Deserialize)]
@@ -86,9 +81,7 @@ impl Tasks {
         if let Some(name) = &self.remove {
             return self.remove(name).await;
         }
-        let client = self.target.client().await?;
-        let response = client.ask(Request::get("/tasks").takes(TIME)).await?;
-        let tasks: Vec<Task> = client.parse(&response)?;
+        let (tasks, response) = self.records.ask::<Vec<Task>>(RecordRequest::Tasks).await?;
         if self.json {
             print_json(&response)?;
         } else if tasks.is_empty() {
@@ -104,10 +97,8 @@ impl Tasks {
     }
 
     async fn remove(&self, name: &str) -> Outcome {
-        let client = self.target.client().await?;
-        let request = Request::new(Method::DELETE, format!("/tasks?name={}", encoded(name)));
-        let response = client.ask(request.takes(TIME)).await?;
-        let Removal { removed } = client.parse(&response)?;
+        let (Removal { removed }, response) =
+            self.records.ask(RecordRequest::RemoveTask(name)).await?;
         if self.json {
             print_json(&response)?;
         } else {

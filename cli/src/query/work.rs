@@ -1,12 +1,13 @@
 //! `seafoam work`: who works on which keys and jobs, and why some have no worker.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use clap::Args;
 use serde::Deserialize;
 
 use super::seconds;
-use crate::client::{Request, Target, encoded};
+use crate::client::{Members, Node, Request, Target, encoded};
 use crate::outcome::{NO, Outcome};
 use crate::show::{Cell, Screen, Style, Table, complain, print, print_json, printable, span};
 
@@ -83,6 +84,9 @@ struct Holder {
     name: String,
     token: Option<u64>,
     since_millis: u64,
+    /// `@` and the name of its host, if its own name is only an address.
+    #[serde(skip)]
+    host_suffix: String,
 }
 
 #[derive(Debug, Deserialize)]
@@ -99,6 +103,21 @@ impl Idle {
     }
 }
 
+impl Report {
+    fn add_hosts(&mut self, members: &[Node]) {
+        let unnamed = members.iter().filter(|node| node.name == node.address);
+        let hosts: BTreeMap<_, _> =
+            unnamed.filter_map(|node| Some((&node.name, &node.about.as_ref()?.host))).collect();
+        let keys = self.groups.iter_mut().flat_map(|group| &mut group.keys);
+        let of_jobs = self.jobs.iter_mut().flat_map(|job| &mut job.holders);
+        for holder in keys.flat_map(|key| &mut key.holders).chain(of_jobs) {
+            if let Some(host) = hosts.get(&holder.name).filter(|host| !host.is_empty()) {
+                holder.host_suffix = format!("@{host}");
+            }
+        }
+    }
+}
+
 impl Work {
     pub async fn run(self) -> Outcome {
         let client = self.target.client().await?;
@@ -111,11 +130,13 @@ impl Work {
             path.push_str(&format!("&limit={limit}"));
         }
         let answer = client.ask(Request::get(path).takes(self.timeout)).await?;
-        let report: Report = client.parse(&answer)?;
+        let mut report: Report = client.parse(&answer)?;
         let is_empty = report.groups.is_empty() && report.jobs.is_empty();
         if self.json {
             print_json(&answer)?;
         } else if !is_empty {
+            let members: Members = client.parse(&client.ask(Request::get("/members")).await?)?;
+            report.add_hosts(&members.members);
             print(&render(&report, Screen::of_stdout()))?;
         } else if let Some(name) = &self.name {
             complain(&format!("no member reports keys of a group or a job with the name {name:?}"));
@@ -208,7 +229,8 @@ fn cells(holders: &[Holder], idle: Option<&Idle>) -> Vec<[Cell; 4]> {
         let token = holder.token.map(|token| token.to_string()).unwrap_or_default();
         let note =
             Cell(note.to_owned(), if note.is_empty() { Style::Plain } else { Style::Warning });
-        [printable(&holder.name).into(), token.into(), span(holder.since_millis).into(), note]
+        let worker = printable(&format!("{}{}", holder.name, holder.host_suffix));
+        [worker.into(), token.into(), span(holder.since_millis).into(), note]
     };
     holders.iter().map(row).collect()
 }

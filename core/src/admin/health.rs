@@ -101,7 +101,9 @@ impl Observation<'_> {
         headlines.extend(of_quorum(self.quorum));
         let can_elect =
             self.quorum.state == ValidityState::Valid && self.quorum.basis == ValidityBasis::Listed;
-        if can_elect && !self.has_leader && !self.is_election_blocked {
+        // A node without peers is valid under a leader that is not a member.
+        let has_leader = self.has_leader || (self.quorum.has_arbiter() && self.members.len() == 1);
+        if can_elect && !has_leader && !self.is_election_blocked {
             let detail = "An election should end within seconds.";
             headlines.push(Headline::new("leader", HealthState::Problem, "Nobody leads", detail));
         }

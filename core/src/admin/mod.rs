@@ -25,7 +25,7 @@ mod routes;
 mod source;
 mod status;
 mod subjects;
-mod tasks;
+pub(crate) mod tasks;
 mod value;
 mod voters;
 pub(crate) mod wording;

@@ -387,24 +387,23 @@ async fn inspect_claim(asked: Asked, releases: bool) -> Outcome {
 }
 
 async fn list_tasks(asked: Asked) -> Outcome {
-    Ok(Answer::Json(tasks::all(&asked.member.cluster()?.tasks().await?)))
+    Ok(Answer::Json(tasks::RecordRequest::Tasks.perform(asked.member.cluster()?).await?))
 }
 
 async fn remove_task(asked: Asked) -> Outcome {
     let name = name_parameter(&asked.query, "task")?;
-    let removed = asked.member.cluster()?.remove_task(name).await?;
-    Ok(Answer::Json(object!({"removed": removed})))
+    Ok(Answer::Json(tasks::RecordRequest::RemoveTask(name).perform(asked.member.cluster()?).await?))
 }
 
 async fn list_locks(asked: Asked) -> Outcome {
-    let locks = asked.member.cluster()?.locks().await?;
-    Ok(Answer::Json(list(locks.iter().map(tasks::lock))))
+    Ok(Answer::Json(tasks::RecordRequest::Locks.perform(asked.member.cluster()?).await?))
 }
 
 async fn release_lock(asked: Asked) -> Outcome {
     let name = name_parameter(&asked.query, "lock")?;
-    let lock = asked.member.cluster()?.release_lock(name).await?;
-    Ok(Answer::Json(object!({"lock": lock.as_ref().map(tasks::lock)})))
+    Ok(Answer::Json(
+        tasks::RecordRequest::ReleaseLock(name).perform(asked.member.cluster()?).await?,
+    ))
 }
 
 fn name_parameter<'a>(query: &'a Query, kind: &str) -> Result<&'a str, Failure> {

@@ -12,6 +12,44 @@ use crate::cluster::Cluster;
 /// Maximum time for which a scrape of the metrics waits for the arbiter.
 const SCRAPE_TIME: Duration = Duration::from_secs(3);
 
+/// An operator's request about tasks or locks.
+#[derive(Clone, Copy, Debug)]
+pub enum RecordRequest<'a> {
+    /// `GET /tasks`
+    Tasks,
+    /// `DELETE /tasks`
+    RemoveTask(&'a str),
+    /// `GET /locks`
+    Locks,
+    /// `DELETE /locks`
+    ReleaseLock(&'a str),
+}
+
+impl RecordRequest<'_> {
+    pub(super) async fn perform(self, cluster: &Cluster) -> Result<Value> {
+        Ok(match self {
+            Self::Tasks => all(&cluster.tasks().await?),
+            Self::RemoveTask(name) => {
+                let removed = cluster.remove_task(name).await?;
+                object!({"removed": removed})
+            }
+            Self::Locks => list(cluster.locks().await?.iter().map(lock)),
+            Self::ReleaseLock(name) => {
+                let released = cluster.release_lock(name).await?;
+                object!({"lock": released.as_ref().map(lock)})
+            }
+        })
+    }
+
+    /// Returns what the endpoint of this node would respond.
+    ///
+    /// # Errors
+    /// Those of the endpoint.
+    pub async fn json(self, cluster: &Cluster) -> Result<String> {
+        Ok(self.perform(cluster).await?.text())
+    }
+}
+
 pub(super) fn all(tasks: &[TaskRecord]) -> Value {
     list(tasks.iter().map(|task| {
         object!({

@@ -143,7 +143,9 @@ impl Cluster {
     /// `timeout` if the node did not become the leader within 3 s; `closed`, `forked`. After a
     /// timeout, this node no longer leads either, and a new election follows.
     pub fn transfer_leadership(&self, node: &str) -> Pending<()> {
-        self.shared.resign(Some(node), Resigner::Application)
+        self.with_peers("transfer_leadership", || {
+            self.shared.resign(Some(node), Resigner::Application)
+        })
     }
 
     /// Waits until this node leads in a term higher than `after_term`, and returns its lease. Pass

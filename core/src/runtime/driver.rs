@@ -58,7 +58,8 @@ enum Woken {
 
 pub(super) struct Driver {
     shared: Arc<Shared>,
-    udp: CloseOnFork<Datagrams>,
+    /// `None` without peers, or without UDP.
+    udp: Option<CloseOnFork<Datagrams>>,
     scope: Scope,
     dialer: Arc<Dialer>,
     multicast: Option<Arc<Multicast>>,
@@ -85,7 +86,7 @@ pub(super) struct Driver {
 
 /// The UDP socket of a node, and the alarm for its timers.
 pub(super) struct Endpoint {
-    pub(super) udp: CloseOnFork<Datagrams>,
+    pub(super) udp: Option<CloseOnFork<Datagrams>>,
     pub(super) scope: Scope,
     pub(super) alarm: Alarm,
 }
@@ -100,9 +101,10 @@ impl Driver {
         follower: Follower,
         will: OwnWill,
     ) -> Self {
+        let has_peers = shared.settings.read().peers;
         Self {
             pairs: Pairs::new(&shared, &dialer),
-            _exit_mark: exit_marks::take(&shared),
+            _exit_mark: has_peers.then(|| exit_marks::take(&shared)).flatten(),
             shared,
             udp,
             scope,
@@ -135,7 +137,9 @@ impl Driver {
 
     /// Runs until the cluster ends.
     pub(super) async fn run(mut self) {
-        self.udp.ready().await;
+        if let Some(udp) = &self.udp {
+            udp.ready().await;
+        }
         self.turn(|engine, _| engine.enable_watch_connections());
         // The future is reused in each iteration, because registering it with the runtime costs more
         // than polling it.
@@ -215,7 +219,7 @@ impl Driver {
             self.alarm.set(Some(delay).filter(|_| deadline != Time::NEVER));
         }
         let woken = poll_fn(|context| {
-            if self.udp.poll_arrived(context).is_ready() {
+            if self.udp.as_ref().is_some_and(|udp| udp.poll_arrived(context).is_ready()) {
                 return Poll::Ready(Woken::Otherwise);
             }
             if wake.as_mut().poll(context).is_ready() {
@@ -239,8 +243,10 @@ impl Driver {
     fn read(&mut self) {
         let mut inbox = INBOX.take().unwrap_or_else(|| Inbox::new(LONGEST));
         let mut count = 0;
-        while count < MOST {
-            match self.udp.receive(&mut inbox) {
+        while count < MOST
+            && let Some(udp) = &self.udp
+        {
+            match udp.receive(&mut inbox) {
                 Ok(()) => {}
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
                 Err(error) if is_truncated(&error) => self.count(LONGEST),
@@ -352,11 +358,12 @@ impl Driver {
     }
 
     fn send_datagram(&self, to: SocketAddr, bytes: &[u8]) {
+        let Some(udp) = &self.udp else { return };
         let to = scoped(to, &self.scope);
         let counters = &self.shared.counters;
-        let mut sent = self.udp.try_send_to(bytes, to);
+        let mut sent = udp.try_send_to(bytes, to);
         if sent.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::ConnectionRefused) {
-            sent = self.udp.try_send_to(bytes, to); // the error belonged to an earlier datagram
+            sent = udp.try_send_to(bytes, to); // the error belonged to an earlier datagram
         }
         match sent {
             Ok(_) => {

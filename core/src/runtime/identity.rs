@@ -27,6 +27,7 @@ pub(super) async fn identity(
     };
     let name = match &settings.name {
         Some(name) => name.clone(),
+        None if !settings.peers => name_of_host(run),
         None => default_name(settings, address, chosen, run),
     };
     let me = LocalNode {
@@ -37,6 +38,17 @@ pub(super) async fn identity(
         seed: random()?,
     };
     Ok((me, chosen))
+}
+
+/// Returns the default name of a node without peers: the end of its host's name, and a part of its instance id.
+/// It fits into the record of a lock.
+fn name_of_host(instance: u64) -> String {
+    const HOST_BYTES: usize = 38;
+    let mut host = seafoam_os::host_name().unwrap_or_else(|| "host".to_owned());
+    host.retain(|letter| letter.is_ascii_alphanumeric() || "._-".contains(letter));
+    let host = host.split('.').next().unwrap_or_default();
+    let end = host.get(host.len().saturating_sub(HOST_BYTES)..).unwrap_or_default();
+    format!("{end}-{:08x}", instance >> 32)
 }
 
 /// Returns the default name, which is the advertised address. If the node has only a loopback or

@@ -81,8 +81,13 @@ impl Launch {
     ) -> Result<Self> {
         let (mut settings, state, claims) = from_disk(settings).await?;
         super::choose_family(&mut settings).await;
-        let sockets =
-            udp::bind(settings.listen_ip, &settings.listen_ports, origins.has_default_range)?;
+        let mut sockets = match settings.peers {
+            true => {
+                udp::bind(settings.listen_ip, &settings.listen_ports, origins.has_default_range)?
+            }
+            false => udp::unbound(settings.listen_ip)?,
+        };
+        sockets.udp = sockets.udp.filter(|_| settings.udp);
         let listen = sockets.listen;
         let list = list::kept_list(&mut settings, state.as_deref())?;
         let (me, chosen) = identity(&settings, listen).await?;
@@ -160,15 +165,16 @@ impl Resources {
         let acceptor =
             Acceptor::new(shared, Arc::clone(&driver.watches), Arc::clone(&driver.pairs));
         spawn(shared, driver.run());
-        spawn(shared, acceptor.clone().listen(sockets.tcp, sockets.held));
+        if let Some(store) = store {
+            spawn(shared, arbiter::run(Arc::clone(shared), store));
+        }
+        let Some((tcp, held)) = sockets.tcp else { return };
+        spawn(shared, acceptor.clone().listen(tcp, held));
         if origins.has_default_range && !ports.contains(&listen.port()) {
             let of = Arc::clone(shared);
             spawn(shared, second_port::listen(of, acceptor, listen, sockets.scope, ports.clone()));
         }
         machine::start(shared, state.as_ref());
-        if let Some(store) = store {
-            spawn(shared, arbiter::run(Arc::clone(shared), store));
-        }
         spawn(shared, expire_early_events(Arc::clone(shared)));
         if let Some(multicast) = multicast {
             spawn(shared, multicast.listen(Arc::clone(shared)));
@@ -227,7 +233,11 @@ impl Running {
     }
 }
 
-fn log_start(settings: &Settings, me: &LocalNode, listen: SocketAddr) {
+fn log_start(settings: &AllSettings, me: &LocalNode, listen: SocketAddr) {
+    if !settings.peers {
+        logged!(Info, "{}: uses only the arbiter, in cluster {:?}", me.name, settings.cluster_name);
+        return;
+    }
     logged!(
         Info,
         "{}: listens on {listen}, advertised as {}, in cluster {:?}, generation {}, {}",
@@ -279,7 +289,7 @@ async fn expire_early_events(shared: Arc<Shared>) {
 fn as_they_are(mut settings: AllSettings, me: &LocalNode, listen: SocketAddr) -> AllSettings {
     settings.listen_port = listen.port();
     settings.listen_ports = listen.port()..=listen.port();
-    settings.advertise_address = Some(me.address.to_string());
+    settings.advertise_address = settings.peers.then(|| me.address.to_string());
     settings.name = Some(me.name.as_ref().to_owned());
     settings.is_lighthouse |=
         settings.lighthouse_entries().iter().any(|entry| *entry.name == *me.name);

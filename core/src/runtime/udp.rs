@@ -84,11 +84,10 @@ impl Drop for HeldPort {
     }
 }
 
-/// The sockets on which a node listens. Dropping both releases the port at once.
+/// The sockets on which a node with peers listens. Dropping both releases the port immediately.
 pub(super) struct Sockets {
-    pub(super) udp: CloseOnFork<Datagrams>,
-    pub(super) tcp: CloseOnFork<TcpListener>,
-    pub(super) held: HeldPort,
+    pub(super) udp: Option<CloseOnFork<Datagrams>>,
+    pub(super) tcp: Option<(CloseOnFork<TcpListener>, HeldPort)>,
     /// Listen address, without an interface number.
     pub(super) listen: SocketAddr,
     /// Number of the interface with the listen address.
@@ -130,6 +129,19 @@ pub(super) fn bind(ip: IpAddr, ports: &RangeInclusive<u16>, is_default: bool) ->
     Err(last.filter(|_| first == end).unwrap_or(all_taken))
 }
 
+/// Returns what a node without peers has instead of sockets.
+pub(super) fn unbound(ip: IpAddr) -> Result<Sockets> {
+    let failed = |error| Error::new(ErrorCode::Busy, format!("cannot create a timer: {error}"));
+    let alarm = Alarm::new().map_err(failed)?;
+    Ok(Sockets {
+        udp: None,
+        tcp: None,
+        listen: SocketAddr::new(ip, 0),
+        scope: Scope::default(),
+        alarm,
+    })
+}
+
 /// Listens for TCP connections only.
 pub(super) fn listen_at(at: SocketAddr, scope: &Scope) -> io::Result<CloseOnFork<TcpListener>> {
     Ok(CloseOnFork::new(TcpListener::from_std(bind_tcp(scoped(at, scope))?.into())?))
@@ -166,9 +178,8 @@ fn assemble(udp: Socket, tcp: Socket, scope: &Scope) -> io::Result<Sockets> {
     let listen = plain(udp.local_addr()?);
     Ok(Sockets {
         listen,
-        held: HeldPort::new(listen),
-        udp: CloseOnFork::new(udp),
-        tcp: CloseOnFork::new(tcp),
+        udp: Some(CloseOnFork::new(udp)),
+        tcp: Some((CloseOnFork::new(tcp), HeldPort::new(listen))),
         scope: Arc::clone(scope),
         alarm: Alarm::new()?,
     })

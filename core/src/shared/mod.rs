@@ -318,6 +318,19 @@ impl Shared {
         })
     }
 
+    /// Fails if this node has no peers. `what` names the call.
+    pub(crate) fn check_peers(&self, what: &str) -> Result<()> {
+        self.check()?;
+        if self.settings.read().peers {
+            return Ok(());
+        }
+        let text = format!(
+            "{what} needs other members, but this node has peers = false (SEAFOAM_PEERS): only leaders, \
+             jobs, tasks, locks and claims work without them"
+        );
+        Err(Error::new(ErrorCode::NotAvailable, text))
+    }
+
     /// Passes the messages of the outbox to the engine. Returns the reply to them if it refuses them.
     fn empty_outbox(&self, engine: &mut Engine, now: Time) -> Option<(u64, Reply)> {
         let Burst { group, payloads, promises } = self.outbox.take()?;
@@ -484,6 +497,10 @@ impl Shared {
     pub(crate) fn ready(&self, wanted: Wanted, timeout: Duration) -> Pending<()> {
         // If the cluster closed itself, return the reason, as a call that was waiting would.
         let open = self.check().map_err(|error| self.reason().unwrap_or(error));
+        let open = open.and_then(|()| match wanted.min_members {
+            0 | 1 => Ok(()),
+            _ => self.check_peers("ready with min_members above 1"),
+        });
         let possible = open.and_then(|()| match wanted.valid {
             true => self.can_be_valid(),
             false => Ok(()),

@@ -96,6 +96,30 @@ pub(super) fn check_arbiter(settings: &AllSettings) -> Result<()> {
     Err(invalid(format!("arbiter and {other} are both set: use one of them")))
 }
 
+/// Overrides the network settings of a node without peers.
+pub(super) fn disconnect(settings: &mut AllSettings) -> Result<()> {
+    if settings.arbiter.is_none() {
+        let text = "peers = false needs an arbiter, or each replica would decide alone: set arbiter \
+                    (SEAFOAM_ARBITER) to the URL of a PostgreSQL database, or to kubernetes";
+        return Err(invalid(text.to_owned()));
+    }
+    // The seeds can be voters that still decide.
+    if !settings.initial_hosts.is_empty() {
+        return Err(invalid(
+            "peers = false and initial_hosts are both set: use one of them".to_owned(),
+        ));
+    }
+    settings.listen_ip = Ipv4Addr::LOCALHOST.into();
+    settings.listen_port = 0;
+    settings.listen_ports = 0..=0;
+    settings.advertise_address = None;
+    settings.multicast_enabled = false;
+    settings.multicast_address = None;
+    settings.last_will = false;
+    settings.state_dir = None; // it would list members to contact
+    Ok(())
+}
+
 /// Requires a token if other hosts can reach the admin endpoint, because it can change the cluster.
 fn check_endpoint(settings: &Settings) -> Result<()> {
     let address = settings.admin_address.as_deref();

@@ -47,6 +47,7 @@ impl Engine {
         self.leave_budget = self.leaves_cluster_at.is_none().then_some(budget);
         self.leaves_cluster_at = Some(now + self.leave_budget.unwrap_or_default());
         self.work.drop_jobs(&mut self.ctx, now, None);
+        self.update_job_locks(now);
         self.with_groups(now, |groups, env| groups.each(env, Group::stop_work));
         self.continue_leaving(now);
     }

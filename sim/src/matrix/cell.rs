@@ -83,12 +83,13 @@ pub enum Control {
     NeverReleases,
 }
 
-/// One combination. It prints as `lock/postgres/outage`.
+/// One combination. It prints as `lock/postgres/outage`, and without peers as `lock/postgres/outage/alone`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Cell {
     pub(super) kind: Kind,
     pub(super) decider: Decider,
     pub(super) ending: Ending,
+    pub(super) has_peers: bool,
 }
 
 impl Cell {
@@ -110,7 +111,7 @@ impl Cell {
                 Decider::Kubernetes,
                 Decider::Rows,
             ] {
-                cells.extend(endings.map(|ending| Self { kind, decider, ending }));
+                cells.extend(endings.map(|ending| Self { kind, decider, ending, has_peers: true }));
             }
         }
         // A process cannot lose contact with its own kernel.
@@ -121,6 +122,8 @@ impl Cell {
         cells.retain(|cell| {
             cell.decider != Decider::Rows || !matches!(cell.kind, Kind::Lead | Kind::Key)
         });
+        let alone = cells.iter().filter(|cell| cell.has_store() && cell.kind != Kind::Key);
+        cells.extend(Vec::from_iter(alone.map(|cell| Self { has_peers: false, ..*cell })));
         for wanted in filter.split_terminator('/') {
             cells.retain(|cell| cell.to_string().split('/').any(|part| part == wanted));
         }
@@ -157,7 +160,8 @@ impl Cell {
 
 impl fmt::Display for Cell {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(&format!("{:?}/{:?}/{:?}", self.kind, self.decider, self.ending).to_lowercase())
+        let mode = if self.has_peers { "" } else { "/alone" };
+        f.pad(&format!("{:?}/{:?}/{:?}{mode}", self.kind, self.decider, self.ending).to_lowercase())
     }
 }
 
@@ -186,8 +190,9 @@ impl Setup {
     pub(super) fn draw(cell: Cell, control: Option<Control>, random: &mut Random) -> Self {
         let is_local = cell.decider == Decider::Machine;
         // After an outage, the living holder of a run or lock goes first, even if its work is slow.
-        let outlasts_outage =
-            cell.ending == Ending::Outage && matches!(cell.kind, Kind::Task | Kind::Lock);
+        let outlasts_outage = cell.has_peers
+            && cell.ending == Ending::Outage
+            && matches!(cell.kind, Kind::Task | Kind::Lock);
         // An operator releases a lock because its work hangs, so that work is not awaited.
         let is_revoked =
             cell.ending == Ending::Resign && matches!(cell.kind, Kind::Lock | Kind::Timed);

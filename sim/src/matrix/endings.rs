@@ -122,7 +122,8 @@ impl Site {
 
     fn resign(&mut self, holder: usize) {
         let other = self.nodes().into_iter().find(|node| *node != holder);
-        let successor = other.filter(|_| self.random.chance(500)).map(name_of);
+        let successor =
+            other.filter(|_| self.random.chance(500) && self.setup.cell.has_peers).map(name_of);
         if successor.is_some() {
             // A transfer to a node that has yet to ask for the lead is rejected.
             self.wait(Duration::from_secs(2));
@@ -309,7 +310,10 @@ impl Site {
             self.world.follow_wall_clock(node);
         }
         if let Some(holder) = self.holder() {
-            if is_forward && cell.has_store() && cell.kind == Kind::Timed {
+            // Only a member gets a reprieve, or a permit.
+            let is_exposed =
+                cell.kind == Kind::Timed || (!cell.has_peers && cell.kind != Kind::Lead);
+            if is_forward && cell.has_store() && is_exposed {
                 self.allow(Rule::NoOverlap, Excuse::ClockJumped, holder, cell.lease() * 3 / 2);
             }
             self.finish_within(holder, cell.lease() * 2);

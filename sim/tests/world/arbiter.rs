@@ -135,10 +135,11 @@ fn the_load_on_the_store_does_not_grow_with_the_cluster() {
     let before = world.store().requests;
     world.run(seconds(30));
     let requests = world.store().requests - before;
-    assert!(requests <= 45, "{requests} in 30 s");
+    // The leader and its standbys need 45, and the holder of the job up to 78.
+    assert!(requests <= 123, "{requests} in 30 s");
     let connected =
         world.running().filter(|it| world.engine(*it).unwrap().keeps_store_connection());
-    assert_eq!(connected.count(), 3);
+    assert!((3..=4).contains(&connected.count()));
 }
 
 #[test]

@@ -24,6 +24,7 @@ mod groups;
 mod heartbeats;
 mod hints;
 mod instances;
+mod isolated;
 mod job_leases;
 mod joining;
 mod large_tables;

@@ -40,6 +40,8 @@ fn nodes_on_a_copy_never_become_members_and_both_sides_report_them() {
     for (seed, seeds) in [(0, &[][..]), (1, &[]), (2, &[0]), (3, &[1, 2])] {
         let mut world = running(seed, 3);
         let job = job_in(&world, 0..3);
+        // Both nodes must read the copied addresses before one of them replaces the record.
+        world.network.delay = seafoam_sim::Delay::Uniform(millis(1), millis(2));
         world.store().copy_for(&[3, 4]);
         world.start(seeds);
         start(&mut world);
@@ -115,7 +117,8 @@ fn a_new_leader_does_not_send_all_members_to_the_store() {
     leave(&mut world, old);
     world.run(seconds(2));
     let requests = world.store().requests - before;
-    assert!(requests <= 10 && worker(&world).is_some(), "{requests}");
+    // Half of them move and renew the job.
+    assert!(requests <= 20 && worker(&world).is_some(), "{requests}");
 }
 
 #[test]

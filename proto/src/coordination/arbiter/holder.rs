@@ -13,6 +13,7 @@ use crate::api::validity::TermQuality;
 use crate::context::Context;
 use crate::coordination::election::not_leader;
 use crate::coordination::times::working_part_of;
+use crate::coordination::work::is_note_for_locks;
 use crate::ids::Ticket;
 use crate::membership::members::SELF;
 use crate::output::Notice;
@@ -79,6 +80,11 @@ impl Holder {
         self.tenure.is_some_and(|tenure| tenure.stage == Stage::Leading)
     }
 
+    /// Returns whether a visitor may have the lead. Members would lose their exclusive keys by that.
+    fn yields(&self, ctx: &Context) -> bool {
+        self.leads() && !ctx.me().candidacy.seeks && ctx.members.healthy_others().next().is_none()
+    }
+
     /// Returns the longest permit that this node may give now. The work has the last fifth of the lease
     /// to stop.
     pub(crate) fn longest_permit(&self, now: Time, lease: Duration) -> Duration {
@@ -117,6 +123,7 @@ impl Arbiter {
             self.end(LogLevel::Info, why);
         }
         self.rivals.expire(now, self.timing.lease);
+        self.visitors.expire(ctx, now, self.timing.lease);
         if self.rivals.is_reclaimed(now, self.timing.lease) && !is_taking {
             self.end(LogLevel::Warn, "an earlier cluster with other keys has returned".to_owned());
         }
@@ -188,6 +195,10 @@ impl Arbiter {
 
     /// Passes the lead on if the application of this node does not wait for it, and that of another does.
     fn yield_to_waiting_application(&mut self, ctx: &Context, now: Time) {
+        if let Some(seeker) = self.visitors.take_seeker().filter(|_| self.holder.yields(ctx)) {
+            self.holder.chosen = Some(seeker);
+            return self.end(LogLevel::Info, "another application waits".to_owned());
+        }
         if !self.holder.leads() || now < self.holder.keeps_until || ctx.me().candidacy.seeks {
             return;
         }
@@ -227,7 +238,9 @@ impl Arbiter {
 
     /// Takes, renews or releases the record if that is due. Returns the time of the next request.
     pub(super) fn hold(&mut self, ctx: &mut Context, now: Time, local: LocalState) -> Time {
-        let is_urgent = self.contender.must_read() || self.contender.is_releasing();
+        let is_urgent = self.contender.must_read()
+            || self.contender.is_releasing()
+            || self.job_view.is_outdated();
         let renewal = self.holder.written.filter(|_| !is_urgent).map_or(now, |at| {
             let advance = Some(self.contender.advances_at()).filter(|advance| *advance > at);
             (at + self.timing.lease / 5).min(advance.unwrap_or(Time::NEVER))
@@ -240,14 +253,19 @@ impl Arbiter {
             return due;
         }
         let write = self.contender.write(&self.timing, now, clock_term(ctx, now));
-        self.writing = write.map(|write| {
-            let record = LeaderRecord { entry: write.entry, ..self.details(ctx, now, local) };
+        self.writing = write.map(|mut write| {
+            let jobs = self.job_policy.complete(ctx, &mut self.contender, &mut write);
+            let mut record =
+                LeaderRecord { entry: write.entry, jobs, ..self.details(ctx, now, local) };
+            if self.job_policy.mode.terms().is_some() && !is_note_for_locks(&record.note) {
+                record.note.clear(); // it would cancel the notice
+            }
             (write, record)
         });
         let write = self.writing.as_ref().map(|(write, record)| RecordWrite {
             expected: write.expected.clone(),
             value: record.encode(),
-            holder: record.entry.owner.map(|_| ctx.me().identity.name),
+            holder: record.entry.owner.map(|_| record.label()),
         });
         self.send(ctx, now, write);
         Time::NEVER
@@ -255,7 +273,7 @@ impl Arbiter {
 
     /// Returns the fields of the next write on which the lead does not depend, and the handover note.
     fn details(&self, ctx: &Context, now: Time, local: LocalState) -> LeaderRecord {
-        let own = ctx.members.get(SELF).filter(|_| !local.is_leaving);
+        let own = ctx.members.get(SELF).filter(|_| ctx.has_peers && !local.is_leaving);
         let others = ctx.members.healthy_others().map(|(_, member)| member);
         let addresses: Vec<SocketAddr> =
             own.into_iter().chain(others).map(|it| it.address()).take(ADDRESSES).collect();
@@ -263,6 +281,9 @@ impl Arbiter {
         let recovery_millis = if now < self.recovers_at { self.recovery_millis } else { 0 };
         let mut record =
             LeaderRecord { name, short_id, addresses, recovery_millis, ..Default::default() };
+        record.host.clone_from(&ctx.host);
+        record.yields = Some(self.holder.yields(ctx));
+        record.visitor = self.visitors.repeated(now, self.timing.lease).cloned();
         self.rivals.complete(now, self.timing.lease, &mut record);
         if self.contender.is_releasing() {
             let first = self.candidates(ctx).standbys().into_iter().find(|id| *id != SELF);
@@ -284,6 +305,9 @@ impl Arbiter {
     ) {
         self.holder.written = Some(sent);
         self.identity.on_written(sent);
+        self.job_policy.mode.on_written(now);
+        self.job_view.clearance.on_written(self.timing.lease, sent, record.entry, record.jobs);
+        self.job_view.show(sent, Some(&record));
         self.rivals.on_own_record(now, &record);
         // After the end of a tenure, a late renewal is older than the announcement of that end.
         self.announce(ctx, now, announcement_of(&record));

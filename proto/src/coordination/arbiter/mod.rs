@@ -11,6 +11,8 @@ mod claims;
 mod contention;
 mod holder;
 pub(crate) mod identity;
+pub(crate) mod job_rules;
+pub(crate) mod jobs;
 mod record;
 mod recovery;
 mod registers;
@@ -21,6 +23,7 @@ mod shelf;
 mod standby;
 pub(crate) mod store;
 pub(crate) mod trouble;
+mod visitors;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -42,6 +45,7 @@ use candidates::ReceivedWills;
 use claims::StoreClaims;
 use holder::Holder;
 use identity::StoreIdentity;
+use jobs::{JobPolicy, JobView};
 use record::{LeaderRecord, has_later_format};
 use recovery::Doubt;
 use registers::{Standing, StoreRegisters};
@@ -49,6 +53,7 @@ use rivals::Rivals;
 use rules::{Contender, Found, Timing, Write};
 use store::{Lane, ReadTime, RecordWrite, Snapshot, StoreRequest, StoreResponse};
 use trouble::Watch;
+use visitors::Visitors;
 
 /// Name of the record whose holder leads.
 const LEADER: &str = "leader";
@@ -89,6 +94,8 @@ pub(crate) struct Arbiter {
     writing: Option<(Write<String>, LeaderRecord)>,
     /// The record as it was last read, unless it was missing or unreliable.
     record: Option<LeaderRecord>,
+    /// Whether the last request for that record has failed.
+    has_lost_contact: bool,
     /// When the last read has succeeded.
     read_at: Option<Time>,
     /// Whether this node knew of that record when it began its last request.
@@ -110,6 +117,9 @@ pub(crate) struct Arbiter {
     watch: Watch,
     pub(crate) identity: StoreIdentity,
     rivals: Rivals,
+    visitors: Visitors,
+    pub(crate) job_view: JobView,
+    pub(crate) job_policy: JobPolicy,
     /// Whether this node decides nothing while an earlier cluster with other keys runs.
     respects_incumbent: bool,
     /// The addresses in the last record of another node that was read.
@@ -131,6 +141,7 @@ impl Arbiter {
             lane: Lane::default(),
             writing: None,
             record: None,
+            has_lost_contact: false,
             read_at: None,
             knew_leader: false,
             recovers_at: Time::ZERO,
@@ -145,6 +156,9 @@ impl Arbiter {
             watch: Watch::default(),
             identity: StoreIdentity::new(lease),
             rivals: Rivals::default(),
+            visitors: Visitors::default(),
+            job_view: JobView::default(),
+            job_policy: JobPolicy::default(),
             respects_incumbent: ctx.store_policy.respects_incumbent,
             listed: Vec::new(),
             contacts: Vec::new(),
@@ -199,6 +213,11 @@ impl Arbiter {
         self.lanes().iter().any(|lane| lane.failures > 0)
     }
 
+    /// Returns whether this node can expect to acquire the lock of a job.
+    pub(crate) fn can_lock(&self) -> bool {
+        self.may_decide() && !self.has_lost_contact
+    }
+
     pub(crate) const fn keeps_connection(&self) -> bool {
         self.is_standby || self.contender.is_holding()
     }
@@ -251,10 +270,12 @@ impl Arbiter {
             return self.registers.on_response(ctx, began, now, response, standing);
         }
         let Some(began) = self.lane.finish(now, token, &response) else { return };
+        self.has_lost_contact = response.failure().is_some();
         match (response, self.writing.take()) {
             (StoreResponse::Read(snapshot), None) => {
                 self.identity.on_read(began, now, snapshot.store_id);
-                self.on_read(ctx, now, snapshot);
+                self.job_policy.on_clock(now, &snapshot);
+                self.on_read(ctx, began, now, snapshot);
             }
             (StoreResponse::Written(version), Some((write, record))) => {
                 self.contender.on_written(&self.timing, now, &write, version);
@@ -271,7 +292,7 @@ impl Arbiter {
         }
     }
 
-    fn on_read(&mut self, ctx: &mut Context, now: Time, snapshot: Snapshot) {
+    fn on_read(&mut self, ctx: &mut Context, began: Time, now: Time, snapshot: Snapshot) {
         let time = ReadTime::of(ctx, now, now, &snapshot);
         let record = snapshot.record;
         if record.as_ref().is_some_and(|it| has_later_format(&it.value)) {
@@ -294,18 +315,26 @@ impl Arbiter {
                 self.listed.clone_from(&record.addresses);
             }
             let is_known = record.entry.owner.is_some() && healthy(ctx, record.short_id).is_some();
-            if !is_known && (record.entry.owner.is_some() || self.is_alone(ctx)) {
+            let is_alone =
+                !self.contender.is_holding() && ctx.members.healthy_others().next().is_none();
+            if ctx.has_peers && !is_known && (record.entry.owner.is_some() || is_alone) {
                 // A stale record may be a copy, with the addresses of another cluster.
                 let addresses = if may_be_stale { &mut self.queries } else { &mut self.contacts };
                 addresses.extend(&record.addresses);
             }
         }
+        self.job_policy.note_terms(content.as_ref().and_then(|record| record.jobs));
         self.record = content.filter(|_| !may_be_stale);
+        let own = self.record.as_ref().filter(|record| self.rivals.shares_key(&record.keys));
+        let terms = own.and_then(|record| record.jobs);
+        self.job_view.clearance.on_read(self.timing.lease, began, entry, terms);
+        self.job_view.show(began, own);
         let Some(record) = &self.record else { return };
         self.watch.on_record(ctx, now, record, !self.rivals.shares_key(&record.keys));
         let announcement = announcement_of(record);
         if self.announcements.accepts(ctx, now, announcement) {
             self.store_announcement(ctx, now, announcement, self.identity.id());
+            self.lane.clear_write_failure(); // some write has succeeded
         }
         if let Some((latest, at)) = self.announcements.latest() {
             self.contender.note_written(latest.term, latest.sequence, at);
@@ -313,30 +342,35 @@ impl Arbiter {
         for will in self.wills.iter() {
             self.contender.note_exit(will.owner.instance);
         }
-        self.mark_foreign_record(ctx, now, version);
+        self.exchange_marks(ctx, now, version);
     }
 
-    /// Tells a holder with other keys that this node waits. The entry stays as it is, so the holder takes
-    /// the write for one of its own whose response was lost.
-    fn mark_foreign_record(&mut self, ctx: &mut Context, now: Time, expected: Option<String>) {
-        let Some(record) = self.record.as_ref().filter(|_| ctx.settings.leader_eligible) else {
+    /// Reads the mark of a visitor, or tells a holder that is not a member about this node. The entry stays as
+    /// it is, so the holder takes the write for one of its own whose response was lost.
+    fn exchange_marks(&mut self, ctx: &mut Context, now: Time, expected: Option<String>) {
+        let Some(record) = self.record.as_ref().filter(|record| record.entry.owner.is_some())
+        else {
             return;
         };
-        let rival = self.rivals.new_mark(now, self.timing.lease, record, ctx.me().identity.name);
-        if rival.is_some() {
-            let holder = Some(Arc::clone(&record.name));
-            let value = LeaderRecord { rival, ..record.clone() }.encode();
-            self.send(ctx, now, Some(RecordWrite { expected, value, holder }));
+        let lease = self.timing.lease;
+        let mut marked = record.clone();
+        if !self.rivals.shares_key(&record.keys) {
+            let mark = self.rivals.new_mark(now, lease, record, ctx.me().identity.name);
+            marked.rival = mark.filter(|_| ctx.settings.leader_eligible).or(marked.rival);
+        } else if healthy(ctx, record.short_id).is_some() {
+            record.visitor.iter().for_each(|mark| self.visitors.on_mark(now, lease, mark));
+        } else if !ctx.has_peers || self.watch.has_lasting_stranger(lease) {
+            marked.visitor = self.visitors.new_mark(ctx, now, record).or(marked.visitor);
+        }
+        if marked != *record {
+            let holder = Some(marked.label());
+            self.send(ctx, now, Some(RecordWrite { expected, value: marked.encode(), holder }));
         }
     }
 
     /// Returns whether the record `leader` has existed, so that the store is not new.
     fn knows_leader(&self) -> bool {
         self.announcements.latest().is_some()
-    }
-
-    fn is_alone(&self, ctx: &Context) -> bool {
-        !self.contender.is_holding() && ctx.members.healthy_others().next().is_none()
     }
 
     /// Handles an announcement that another node sent, with the id of the store that has confirmed it.
@@ -450,6 +484,14 @@ impl Arbiter {
             holder.filter(|(id, it)| it.scope == LEADS && (*id != SELF || self.holder.leads()));
         if leader.is_some() || (holder.is_some() && self.heard_at.is_some()) {
             self.heard_at = self.announcements.latest().map(|(_, at)| at);
+        }
+        if !ctx.has_peers && self.rivals.incumbent().is_none() {
+            // Only the record shows another leader.
+            let led = self
+                .announcements
+                .latest()
+                .filter(|(latest, _)| latest.scope == LEADS && latest.leader != 0);
+            self.heard_at = led.map(|(_, at)| at).or(self.heard_at);
         }
         let has_changed = std::mem::replace(&mut self.assigner, assigner) != assigner;
         let Some((node, term)) = self.announcements.report(ctx, leader) else { return has_changed };

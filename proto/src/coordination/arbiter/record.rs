@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use base64ct::{Base64Unpadded, Encoding};
 
+use super::job_rules::JobTerms;
 use super::rules::{Entry, Expiry};
 use crate::wire::is_valid_name;
 
@@ -39,6 +40,43 @@ pub(super) struct LeaderRecord {
     pub(super) rival: Option<Rival>,
     /// Until when holds that the store has lost can still be valid, by its clock, or 0.
     pub(super) recovery_millis: u64,
+    pub(super) jobs: Option<JobTerms>,
+    /// The writer's host, if its name is only an address.
+    pub(super) host: Option<Arc<str>>,
+    /// Whether the holder would pass the lead to a visitor.
+    pub(super) yields: Option<bool>,
+    pub(super) visitor: Option<Visitor>,
+}
+
+/// A node of the same cluster that cannot reach the holder.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct Visitor {
+    pub(super) label: Arc<str>,
+    pub(super) short_id: u32,
+    /// Whether it is meant to reach the holder.
+    pub(super) has_peers: bool,
+    /// Whether it asks for the lead.
+    pub(super) seeks: bool,
+}
+
+impl Visitor {
+    fn decode(text: &str) -> Option<Self> {
+        let mut parts = text.split(',');
+        Some(Self {
+            label: parts.next().filter(|label| label.splitn(2, '@').all(is_valid_name))?.into(),
+            short_id: parts.next()?.parse().ok()?,
+            has_peers: parts.next()?.parse().ok()?,
+            seeks: parts.next()?.parse().ok()?,
+        })
+    }
+}
+
+/// Returns the terms, and the wait for permits that applies to a successor that keeps them.
+fn decode_jobs(text: &str) -> Option<(JobTerms, Duration)> {
+    let [notice, floor, offset, permits] = list::<u64>(text, 4)?[..] else { return None };
+    let terms = JobTerms { notice: Duration::from_millis(notice), floor, offset };
+    let is_valid = notice > 0 && terms.legacy_wait() <= LONGEST_WAIT && offset < TERM_LIMIT;
+    is_valid.then_some((terms, Duration::from_millis(permits).min(LONGEST_WAIT)))
 }
 
 /// A cluster with other keys that held the record before the writer's cluster, and may ask for it.
@@ -67,9 +105,16 @@ impl LeaderRecord {
         self.addresses.iter().map(SocketAddr::ip).collect::<BTreeSet<_>>().len()
     }
 
+    /// Returns the writer's name, with its host if the record has one.
+    pub(super) fn label(&self) -> Arc<str> {
+        let name = Arc::clone(&self.name);
+        self.host.as_ref().map(|host| format!("{name}@{host}").into()).unwrap_or(name)
+    }
+
     pub(super) fn encode(&self) -> String {
         let Entry { term, sequence, owner, leads, waits } = self.entry;
         let millis = |wait: Duration| wait.as_micros().div_ceil(1000);
+        let permits = waits.permits.max(self.jobs.map_or(Duration::ZERO, JobTerms::legacy_wait));
         let mut text = format!(
             "format=1 term={term} sequence={sequence} owner={} writer={} member={} leads={leads} \
              transfer={} waits={} keys={} addresses={} note={}",
@@ -77,7 +122,7 @@ impl LeaderRecord {
             self.name,
             self.short_id,
             self.is_transfer,
-            join(&[waits.authority, waits.lead, waits.permits].map(millis)),
+            join(&[waits.authority, waits.lead, permits].map(millis)),
             join(&self.keys),
             join(&self.addresses),
             Base64Unpadded::encode_string(&self.note),
@@ -91,6 +136,18 @@ impl LeaderRecord {
         if self.recovery_millis != 0 {
             text += &format!(" recovery={}", self.recovery_millis);
         }
+        if let Some(JobTerms { notice, floor, offset }) = self.jobs {
+            text += &format!(" jobs={},{floor},{offset},{}", millis(notice), millis(waits.permits));
+        }
+        if let Some(host) = &self.host {
+            text += &format!(" host={host}");
+        }
+        if let Some(yields) = self.yields {
+            text += &format!(" yields={yields}");
+        }
+        if let Some(Visitor { label, short_id, has_peers, seeks }) = &self.visitor {
+            text += &format!(" visitor={label},{short_id},{has_peers},{seeks}");
+        }
         text
     }
 
@@ -101,6 +158,8 @@ impl LeaderRecord {
         let waits = list::<u64>(get("waits")?, 3)?.into_iter().map(Duration::from_millis);
         let waits: Vec<_> = waits.filter(|wait| *wait <= LONGEST_WAIT).collect();
         let [authority, lead, permits] = waits[..] else { return None };
+        let (jobs, shorter_wait) = get("jobs").and_then(decode_jobs).unzip();
+        let permits = shorter_wait.unwrap_or(permits);
         let entry = Entry {
             term: get("term")?.parse().ok().filter(|term| *term < TERM_LIMIT)?,
             sequence: get("sequence")?.parse().ok()?,
@@ -120,6 +179,10 @@ impl LeaderRecord {
             entry,
             earlier: earlier(),
             rival: rival(),
+            jobs,
+            host: get("host").filter(|host| is_valid_name(host)).map(Arc::from),
+            yields: get("yields").and_then(|yields| yields.parse().ok()),
+            visitor: get("visitor").and_then(Visitor::decode),
             recovery_millis: get("recovery").unwrap_or("0").parse().ok()?,
             name: get("writer").filter(|name| is_valid_name(name))?.into(),
             short_id: get("member")?.parse().ok()?,

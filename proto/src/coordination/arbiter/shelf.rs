@@ -149,8 +149,12 @@ impl Shelf {
         let is_queued = matches!(verdict, Verdict::Queued { .. });
         let is_new =
             is_vacant(&content.value) || (is_queued && new.value.len() > content.value.len());
+        // Locks must not keep a job from starting, by their size or by their rate.
+        let starts_job = operation.is_for_job() && !is_queued;
         if row_bytes > MOST_BYTES
-            || (is_new && !others.fits(&new.value, size, FULL_BYTES, TASK_RESERVE_BYTES))
+            || (is_new
+                && !starts_job
+                && !others.fits(&new.value, size, FULL_BYTES, TASK_RESERVE_BYTES))
         {
             return Outcome::Unchanged(Err(full()));
         }
@@ -158,7 +162,8 @@ impl Shelf {
         // A caller that the register names has paid, even if the response was lost.
         if operation.is_seeking() && holder_of(&content.value) != Some(operation.caller) {
             let of_lock = if is_queued { budget::WAITERS } else { budget::LOCKS };
-            let allowance = if operation.is_for_task() { budget::TASKS } else { of_lock };
+            let allowance =
+                if operation.is_for_task() || starts_job { budget::TASKS } else { of_lock };
             let holders = if is_holder { self.holders_with(operation.caller, time) } else { 0 };
             let demand = Demand { allowance, clock: time.reported, row_bytes, holders };
             if let Some(delay) = admit(ctx, &mut self.account, &demand) {

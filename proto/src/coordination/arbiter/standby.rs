@@ -6,12 +6,14 @@
 use std::time::Duration;
 
 use super::candidates::{STANDBYS, StoreCandidates};
+use super::job_rules::JobMode;
+use super::jobs::Interest;
 use super::rules::Contender;
 use super::{Arbiter, LocalState, SUCCEEDS, clock_term};
 use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::coordination::work::assignment::TERM_STEP;
-use crate::coordination::work::term_of_note;
+use crate::coordination::work::{is_note_for_locks, term_of_note};
 use crate::limits::TERMS_PER_MILLI;
 use crate::membership::members::SELF;
 use crate::time::Time;
@@ -66,7 +68,20 @@ impl Arbiter {
         };
         let read = read.min(self.identity.next_read());
         let take = take.max(self.rivals.defers_until(lease));
-        let longest = if self.is_standby { lease / 5 } else { lease };
+        let poll = match self.read_at {
+            _ if self.has_lost_contact => now,
+            // No announcement reports a release.
+            Some(at) if !ctx.has_peers && ctx.me().candidacy.seeks => at + lease / 5,
+            Some(_) | None => Time::NEVER,
+        };
+        let poll = poll.min(self.job_view.next_read(lease));
+        // Each read postpones the takeover.
+        let read = if poll < take - self.timing.step() * 2 { read.min(poll) } else { read };
+        let longest = if self.is_standby || self.job_view.interest >= Interest::Locking {
+            lease / 5
+        } else {
+            lease
+        };
         let due = read.min(take).max(self.lane.ready_at(self.timing.step(), longest));
         if now < due {
             return due;
@@ -92,10 +107,15 @@ impl Arbiter {
         let is_own_release =
             self.record.as_ref().is_some_and(|it| it.name == ctx.me().identity.name)
                 && self.holder.has_written();
+        let is_transfer = self.record.as_ref().is_some_and(|record| record.is_transfer);
+        let awaits_visitor =
+            (is_transfer && holder.is_none()) || (is_own_release && !ctx.has_peers);
         let (first, pause) = match self.wills.get(latest.leader) {
             _ if latest.scope == SUCCEEDS && latest.leader == ctx.short_id() => {
                 return (at, Duration::ZERO);
             }
+            // The successor learns of the release only by its next read.
+            _ if latest.scope == SUCCEEDS && awaits_visitor => (at + lease / 2, None),
             _ if latest.scope == SUCCEEDS && latest.leader == 0 && !is_own_release => (at, None),
             Some(will) => (at.max(will.arrived), None),
             // The release, or the first write of the successor, is on its way.
@@ -125,6 +145,9 @@ impl Arbiter {
                 (will.owner.instance == owner && is_of_tenure).then_some(&will.note)
             }
         });
+        let terms = self.record.as_ref().and_then(|record| record.jobs);
+        self.job_policy.mode = JobMode::inheriting(terms);
+        let note = note.filter(|note| terms.is_some() || !is_note_for_locks(note));
         let is_transfer =
             self.record.as_ref().is_some_and(|it| it.is_transfer && it.short_id == ctx.short_id());
         self.holder.begin(now, note.filter(|note| !note.is_empty()).cloned(), is_transfer);

@@ -20,6 +20,10 @@ const OTHER_STORE: &str = "A node uses another store";
 const OTHER_STORE_FIX: &str = "give all replicas the same arbiter, and an environment on a copy of \
     the database its own cluster_name and key";
 
+const UNREACHABLE_FIX: &str = "allow UDP and TCP between the replicas on listen_port, and check \
+    advertise_address; or set peers = false on all replicas if they need only leaders, jobs, tasks, \
+    locks and claims";
+
 /// A reason why a node cannot use its arbiter, or cannot follow the leader.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ArbiterTrouble {
@@ -96,7 +100,7 @@ impl Watch {
         record: &LeaderRecord,
         has_other_keys: bool,
     ) {
-        let LeaderRecord { entry, short_id, name, .. } = record;
+        let LeaderRecord { entry, short_id, .. } = record;
         let earlier = self.stranger.take().filter(|it| it.short_id == *short_id);
         if entry.owner.is_none() || healthy(ctx, *short_id).is_some() {
             return;
@@ -107,7 +111,14 @@ impl Watch {
             None => (entry.sequence, now, now),
         };
         self.stranger =
-            Some(Stranger { short_id: *short_id, writes, name: Arc::clone(name), has_other_keys });
+            Some(Stranger { short_id: *short_id, writes, name: record.label(), has_other_keys });
+    }
+
+    /// Returns whether a node has held the record for a while without becoming a member.
+    pub(super) fn has_lasting_stranger(&self, lease: Duration) -> bool {
+        self.stranger.as_ref().is_some_and(|Stranger { writes: (_, first, latest), .. }| {
+            latest.since(*first) >= lease / 2
+        })
     }
 
     /// Returns why this node may not hold the record.
@@ -175,7 +186,7 @@ impl Arbiter {
             short_id != ctx.short_id() && healthy(ctx, short_id).is_some()
         });
         match (self.read_at, self.lane.failure()) {
-            _ if follows || self.holder.leads() => Ok(Vec::new()),
+            _ if follows || self.holder.leads() || !ctx.has_peers => Ok(Vec::new()),
             (Some(_), _) => Ok(self.listed.clone()),
             (None, Some(failure)) => Err(format!("the arbiter has failed: {failure}")),
             (None, None) => Err("the arbiter has not responded yet".to_owned()),
@@ -243,9 +254,13 @@ impl Arbiter {
         if let Some(overload) = self.overload() {
             return Some(overload);
         }
-        let is_lasting = |it: &&Stranger| it.writes.2.since(it.writes.1) >= self.timing.lease / 2;
+        if let Some(label) = self.visitors.unreachable() {
+            let detail = format!("{label} uses the same arbiter, but is not a member here");
+            return found("A replica cannot reach the leader", detail, UNREACHABLE_FIX);
+        }
+        let is_lasting = self.watch.has_lasting_stranger(self.timing.lease);
         let Stranger { name, has_other_keys, .. } =
-            self.watch.stranger.as_ref().filter(is_lasting)?;
+            self.watch.stranger.as_ref().filter(|_| is_lasting)?;
         if *has_other_keys {
             return found(
                 OTHER_KEYS,
@@ -256,7 +271,8 @@ impl Arbiter {
         found(
             "This node cannot reach the leader",
             format!("{name} holds the record of the arbiter, but is not a member here"),
-            "allow UDP and TCP between the replicas on listen_port, and check advertise_address",
+            UNREACHABLE_FIX,
         )
+        .filter(|_| ctx.has_peers)
     }
 }

@@ -71,7 +71,7 @@ pub(super) enum Subject {
 pub(super) struct Call {
     caller: u64,
     pub(super) key: ClaimKey,
-    subject: Subject,
+    pub(super) subject: Subject,
     lease: Duration,
     pub(super) status: RunStatus,
     search: Search,

@@ -26,6 +26,14 @@ pub(crate) struct LockRequest {
     pub(super) waits: bool,
     /// The token of the first hold for which it has waited.
     pub(super) rank: Option<u64>,
+    pub(super) job: Option<JobRequest>,
+}
+
+/// Marks the lock of a job. Its holder gets no reprieve, because a job must move within one lease.
+#[derive(Clone, Debug)]
+pub(super) struct JobRequest {
+    /// Short ids of processes whose last wills were executed.
+    pub(super) exited: Arc<[u32]>,
 }
 
 /// The register of a lock while an operation changes it.
@@ -75,7 +83,8 @@ impl Draft {
 
     fn holder_name(&self, ctx: &Context) -> Arc<str> {
         let member = member_of(ctx, self.entry.holder);
-        Arc::clone(member.map_or(&self.entry.member, |member| &member.identity.name))
+        let without_host = || self.entry.member.split('@').next().unwrap_or_default().into();
+        member.map_or_else(without_host, |member| Arc::clone(&member.identity.name))
     }
 
     /// Returns `None` if nobody holds the lock.
@@ -84,7 +93,10 @@ impl Draft {
         (!self.held.is_zero() && entry.state != LockState::Promised).then(|| LockRecord {
             name: Arc::clone(&entry.name),
             id: format!("{:032x}", u128::from_be_bytes(key)).into(),
-            holder: self.holder_name(ctx),
+            // The entry has the holder's label, or only the start of a long name.
+            holder: Some(self.holder_name(ctx))
+                .filter(|name| name.starts_with(&*entry.member))
+                .unwrap_or_else(|| Arc::clone(&entry.member)),
             token: entry.token,
             acquired_millis: Some(entry.acquired_millis).filter(|millis| *millis != 0),
             remaining_millis: self.held.as_millis() as u64,
@@ -140,7 +152,13 @@ impl LockRequest {
 
     fn acquire(&self, ctx: &Context, found: Found<'_>, lock: &mut Draft) -> Verdict {
         if !lock.is_held_by(self.caller) {
-            lock.review_holder(ctx, found);
+            match &self.job {
+                Some(job) if job.exited.contains(&(lock.entry.holder as u32)) => {
+                    lock.held = Duration::ZERO
+                }
+                Some(_) if lock.entry.state == LockState::Leased => {}
+                Some(_) | None => lock.review_holder(ctx, found),
+            }
         } else if !found.recovery.is_zero() && lock.entry.state != LockState::Promised {
             lock.pass_on(ctx); // the caller has missed this grant, and would never release it
         }
@@ -178,7 +196,7 @@ impl LockRequest {
         *entry = LockEntry {
             holder: self.caller,
             token,
-            member: cut(ctx.me().identity.name, MEMBER_BYTES),
+            member: short_label(ctx),
             state: self.state(),
             name: cut(Arc::clone(&self.name), LOCK_NAME_BYTES),
             acquired_millis,
@@ -191,6 +209,16 @@ impl LockRequest {
         lock.entry.state = self.state();
         lock.held = self.options.at_most.unwrap_or(self.lease.max(minimum));
         Verdict::Held { grant: Grant { token: lock.entry.token, attempt: 1 }, held: lock.held }
+    }
+}
+
+/// Returns the label of this node for an entry. The end of a host's name distinguishes the pods of a deployment.
+fn short_label(ctx: &Context) -> Arc<str> {
+    match (&ctx.host, ctx.label()) {
+        (Some(host), label) if label.len() > MEMBER_BYTES => {
+            host.get(host.len().saturating_sub(MEMBER_BYTES)..).unwrap_or_default().into()
+        }
+        (_, label) => cut(label, MEMBER_BYTES),
     }
 }
 

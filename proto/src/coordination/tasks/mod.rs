@@ -36,7 +36,7 @@ use crate::wire::ClaimKey;
 pub(crate) use call::Io;
 use call::{Call, Subject};
 use entry::Attempt;
-use lock_rules::LockRequest;
+use lock_rules::{JobRequest, LockRequest};
 use operation::Action;
 use registers::Finding;
 use repairs::Repairs;
@@ -129,10 +129,42 @@ impl Tasks {
             lease: options.lease.unwrap_or(io.ctx.settings.leader_lease()),
             waits: wait.is_some(),
             rank: None,
+            job: None,
         };
         let search = Search::for_lock(io.now, options.timeout, wait);
         let call = Call::new(lock_key(name), Subject::Lock(request), search, io.now);
         self.begin(io, id, call)
+    }
+
+    /// Starts a call that waits for the lock of a job. The processes `exited` hold nothing any more.
+    pub(crate) fn begin_job(
+        &mut self,
+        io: &mut Io<'_>,
+        job: &str,
+        exited: Arc<[u32]>,
+    ) -> Result<RunId> {
+        let id = self.next_id(io);
+        let request = LockRequest {
+            caller: id.0,
+            name: format!("job:{job}").into(),
+            options: LockOptions::default(),
+            lease: io.ctx.settings.leader_lease(),
+            waits: true,
+            rank: None,
+            job: Some(JobRequest { exited }),
+        };
+        let search = Search::for_job(io.now, request.lease);
+        let key = hash::claim(&format!("job {job}"));
+        self.begin(io, id, Call::new(key, Subject::Lock(request), search, io.now))
+    }
+
+    /// Updates `exited` for the next request of such a call, and returns its last status.
+    pub(crate) fn job_status(&mut self, id: RunId, exited: &Arc<[u32]>) -> RunStatus {
+        let Some(call) = self.calls.get_mut(&id) else { return RunStatus::Over(Ok(None)) };
+        if let Subject::Lock(LockRequest { job: Some(job), .. }) = &mut call.subject {
+            job.exited = Arc::clone(exited);
+        }
+        call.status.clone()
     }
 
     /// Starts an operator's release of the lock with this name, or with the id that follows `id:`.

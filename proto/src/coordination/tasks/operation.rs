@@ -202,6 +202,10 @@ impl Operation {
         matches!(self.step(), Some(Step::Acquire | Step::Withdraw { .. }))
     }
 
+    pub(crate) const fn is_for_job(&self) -> bool {
+        matches!(self.action, Action::Lock(LockRequest { job: Some(_), .. }, _))
+    }
+
     pub(crate) const fn is_for_task(&self) -> bool {
         matches!(self.action, Action::Task(..) | Action::Remove)
     }

@@ -48,6 +48,8 @@ pub(super) struct Search {
     /// The token of the hold for which a lock waits, and when the call first read it.
     awaited_token: u64,
     awaited_since: Time,
+    /// Age of that hold from which the call reads it as rarely as possible.
+    lasting_from: Duration,
 }
 
 impl Search {
@@ -64,6 +66,7 @@ impl Search {
             confirmation_poll: Retransmit::doubling(FIRST_POLL, LONGEST_POLL / 4),
             awaited_token: 0,
             awaited_since: now,
+            lasting_from: Duration::MAX,
         }
     }
 
@@ -91,6 +94,11 @@ impl Search {
             },
             ..Self::until(now, after(timeout.max(wait.unwrap_or_default())))
         }
+    }
+
+    /// A holder that has outlasted a lease usually keeps its job for days.
+    pub(super) fn for_job(now: Time, lease: Duration) -> Self {
+        Self { lasting_from: lease * 2, ..Self::until(now, Time::NEVER) }
     }
 
     pub(super) const fn duration(&self) -> Duration {
@@ -154,6 +162,9 @@ impl Search {
         self.note_obstacle(Error::new(ErrorCode::Timeout, format!("{holder} holds it")));
         if std::mem::replace(&mut self.awaited_token, token) != token {
             self.awaited_since = now;
+        }
+        if now.since(self.awaited_since) > self.lasting_from {
+            return now + LONGEST_POLL.min(ctx.settings.leader_lease() / 5);
         }
         let least = if ctx.store_policy.is_kubernetes { FIRST_KUBERNETES_POLL } else { FIRST_POLL };
         let interval = (now.since(self.awaited_since) / 4).clamp(least, LONGEST_POLL / 4);

@@ -25,6 +25,8 @@ const VERSIONS_PER_TERM: u64 = 1 << 18;
 const VERSION_STEP: u64 = 1 << 11;
 /// Number of terms whose versions one tenure may use. The next term is higher by at least as much.
 pub const TERM_STEP: u64 = 2048;
+/// The tokens of a tenure begin above its term times this number.
+pub(crate) const TOKENS_PER_TERM: u64 = VERSIONS_PER_TERM / VERSION_STEP;
 const VERSIONS_PER_TENURE: u64 = TERM_STEP * VERSIONS_PER_TERM;
 
 /// Returns the fencing token of a version. It is below 2^53.

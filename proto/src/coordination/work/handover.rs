@@ -30,6 +30,10 @@ const HEAD_BYTES: usize = 16;
 const GROUP_BYTES: usize = 9;
 const HOLDER_BYTES: usize = 5;
 
+/// Last byte of a note that omits the jobs that are held by their locks alone. Version 0.2.0 rejects such a
+/// note, and waits for as long as the arbiter's record demands.
+const FOR_LOCKS: u8 = 1;
+
 /// Workers by their short ids, and when their permits have certainly expired.
 pub(super) type Holders = Vec<(u32, Time)>;
 
@@ -40,6 +44,8 @@ pub(super) struct Note {
     pub(super) ready: Time,
     /// The holders of each group or job, by the [hash](name_hash) of its name.
     pub(super) groups: Vec<(u64, Holders)>,
+    /// Whether it ends with [`FOR_LOCKS`].
+    pub(super) is_for_locks: bool,
 }
 
 pub(super) fn name_hash(name: &str) -> u64 {
@@ -49,6 +55,11 @@ pub(super) fn name_hash(name: &str) -> u64 {
 /// Returns the term of the tenure that an encoded note describes.
 pub(crate) fn term_of_note(mut note: &[u8]) -> Option<u64> {
     take(&mut note).map(u64::from_le_bytes)
+}
+
+/// Returns whether a note counts only for a successor under which jobs need their locks.
+pub(crate) fn is_note_for_locks(note: &[u8]) -> bool {
+    Note::from_bytes(Time::ZERO, note).is_some_and(|note| note.is_for_locks)
 }
 
 impl Note {
@@ -70,6 +81,7 @@ impl Note {
                 bytes.push(u8::try_from(parts).unwrap_or(u8::MAX));
             }
         }
+        bytes.extend(self.is_for_locks.then_some(FOR_LOCKS));
         bytes
     }
 
@@ -79,7 +91,7 @@ impl Note {
         self.groups.retain(|(_, holders)| !holders.is_empty());
         loop {
             let sizes = self.groups.iter().map(|(_, it)| GROUP_BYTES + HOLDER_BYTES * it.len());
-            if HEAD_BYTES + sizes.sum::<usize>() <= MAX_BYTES {
+            if HEAD_BYTES + sizes.sum::<usize>() + usize::from(self.is_for_locks) <= MAX_BYTES {
                 return;
             }
             let largest = self.groups.iter_mut().map(|(_, it)| it).max_by_key(|it| it.len());
@@ -97,8 +109,8 @@ impl Note {
         let duration = |bytes| Duration::from_millis(u32::from_le_bytes(bytes).into());
         take::<8>(&mut bytes)?;
         let (ready, longest) = (duration(take(&mut bytes)?), duration(take(&mut bytes)?));
-        let mut note = Self { ready: now + ready, groups: Vec::new() };
-        while !bytes.is_empty() {
+        let mut note = Self { ready: now + ready, ..Self::default() };
+        while !matches!(bytes, [] | [FOR_LOCKS]) {
             let (name, [count]) = (u64::from_le_bytes(take(&mut bytes)?), take(&mut bytes)?);
             let holders = (0..count).map(|_| {
                 let (id, [parts]) = (u32::from_le_bytes(take(&mut bytes)?), take(&mut bytes)?);
@@ -106,6 +118,7 @@ impl Note {
             });
             note.groups.push((name, holders.collect::<Option<_>>()?));
         }
+        note.is_for_locks = !bytes.is_empty();
         Some(note)
     }
 }
@@ -129,7 +142,8 @@ mod tests {
     }
 
     fn passed_on(groups: Vec<(u64, Holders)>) -> Note {
-        let bytes = Note { ready: NOW + Duration::from_micros(1500), groups }.into_bytes(NOW, 7);
+        let bytes = Note { ready: NOW + Duration::from_micros(1500), groups, is_for_locks: false }
+            .into_bytes(NOW, 7);
         assert!(bytes.len() <= MAX_BYTES);
         assert_eq!(Note::from_bytes(NOW, &bytes[..bytes.len() - 1]), None);
         Note::from_bytes(NOW, &bytes).expect("a note")

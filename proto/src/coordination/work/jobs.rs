@@ -2,16 +2,22 @@
 //!
 //! The holder of a job keeps it. A free job goes to the candidate whose host, and then whose
 //! process, holds the fewest jobs; the last holder comes last.
+//!
+//! With an arbiter, the job's lock in the store decides, and the leader only nominates the node that requests
+//! it. A candidate to which no leader responds requests the lock by itself.
 
 use std::sync::Arc;
 
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
+use crate::coordination::arbiter::jobs::{Interest, JobView, TokenSource};
 use crate::coordination::job_leases::rules::{Intent, Lessee};
+use crate::coordination::tasks::{Io, RunId, Tasks};
 use crate::coordination::times::working_part_of;
-use crate::coordination::work::assignment::{Ask, Offer, token_of};
+use crate::coordination::work::assignment::{Ask, Offer, TOKENS_PER_TERM, token_of};
 use crate::coordination::work::departures::Departures;
 use crate::coordination::work::handover::name_hash;
+use crate::coordination::work::job_lock::JobLock;
 use crate::coordination::work::permit::Permit;
 use crate::coordination::work::wire::WorkResponse;
 use crate::limits;
@@ -25,7 +31,7 @@ use crate::wire::job_leases::JobLeaseRow;
 const MARK: char = '#';
 
 /// Returns the name of the job, or `None` if this is the name of a group.
-pub(super) fn job_of(name: &str) -> Option<&str> {
+pub(crate) fn job_of(name: &str) -> Option<&str> {
     name.strip_prefix(MARK)
 }
 
@@ -51,13 +57,42 @@ pub(super) struct Job {
     released: Option<u64>,
     /// End of the last permit of this tenure that needed no lease.
     unleased_until: Time,
+    lock: JobLock,
+    /// Until when the lock counts without a permit.
+    cleared_until: Time,
+    /// Whether the last permit counts only with the lock.
+    needs_lock: bool,
+    /// When a leader has last responded, or else when the application began to wait.
+    answered_at: Time,
 }
 
 impl Job {
     /// Returns until when the application may work in the present tenure.
     pub(super) fn until(&self) -> Time {
         let leased = self.lease.as_ref().map_or(Time::ZERO, Lessee::held_until);
-        self.permit.worker.until().min(leased.max(self.unleased_until))
+        let permitted = if self.has_key() { self.permit.worker.until() } else { Time::ZERO };
+        let locked = self.lock.until().min(permitted.max(self.cleared_until));
+        permitted.min(leased.max(self.unleased_until)).max(locked)
+    }
+
+    /// Returns whether the leader has chosen this node.
+    fn has_key(&self) -> bool {
+        !self.permit.worker.keys().is_empty()
+    }
+
+    /// Ends the permit, and the tenure unless the lock suffices.
+    fn end_permit(&mut self, ctx: &mut Context, now: Time) {
+        let is_locked = now < self.lock.until().min(self.cleared_until);
+        if !ctx.has_arbiter || (self.tenure.is_some() && !is_locked) {
+            return self.end_tenure(ctx, now);
+        }
+        self.unleased_until = Time::ZERO;
+        if !self.permit.worker.release(0).removed.is_empty() {
+            self.permit.hurry(ctx, now);
+        }
+        if self.stopping.is_none() {
+            self.permit.worker.stopped_all();
+        }
     }
 
     fn report(&self, ctx: &mut Context) {
@@ -93,6 +128,9 @@ impl Job {
     }
 
     fn release_lease(&mut self, ctx: &mut Context, now: Time) {
+        if self.lock.release() {
+            ctx.timers.arm(now, Timer::JobLeases);
+        }
         if let Some(lease) = self.lease.take() {
             self.released = Some(lease.version());
             ctx.timers.arm(now, Timer::JobLeases);
@@ -109,8 +147,10 @@ impl Job {
             Some(_) => now >= self.until(),
             None => self.lease.is_some_and(|lease| lease.has_expired(now)),
         };
-        if has_expired || now >= self.permit.worker.until() {
+        if has_expired {
             self.end_tenure(ctx, now);
+        } else if now >= self.permit.worker.until() {
+            self.end_permit(ctx, now);
         }
     }
 
@@ -126,16 +166,23 @@ impl Job {
         if !self.permit.worker.accepts(now, answer) {
             return;
         }
+        let is_nominated = self.lease.is_some_and(|lease| lease.version() == answer.version)
+            || (self.needs_lock && self.has_key());
         self.permit.on_answer(ctx, now, answer, 0);
-        let is_nominated = self.lease.is_some_and(|lease| lease.version() == answer.version);
+        self.answered_at = now;
+        self.needs_lock = ctx.has_arbiter && response.needs_lease;
+        self.lock.exited = Arc::clone(&response.exited);
         // A leader without job leases takes a nomination for a tenure, although another node may hold the job.
         let is_mistaken = is_nominated && self.tenure.is_none() && !response.needs_lease;
-        if self.permit.worker.keys().is_empty() || is_mistaken {
-            return self.end_tenure(ctx, now);
-        }
-        if !response.needs_lease {
+        if is_mistaken {
+            self.end_tenure(ctx, now);
+        } else if !self.has_key() {
+            self.end_permit(ctx, now);
+        } else if !response.needs_lease {
             self.unleased_until = self.permit.worker.until();
             self.release_lease(ctx, now);
+        } else if self.needs_lock {
+            ctx.timers.arm(now, Timer::JobLeases);
         } else if !is_nominated {
             let length = working_part_of(ctx.settings.leader_lease());
             self.lease = Some(Lessee::new(answer.version, answer.sent, length));
@@ -146,10 +193,54 @@ impl Job {
 
     /// Reports the tenure if it begins, or if its end is no longer `before`.
     fn begin_or_extend(&mut self, ctx: &mut Context, now: Time, before: Time) {
-        let may_work = now < self.until() && !self.permit.worker.keys().is_empty();
+        // A tenure under a lock begins in `update_lock`.
+        let may_work = now < self.until() && (self.tenure.is_some() || self.lock.held.is_none());
         if may_work && (self.tenure.is_none() || self.until() != before) {
             self.tenure.get_or_insert((token_of(self.permit.worker.version()), now));
             self.report(ctx);
+        }
+    }
+
+    /// Requests or releases the lock, and begins, extends or ends the tenure by it.
+    fn update_lock(&mut self, tasks: &mut Tasks, io: &mut Io<'_>, view: &JobView) -> Interest {
+        let now = io.now;
+        self.expire(io.ctx, now);
+        if view.is_failing && self.lock.waited(now) > io.ctx.settings.leader_lease() * 2 {
+            self.end_permit(io.ctx, now); // another nominee may be able to write
+        }
+        let before = self.until();
+        self.cleared_until = view.clearance.until();
+        let is_alone =
+            !io.ctx.has_peers || now >= self.answered_at + io.ctx.settings.leader_lease();
+        let is_cleared = now < self.cleared_until && matches!(view.tokens, TokenSource::Lock(_));
+        let is_working = self.tenure.is_some() || self.stopping.is_some();
+        let is_wanted = (self.needs_lock && self.has_key())
+            || if is_working { self.lock.held.is_some() } else { is_alone && is_cleared };
+        self.lock.update(tasks, io, job_of(&self.name).unwrap_or_default(), is_wanted);
+        if !is_working {
+            self.begin_under_lock(tasks, io, view);
+        } else if self.tenure.is_some() {
+            self.expire(io.ctx, now);
+            self.begin_or_extend(io.ctx, now, before);
+        }
+        self.lock.interest().max(if is_alone { Interest::Waiting } else { Interest::None })
+    }
+
+    fn begin_under_lock(&mut self, tasks: &mut Tasks, io: &mut Io<'_>, view: &JobView) {
+        // The last holder may have exchanged the lock for a plain permit. Only a later read rules that out.
+        let Some(held) = self.lock.held.filter(|held| held.since <= view.as_of) else { return };
+        let token = match view.tokens {
+            TokenSource::Lock(terms) => terms.token(held.token),
+            TokenSource::Permit(term) => Some(token_of(self.permit.worker.version()))
+                .filter(|token| self.has_key() && token / TOKENS_PER_TERM >= term),
+            TokenSource::None => None,
+        };
+        match token.filter(|_| io.now < self.until()) {
+            Some(token) => {
+                self.tenure = Some((token, io.now));
+                self.report(io.ctx);
+            }
+            None => self.lock.retry_later(tasks, io),
         }
     }
 }
@@ -161,6 +252,8 @@ pub(crate) struct Jobs {
     jobs: SortedMap<u64, Job>,
     /// The releases of jobs that this node no longer wants, until the timer of the leases takes them.
     dropped_leases: Vec<JobLeaseRow>,
+    /// The same for their locks.
+    dropped_locks: Vec<RunId>,
     /// Whether a lost job stays with this node until the application resigns it.
     pub(crate) confirms: bool,
 }
@@ -200,12 +293,22 @@ impl Jobs {
         }
         let (id, name) = (ctx.next_token(), Arc::<str>::from(format!("{MARK}{name}")));
         let permit = departures.resume(ctx, now, &name, id);
-        let confirms = self.confirms;
-        let (tenure, stopping, lease, released) = (None, None, None, None);
-        let unleased_until = Time::ZERO;
-        let job = Job { name, permit, tenure, confirms, stopping, lease, released, unleased_until };
+        let job = Job {
+            name,
+            permit,
+            tenure: None,
+            confirms: self.confirms,
+            stopping: None,
+            lease: None,
+            released: None,
+            unleased_until: Time::ZERO,
+            lock: JobLock::default(),
+            cleared_until: Time::ZERO,
+            needs_lock: false,
+            answered_at: now,
+        };
         self.jobs.insert(id, job);
-        if ctx.has_job_leases {
+        if ctx.has_job_leases || ctx.has_arbiter {
             ctx.timers.arm(now, Timer::JobLeases);
         }
         Ok(())
@@ -224,6 +327,7 @@ impl Jobs {
             job.end_tenure(ctx, now);
             job.confirm_stop(ctx, now);
             self.dropped_leases.extend(job.take_release());
+            self.dropped_locks.extend(job.lock.released);
             departures.add(ctx, now, job.name, job.permit, None);
         }
     }
@@ -267,6 +371,24 @@ impl Jobs {
             }));
         }
         (leases, releases)
+    }
+
+    /// Updates the locks of all jobs, and arms the timer. Returns what the jobs need from the record `leader`.
+    pub(crate) fn update_locks(
+        &mut self,
+        tasks: &mut Tasks,
+        io: &mut Io<'_>,
+        view: &JobView,
+    ) -> Interest {
+        self.dropped_locks.drain(..).for_each(|id| tasks.remove(io, id));
+        let mut interest = Interest::None;
+        let regular = io.now + io.ctx.settings.leader_lease() / 10;
+        for job in self.jobs.values_mut() {
+            interest = interest.max(job.update_lock(tasks, io, view));
+            let end = if job.tenure.is_some() { job.until() } else { Time::NEVER };
+            io.ctx.timers.arm_by(end.min(regular), Timer::JobLeases);
+        }
+        interest
     }
 
     /// Counts a voter's grant for the lease that `row` names.

@@ -12,7 +12,7 @@ use crate::coordination::times::PermitTimes;
 use crate::coordination::work::assignment::{Assigner, SLOTS, Tenure};
 use crate::coordination::work::handover::{Holders, Note, UNKNOWN, name_hash};
 use crate::coordination::work::jobs::job_of;
-use crate::coordination::work::wire::{WorkRequest, WorkResponse};
+use crate::coordination::work::wire::{MAX_EXITED, WorkRequest, WorkResponse};
 use crate::hash::score;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
@@ -58,6 +58,8 @@ pub(crate) struct Leader {
     nominates_from: Option<Time>,
     /// Earliest time of the next warning about a worker that takes no leases.
     next_warning: Time,
+    /// Whether the permit for a job counts only with its lock in the arbiter's store.
+    requires_locks: bool,
 }
 
 impl Leader {
@@ -71,7 +73,7 @@ impl Leader {
         expiry: Time,
     ) {
         let note = note.and_then(|note| Note::from_bytes(now, note));
-        let note = note.unwrap_or(Note { ready: expiry, groups: Vec::new() });
+        let note = note.unwrap_or(Note { ready: expiry, ..Note::default() });
         self.end();
         self.tenure = Some(Tenure { term, permit, hold, ready: note.ready });
         (self.inherited, self.is_waiting) = (note.groups, now < note.ready);
@@ -94,8 +96,13 @@ impl Leader {
         ctx.timers.arm(from, Timer::JobNominations);
     }
 
+    pub(crate) fn require_locks(&mut self, requires: bool) {
+        self.revision +=
+            u64::from(std::mem::replace(&mut self.requires_locks, requires) != requires);
+    }
+
     fn is_leased(&self, name: &str) -> bool {
-        self.nominates_from.is_some() && job_of(name).is_some()
+        (self.nominates_from.is_some() || self.requires_locks) && job_of(name).is_some()
     }
 
     /// Chooses the holders of all jobs. Returns the names of the groups and jobs.
@@ -147,7 +154,7 @@ impl Leader {
             None => table.assigner.holders(now).collect(),
         };
         groups.extend(self.tables.iter().map(|(name, table)| (name_hash(name), holders(table))));
-        Some(Note { ready: self.tenure?.ready, groups })
+        Some(Note { ready: self.tenure?.ready, groups, is_for_locks: self.requires_locks })
     }
 
     /// Returns the state of each group and job.
@@ -194,11 +201,13 @@ impl Leader {
             }
         });
         self.revise(now, name);
-        Some(WorkResponse { assignment: assignment??, needs_lease })
+        let count = if needs_lease && self.requires_locks { MAX_EXITED } else { 0 };
+        let exited = self.ended.iter().rev().take(count).copied().collect();
+        Some(WorkResponse { assignment: assignment??, needs_lease, exited })
     }
 
     fn warn_of_unleased(&mut self, ctx: &mut Context, now: Time, worker: &str) {
-        if now >= self.next_warning {
+        if now >= self.next_warning && !self.requires_locks {
             self.next_warning = now + WARNING_INTERVAL;
             let text = format!(
                 "{worker} gets no jobs, because job_leases is true at the leader and not there: give all \

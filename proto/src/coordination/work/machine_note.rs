@@ -25,7 +25,8 @@ pub(crate) fn note_of(now: Time, workers: &[(u32, Permits)]) -> Vec<u8> {
             groups.entry(*name).or_default().push((*short_id, now + permits.hold));
         }
     }
-    Note { ready: now, groups: groups.into_iter().collect() }.into_bytes(now, 0)
+    Note { ready: now, groups: groups.into_iter().collect(), is_for_locks: false }
+        .into_bytes(now, 0)
 }
 
 impl Work {

@@ -85,7 +85,7 @@ impl Node {
         self.ask(sent);
         let assignment =
             Assignment { sent, permit: PERMIT, version, keys: KeySet::of_slots(0..SLOTS) };
-        let response = WorkResponse { assignment, needs_lease: false };
+        let response = WorkResponse { assignment, needs_lease: false, exited: [].into() };
         self.work.on_response(&mut self.ctx, sent, "jobs", &response);
     }
 
@@ -208,7 +208,7 @@ fn an_answer_does_not_continue_a_permit_that_has_ended_during_a_pause() {
         &mut node.ctx,
         now,
         "jobs",
-        &WorkResponse { assignment: answer, needs_lease: false },
+        &WorkResponse { assignment: answer, needs_lease: false, exited: [].into() },
     );
     assert_eq!(node.keys().0.fence(now, "job 1"), None);
 }

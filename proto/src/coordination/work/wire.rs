@@ -13,7 +13,7 @@
 //! reaches one 2, holds the lease 3), the exceptions of its two sets of slots, and optionally the slots
 //! (128 bytes) and exceptions that it declines. Of a WORK_TELL: duration of the permit in
 //! milliseconds u32, the exceptions of its slots, and the byte 1 if the permit counts only with a lease
-//! from the voters. *Exceptions* are two lists, each a count u8
+//! from the voters or a lock in the store; then up to 8 short ids u32 of processes that have exited. *Exceptions* are two lists, each a count u8
 //! and the low 32 bits of the scores of keys: those that the set has without the rest of their
 //! slot, and those that it lacks. The slots of both are set in the 128 bytes. A WORK_TELL with the
 //! time 0 requests a WORK_ASK. The name of a job begins with `#`.
@@ -41,6 +41,8 @@ const STANDINGS: [Standing; 4] =
 const STANDING_SHIFT: u8 = 1;
 /// Last byte of an answer whose permit counts only with a lease.
 const NEEDS_LEASE: u8 = 1;
+/// Maximum number of exited processes that an answer lists.
+pub(super) const MAX_EXITED: usize = 8;
 /// Size of the longest question.
 const LONGEST_BYTES: u32 = 900;
 /// Duration of a permit with the longest lease that can be configured.
@@ -64,8 +66,10 @@ pub(crate) struct WorkRequest {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct WorkResponse {
     pub(crate) assignment: Assignment,
-    /// Whether the permit counts only together with a lease from the voters.
+    /// Whether the permit counts only together with a lease from the voters, or a lock in the store.
     pub(crate) needs_lease: bool,
+    /// Short ids of the last processes that have certainly exited. Their locks are free.
+    pub(crate) exited: Arc<[u32]>,
 }
 
 /// Returns whether the datagrams of this node have room for sets with exceptions.
@@ -112,6 +116,7 @@ pub(crate) fn send_answer(ctx: &mut Context, to: Receiver, name: &str, response:
     answer.keys.write_slots(&mut piece);
     answer.keys.write_exceptions(&mut details);
     details.extend(response.needs_lease.then_some(NEEDS_LEASE));
+    details.extend(response.exited.iter().flat_map(|short_id| short_id.to_le_bytes()));
     piece.extend(name.as_bytes());
     send(ctx, address, &message, piece, [&*details].into_iter());
 }
@@ -184,14 +189,17 @@ pub(crate) fn read_answer<'a>(
     let keys = KeySet::read_slots(&mut piece)?;
     let mut answer = Assignment { sent: Time(sent), permit, version, keys };
     let mut needs_lease = false;
+    let mut exited = Arc::default();
     if let Some(details) = details {
         let (millis, mut rest) = details.split_first_chunk()?;
         answer.permit = Duration::from_millis(u32::from_le_bytes(*millis).into());
         answer.keys = answer.keys.read_exceptions(&mut rest)?;
-        needs_lease = rest.first().is_some_and(|flags| flags & NEEDS_LEASE != 0);
+        needs_lease = rest.split_off_first().is_some_and(|flags| flags & NEEDS_LEASE != 0);
+        let (short_ids, _) = rest.as_chunks();
+        exited = short_ids.iter().take(MAX_EXITED).copied().map(u32::from_le_bytes).collect();
     }
     let assignment = Some(answer).filter(|answer| answer.permit <= LONGEST_PERMIT)?;
-    Some((read_name(piece)?, WorkResponse { assignment, needs_lease }))
+    Some((read_name(piece)?, WorkResponse { assignment, needs_lease, exited }))
 }
 
 fn read_name(bytes: &[u8]) -> Option<&str> {
@@ -244,7 +252,7 @@ mod tests {
         let mut ctx = Context::for_test(&[]);
         let (permit, own) = (Duration::from_secs(2), Duration::from_secs(12));
         let assignment = Assignment { sent: Time(5), permit, version: 8, keys: largest_set(0) };
-        let answer = WorkResponse { assignment, needs_lease: true };
+        let answer = WorkResponse { assignment, needs_lease: true, exited: [3, 4].into() };
         send_answer(&mut ctx, TO, "jobs", &answer);
         let (_, piece, details) = sent(&mut ctx);
         assert_eq!(read_answer(5, 8, &piece, Some(&details), own), Some(("jobs", answer)));

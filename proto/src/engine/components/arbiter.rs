@@ -6,6 +6,7 @@ use crate::api::event::Event;
 use crate::coordination::arbiter::store::{StoreRequest, StoreResponse};
 use crate::coordination::arbiter::trouble::ArbiterTrouble;
 use crate::coordination::arbiter::{Arbiter, LocalState};
+use crate::coordination::tasks::Io;
 use crate::engine::Engine;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -43,6 +44,7 @@ impl Engine {
             arbiter.on_response(&mut self.ctx, now, token, response);
             self.update_arbiter(now);
             self.with_tasks(now, |_, _| ());
+            self.update_job_locks(now);
             self.check_leave_progress(now);
         }
     }
@@ -56,6 +58,19 @@ impl Engine {
     #[must_use]
     pub(crate) fn arbiter_trouble(&self) -> Option<ArbiterTrouble> {
         self.arbiter.as_ref()?.trouble(&self.ctx)
+    }
+
+    /// Lets the jobs of this node request, follow and release their locks.
+    pub(in crate::engine) fn update_job_locks(&mut self, now: Time) {
+        let Some(arbiter) = &mut self.arbiter else { return };
+        arbiter.job_view.is_failing = arbiter.is_failing();
+        let view = arbiter.job_view.clone();
+        let io = &mut Io { ctx: &mut self.ctx, now, registers: &mut **arbiter };
+        let interest = self.work.jobs.update_locks(&mut self.tasks, io, &view);
+        self.tasks.take_responses(io);
+        if std::mem::replace(&mut arbiter.job_view.interest, interest) < interest {
+            self.ctx.timers.arm(now, Timer::Arbiter);
+        }
     }
 
     /// Does everything that is due, and applies the effects.
@@ -75,6 +90,7 @@ impl Engine {
                 leader.begin(now, term, self.ctx.permit_times(), note.as_deref(), expiry);
             }
         }
+        leader.require_locks(!arbiter.job_policy.gives_plain_permits(&self.ctx, now));
         let effects = arbiter.advance(&mut self.ctx, now, local);
         let valid_until = if local.is_leaving { Time::ZERO } else { arbiter.valid_until() };
         if self.quorum.follow_arbiter(now, valid_until) {

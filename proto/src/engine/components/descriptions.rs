@@ -8,12 +8,17 @@ use crate::api::error::Result;
 use crate::engine::Engine;
 use crate::time::Time;
 use crate::timers::Timer;
+use crate::wire::is_valid_name;
 
 /// **Processes of members**
 impl Engine {
     /// Sets the description that this node sends to members that ask for it.
     pub fn set_about(&mut self, about: &About) {
         self.descriptions.set_own(about);
+        let me = self.ctx.me();
+        let is_unnamed = me.identity.name.starts_with(&me.address.to_string());
+        self.ctx.host =
+            (is_unnamed && is_valid_name(&about.host)).then(|| about.host.as_str().into());
     }
 
     /// Asks the healthy members whose description is missing, and from now on each new member.

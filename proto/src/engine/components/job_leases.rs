@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 
 use crate::coordination::job_leases::Standing;
+use crate::coordination::work::job_of;
 use crate::engine::Engine;
 use crate::membership::members::{MemberId, SELF};
 use crate::time::Time;
@@ -12,7 +13,10 @@ use crate::wire::job_leases::{JOB_LEASE_ROWS, JobLeaseMessage};
 impl Engine {
     /// Returns what to tell the leader about this node's lease for a group or job.
     pub(super) fn job_standing(&self, now: Time, name: &str) -> Standing {
-        if !self.ctx.has_job_leases {
+        if let Some(arbiter) = &self.arbiter {
+            let is_holder = job_of(name).is_some_and(|job| self.job_term(now, job).is_some());
+            if is_holder || arbiter.can_lock() { Standing::Ready } else { Standing::Unreachable }
+        } else if !self.ctx.has_job_leases {
             Standing::Unleased
         } else if self.work.jobs.holds_lease(now, name) {
             Standing::Holder
@@ -23,8 +27,9 @@ impl Engine {
         }
     }
 
-    /// Sends the requests that are due to all voters.
+    /// Sends the requests that are due to the arbiter, or to all voters.
     pub(in crate::engine) fn job_lease_timer(&mut self, now: Time) {
+        self.update_job_locks(now);
         let Some(election) = self.election.as_ref().filter(|_| self.ctx.has_job_leases) else {
             return;
         };

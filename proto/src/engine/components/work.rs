@@ -6,10 +6,11 @@ use std::time::Duration;
 
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
+use crate::coordination::job_leases::Standing;
 use crate::coordination::work::assignment::{Assignment, KeySet, token_of};
 use crate::coordination::work::view::LocalWork;
 use crate::coordination::work::wire::{WorkRequest, WorkResponse};
-use crate::coordination::work::{KeyListRequest, KeyWork, Leader, Work, wire as work_wire};
+use crate::coordination::work::{KeyListRequest, KeyWork, Leader, Work, job_of, wire as work_wire};
 use crate::engine::Engine;
 use crate::ids::GroupId;
 use crate::membership::members::{MemberId, SELF};
@@ -307,7 +308,19 @@ impl Engine {
     /// Answers a worker, if this node leads.
     fn answer_worker(&mut self, now: Time, worker: MemberId, name: &str, request: WorkRequest) {
         let term = self.work_tenure(now).filter(|term| Some(*term) == self.work.leader.term());
-        let (Some(_), Some(to)) = (term, self.work_receiver(worker)) else { return };
+        let Some(to) = self.work_receiver(worker) else { return };
+        let mut needs_term = false;
+        if let Some(arbiter) = &mut self.arbiter {
+            // This also applies before the tenure, whose first write could otherwise rule out plain permits.
+            if request.standing == Standing::Unleased {
+                let wants_job = job_of(name).is_some() && request.ask.offer.weight > 0;
+                needs_term = arbiter.job_policy.on_legacy_worker(to.short_id, wants_job);
+            }
+            self.work.leader.require_locks(!arbiter.job_policy.gives_plain_permits(&self.ctx, now));
+        }
+        if term.is_none() {
+            return;
+        }
         let answer = self.work.leader.assign(&mut self.ctx, now, to.short_id, name, request);
         if let Some(mut answer) = answer {
             if let Some(arbiter) = &self.arbiter {
@@ -318,7 +331,8 @@ impl Engine {
             self.tell_worker(now, worker, name, &answer);
         }
         self.wake_workers(now, name);
-        if self.work.leader.is_running_out(name) && self.defer_resignation(now).is_none() {
+        needs_term |= self.work.leader.is_running_out(name);
+        if needs_term && self.defer_resignation(now).is_none() {
             self.renew_term(now);
         }
     }
@@ -327,7 +341,7 @@ impl Engine {
     fn wake_workers(&mut self, now: Time, name: &str) {
         let (permit, keys) = (Duration::ZERO, KeySet::default());
         let assignment = Assignment { sent: UNASKED, permit, version: 0, keys };
-        let request = WorkResponse { assignment, needs_lease: false };
+        let request = WorkResponse { assignment, needs_lease: false, exited: Arc::default() };
         for id in self.work.leader.wake(now, name) {
             if let Some(worker) = self.ctx.members.by_short_id(id) {
                 self.tell_worker(now, worker, name, &request);

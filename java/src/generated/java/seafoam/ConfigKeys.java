@@ -214,6 +214,16 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
+   * Whether this node communicates with other nodes. With <code>false</code>, it uses only its
+   * <code>arbiter</code>, opens no port and needs no key: leaders, jobs, tasks, locks and claims
+   * work, and calls that need other members fail with <code>not_available</code>. Takes true or
+   * false. Default: <code>true</code>. Variable: <code>SEAFOAM_PEERS</code>.
+   */
+  public Config peers(boolean value) {
+    return set("peers", Boolean.toString(value));
+  }
+
+  /**
    * Number of lighthouses that a side of a partition must reach to be valid, that is to have a
    * quorum. Takes majority, all, any, or a number from 1 to 15. Default: <code>majority</code>.
    * Variable: <code>SEAFOAM_VALIDITY_RULE</code>.

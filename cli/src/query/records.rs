@@ -1,0 +1,114 @@
+//! Where `seafoam tasks` and `seafoam locks` get their records: from a running node, or from the arbiter.
+
+use std::time::Duration;
+
+use clap::Args;
+use hyper::Method;
+use hyper::body::Bytes;
+use seafoam::unstable::{Readiness, RecordRequest, check_arbiter};
+use seafoam::{Config, LogLevel};
+use serde::de::DeserializeOwned;
+
+use crate::client::{Request, Target, encoded};
+use crate::member;
+use crate::outcome::{Failure, NO, Outcome, REFUSED, UNREACHABLE};
+
+/// Time for the voters or the arbiter to respond.
+const TIME: Duration = Duration::from_secs(10);
+/// The same if this process must connect first, and reads all records itself.
+const DIRECT_TIME: Duration = Duration::from_secs(30);
+
+#[derive(Args, Debug)]
+pub struct Records {
+    /// Ask this store instead of a node. The variable applies if no node runs here [env: SEAFOAM_ARBITER]
+    #[arg(long, value_name = "URL", conflicts_with = "admin")]
+    arbiter: Option<String>,
+
+    /// The cluster in that store [env: SEAFOAM_CLUSTER_NAME]
+    #[arg(long, value_name = "NAME", conflicts_with = "admin")]
+    cluster_name: Option<String>,
+
+    #[command(flatten)]
+    target: Target,
+}
+
+impl Records {
+    /// Returns the response, and the same as JSON.
+    pub async fn ask<T: DeserializeOwned>(
+        &self,
+        request: RecordRequest<'_>,
+    ) -> Outcome<(T, Bytes)> {
+        if self.arbiter.is_some() || self.cluster_name.is_some() {
+            return self.ask_store(request).await;
+        }
+        let has_store = self.store_config().is_ok_and(|config| config.resolve_all().is_ok());
+        if has_store && self.target.is_absent().await {
+            return self.ask_store(request).await;
+        }
+        let client = self.target.client().await?;
+        let delete =
+            |path, name| Request::new(Method::DELETE, format!("{path}?name={}", encoded(name)));
+        let request = match request {
+            RecordRequest::Tasks => Request::get("/tasks"),
+            RecordRequest::RemoveTask(name) => delete("/tasks", name),
+            RecordRequest::Locks => Request::get("/locks"),
+            RecordRequest::ReleaseLock(name) => delete("/locks", name),
+        };
+        let json = client.ask(request.takes(TIME)).await?;
+        Ok((client.parse(&json)?, json))
+    }
+
+    fn store_config(&self) -> Outcome<Config> {
+        let mut config = Config::new().peers(false).leader_eligible(false);
+        if !config.is_given("log_level") {
+            config = config.log_level(LogLevel::Error);
+        }
+        for key in ["name", "initial_hosts", "state_dir", "admin_address", "admin_token_file"] {
+            config.set(key, "")?;
+        }
+        for (key, value) in [("arbiter", &self.arbiter), ("cluster_name", &self.cluster_name)] {
+            if let Some(value) = value {
+                config.set(key, value)?;
+            }
+        }
+        Ok(config)
+    }
+
+    async fn ask_store<T: DeserializeOwned>(
+        &self,
+        request: RecordRequest<'_>,
+    ) -> Outcome<(T, Bytes)> {
+        let mut config = self.store_config()?;
+        if matches!(request, RecordRequest::Tasks | RecordRequest::Locks) {
+            // A list fails at the first timeout, which follows from the lease, and a database may have to wake.
+            config = config.leader_lease_millis(DIRECT_TIME.as_millis() as u32);
+        }
+        if !config.is_given("arbiter") {
+            return Err(Failure::usage("--cluster-name needs --arbiter or SEAFOAM_ARBITER"));
+        }
+        let settings = config.resolve_all()?;
+        let asking = async {
+            // A node would create the table, perhaps in the wrong database or with the wrong owner.
+            if let Ok(Readiness::LacksTable(table)) = check_arbiter(&settings).await {
+                return Err(Failure::new(
+                    NO,
+                    format!("no node has used this database: it has no table {table}"),
+                ));
+            }
+            let cluster = member::start(config).await?;
+            let json = request.json(&cluster).await;
+            member::stop(&cluster).await;
+            Ok(json?)
+        };
+        let silent = |_| {
+            Failure::new(
+                UNREACHABLE,
+                format!("the arbiter has not responded within {DIRECT_TIME:?}"),
+            )
+        };
+        let json = tokio::time::timeout(DIRECT_TIME, asking).await.map_err(silent)??;
+        let response = serde_json::from_str(&json)
+            .map_err(|error| Failure::new(REFUSED, error.to_string()))?;
+        Ok((response, format!("{}\n", json.trim_end()).into()))
+    }
+}

@@ -1,0 +1,167 @@
+"""Replicas that reach only their arbiter, with real stores."""
+
+# Safety tests: never retried.
+
+from __future__ import annotations
+
+import json
+import os
+import signal
+import socket
+import subprocess
+import sys
+import time
+import uuid
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+import seafoam
+from machine import replicas
+from program import environment, run, until
+from seafoam.blocking import Cluster
+
+from stores import PASSWORD, POSTGRES, Kubernetes, Postgres, find, free_port, servers
+
+pytestmark = pytest.mark.xdist_group("without peers")
+
+HOST = socket.gethostname().partition(".")[0][-38:]
+# Handles a request for each line of its input.
+FUNCTION = """
+import sys
+from seafoam.blocking import Cluster
+with Cluster.start() as cluster:
+    for line in sys.stdin:
+        with cluster.try_lock("order") as lock:
+            ran = cluster.run_task("report", None, lambda run: None)
+            print(bool(lock), ran, cluster.claim(line.strip()), flush=True)
+"""
+
+
+@pytest.fixture(
+    scope="module", params=["postgres", pytest.param("kubernetes", marks=pytest.mark.slow)]
+)
+def url(request: pytest.FixtureRequest) -> Iterator[str]:
+    is_postgres = request.param == "postgres"
+    if not (POSTGRES if is_postgres else find("kube-apiserver")):
+        pytest.skip(
+            "PostgreSQL is not installed" if is_postgres else "run tools/setup_kubernetes.sh"
+        )
+    with servers() as made:
+        if not is_postgres:
+            yield Kubernetes(made).create().url()
+            return
+        postgres = Postgres(made).create()
+        # In a debug build on a busy machine, a login with SCRAM takes seconds.
+        postgres.ask(f"CREATE ROLE by_text LOGIN PASSWORD '{PASSWORD}' IN ROLE shop")
+        yield postgres.url(user="by_text")
+
+
+def open_ports(pid: int) -> list[str]:
+    """Return the addresses of the UDP sockets and TCP listeners of a process."""
+    descriptors = " ".join(os.path.realpath(path) for path in Path(f"/proc/{pid}/fd").iterdir())
+    found = []
+    for table in Path(f"/proc/{pid}/net").glob("[tu][cd]p*"):
+        for row in map(str.split, table.read_text().splitlines()[1:]):
+            listens = table.name.startswith("udp") or row[3] == "0A"
+            if listens and f"socket:[{row[9]}]" in descriptors:
+                found.append(row[1])
+    return found
+
+
+def test_calls_that_need_peers_fail_immediately() -> None:
+    with Cluster.start(arbiter="in-process", peers=False) as cluster:
+        calls: list[Callable[[], object]] = [
+            lambda: cluster.group("chat"),
+            lambda: cluster.broadcast(b"x"),
+            lambda: cluster.send("other", b"x"),
+            lambda: cluster.owner("key"),
+            lambda: cluster.ready(min_members=2),
+            lambda: cluster.transfer_leadership("other"),
+            lambda: cluster.add_node(cluster.local_node().address),
+            lambda: cluster.join([cluster.local_node().address]),
+            lambda: cluster.ping_node(cluster.local_node().name),
+        ]
+        for call in calls:
+            with pytest.raises(seafoam.SeafoamError, match="this node has peers = false"):
+                call()
+    with pytest.raises(seafoam.SeafoamError, match="needs an arbiter"):
+        Cluster.start(peers=False)
+
+
+def test_the_commands_need_only_the_url(url: str) -> None:
+    name = f"shop-{uuid.uuid4()}"
+    env = environment(
+        SEAFOAM_ARBITER=url,
+        SEAFOAM_CLUSTER_NAME=name,
+        SEAFOAM_ADMIN_ADDRESS=f"127.0.0.1:{free_port()}",
+    )
+    once = ("once", "x", f"--arbiter={url}", f"--cluster-name={name}", "--peers=false", "--")
+    assert [run(*once, "echo", "ran")[1] for _ in range(2)] == ["ran\n", ""]
+    key = seafoam.generate_key()
+    with Cluster.start(
+        arbiter=url, cluster_name=name, listen_ip="127.0.0.1", listen_port=0, keys=key
+    ) as cluster:
+        assert open_ports(os.getpid()), "a node with peers has ports"
+        assert cluster.run_task("report", None, lambda _run: None)
+        lock = cluster.try_lock("migrate", at_most=600)
+        _, table, errors = run("tasks", f"--arbiter={url}", f"--cluster-name={name}")
+        assert "report" in table, errors
+        (listed,) = json.loads(run("locks", "--json", env=env)[1])
+        assert (listed["name"], HOST in listed["holder"]) == ("migrate", True)
+        assert run("locks", "--release=migrate", env=env)[0] == 0
+        until("the holder stops", lambda: not lock.held())
+        assert run("tasks", "--remove=report", env=env) == (0, "removed\n", "")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("options", [(), ("--job=mailer",)], ids=["lead", "job"])
+def test_a_command_moves_between_processes_without_ports(
+    url: str, tmp_path: Path, options: tuple[str, ...]
+) -> None:
+    with replicas(tmp_path, url, SEAFOAM_PEERS="false", SEAFOAM_LEADER_LEASE_MILLIS="4000") as made:
+        del made.variables["SEAFOAM_LISTEN_IP"], made.variables["SEAFOAM_LISTEN_PORT"]
+        made.program("lead", "--job=web")  # it leads first, without waiting for the lead
+        made.latest("web")
+        for _ in range(3):
+            made.command(*options)
+        span = made.latest()
+        assert not any(map(open_ports, made.processes))
+        for end in (made.terminate, made.kill):
+            end(span.process)
+            span = made.latest(after=span)
+    assert not made.overlaps()
+    assert "cannot reach" not in made.log.read_text()
+
+
+@pytest.mark.slow
+def test_a_frozen_process_loses_its_job_and_serves_its_next_request(
+    url: str, tmp_path: Path
+) -> None:
+    with replicas(tmp_path, url, SEAFOAM_PEERS="false", SEAFOAM_LEADER_LEASE_MILLIS="4000") as made:
+        function = subprocess.Popen(
+            [sys.executable, "-c", FUNCTION],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            bufsize=0,
+            env=environment(**made.variables),
+        )
+        made.processes[function.pid] = function
+        assert function.stdin
+        assert function.stdout
+        for _ in range(2):
+            made.program("lead", "--job=mailer")
+        span = made.latest("mailer")
+        for _ in range(3):
+            frozen = (function.pid, span.process)
+            for process in frozen:
+                os.kill(process, signal.SIGSTOP)
+            span = made.latest("mailer", after=span)
+            function.stdin.write(f"{time.time_ns()}\n".encode())
+            for process in frozen:
+                os.kill(process, signal.SIGCONT)
+            assert function.stdout.readline() == b"True True True\n"
+        store = (f"--arbiter={url}", f"--cluster-name={made.variables['SEAFOAM_CLUSTER_NAME']}")
+        assert f"taken from {HOST}-" in run("locks", "--release=job:mailer", *store)[1]
+        made.latest("mailer", after=span)
+    assert not made.overlaps()

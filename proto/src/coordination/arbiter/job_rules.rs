@@ -1,0 +1,159 @@
+//! The rules that keep a job's lock in the store apart from a *plain permit*, which counts without that lock.
+//! Version 0.2.0 knows only plain permits. These are pure state machines, which the model checker explores.
+//!
+//! The record `leader` states [`JobTerms`] while no plain permit can be valid. Such a record makes a successor
+//! that does not know them wait. `docs/internals/arbiter.md` explains why that is safe.
+
+use std::time::Duration;
+
+use super::rules::{Contender, Entry, Write};
+use crate::coordination::times::working_part_of;
+use crate::time::Time;
+
+/// The statement that the locks in the store decide jobs.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub struct JobTerms {
+    /// Minimum time between the removal of these terms and a new plain permit.
+    pub notice: Duration,
+    /// No plain permit has had a higher token.
+    pub floor: u64,
+    /// Difference between the token of a job and that of its lock.
+    pub offset: u64,
+}
+
+impl JobTerms {
+    /// Returns the wait for permits that the record shows to version 0.2.0. That version counts from the
+    /// write, and not from its takeover, so this includes the time until a crashed leader is replaced.
+    #[must_use]
+    pub fn legacy_wait(self) -> Duration {
+        self.notice * 2
+    }
+
+    /// Returns the token of a job, or `None` if the store's clock was set back too far.
+    pub(crate) fn token(self, lock_token: u64) -> Option<u64> {
+        lock_token.checked_add(self.offset).filter(|token| *token > self.floor)
+    }
+}
+
+/// How the holder of the record treats jobs. A tenure that has stated terms gives no plain permits any more.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct JobMode {
+    terms: Option<JobTerms>,
+    /// When the plain permits of this node have expired.
+    plain_until: Time,
+    /// When the notice of the predecessor has elapsed, once a write is confirmed.
+    inherited_until: Option<Time>,
+    /// Whether the record was lost, and this node has not led since.
+    is_in_doubt: bool,
+    /// Whether the release omits the terms.
+    is_ending: bool,
+}
+
+impl JobMode {
+    /// Returns the mode of a node that takes a reliable record with these terms, or any other record.
+    #[must_use]
+    pub fn inheriting(terms: Option<JobTerms>) -> Self {
+        Self { terms, ..Self::default() }
+    }
+
+    /// Returns the terms that this node has stated or inherited.
+    #[must_use]
+    pub const fn terms(&self) -> Option<JobTerms> {
+        self.terms
+    }
+
+    /// Returns whether this node may give a plain permit that has expired at `until`, and records it if so.
+    pub fn allow_plain_permit(&mut self, until: Time) -> bool {
+        if self.terms.is_none() {
+            self.plain_until = self.plain_until.max(until);
+        }
+        self.terms.is_none()
+    }
+
+    /// Lets the next tenure give plain permits.
+    pub const fn end(&mut self) {
+        self.is_ending = true;
+    }
+
+    /// Completes the write that `contender` has just returned, and returns the terms for its record. `own`
+    /// are the terms that this node introduces if it has none.
+    pub fn complete<V: Clone + Eq>(
+        &mut self,
+        contender: &Contender<V>,
+        write: &mut Write<V>,
+        own: JobTerms,
+    ) -> Option<JobTerms> {
+        let Write { entry, sent, .. } = write;
+        if entry.leads && *sent >= contender.inherited_permits().max(self.plain_until) {
+            self.terms.get_or_insert(own);
+        }
+        let terms = self.terms.as_mut()?;
+        if self.inherited_until.is_some_and(|until| *sent >= until) || terms.notice < own.notice {
+            terms.notice = own.notice;
+        }
+        self.is_in_doubt = contender.is_blind() || (self.is_in_doubt && !entry.leads);
+        if self.is_in_doubt || (self.is_ending && entry.owner.is_none()) {
+            entry.waits.permits = entry.waits.permits.max(terms.notice);
+            return None;
+        }
+        Some(*terms)
+    }
+
+    /// Handles the success of a write.
+    pub fn on_written(&mut self, now: Time) {
+        let notice = self.terms.map_or(Duration::ZERO, |terms| terms.notice);
+        self.inherited_until.get_or_insert(now + notice);
+    }
+}
+
+/// For how long a node knows from the record alone that no leader gives a job to another node by a plain permit.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Clearance {
+    /// The term and the sequence of the last entry that this node has read or written.
+    last_write: Option<(u64, u32)>,
+    /// When that request was sent.
+    last_request: Option<Time>,
+    /// A time at which that entry had not been written yet.
+    written_after: Option<Time>,
+    until: Time,
+}
+
+impl Clearance {
+    /// Returns until when the holder of a job's lock may work.
+    #[must_use]
+    pub const fn until(&self) -> Time {
+        self.until
+    }
+
+    /// Handles a read that was sent at `sent`. `terms` is `None` unless the record is reliable.
+    pub fn on_read(
+        &mut self,
+        lease: Duration,
+        sent: Time,
+        entry: Option<Entry>,
+        terms: Option<JobTerms>,
+    ) {
+        let write = entry.map(|entry| (entry.term, entry.sequence));
+        let previous_request = self.last_request.replace(sent);
+        if std::mem::replace(&mut self.last_write, write) != write {
+            self.written_after = previous_request;
+        }
+        let (Some(terms), Some(written_after)) = (terms, self.written_after) else { return };
+        // A node that finds the record missing waits only for its own lease.
+        let notice = terms.notice.min(lease);
+        let basis = sent.min(written_after + terms.legacy_wait() - notice);
+        self.until = self.until.max(basis + working_part_of(notice));
+    }
+
+    /// Handles the success of this node's own write.
+    pub fn on_written(
+        &mut self,
+        lease: Duration,
+        sent: Time,
+        entry: Entry,
+        terms: Option<JobTerms>,
+    ) {
+        self.last_request = Some(sent);
+        self.on_read(lease, sent, Some(entry), terms);
+    }
+}

@@ -1,0 +1,75 @@
+//! Nodes of the cluster that reach the store, but not the holder of its record. They leave a mark in the
+//! record, by which the holder reports them or passes the lead on. Exclusion does not depend on anything here.
+
+use std::time::Duration;
+
+use super::healthy;
+use super::record::{LeaderRecord, Visitor};
+use crate::context::Context;
+use crate::time::Time;
+
+/// Number of leases for which a mark is reported. Its node renews it after about one.
+const REPORTED_LEASES: u32 = 3;
+
+#[derive(Default)]
+pub(super) struct Visitors {
+    /// The last mark of another node, and when it was read.
+    mark: Option<(Visitor, Time)>,
+    /// Earliest time at which this node marks the record again.
+    next_mark: Time,
+}
+
+impl Visitors {
+    /// Handles the mark in a record whose holder is this node or a member.
+    pub(super) fn on_mark(&mut self, now: Time, lease: Duration, mark: &Visitor) {
+        if self.repeated(now, lease) != Some(mark) {
+            self.mark = Some((mark.clone(), now));
+        }
+    }
+
+    pub(super) fn expire(&mut self, ctx: &Context, now: Time, lease: Duration) {
+        self.mark.take_if(|(mark, read_at)| {
+            now > *read_at + lease * REPORTED_LEASES || healthy(ctx, mark.short_id).is_some()
+        });
+    }
+
+    /// The holder repeats a mark for one lease, so that further visitors do not disturb its renewals.
+    pub(super) fn repeated(&self, now: Time, lease: Duration) -> Option<&Visitor> {
+        self.mark.as_ref().filter(|(_, read_at)| now < *read_at + lease).map(|(mark, _)| mark)
+    }
+
+    /// Returns the label of a visitor that should be a member.
+    pub(super) fn unreachable(&self) -> Option<&str> {
+        self.mark.as_ref().filter(|(mark, _)| mark.has_peers).map(|(mark, _)| &*mark.label)
+    }
+
+    /// Returns the short id of a visitor that has asked for the lead, once.
+    pub(super) fn take_seeker(&mut self) -> Option<u32> {
+        let (mark, _) = self.mark.as_mut()?;
+        std::mem::take(&mut mark.seeks).then_some(mark.short_id)
+    }
+
+    /// Returns the mark that this node should add to the record of a holder that it cannot reach, if any.
+    pub(super) fn new_mark(
+        &mut self,
+        ctx: &Context,
+        now: Time,
+        record: &LeaderRecord,
+    ) -> Option<Visitor> {
+        // Version 0.2.0 does not write `yields`, and ignores marks.
+        let seeks = record.yields? && ctx.me().candidacy.seeks && ctx.settings.leader_eligible;
+        let is_news = match &record.visitor {
+            Some(mark) => seeks && !mark.seeks,
+            None => seeks || ctx.has_peers,
+        };
+        (is_news && now >= self.next_mark).then(|| {
+            self.next_mark = now + ctx.settings.leader_lease() / 5;
+            Visitor {
+                label: ctx.label(),
+                short_id: ctx.short_id(),
+                has_peers: ctx.has_peers,
+                seeks,
+            }
+        })
+    }
+}
