@@ -10,7 +10,7 @@ wanted=(valgrind:valgrind clang:clang g++:g++ cmake:cmake pkg-config:pkg-config 
 wanted+=(ip:iproute2 nft:nftables pgbouncer:pgbouncer openssl:openssl)
 # Only `make nightly` and `make packages` use these.
 if [[ -n ${SLOW_TESTS:-} ]]; then
-  wanted+=(nginx:nginx-light haproxy:haproxy qemu-aarch64:qemu-user)
+  wanted+=(nginx:nginx-light haproxy:haproxy qemu-aarch64:qemu-user buildah:buildah bwrap:bubblewrap)
   wanted+=(x86_64-w64-mingw32-gcc:gcc-mingw-w64-x86-64 wine:wine wineserver:wine64 gpg:gnupg)
 fi
 

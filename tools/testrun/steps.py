@@ -138,6 +138,13 @@ def _rig(name: str, options: str, after: tuple[str, ...] = _BINDINGS) -> Step:
     return Step(name, "network", command, plain, covers, after, needs=(ROOT,))
 
 
+def _deployment(subject: str, *programs: str) -> Step:
+    command = f"pytest testing/deployment/test_{subject}.py"
+    covers = (*_PYTHON, "examples/*", "testing/deployment/*", "docs/deployment.md")
+    after, needs = (*_BINDINGS, *_PROGRAM), (ROOT, *map(tool, programs))
+    return Step(f"{subject} of the guide", "network", command, pytest, covers, after, needs=needs)
+
+
 def _lane(name: str, *steps: Step) -> list[Step]:
     return [replace(step, lane=name) for step in steps]
 
@@ -207,6 +214,7 @@ _LINT = (
     _types("examples/fenced/run_job.py", "examples/fenced/run_crawler.py"),
     replace(_types(f"{_PAGE}/test"), env={"MYPYPATH": f"{_PAGE}/test"}),
     _types("testing/bench/locks"),
+    replace(_types("testing/deployment"), env={"MYPYPATH": "testing/deployment"}),
     replace(_types(_RIVALS), env={"MYPYPATH": _RIVALS}),
     replace(_lint("benchmark style", _make(_RIVALS, "lint"), f"{_RIVALS}/*"), needs=_GO_NEEDS),
     _lint("generated sources", "python3 tools/generate.py --check", "*"),
@@ -567,6 +575,11 @@ _NIGHTLY = (
             (*_SETUP, *_PROGRAM),
             needs=_JAVA_NEEDS,
         ),
+    ),
+    *_part(
+        "deployment",
+        _deployment("networks"),
+        _deployment("containers", "buildah", "bwrap", "micromamba"),
     ),
     *_part("go", _slow("go")),
     *_part("java", *map(_on_java, (17, 21, 25))),
