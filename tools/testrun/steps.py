@@ -393,7 +393,8 @@ def _on_java(version: int) -> Step:
 
 def _spring(name: str, target: str, reads: Callable[[str], Counts | None]) -> Step:
     command, covers = _make("java/spring", target), (*_JAVA, "examples/spring/*")
-    return Step(name, "bindings", command, reads, covers, ("jar for java",), needs=_JAVA_NEEDS)
+    after = ("jar for java", *_PROGRAM)
+    return Step(name, "bindings", command, reads, covers, after, needs=_JAVA_NEEDS)
 
 
 def _with_stores(

@@ -11,11 +11,12 @@ from typing import IO
 from urllib.parse import urlsplit
 
 import pytest
+from program import PROGRAM
 
 from conftest import Orders
 from rig import netns
 from rig.waiting import until
-from stores import Postgres, servers
+from stores import Postgres, call, servers
 
 PROVIDERS = ("seafoam", "jdbc")
 SHEDLOCK_TABLE = """SET ROLE shop; CREATE TABLE shedlock (
@@ -60,6 +61,22 @@ class Locks:
     def do(self, *commands: str) -> None:
         for command in commands:
             assert self.ask(command) == "true", command
+
+
+@pytest.fixture(params=["records", "rows"])
+def store_format(request: pytest.FixtureRequest) -> str:
+    return str(request.param)
+
+
+def set_format(database: Postgres, store_format: str) -> None:
+    if store_format == "rows":
+        call(PROGRAM, "store", "rows", "--arbiter", database.url())
+
+
+@pytest.fixture
+def orders(orders: Orders, store_format: str) -> Orders:
+    set_format(orders.database, store_format)
+    return orders
 
 
 @contextlib.contextmanager
@@ -154,7 +171,7 @@ def test_hanging_commits_stay_within_the_budget(orders: Orders, pool: str) -> No
         locks.do("lock seafoam after")
 
 
-def test_the_time_to_acquire(class_path: str, tmp_path: Path) -> None:
+def test_the_time_to_acquire(class_path: str, tmp_path: Path, store_format: str) -> None:
     if reason := netns.missing(distant=True):
         pytest.skip(reason)
     network = netns.Network()
@@ -164,6 +181,7 @@ def test_the_time_to_acquire(class_path: str, tmp_path: Path) -> None:
         link = network.add_distant("database", 0)
         with network.entered("database"):
             database = Postgres(stack.enter_context(servers(network.ip("database")))).create()
+            set_format(database, store_format)
         with network.entered("application"):
             locks = stack.enter_context(running(Orders(class_path, tmp_path, database), {}))
         for millis in (70, 30, 0):
@@ -171,4 +189,5 @@ def test_the_time_to_acquire(class_path: str, tmp_path: Path) -> None:
             rounds = [[float(locks.ask(f"time {each}")) for each in PROVIDERS] for _ in range(40)]
             own, jdbc = map(statistics.median, zip(*rounds, strict=True))
             print(f"round trip {millis} ms: seafoam {own:.1f} ms, JDBC provider {jdbc:.1f} ms")
-            assert millis == 0 or own < 1.2 * jdbc
+            # The JDBC provider and records take two round trips, and rows take one.
+            assert millis == 0 or own < (1 if store_format == "rows" else 1.5) * jdbc
