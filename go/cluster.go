@@ -203,9 +203,10 @@ func (c *Cluster) ready(ctx context.Context, minMembers int, valid bool) error {
 // move when the application has stopped that work, or after work_timeout_millis with a warning.
 // Groups and locks remain usable until then. The timeout begins after that.
 //
-// The node delivers what it has sent to its groups as far as the timeout allows. The call completes
-// when enough members have acknowledged the announcement, or if no other member is reachable. It is
-// safe to call it again. Read-only calls work until [Cluster.Close].
+// The node delivers what it has sent to its groups as far as the timeout allows, and logs a warning
+// about the rest. The call completes when enough members have acknowledged the announcement, or if
+// no other member is reachable. It is safe to call it again. Read-only calls work until
+// [Cluster.Close].
 //
 // Note: The timeout is the deadline of ctx, or 5 s. Otherwise the context limits only the wait, also
 // that for the work: if it is done, even before the call, Leave returns its error, but the node leaves
@@ -215,8 +216,8 @@ func (c *Cluster) ready(ctx context.Context, minMembers int, valid bool) error {
 //	defer cluster.Close()
 //	defer cluster.Leave(context.WithoutCancel(ctx))
 //
-// Errors: ErrTimeout if too few members acknowledged in time: the node has left nevertheless;
-// ErrClosed, the context's error.
+// Errors: ErrTimeout if too few members acknowledged in time, or, with defaults 0.3, if members
+// lack messages: the node has left nevertheless; ErrClosed, the context's error.
 func (c *Cluster) Leave(ctx context.Context) error {
 	// The timeout of the first call decides how long the groups can finish.
 	timeout := timeoutOf(ctx, leaveTimeout)

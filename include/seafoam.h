@@ -1424,16 +1424,17 @@ seafoam_code seafoam_cluster_settled(const seafoam_cluster *cluster,
  * move when the application has stopped that work, or after `work_timeout_millis` with a warning.
  * Groups and locks remain usable until then. The timeout begins after that.
  *
- * The node delivers what it has sent to its groups as far as the timeout allows. The call
- * completes when enough members have acknowledged the announcement, or if no other member is
- * reachable. It is safe to call it again. Read-only calls work until `seafoam_cluster_close`.
+ * The node delivers what it has sent to its groups as far as the timeout allows, and logs a
+ * warning about the rest. The call completes when enough members have acknowledged the
+ * announcement, or if no other member is reachable. It is safe to call it again. Read-only calls
+ * work until `seafoam_cluster_close`.
  *
  * A negative `timeout_millis` waits without limit.
  *
  * Threads: any.
  *
- * Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged in time: the node has left
- * nevertheless; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * Errors: `SEAFOAM_TIMEOUT` if too few members acknowledged in time, or, with `defaults` 0.3, if
+ * members lack messages: the node has left nevertheless; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_leave(const seafoam_cluster *cluster,
                                    int64_t timeout_millis,

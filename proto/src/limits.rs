@@ -151,6 +151,9 @@ pub const GROUP_RECEIVING_MIB: u32 = 256;
 pub const GROUP_ABSENT: Duration = Duration::from_secs(10);
 /// Maximum total size of the messages that are kept for one such member, in bytes.
 pub const GROUP_ABSENT_BYTES: usize = 4 << 20;
+/// Maximum time after its start, or after it has joined a group, in which a node gets no `lagged` for what
+/// members sent before they learned of it.
+pub(crate) const JOINING: Duration = Duration::from_secs(5);
 /// Maximum time for which a program that leaves a group finishes what it has begun.
 pub const GROUP_LEAVE: Duration = Duration::from_secs(10);
 /// Time after which a connection of a group is closed if a begun message does not go on. The sender

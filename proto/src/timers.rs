@@ -47,6 +47,8 @@ pub(crate) enum Timer {
     Receipt(u32),
     /// Reports broadcasts that have been missing for long.
     MissingBroadcasts,
+    /// Reports that the last broadcasts of the dead member with this short id may be lost.
+    LostOrigin(u32),
     /// Repeats a unicast message or gives it up.
     Message(u32),
     /// Continues a call of `claim`, or ends it at its deadline.
@@ -80,6 +82,8 @@ pub(crate) enum Timer {
     GroupConnect,
     /// Exchanges the state of a group with one of its members.
     GroupState(GroupId),
+    /// Reports that the application may have missed messages of a group.
+    GroupLagged(GroupId),
     /// Continues the calls about the subjects of a group that wait for members, and the work on its tables.
     GroupSubjects(GroupId),
     /// Divides the work of a group among its members.

@@ -105,6 +105,7 @@ engine_ext! {
         fn group_route(token: u64) -> Option<Route>;
         fn has_group_stalled(token: u64) -> bool;
         fn awaits_voters() -> bool;
+        fn undelivered() -> Option<&str>;
         fn list_conflict() -> Option<Arc<str>>;
         fn list_settled() -> Result<()>;
         fn shares_voter_port(name: &str) -> Option<bool>;

@@ -485,6 +485,15 @@ RELEASES = (
             "java/spring/src/test/java/seafoam/spring/CachesTest.java::aMemberThatJoinsOrDiesClearsTheCachesButOneThatLeavesDoesNot": (  # noqa: E501
                 "each new replica cleared all caches, although nothing was stale"
             ),
+            **dict.fromkeys(
+                (
+                    "sim/tests/world/subjects.rs::an_observer_gets_messages_and_lagged_but_no_requests",
+                    "sim/tests/world/subjects.rs::entries_vanish_in_a_partition_and_return_when_it_heals",
+                    "sim/tests/world/subject_faults.rs::deployments_lose_no_message",
+                    "sim/tests/world/subject_faults.rs::the_guarantees_hold_for_many_seeds",
+                ),
+                "a cut or a crash caused `lagged` only if a sender reported a loss",
+            ),
         },
         adapted={**_NAMED_CLUSTER},
         replaced={

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use super::Shared;
+use crate::api::error::{Error, ErrorCode, Result};
 use crate::pending::{Pending, pending};
 use crate::sync::Mutex;
 use crate::thread_mark::ThreadMark;
@@ -94,6 +95,12 @@ impl Shared {
         self.continue_leaving();
         self.wake.notify_one(); // the driver may have an earlier deadline now
         pending
+    }
+
+    /// Returns the result of a completed leave. The engine has logged what is `undelivered`.
+    pub(super) fn leave_result(&self, undelivered: Option<String>) -> Result<()> {
+        let failure = undelivered.filter(|_| self.settings.read().has_defaults_0_3());
+        failure.map_or(Ok(()), |text| Err(Error::new(ErrorCode::Timeout, text)))
     }
 
     /// Returns when the driver must next call [`check_waiters`](Self::check_waiters).

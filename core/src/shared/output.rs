@@ -36,6 +36,8 @@ pub(super) struct EngineOutput {
     group_actions: Vec<GroupAction>,
     holds: Due,
     left: bool,
+    /// Describes the messages that the leave has not delivered.
+    undelivered: Option<String>,
     /// Whether the application has sent a message to a group or to all members.
     has_sent: bool,
     /// The process that keeps this node's name, and the time until this cluster closes.
@@ -55,6 +57,7 @@ impl Shared {
         let holds = self.holds.lock().settle(engine, now);
         let mut output = EngineOutput { now, holds, ..self.publish(engine) };
         output.replies.extend(reply);
+        output.undelivered = engine.undelivered().filter(|_| output.left).map(str::to_owned);
         output.has_sent = engine.take_has_sent();
         self.search.set_exchanging(engine.awaits_seed());
         while let Some((ticket, result)) = engine.poll_claim() {
@@ -224,7 +227,7 @@ impl Shared {
         if output.left {
             self.report_lost_messages();
             self.left.notify_one();
-            self.waiters.left().deliver();
+            self.waiters.left(&self.leave_result(output.undelivered)).deliver();
         }
         if let Some((other, grace)) = output.name_taken {
             self.waiters.schedule_close(self.now() + grace, &self.name, other);

@@ -233,11 +233,11 @@ impl Waiters {
     }
 
     /// Completes the calls of `leave`, because enough members know that this node leaves.
-    pub(crate) fn left(&self) -> Deliveries {
+    pub(crate) fn left(&self, result: &Result<()>) -> Deliveries {
         let mut state = self.state.lock();
         let mut out = Deliveries::default();
         if let Leave::Waiting(waiters) = std::mem::replace(&mut state.leave, Leave::Done) {
-            let answers = waiters.into_iter().map(|(.., promise)| (promise, Ok(())));
+            let answers = waiters.into_iter().map(|(.., promise)| (promise, result.clone()));
             out.0.extend(answers);
         }
         out

@@ -47,6 +47,11 @@ const CHANGES: &[Change] = &[
         text: "the variables of process.env apply also in Bun, Jest and worker threads",
     },
     Change {
+        applies: |settings| settings.arbiter.is_some() || has_seeds(settings),
+        effect: Effect::Behaviour,
+        text: "`leave` fails with `timeout` if members lack messages, instead of logging a warning",
+    },
+    Change {
         applies: AllSettings::has_empty_arbiter,
         effect: Effect::Rejection,
         text: "arbiter (SEAFOAM_ARBITER) is set but empty, so this node has no arbiter, and each \

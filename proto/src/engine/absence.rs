@@ -7,6 +7,8 @@
 //! broadcasts meanwhile, their missing indexes show it ([`Broadcasts::missing_timer`]). These rules
 //! are quick, and need no origin that still runs. What they overlook, the origin's tally reports later.
 //!
+//! Groups have no repair through other members, so they report each cut in which a sender can have given up.
+//!
 //! [`Broadcasts::missing_timer`]: crate::messaging::broadcast::Broadcasts::missing_timer
 
 use std::time::Duration;
@@ -14,12 +16,15 @@ use std::time::Duration;
 use super::Engine;
 use crate::limits;
 use crate::membership::members::MemberId;
+use crate::messaging::groups::Groups;
 use crate::time::Time;
 use crate::wire::{Evidence, Status};
 
 /// Duration of an absence after which broadcasts may be missing for good. Other members keep them for
 /// [`limits::BROADCAST_KEPT`], and the repair takes up to two seconds.
 const LONG: Duration = limits::BROADCAST_KEPT.saturating_sub(Duration::from_secs(2));
+/// Duration of a cut after which messages of groups may be missing, even if no member was declared dead.
+const SHORT: Duration = Duration::from_secs(3);
 /// Time in which the members of a large cluster return after the same absence.
 const RETURN_TIME: Duration = Duration::from_secs(30);
 
@@ -43,8 +48,13 @@ pub(super) struct Absence {
 impl Engine {
     /// Handles the end of a time in which no member was heard. `since` is zero if none ever was.
     pub(super) fn end_silence(&mut self, now: Time, since: Time) {
-        if since > Time::ZERO && now.since(since) >= LONG {
-            self.absence.silence = Some((since, now));
+        if since > Time::ZERO && now.since(since) >= SHORT {
+            // A short silence does not replace a long one that no member has explained yet.
+            let open = self
+                .absence
+                .silence
+                .filter(|(began, ended)| now.since(since) < LONG && ended.since(*began) >= LONG);
+            self.absence.silence = open.or(Some((since, now)));
         }
     }
 
@@ -57,13 +67,20 @@ impl Engine {
             self.absence.silence = None;
         }
         if was_there && !self.was_paused(id) {
-            self.report_absence(now, since);
+            self.report_cut(now);
+            if ended.since(since) >= LONG {
+                self.report_absence(now, since);
+            }
         }
     }
 
     /// Handles the return of a member that was SUSPECTED or DEAD. `separated` is the result of
     /// [`separated_since`](Self::separated_since) before its return.
     pub(super) fn note_return(&mut self, now: Time, id: MemberId, separated: Option<Time>) {
+        let was_dead = self.ctx.members.get(id).is_some_and(|member| member.healthy_since == now);
+        if separated.is_some_and(|since| was_dead || now.since(since) >= SHORT) {
+            self.report_cut(now);
+        }
         let Some(since) = separated.filter(|since| now.since(*since) >= LONG) else { return };
         let is_together = |(other, at): (MemberId, Time)| other != id && now.since(at) < TOGETHER;
         let is_second = self.absence.returned.is_some_and(is_together);
@@ -89,6 +106,11 @@ impl Engine {
     fn was_paused(&self, id: MemberId) -> bool {
         let held = self.ctx.members.get(id).and_then(|member| member.suspicion());
         held.is_some_and(|held| held.witnesses.count(Evidence::Hung) > 0)
+    }
+
+    /// Reports to all groups that this node was separated from other members.
+    pub(super) fn report_cut(&mut self, now: Time) {
+        self.with_groups(now, Groups::suspect_loss);
     }
 
     /// Reports an absence once, if it was long enough to miss broadcasts for good.

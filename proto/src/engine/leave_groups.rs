@@ -87,6 +87,11 @@ impl Engine {
         self.end_work_wait(now, group, true);
     }
 
+    /// Describes the messages of the first group that a leave of the cluster could not deliver in time.
+    pub(crate) fn undelivered(&self) -> Option<&str> {
+        self.groups.undelivered.as_deref()
+    }
+
     fn group_ids(&self, is_meant: fn(&Group) -> bool) -> Vec<GroupId> {
         self.groups.iter().filter(|group| is_meant(group)).map(Group::id).collect()
     }

@@ -207,6 +207,9 @@ impl Engine {
             self.supersede(now, record);
             return Applied::Silently;
         }
+        if record.status == Status::Dead {
+            self.report_cut(now);
+        }
         if record.status == Status::Left {
             self.refute(now, u32::MAX); // only a new instance overrides LEFT
             return self.send_correction(now, source, SELF);

@@ -430,6 +430,7 @@ impl Engine {
         });
         if status == Status::Dead {
             self.plan_retry(now, id);
+            self.broadcasts.on_death(&mut self.ctx, now, id);
         }
         if matches!(status, Status::Dead | Status::Left) {
             self.unicast.fail_messages_to(&mut self.ctx, now, id);

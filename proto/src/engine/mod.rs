@@ -323,6 +323,8 @@ impl Engine {
                 }
                 Timer::GroupEntries => self.publish_groups(now),
                 Timer::MissingBroadcasts => self.broadcasts.missing_timer(&mut self.ctx, now),
+                Timer::LostOrigin(id) => self.broadcasts.lost_origin_timer(&mut self.ctx, now, id),
+                Timer::GroupLagged(id) => self.group_loss_timer(now, id),
                 Timer::Roles => self.ctx.request_roles(now),
                 Timer::GroupConnect => self.group_connect_timer(now),
                 Timer::GroupState(id) => self.group_state_timer(now, id),

@@ -6,9 +6,9 @@
 //! | field | type | meaning |
 //! | --- | --- | --- |
 //! | name | varint length, text | |
-//! | flags | u8 | bit 0: shares state; 1: still lacks it; 2: has begun to work; 3: works exclusively; 4: only sends; 5: has a list |
+//! | flags | u8 | bit 0: shares state; 1: still lacks it; 2: has begun to work; 3: works exclusively; 4: only sends; 5: has a list; 6: has an origin instead |
 //! | weight | u8 | 0 to 100 |
-//! | list | u32 | the digest of its keys, or 0 |
+//! | list | u32 | the digest of its keys, the origin of its state, or 0 |
 
 use std::sync::Arc;
 
@@ -38,6 +38,8 @@ pub(crate) enum SharedState {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Role {
     pub(crate) state: SharedState,
+    /// Identifies where its state began. Versions before 0.3.0 publish none.
+    pub(crate) origin: Option<u16>,
     /// The share of the work that the member takes, relative to others; 0 = none.
     pub(crate) weight: u8,
     /// Whether the member has begun to work. Earlier versions do not expect work of others.
@@ -53,7 +55,8 @@ pub(crate) struct Role {
 impl Role {
     /// Returns whether the division of the work can depend on the difference between two roles.
     pub(crate) fn differs_in_work(self, other: Self) -> bool {
-        Self { state: other.state, only_sends: other.only_sends, ..self } != other
+        Self { state: other.state, origin: other.origin, only_sends: other.only_sends, ..self }
+            != other
     }
 
     /// Returns whether the member exchanges its state with others.
@@ -91,7 +94,7 @@ impl RoleRecord {
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut out = self.version.to_le_bytes().to_vec();
         for (name, role) in self.roles.iter() {
-            let &Role { state, weight, has_begun, is_exclusive, list, only_sends } = role;
+            let &Role { state, origin, weight, has_begun, is_exclusive, list, only_sends } = role;
             let lacks_state = state == SharedState::Missing;
             let flags = [
                 role.shares_state(),
@@ -100,10 +103,11 @@ impl RoleRecord {
                 is_exclusive,
                 only_sends,
                 list.is_some(),
+                list.is_none() && origin.is_some(),
             ];
             out.put_prefixed(name.as_bytes());
             out.put(&[flags.iter().rfold(0, |bits, flag| bits << 1 | u8::from(*flag)), weight]);
-            out.put(&list.unwrap_or(0).to_le_bytes());
+            out.put(&list.or(origin.map(u32::from)).unwrap_or(0).to_le_bytes());
         }
         out
     }
@@ -126,10 +130,11 @@ impl RoleRecord {
                 (true, false) => SharedState::Present,
             };
             let (has_begun, is_exclusive, only_sends) = (flag(2), flag(3), flag(4));
+            let origin = u16::try_from(list).ok().filter(|_| flag(6));
             let list = flag(5).then_some(list);
             roles.insert(
                 name.into(),
-                Role { state, weight, has_begun, is_exclusive, list, only_sends },
+                Role { state, origin, weight, has_begun, is_exclusive, list, only_sends },
             );
         }
         Ok(Self { version, roles: Arc::new(roles) })
@@ -143,6 +148,7 @@ mod tests {
     fn record(count: usize) -> RoleRecord {
         let role = |number: usize| Role {
             state: [SharedState::None, SharedState::Missing, SharedState::Present][number % 3],
+            origin: (number % 16 == 2).then_some(number as u16),
             weight: (number % 101) as u8,
             has_begun: number & 1 != 0,
             is_exclusive: number & 2 != 0,

@@ -193,13 +193,15 @@ class Cluster(OwnLogger, LiveSetters):
         keys move when the application has stopped that work, or after `work_timeout_millis` with a
         warning. Groups and locks remain usable until then. The timeout begins after that.
 
-        The node delivers what it has sent to its groups as far as the timeout allows. The call
-        completes when enough members have acknowledged the announcement, or if no other member is
-        reachable. It is safe to call it again. Read-only calls work until `close`.
+        The node delivers what it has sent to its groups as far as the timeout allows, and logs a
+        warning about the rest. The call completes when enough members have acknowledged the
+        announcement, or if no other member is reachable. It is safe to call it again. Read-only
+        calls work until `close`.
 
         `timeout` is in seconds; None waits without a limit.
 
-        Raises `timeout` if too few members acknowledged in time: the node has left nevertheless.
+        Raises `timeout` if too few members acknowledged in time, or, with `defaults` 0.3, if
+        members lack messages: the node has left nevertheless.
         """
         timeout = to_seconds("timeout", timeout)
         self._work.before_leave()

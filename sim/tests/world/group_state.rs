@@ -382,3 +382,23 @@ fn calls_do_not_wait_for_a_member_that_sends_after_it_has_left() {
     let is_sent = |notice: &Notice| matches!(notice, Notice::GroupSent { ticket: 9, .. });
     assert!(all.world.notices.iter().any(|(_, notice)| is_sent(notice)));
 }
+
+#[test]
+fn parts_that_began_separately_exchange_their_state_when_they_meet() {
+    for seed in 0..3 {
+        let mut all = Programs::start(seed, 0);
+        for _ in 0..3 {
+            let founder = all.add(&[]);
+            all.add(&[founder]);
+            all.states[founder].insert(founder as u16);
+        }
+        all.run(seconds(4));
+        assert!(all.states.iter().all(|state| state.len() == 1), "{:?}", all.states);
+        all.world.command(0, |engine, now| engine.contact(now, &[2, 4].map(World::address)));
+        all.run(seconds(3));
+        assert!(all.states.iter().all(|state| state.len() == 3), "seed {seed}: {:?}", all.states);
+        let exchanges = all.exchanges.len();
+        all.run(seconds(10));
+        assert_eq!(all.exchanges.len(), exchanges, "seed {seed}: each origin is merged once");
+    }
+}

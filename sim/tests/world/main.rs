@@ -32,6 +32,7 @@ mod leaders;
 mod leaving;
 mod links;
 mod locks;
+mod losses;
 mod many_groups;
 mod matrix;
 mod members;

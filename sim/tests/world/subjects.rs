@@ -114,9 +114,9 @@ fn an_observer_gets_messages_and_lagged_but_no_requests() {
     assert_eq!(chat.events(MOMENT), ["1 subject_message"]);
     chat.world.network.partition(&[0], &[1]);
     chat.post(0, "a", 1);
-    chat.world.run(4 * LONG);
+    assert_eq!(chat.events(4 * LONG), ["1 lagged"], "the sender is dead");
     chat.world.network.heal();
-    assert_eq!(chat.events(LONG), ["1 lagged"]);
+    assert!(chat.events(LONG).iter().any(|event| event == "1 lagged"));
 }
 
 #[test]
@@ -194,7 +194,9 @@ fn entries_vanish_in_a_partition_and_return_when_it_heals() {
     chat.announce(1, "bob").unwrap();
     assert_eq!(chat.events(LONG), ["0 -ada"]);
     chat.world.network.heal();
-    assert_eq!(chat.events(LONG), ["0 +ada", "0 +bob"]);
+    let mut events = chat.events(LONG);
+    events.sort();
+    assert_eq!(events, ["0 +ada", "0 +bob", "0 lagged", "1 lagged", "2 lagged"]);
     chat.world.command(1, |engine, now| engine.leave_group(now, chat.groups[1]));
     join(&mut chat.world, 1);
     assert_eq!(chat.events(LONG), ["1 closed", "0 -ada", "0 -bob"]);

@@ -83,6 +83,10 @@ impl Engine {
         self.with_group(now, id, |group, io| group.state_timer(io, is_searching));
     }
 
+    pub(in crate::engine) fn group_loss_timer(&mut self, now: Time, id: GroupId) {
+        self.with_groups(now, |groups, env| groups.loss_timer(env, id));
+    }
+
     /// Returns whether a table exchange is in progress with an address that no healthy member uses, such
     /// as a seed that has not answered yet.
     #[must_use]
@@ -91,7 +95,8 @@ impl Engine {
     }
 
     pub(in crate::engine) fn leave_group_now(&mut self, now: Time, id: GroupId) {
-        self.with_groups(now, |groups, env| groups.leave(env, id));
+        let is_leaving_cluster = self.leaves_cluster_at.is_some();
+        self.with_groups(now, |groups, env| groups.leave(env, id, is_leaving_cluster));
         self.publish_groups(now);
     }
 
@@ -227,6 +232,9 @@ impl Engine {
     ) -> Result<()> {
         self.discovery.has_sent = true;
         self.discovery.has_sent_to_group = true;
+        if self.groups.is_sealed(group) {
+            return Err(left());
+        }
         self.with_group(now, group, send).unwrap_or_else(|| Err(left()))
     }
 

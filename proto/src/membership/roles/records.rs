@@ -32,6 +32,7 @@ pub(crate) struct MemberRoles {
     tagged: Option<Arc<Roles>>,
     pub(crate) has_newer_frames: bool,
     pub(crate) has_revision_2: bool,
+    pub(crate) has_revision_3: bool,
     /// Whether a newer record is being fetched. A group that is missing here proves nothing then.
     pub(crate) is_outdated: bool,
 }
@@ -100,6 +101,7 @@ impl Context {
             tagged: (!is_current).then(|| Arc::clone(&tag.roles)),
             has_newer_frames: tag.has_newer_frames,
             has_revision_2: tag.has_revision_2,
+            has_revision_3: tag.has_revision_3,
             is_outdated: tag.is_incomplete && !is_current,
         }
     }

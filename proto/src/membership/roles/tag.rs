@@ -4,6 +4,7 @@
 //! | characters | meaning |
 //! | --- | --- |
 //! | `+`, or `+?` | The member exchanges its state. With `?`, it still lacks that of the others. `?` is missing if there is no room for it. |
+//! | `(` and 4 hexadecimal digits | The origin of its state. It is missing if there is no room for it. |
 //! | `!` | The member takes part in exclusive work. |
 //! | `>` | The member only sends. It drops messages and refuses requests, so others send it none. |
 //! | `=` and 6 hexadecimal digits | Digest of the keys that the member shares. It is missing if there is no room for it. |
@@ -13,6 +14,7 @@
 //! understands the frames 8 to 10, and `&` ([`REVISION_2`]) that it understands all of version 0.2.0. The entry
 //! `#` ([`INCOMPLETE`]) says both, and that groups or marks are missing, because the value can have only 200 bytes.
 //! A member whose driver accepts shared connections writes `%` instead of `&`, and `$` instead of `#`.
+//! The entry `;` ([`REVISION_3`]) stands for version 0.3.0.
 //!
 //! The digest is the sum of the scores of the keys with the empty name, modulo 2^24. The answer to
 //! a frame of kind 10 contains these scores, each as u64.
@@ -29,6 +31,9 @@ const NEWER_FRAMES: &str = "~";
 /// An entry of a member of version 0.2.0 or later.
 const REVISION_2: &str = "&";
 
+/// An entry of a member of version 0.3.0 or later. It remains when the member has left its last group.
+const REVISION_3: &str = ";";
+
 /// An entry of a member whose roles must be fetched. Earlier versions ignore it too.
 const INCOMPLETE: &str = "#";
 
@@ -44,6 +49,7 @@ pub(crate) struct Tag {
     pub(super) roles: Arc<Roles>,
     pub(super) has_newer_frames: bool,
     pub(crate) has_revision_2: bool,
+    pub(crate) has_revision_3: bool,
     pub(super) is_incomplete: bool,
     /// Whether the member has revision 2, but needs a connection for each group.
     pub(crate) lacks_shared_connections: bool,
@@ -59,6 +65,7 @@ impl Tag {
             roles,
             has_newer_frames: is_incomplete || has(NEWER_FRAMES),
             has_revision_2: is_incomplete || has(REVISION_2) || has(REVISION_2_SHARED),
+            has_revision_3: has(REVISION_3),
             lacks_shared_connections: has(REVISION_2) || has(INCOMPLETE),
             is_incomplete,
         }
@@ -75,19 +82,22 @@ impl Tag {
 
     /// Returns the tag for these roles. If not all groups fit, it has the first ones.
     pub(super) fn of(roles: &[(Arc<str>, Role)]) -> Self {
-        let marks = format!("{REVISION_2} {NEWER_FRAMES}");
+        if roles.is_empty() {
+            return Self::parse(REVISION_3);
+        }
+        let marks = format!("{REVISION_3} {REVISION_2} {NEWER_FRAMES}");
         let complete = entries(roles.iter().map(|(name, role)| render_entry(name, *role)), &marks);
         if complete.len() == roles.len() {
-            return Self::parse(&join(complete, &[&*marks][..roles.len().min(1)]));
+            return Self::parse(&join(complete, &[&*marks]));
         }
         let short = roles.iter().map(|(name, role)| {
             let state = if role.shares_state() { SharedState::Present } else { role.state };
-            render_entry(name, Role { state, list: None, ..*role })
+            render_entry(name, Role { state, origin: None, list: None, ..*role })
         });
-        let short = entries(short, INCOMPLETE);
-        let with_both = join(short.clone(), &[NEWER_FRAMES, INCOMPLETE]);
+        let short = entries(short, &format!("{REVISION_3} {INCOMPLETE}"));
+        let with_both = join(short.clone(), &[REVISION_3, NEWER_FRAMES, INCOMPLETE]);
         let fits = with_both.len() <= GROUP_NAMES_BYTES;
-        Self::parse(&if fits { with_both } else { join(short, &[INCOMPLETE]) })
+        Self::parse(&if fits { with_both } else { join(short, &[REVISION_3, INCOMPLETE]) })
     }
 }
 
@@ -115,6 +125,7 @@ fn render_entry(name: &str, role: Role) -> String {
         SharedState::Missing => "+?",
         SharedState::Present => "+",
     };
+    let state = role.origin.map_or_else(|| state.to_owned(), |id| format!("{state}({id:04x}"));
     let list = role.list.map_or_else(String::new, |list| format!("={list:06x}"));
     match (role.weight, role.has_begun) {
         (0, _) if role.is_exclusive => format!("{name}{state}!{list}"),
@@ -139,7 +150,9 @@ fn parse_entry(entry: &str) -> Option<(Arc<str>, Role)> {
     let is_exclusive = weight == 0 && marks.contains('!');
     let list = list.filter(|_| weight > 0 || is_exclusive);
     let only_sends = marks.contains('>');
-    let role = Role { state, weight, has_begun, is_exclusive, list, only_sends };
+    let origin = marks.split_once('(').and_then(|(_, rest)| rest.get(..4));
+    let origin = origin.and_then(|digits| u16::from_str_radix(digits, 16).ok());
+    let role = Role { state, origin, weight, has_begun, is_exclusive, list, only_sends };
     is_valid_group_name(name).then(|| (name.into(), role))
 }
 
@@ -164,6 +177,7 @@ mod tests {
         ];
         let entries = entries.map(|(state, weight, has_begun, list)| Role {
             state,
+            origin: (state == Present && list.is_some()).then_some(0xbe),
             weight,
             has_begun,
             is_exclusive: weight == 0 && list.is_some(),
@@ -173,11 +187,14 @@ mod tests {
         let names = ["a", "a.b", "jobs", "job", "new", "one"];
         let roles: Vec<_> = names.map(Arc::from).into_iter().zip(entries).collect();
         let tag = Tag::of(&roles);
-        assert_eq!(&*tag.text, "a a.b+ job+*100 jobs=000abc*7 new+?=000000^3 one+!=000007 & ~");
+        assert_eq!(
+            &*tag.text,
+            "a a.b+ job+*100 jobs=000abc*7 new+?=000000^3 one+(00be!=000007 ; & ~"
+        );
         assert_eq!(*tag.roles, roles.into_iter().collect());
         assert!(tag.has_newer_frames && tag.has_revision_2 && !tag.is_incomplete);
         assert_eq!(Tag::parse("a!+*9999").roles.get("a").map(|role| role.weight), Some(0));
-        assert!(Tag::of(&[]).text.is_empty() && Tag::parse("").roles.is_empty());
+        assert!(Tag::of(&[]).has_revision_3 && Tag::parse("").roles.is_empty());
     }
 
     #[test]
@@ -195,7 +212,7 @@ mod tests {
     fn a_member_that_only_sends_has_one_mark() {
         let roles = named(["a".into()], Role { only_sends: true, ..Role::default() });
         let tag = Tag::of(&roles);
-        assert_eq!((&*tag.text, tag.roles.get("a")), ("a> & ~", Some(&roles[0].1)));
+        assert_eq!((&*tag.text, tag.roles.get("a")), ("a> ; & ~", Some(&roles[0].1)));
     }
 
     #[test]
@@ -205,7 +222,7 @@ mod tests {
             let roles = named((0..count).rev().map(|it| format!("orders.region-{it:02}")), role);
             let tag = Tag::of(&roles);
             assert!(tag.is_incomplete && tag.text.len() <= GROUP_NAMES_BYTES);
-            assert!(tag.text.ends_with("*1 ~ #"), "{}", tag.text);
+            assert!(tag.text.ends_with("*1 ; ~ #"), "{}", tag.text);
             let short = roles.into_iter().map(|(name, role)| (name, Role { list: None, ..role }));
             assert_eq!(*tag.roles, short.take(listed).collect());
         }

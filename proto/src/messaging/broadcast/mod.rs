@@ -282,6 +282,24 @@ impl Broadcasts {
         }
     }
 
+    /// Handles the death of a member. If it was broadcasting, no tally will prove which broadcast was its last.
+    pub(crate) fn on_death(&self, ctx: &mut Context, now: Time, id: MemberId) {
+        let Some(member) = ctx.members.get(id) else { return };
+        let received = self.received.get(&member.identity);
+        if received.is_some_and(|received| now.since(received.last) < tally::SETTLED) {
+            ctx.timers.arm(now + gaps::PERIOD, Timer::LostOrigin(member.short_id));
+        }
+    }
+
+    /// Reports a possible loss, unless the origin has returned in time for the repair.
+    pub(crate) fn lost_origin_timer(&mut self, ctx: &mut Context, now: Time, origin: u32) {
+        let member = ctx.members.by_short_id(origin).and_then(|id| ctx.members.get(id));
+        let is_reported = self.last_lagged.is_some_and(|at| now.since(at) < gaps::PERIOD);
+        if !is_reported && !member.is_some_and(Member::is_healthy) {
+            self.report_absence(ctx, now);
+        }
+    }
+
     /// Reports that this node has missed an unknown number of broadcasts, so that those do not count
     /// again when later ones arrive.
     pub(crate) fn report_absence(&mut self, ctx: &mut Context, now: Time) {

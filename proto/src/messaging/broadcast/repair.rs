@@ -172,12 +172,16 @@ impl Broadcasts {
         }
     }
 
-    /// The broadcasts of a set that this node lacks. Returns `None` if it has all of them, and if
-    /// their origin is not in the table.
+    /// The broadcasts of a set that this node lacks. Returns `None` if it has all of them. The origin need not be in
+    /// the table: it can have started and left while this node was cut off.
     pub(crate) fn missing(&self, ctx: &Context, offered: IndexSet) -> Option<IndexSet> {
-        let id = ctx.members.by_short_id(offered.origin).filter(|id| *id != SELF)?;
-        let origin = &ctx.members.get(id)?.identity;
-        let missing = offered.iter().filter(|index| !self.has_received(origin, *index));
+        let origin = match ctx.members.by_short_id(offered.origin) {
+            Some(id) if id == SELF => return None,
+            Some(id) => ctx.members.get(id).map(|member| &member.identity),
+            None => self.received.keys().find(|origin| origin.short_id() == offered.origin),
+        };
+        let is_missing = |index: &u32| origin.is_none_or(|known| !self.has_received(known, *index));
+        let missing = offered.iter().filter(is_missing);
         IndexSet::of(offered.origin, missing)
     }
 

@@ -2,6 +2,9 @@
 //! had their time. The member then knows exactly whether it has missed any.
 //!
 //! A tally travels on PINGs and ACKs until the member confirms it, so it costs nothing at rest.
+//!
+//! The first tally for a member has an empty range. It names the last broadcast before the origin learned of the
+//! member, which decides whether it was running by then. Versions before 0.3.0 only confirm it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
@@ -10,13 +13,13 @@ use std::time::Duration;
 use crate::api::event::Event;
 use crate::context::Context;
 use crate::limits;
-use crate::membership::members::Members;
+use crate::membership::members::{Members, SELF};
 use crate::messaging::broadcast::Broadcasts;
 use crate::time::Time;
 use crate::wire::{PacketWriter, Record, Tally};
 
 /// Age from which a broadcast is in tallies. Other members no longer keep it then.
-const SETTLED: Duration = limits::BROADCAST_KEPT.saturating_add(Duration::from_secs(5));
+pub(super) const SETTLED: Duration = limits::BROADCAST_KEPT.saturating_add(Duration::from_secs(5));
 /// Minimum interval between two entries of the log of recent broadcasts.
 const RESOLUTION: Duration = Duration::from_secs(1);
 
@@ -30,6 +33,8 @@ pub(super) struct Tallies {
     /// By short id: the last index that the member has confirmed, or that came before it joined. It is 0
     /// for other members.
     confirmed: BTreeMap<u32, u32>,
+    /// By short id: time and index of the last broadcast before the member joined, until it has confirmed that.
+    earlier: BTreeMap<u32, (Time, u32)>,
 }
 
 impl Tallies {
@@ -53,6 +58,7 @@ impl Tallies {
     /// Notes that a member needs no tally of the broadcasts up to `index`.
     fn confirm(&mut self, members: &Members, member: u32, index: u32) {
         if self.confirmed.len() > 2 * members.len() {
+            self.earlier.retain(|member, _| members.by_short_id(*member).is_some());
             self.confirmed.retain(|member, _| members.by_short_id(*member).is_some());
         }
         let confirmed = self.confirmed.entry(member).or_default();
@@ -65,8 +71,10 @@ impl Tallies {
 impl Broadcasts {
     /// This node has learned of an instance. Earlier broadcasts were not meant for it.
     pub(crate) fn on_new_member(&mut self, ctx: &Context, short_id: u32) {
-        if self.last_index != 0 {
+        let recent = self.tallies.recent.back().map(|(_, at, index)| (*at, *index));
+        if let Some(last) = recent.or(self.tallies.settled) {
             self.tallies.confirm(&ctx.members, short_id, self.last_index);
+            self.tallies.earlier.insert(short_id, last);
         }
     }
 
@@ -79,9 +87,10 @@ impl Broadcasts {
         packet: &mut PacketWriter<'_>,
     ) {
         self.tallies.settle(now);
-        let Some((at, last)) = self.tallies.settled else { return };
+        let earlier = self.tallies.earlier.get(&to).copied();
+        let Some((at, last)) = earlier.or(self.tallies.settled) else { return };
         let after = self.tallies.confirmed.get(&to).copied().unwrap_or(0);
-        if last.wrapping_sub(after).cast_signed() > 0 {
+        if earlier.is_some() || last.wrapping_sub(after).cast_signed() > 0 {
             let age_millis = u32::try_from(now.since(at).as_millis()).unwrap_or(u32::MAX);
             let (origin, member) = (ctx.short_id(), to);
             packet.push(&Record::Tally(Tally { origin, member, after, last, age_millis }));
@@ -98,6 +107,7 @@ impl Broadcasts {
         tally: Tally,
     ) {
         if tally.origin == ctx.short_id() {
+            self.tallies.earlier.remove(&sender);
             return self.tallies.confirm(&ctx.members, sender, tally.last);
         }
         let is_meant = (tally.origin, tally.member) == (sender, ctx.short_id());
@@ -121,7 +131,11 @@ impl Broadcasts {
         let missed =
             u64::from(unseen) + others.filter(|it| !self.has_received(&origin, *it)).count() as u64;
         let sent = now - Duration::from_millis(tally.age_millis.into());
-        if missed > 0 && self.last_lagged.is_none_or(|reported| reported < sent) {
+        let was_running =
+            ctx.members.get(SELF).is_some_and(|me| me.healthy_since + limits::JOINING < sent);
+        let has_earlier = self.has_received(&origin, 1) && self.has_received(&origin, tally.last);
+        let is_met_late = tally.after == tally.last && was_running && !has_earlier;
+        if (missed > 0 || is_met_late) && self.last_lagged.is_none_or(|reported| reported < sent) {
             self.last_lagged = Some(now);
             ctx.emit(Event::Lagged { missed });
         }

@@ -9,7 +9,11 @@
 //! second exchange also each of them that leaves. A member that leaves exchanges its state with the
 //! last newcomer of the past minute that joined within a short time after one of its messages,
 //! because the members that got this message may all be leaving too.
+//!
+//! Each state has an origin: an id of the member that began it, which newcomers adopt. A member exchanges its
+//! state once for each other origin that it finds, so parts that began separately merge when they meet.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::ids::{GroupId, Ticket};
@@ -74,6 +78,9 @@ pub(super) struct Exchange {
     pub(super) is_wanted: bool,
     /// Whether other members can take the state from this one.
     pub(super) has_state: bool,
+    pub(super) origin: Option<u16>,
+    /// The origins whose state the application has, as far as members still publish them.
+    pub(super) merged: BTreeSet<u16>,
     /// Whether the program has merged the state of another member, or began when nobody had one.
     pub(super) is_current: bool,
     /// Whether an exchange is due that must not be with a newcomer: the second one after this node has
@@ -100,6 +107,7 @@ pub(super) struct Other {
     pub(super) id: MemberId,
     pub(super) has_state: bool,
     pub(super) began: Start,
+    pub(super) origin: Option<u16>,
 }
 
 /// What to do next.
@@ -173,6 +181,11 @@ impl Exchange {
         holders.get(place).map(|(_, id)| *id)
     }
 
+    /// Returns whether the application has merged no state of this origin.
+    pub(super) fn lacks(&self, origin: Option<u16>) -> bool {
+        origin != self.origin && origin.is_some_and(|origin| !self.merged.contains(&origin))
+    }
+
     /// Returns the next step.
     pub(super) fn next(
         &mut self,
@@ -182,6 +195,7 @@ impl Exchange {
         is_lost: bool,
         random: u64,
     ) -> Step {
+        self.merged.retain(|origin| others.iter().any(|other| other.origin == Some(*origin)));
         let with = self.with.filter(|id| others.iter().any(|other| other.id == *id));
         if !self.is_current || self.is_due && with.is_none() {
             if let Some(member) = self.choose(now, others, random) {
@@ -192,7 +206,10 @@ impl Exchange {
                 return self.search(now, others, me, is_lost);
             }
         }
-        let holders: Vec<_> = others.iter().filter(|other| other.has_state).collect();
+        let mut holders: Vec<_> = others.iter().filter(|other| other.has_state).collect();
+        if holders.iter().any(|other| self.lacks(other.origin)) {
+            holders.retain(|other| self.lacks(other.origin));
+        }
         let any = usize::try_from(random % (holders.len() as u64).max(1)).unwrap_or(0);
         let member = with.or_else(|| holders.get(any).map(|other| other.id));
         member.map_or(Step::Wait(now + INTERVAL), Step::Ask)

@@ -13,6 +13,7 @@ use crate::membership::roles::{GroupMember, Role};
 use crate::messaging::groups::calls::Calls;
 use crate::messaging::groups::exchange::Exchange;
 use crate::messaging::groups::leaving::Leaving;
+use crate::messaging::groups::losses::Losses;
 use crate::messaging::groups::peer::Peer;
 use crate::messaging::groups::questions::Questions;
 use crate::messaging::groups::routing::Routing;
@@ -95,14 +96,22 @@ impl Inbox {
     }
 }
 
+/// The messages that the application has sent.
+#[derive(Default)]
+pub(super) struct Published {
+    pub(super) count: u32,
+    /// The time of the last one that was not for a single member.
+    pub(super) last: Option<Time>,
+}
+
 /// A group that this node has joined.
 pub(crate) struct Group {
     pub(super) id: GroupId,
     pub(super) name: Arc<str>,
     pub(super) only_sends: bool,
     pub(super) peers: SortedMap<MemberId, Peer>,
-    /// Number of messages that the application has published.
-    pub(super) published: u32,
+    pub(super) published: Published,
+    pub(super) losses: Losses,
     pub(super) inbox: Inbox,
     pub(super) leaving: Option<Leaving>,
     /// How often the application had read when a leave removed its keys.
@@ -112,13 +121,14 @@ pub(crate) struct Group {
 }
 
 impl Group {
-    pub(super) fn new(id: GroupId, name: Arc<str>, how: Participation) -> Self {
+    pub(super) fn new(id: GroupId, name: Arc<str>, how: Participation, now: Time) -> Self {
         Self {
             id,
             name,
             only_sends: how == Participation::Sender,
             peers: SortedMap::new(),
-            published: 0,
+            published: Published::default(),
+            losses: Losses::new(now),
             inbox: Inbox::default(),
             leaving: None,
             reads_at_stop: None,
@@ -157,7 +167,12 @@ impl Group {
     pub(super) fn own_role(&self, work: &Work) -> Role {
         let work = work.group(self.id).invariant("each group has a record of its work");
         let role = work.map(|work| work.role()).unwrap_or_default();
-        Role { state: self.exchange.published(), only_sends: self.only_sends, ..role }
+        Role {
+            state: self.exchange.published(),
+            origin: self.exchange.origin,
+            only_sends: self.only_sends,
+            ..role
+        }
     }
 
     /// Returns the other members.

@@ -4,10 +4,12 @@
 //! delivers what arrives, until nothing has come for [`QUIET`] and the members have confirmed that nothing
 //! is on its way (`farewell`). Then the program gets its last event. The node gives up the group when the
 //! program has handled everything, and other members have its messages, answers and state.
+//! Its last frame to each member marks the end of its messages (`losses`).
 
 use std::time::Duration;
 
 use crate::api::event::GroupEvent;
+use crate::context::Context;
 use crate::limits;
 use crate::messaging::groups::group::{Group, Io};
 use crate::messaging::groups::last_state::LastState;
@@ -25,6 +27,10 @@ const READ_PATIENCE: Duration = Duration::from_millis(500);
 const ANSWER_PATIENCE: Duration = Duration::from_secs(5);
 /// Time for which a node without the newer frames accepts messages of a member that has left.
 const OLDER_PATIENCE: Duration = Duration::from_secs(1);
+/// Time for which the node waits for a stuck member, even if the leave has no timeout.
+const STUCK_PATIENCE: Duration = Duration::from_secs(60);
+/// Maximum number of members that a warning names.
+const NAMED: usize = 5;
 
 /// The state of a group that the program leaves.
 pub(super) struct Leaving {
@@ -33,6 +39,8 @@ pub(super) struct Leaving {
     pub(super) last_arrival: Time,
     /// Whether the program has its last event. Nothing is delivered after that.
     pub(super) is_closed: bool,
+    /// Whether the application can send nothing more.
+    pub(super) is_sealed: bool,
     /// When the program last read something, and how often it had read until then.
     progress: (Time, u64),
     /// Whether the program has read its last event.
@@ -40,11 +48,22 @@ pub(super) struct Leaving {
     pub(super) last_state: Option<LastState>,
 }
 
+fn lacks_messages(peer: &Peer) -> bool {
+    peer.left.is_none() && peer.channel.sending.has_queued_messages()
+}
+
 impl Leaving {
     /// Returns whether the node waits until a member has what is queued for it.
     pub(super) fn waits_for(&self, peer: &Peer, now: Time) -> bool {
         let is_patient = peer.channel.has_newer_frames || now < self.since + OLDER_PATIENCE;
         is_patient && peer.left.is_none() && !peer.is_stuck(now)
+    }
+
+    /// Returns whether the node still delivers to a member. It waits for a stuck one only with messages.
+    fn delivers_to(&self, peer: &Peer, now: Time) -> bool {
+        let is_patient = peer.channel.has_newer_frames && now < self.since + STUCK_PATIENCE;
+        peer.channel.sending.has_queued() && self.waits_for(peer, now)
+            || is_patient && lacks_messages(peer)
     }
 
     /// Returns whether the node waits for the program's reply to a question.
@@ -72,6 +91,7 @@ impl Group {
             since: io.now,
             last_arrival: io.now,
             is_closed: false,
+            is_sealed: false,
             progress: (io.now, self.inbox.reads),
             is_read: false,
             last_state: None,
@@ -113,6 +133,7 @@ impl Group {
             leaving.progress = (now, reads);
         }
         let is_over = now >= leaving.since + limits::GROUP_LEAVE;
+        leaving.is_sealed |= is_over && !io.work.is_stopping(self.id);
         let is_quiet = expects_nothing || now >= leaving.last_arrival + QUIET && !awaited.messages;
         if !leaving.is_closed {
             if !is_quiet && !is_over {
@@ -129,23 +150,63 @@ impl Group {
             && (self.pass_on_last_state(io)
                 || awaited.confirmations
                 || self.is_busy(io, is_urgent));
-        !is_busy && !io.work.is_stopping(self.id)
+        // A leave of the cluster has a timeout of its own.
+        let may_deliver = is_urgent || !is_over;
+        if is_busy || may_deliver && is_delivering(self, now) {
+            return false;
+        }
+        send_ends(self, io);
+        if io.work.is_stopping(self.id) {
+            return false;
+        }
+        self.leaving.iter_mut().for_each(|leaving| leaving.is_sealed = true);
+        !(may_deliver && is_delivering(self, now))
     }
 
-    /// Returns whether the application is still handling events, or members lack its messages or responses.
+    /// Returns whether the application is still handling events, or members lack its responses.
     fn is_busy(&self, io: &Io<'_>, is_urgent: bool) -> bool {
         let Some(leaving) = &self.leaving else { return true };
         let reads = self.inbox.reads > 0 && io.now < leaving.progress.0 + READ_PATIENCE;
         let is_handling = reads && !leaving.is_read;
         let can_answer = leaving.is_read || is_handling || !is_urgent;
         let awaits_reply = |it: &Question| it.peer.group == self.id && leaving.awaits(it, io.now);
-        let is_sending = |peer: &Peer| {
-            peer.channel.sending.has_queued() && leaving.waits_for(peer, io.now)
-                || peer.channel.has_waiting_responses(io.ctx)
-        };
         is_urgent && is_handling
             || can_answer && io.questions.any(awaits_reply)
-            || self.peers.values().any(is_sending)
+            || self.peers.values().any(|peer| peer.channel.has_waiting_responses(io.ctx))
             || io.transport.connections.is_writing_response(self.id)
     }
+}
+
+fn is_delivering(group: &Group, now: Time) -> bool {
+    let Some(leaving) = &group.leaving else { return false };
+    group.peers.values().any(|peer| leaving.delivers_to(peer, now))
+}
+
+/// Marks the end of this node's messages for the members that stay.
+pub(super) fn send_ends(group: &mut Group, io: &mut Io<'_>) {
+    for peer in group.peers.values_mut().filter(|peer| peer.left.is_none()) {
+        peer.channel.send_end(io.transport, io.ctx, io.now);
+    }
+}
+
+/// Counts the messages that members have not acknowledged, and returns a warning if there are any.
+pub(super) fn describe_undelivered(group: &Group, ctx: &mut Context) -> Option<String> {
+    let mut parts = Vec::new();
+    for peer in group.peers.values().filter(|peer| lacks_messages(peer)) {
+        let count = peer.channel.sending.queued_messages();
+        ctx.stats.group_messages_missed += count;
+        parts.push(format!("{count} for {}", peer.current_node(ctx)?.name));
+    }
+    if parts.len() > NAMED {
+        let others = parts.split_off(NAMED).len();
+        parts.push(format!("and some for {others} other members"));
+    }
+    (!parts.is_empty()).then(|| {
+        format!(
+            "this node has left the group {:?} with unacknowledged messages: {}. A longer timeout \
+             of the cluster's `leave` gives members more time",
+            group.name,
+            parts.join(", ")
+        )
+    })
 }

@@ -7,9 +7,10 @@ use crate::context::Context;
 use crate::membership::members::{MemberId, SELF};
 use crate::membership::roles::{MemberRoles, Role};
 use crate::messaging::groups::group::{Group, Io};
+use crate::messaging::groups::losses;
 use crate::messaging::groups::peer::{LAST_ANSWER_TIME, Left, Peer};
 use crate::messaging::groups::questions::Purpose;
-use crate::messaging::transport::Channel;
+use crate::messaging::transport::{Channel, Extension};
 use crate::support::invariant::Invariant;
 use crate::timers::Timer;
 use crate::wire::Status;
@@ -80,9 +81,16 @@ impl Group {
         debug_assert!(replaced.is_none(), "the earlier peer was removed");
         self.emit(io.ctx, GroupEvent::Member { node, joined: true });
         self.on_role_changed(io, id, Role::default(), role);
+        self.losses.on_new_member(io.now);
+        let may_read = !role.only_sends || self.routing.is_active;
+        let unsent = self.published.last.filter(|_| missed.is_none() && may_read);
         if let Some(peer) = self.known_peer(id) {
             peer.note_suspicion(io);
-            peer.channel.resume(io.transport, io.ctx, io.now, missed);
+            peer.channel.resume(io.transport, io.ctx, io.now, missed.unwrap_or(0));
+            if let Some(published) = unsent {
+                let start = Extension::Start { age: io.now.since(published) };
+                peer.channel.send_boundary(io.transport, io.ctx, io.now, start);
+            }
         }
         self.router().advance(io, Some(id));
     }
@@ -101,7 +109,7 @@ impl Group {
     }
 
     fn on_role_changed(&mut self, io: &mut Io<'_>, id: MemberId, before: Role, after: Role) {
-        if before.state != after.state && after.shares_state() {
+        if (before.state != after.state || before.origin != after.origin) && after.shares_state() {
             self.meet_state(io, id, !before.shares_state());
         }
         if before.differs_in_work(after)
@@ -156,6 +164,10 @@ impl Group {
     pub(crate) fn remove_peer(&mut self, io: &mut Io<'_>, id: MemberId) {
         let Some(peer) = self.peers.get(&id) else { return };
         let was_reader = peer.reads() || self.routing.subjects.has_subscriptions(id);
+        // Earlier versions leave without marking the end.
+        if peer.lacks_end && (peer.left.is_none() || io.ctx.roles_of(id).has_revision_3) {
+            losses::suspect_loss(self, io);
+        }
         if peer.left.is_none() {
             self.clear_role(io, id);
         }

@@ -12,6 +12,7 @@ mod group;
 mod last_state;
 mod leaving;
 mod local_requests;
+mod losses;
 mod membership;
 mod peer;
 mod questions;
@@ -30,6 +31,7 @@ use std::sync::Arc;
 
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::event::GroupEvent;
+use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::coordination::work::Work;
 use crate::ids::{GroupId, PeerRef, Ticket};
@@ -61,6 +63,8 @@ pub(crate) struct Groups {
     left_with_subjects: VecDeque<Arc<str>>,
     /// The tables of groups that this node has left, while they are being freed.
     discarded: SortedMap<GroupId, Subjects>,
+    /// The first warning about messages that a leave of the cluster has not delivered.
+    pub(crate) undelivered: Option<String>,
 }
 
 /// The sizes of the tables that depend on other members.
@@ -138,7 +142,7 @@ impl Groups {
     /// `busy` if it is in too many.
     pub(crate) fn join(
         &mut self,
-        Env { ctx, work, .. }: Env<'_>,
+        Env { ctx, now, work }: Env<'_>,
         name: &str,
         how: Participation,
     ) -> Result<GroupId> {
@@ -160,7 +164,7 @@ impl Groups {
             );
             return Err(Error::new(ErrorCode::Busy, text));
         }
-        let mut group = Group::new(GroupId(ctx.next_token()), name.into(), how);
+        let mut group = Group::new(GroupId(ctx.next_token()), name.into(), how, now);
         group.routing.is_active = self.left_with_subjects.contains(&group.name);
         let id = group.id;
         work.add_group(id, Arc::clone(&group.name));
@@ -179,11 +183,18 @@ impl Groups {
     }
 
     /// Removes a group. Calls that wait for its members fail.
-    pub(crate) fn leave(&mut self, env: Env<'_>, id: GroupId) {
+    pub(crate) fn leave(&mut self, env: Env<'_>, id: GroupId, is_leaving_cluster: bool) {
         let Some(mut group) = self.joined.remove(&id) else { return };
         let io = &mut self.shared.io(env);
         io.work.remove_group(io.ctx, io.now, id);
         group.repeat_last_answers(io);
+        leaving::send_ends(&mut group, io);
+        if let Some(text) = leaving::describe_undelivered(&group, io.ctx) {
+            io.ctx.log(LogLevel::Warn, text.clone());
+            if is_leaving_cluster {
+                self.undelivered.get_or_insert(text);
+            }
+        }
         group.routing.fail_calls(io.ctx);
         if group.routing.is_active {
             self.left_with_subjects.truncate(limits::GROUPS - 1);
@@ -215,6 +226,22 @@ impl Groups {
         } else {
             self.discarded.remove(&id);
         }
+    }
+
+    /// Reports `lagged` soon in all groups.
+    pub(crate) fn suspect_loss(&mut self, env: Env<'_>) {
+        self.each(env, |group, io| losses::suspect_loss(group, io));
+    }
+
+    pub(crate) fn loss_timer(&mut self, env: Env<'_>, id: GroupId) {
+        self.with(env, id, losses::report_loss);
+    }
+
+    /// Returns whether this node leaves a group, and accepts no more messages for it.
+    pub(crate) fn is_sealed(&self, id: GroupId) -> bool {
+        self.get(id)
+            .and_then(|group| group.leaving.as_ref())
+            .is_some_and(|leaving| leaving.is_sealed)
     }
 
     /// Applies a change of a member to all groups.

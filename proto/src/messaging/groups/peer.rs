@@ -42,6 +42,8 @@ pub(super) struct Peer {
     /// Snapshot of the member for events. It is taken again after the member has changed.
     pub(super) node: Option<Arc<Node>>,
     pub(super) left: Option<Left>,
+    /// Whether the member has sent messages, and has not marked their end.
+    pub(super) lacks_end: bool,
     /// Set if only its messages have shown that the member belongs to the group: when the first one
     /// came, and the member's incarnation in the table then.
     pub(super) admitted: Option<(Time, u32)>,
@@ -75,6 +77,7 @@ impl Peer {
             reach: Reach::WORKS,
             node: Some(node),
             left: None,
+            lacks_end: false,
             admitted: None,
             suspected_since: None,
             is_reported: false,
@@ -150,7 +153,8 @@ impl Peer {
     pub(super) fn is_needed(&self, now: Time) -> bool {
         let Some(left) = self.left else { return true };
         if left.is_running && self.channel.has_newer_frames {
-            return now < left.at + limits::GROUP_LEAVE;
+            return now < left.at + limits::GROUP_LEAVE
+                || self.lacks_end && self.channel.is_receiving();
         }
         let is_open = self.channel.sending.is_connected();
         let patience = if is_open { LAST_LONG_ANSWER_TIME } else { LAST_ANSWER_TIME };

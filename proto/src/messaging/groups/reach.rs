@@ -4,11 +4,11 @@
 
 use std::time::Duration;
 
-use crate::api::event::GroupEvent;
 use crate::api::level::LogLevel;
 use crate::membership::members::MemberId;
 use crate::messaging::groups::Groups;
 use crate::messaging::groups::group::{Env, Group, Io};
+use crate::messaging::groups::losses;
 use crate::messaging::groups::peer::Peer;
 use crate::messaging::transport::CHECK_INTERVAL;
 use crate::time::Time;
@@ -116,13 +116,6 @@ impl Peer {
     }
 }
 
-/// Reports that messages for this node may be waiting behind a broken link.
-pub(super) fn report_delay(group: &Group, io: &mut Io<'_>) {
-    if !group.is_leaving() && !group.only_sends {
-        group.emit(io.ctx, GroupEvent::Lagged { missed: 0 });
-    }
-}
-
 /// Checks all members of a group.
 pub(super) fn check(group: &mut Group, io: &mut Io<'_>) {
     let peers = group.peers.values_mut();
@@ -146,7 +139,7 @@ impl Groups {
             let Some(peer) = group.peers.get_mut(&id) else { return };
             peer.reach.broken_until = io.now + REPORT_LIFE;
             peer.channel.doubt_connection(io.transport);
-            report_delay(group, io);
+            losses::report_loss(group, io);
         });
     }
 }

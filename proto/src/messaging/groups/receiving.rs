@@ -9,12 +9,14 @@ use crate::ids::ConnectionId;
 use crate::limits;
 use crate::membership::members::MemberId;
 use crate::messaging::groups::group::{Group, Io};
+use crate::messaging::groups::losses;
 use crate::messaging::groups::questions::Purpose;
 use crate::messaging::transport::{
     Arrival, Copied, Copies, CopyReply, Extension, GroupFlow, GroupFrame, GroupFrameKind, GroupRun,
     Transport, cost, read_missed,
 };
 use crate::time::Time;
+use crate::timers::Timer;
 
 impl Group {
     /// Handles a frame on the connection that the member has opened. Returns `None` if it breaks the rules.
@@ -30,7 +32,7 @@ impl Group {
         if !frame.kind.is_numbered() {
             return channel.on_pace(io.transport, io.ctx, &frame).map(|()| GroupFlow::Continue);
         }
-        match channel.arrival(frame.number, has_room) {
+        match channel.arrival(frame.number, has_room || frame.kind.is_end(&frame.payload)) {
             Arrival::Gap => return None,
             _ if is_closed => return Some(GroupFlow::Close),
             Arrival::NoRoom => {
@@ -70,6 +72,7 @@ impl Group {
             Some(now) => channel.acknowledge_soon(transport, ctx, now, batch.cost()),
             None => channel.acknowledge_on(transport, connection),
         }
+        self.known_peer(member)?.lacks_end = true;
         self.count_unread(ctx, member, batch.count(), batch.cost())
     }
 
@@ -90,7 +93,7 @@ impl Group {
             return;
         }
         if copies.reports_blockage() {
-            return super::reach::report_delay(self, io);
+            return losses::report_loss(self, io);
         }
         if copies.frames.iter().any(|frame| frame.kind.is_extension(&frame.payload)) {
             // The application may know the member before its tag has arrived, and send to its subjects.
@@ -130,6 +133,7 @@ impl Group {
         let GroupFrame { kind, number, payload: bytes } = frame;
         let peer = self.known_peer(member)?;
         peer.channel.mark_delivered(number, 1);
+        peer.lacks_end |= kind.needs_end(&bytes);
         let (at, state) = (peer.channel.peer(), peer.role.state);
         let id = kind
             .is_request(&bytes)
@@ -159,6 +163,7 @@ impl Group {
             (Some(id), _) => GroupEvent::Request { sender, id, bytes },
             (None, Some(missed)) => {
                 self.exchange.catch_up(io, member, self.peers.len());
+                io.ctx.timers.disarm(Timer::GroupLagged(self.id));
                 GroupEvent::Lagged { missed }
             }
             (None, None) => GroupEvent::Message { sender, bytes },
@@ -177,6 +182,11 @@ impl Group {
     ) -> Option<()> {
         let (subject, bytes) = match frame {
             Extension::Update(update) => return self.router().on_update(io, member, update),
+            Extension::Start { age } => {
+                losses::on_start(self, io, age);
+                return Some(());
+            }
+            Extension::End => return self.known_peer(member).map(|peer| peer.lacks_end = false),
             Extension::Message { subject, bytes } | Extension::Request { subject, bytes } => {
                 (subject, bytes)
             }

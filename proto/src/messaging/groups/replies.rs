@@ -10,6 +10,7 @@ use crate::messaging::groups::group::{Group, Io};
 use crate::messaging::groups::local_requests;
 use crate::messaging::groups::peer::Peer;
 use crate::messaging::groups::questions::{Purpose, Question};
+use crate::messaging::groups::state;
 use crate::messaging::transport::{GroupFrame, GroupFrameKind};
 use crate::support::invariant::Invariant;
 
@@ -26,14 +27,13 @@ impl Group {
     ) -> Result<()> {
         let question = io.questions.get(id).invariant("the caller has found the question");
         let Some(Question { peer, purpose, .. }) = question else { return Ok(()) };
-        let is_leaving = self.is_leaving();
         match purpose {
             Purpose::Answer(ticket) if peer.member == SELF => {
                 local_requests::respond(io, Ticket(ticket), reply);
             }
             Purpose::Answer(number) => {
                 if self.exchange.is_offer(id) && reply.is_ok() {
-                    self.exchange.on_merged(io, peer.member, true, is_leaving);
+                    state::on_merged(self, io, peer.member, true);
                 }
                 self.known_peer(peer.member).map_or(Ok(()), |it| it.respond(io, number, reply))?;
             }
@@ -42,7 +42,7 @@ impl Group {
                 self.send_state(io, peer.member, reply.ok());
             }
             Purpose::LastState => reply.into_iter().for_each(|state| self.on_last_state(io, state)),
-            Purpose::Merged => self.exchange.on_merged(io, peer.member, reply.is_ok(), is_leaving),
+            Purpose::Merged => state::on_merged(self, io, peer.member, reply.is_ok()),
         }
         io.questions.remove(id);
         Ok(())

@@ -10,7 +10,7 @@ use crate::ids::{GroupId, Ticket};
 use crate::limits;
 use crate::membership::members::{MemberId, SELF};
 use crate::messaging::groups::calls::{Request, Wait};
-use crate::messaging::groups::group::{Group, Io};
+use crate::messaging::groups::group::{Group, Io, Published};
 use crate::messaging::groups::peer::Peer;
 use crate::messaging::transport::{AbsentAudience, Extension, GroupFrameKind, cost};
 use crate::support::invariant::Invariant;
@@ -71,7 +71,7 @@ pub(crate) struct Sender<'group> {
     pub(super) id: GroupId,
     pub(super) name: &'group str,
     pub(super) peers: &'group mut SortedMap<MemberId, Peer>,
-    pub(super) published: &'group mut u32,
+    pub(super) published: &'group mut Published,
 }
 
 impl Group {
@@ -115,7 +115,10 @@ impl Sender<'_> {
         {
             return Err(too_many(io.ctx, "calls with a timeout wait, many of them for", peer.id()));
         }
-        *self.published = self.published.wrapping_add(payloads.len() as u32);
+        self.published.count = self.published.count.wrapping_add(payloads.len() as u32);
+        if to.one().is_none() {
+            self.published.last = Some(io.now);
+        }
         io.ctx.stats.messages_sent += (ready.len() * payloads.len()) as u64;
         if let Some(Call { ticket, timeout }) = call {
             let wait = match (timeout, to.one()) {
@@ -129,7 +132,7 @@ impl Sender<'_> {
             io.calls.begin_delivery(
                 io.ctx,
                 ticket,
-                *self.published,
+                self.published.count,
                 ready.len() + full.len(),
                 wait,
             );

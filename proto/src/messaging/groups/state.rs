@@ -26,7 +26,7 @@ const SPREAD: Duration = Duration::from_millis(10);
 /// Maximum delay before a newcomer that waits for answers asks a member that has just got the state.
 const NEW_SOURCE_DELAY: Duration = Duration::from_secs(5);
 /// A process of this age has not just started. If it has the state when this node finds it, it got the
-/// state elsewhere.
+/// state elsewhere. This guess applies only to members that publish no origin.
 const GROWN_UP_MILLIS: u64 = 10_000;
 
 impl Exchange {
@@ -64,23 +64,6 @@ impl Exchange {
         io.ctx.notices.push_back(Notice::Group { group: self.group.0, event });
     }
 
-    /// The application has merged the state of another member, or could not do so. The member may be gone.
-    pub(super) fn on_merged(
-        &mut self,
-        io: &mut Io<'_>,
-        member: MemberId,
-        is_done: bool,
-        is_leaving: bool,
-    ) {
-        if !is_done {
-            self.fail(io, member);
-        } else if !is_leaving && self.finish(member) {
-            io.ctx.notices.push_back(Notice::GroupCurrent { group: self.group.0 });
-            io.ctx.timers.arm(io.now, Timer::GroupEntries);
-            io.ctx.timers.arm(io.now + SECOND_DELAY, Timer::GroupState(self.group));
-        }
-    }
-
     /// Ends an exchange without success, and sets the time of the next one.
     fn fail(&mut self, io: &mut Io<'_>, member: MemberId) {
         if self.advance(member, Progress::Failed) {
@@ -98,12 +81,13 @@ impl Group {
         let has_state = peer.role.state == SharedState::Present;
         // Then the network was cut, and both sides have changes that the other one lacks.
         let returns = io.transport.has_known(peer.channel.instance())
-            || has_state && is_from_elsewhere(io.ctx, io.now, id);
+            || has_state && peer.role.origin.is_none() && is_from_elsewhere(io.ctx, io.now, id);
         let delay = if !exchange.is_current && exchange.has_asked_nobody() {
             FIRST_DELAY
         } else if !exchange.is_current && has_state {
             NEW_SOURCE_DELAY
-        } else if has_joined && returns && exchange.is_current {
+        } else if exchange.is_current && (has_joined && returns || exchange.lacks(peer.role.origin))
+        {
             return self.exchange.catch_up(io, id, self.peers.len());
         } else {
             INTERVAL
@@ -144,7 +128,7 @@ impl Group {
         let sharing = self.peers.iter().filter(|(_, peer)| peer.role.shares_state());
         let others = sharing.map(|(id, peer)| {
             let has_state = peer.role.state == SharedState::Present;
-            Other { id: *id, has_state, began: began(*id) }
+            Other { id: *id, has_state, began: began(*id), origin: peer.role.origin }
         });
         let (others, me) = (others.collect::<Vec<_>>(), began(SELF));
         let is_lost = is_searching || io.ctx.members.healthy_others().next().is_none();
@@ -152,6 +136,7 @@ impl Group {
             Step::Wait(at) => at,
             Step::Begin => {
                 self.exchange.has_state = true;
+                self.exchange.origin.get_or_insert_with(|| origin_begun_by(io.ctx, SELF));
                 io.ctx.timers.arm(io.now, Timer::GroupEntries);
                 if others.is_empty() {
                     return; // the next member that joins sets the timer
@@ -196,10 +181,36 @@ impl Group {
     }
 }
 
+/// Returns the origin of a state that this member begins. A newcomer can get it before the member's role.
+fn origin_begun_by(ctx: &Context, id: MemberId) -> u16 {
+    ctx.members.get(id).map_or(0, |member| (member.short_id & 0xffff) as u16)
+}
+
 /// Returns whether this node has just found a member whose process has been running for a while.
 fn is_from_elsewhere(ctx: &Context, now: Time, id: MemberId) -> bool {
     ctx.members.get(id).is_some_and(|member| {
         let age = ctx.wall_millis(now).saturating_sub(member.identity.generation);
         age > GROWN_UP_MILLIS && now.since(member.healthy_since) < Duration::from_secs(5)
     })
+}
+
+/// The application has merged the state of another member, or could not do so. The member may be gone.
+pub(super) fn on_merged(group: &mut Group, io: &mut Io<'_>, member: MemberId, is_done: bool) {
+    if !is_done {
+        return group.exchange.fail(io, member);
+    }
+    if group.is_leaving() {
+        return;
+    }
+    let published = group.peers.get(&member).and_then(|peer| peer.role.origin);
+    let origin = published.unwrap_or_else(|| origin_begun_by(io.ctx, member));
+    group.exchange.origin.get_or_insert(origin);
+    group.exchange.merged.insert(origin);
+    if group.exchange.finish(member) {
+        io.ctx.notices.push_back(Notice::GroupCurrent { group: group.id.0 });
+        io.ctx.timers.arm(io.now, Timer::GroupEntries);
+        io.ctx.timers.arm(io.now + SECOND_DELAY, Timer::GroupState(group.id));
+    } else if group.peers.values().any(|peer| group.exchange.lacks(peer.role.origin)) {
+        group.exchange.step_within(io, SECOND_DELAY);
+    }
 }

@@ -7,6 +7,7 @@ use crate::context::Context;
 use crate::ids::{ConnectionId, PeerRef, Ticket};
 use crate::messaging::transport::absent::Returned;
 use crate::messaging::transport::datagram::{FIRST_DELAY, first_copy, is_on_this_host, is_small};
+use crate::messaging::transport::extension::Extension;
 use crate::messaging::transport::frame::{GroupFrame, GroupFrameKind};
 use crate::messaging::transport::receiving::{Arrival, Receiving};
 use crate::messaging::transport::sending::{Link, Sending, cost};
@@ -35,7 +36,7 @@ pub(crate) struct Channel {
 
 impl Channel {
     /// Returns the channel to a process, and the number of messages that the process has missed while it was
-    /// regarded as dead. The caller passes that to [`resume`](Self::resume).
+    /// regarded as dead, or `None` without a record of it. The caller passes that to [`resume`](Self::resume).
     pub(crate) fn open(
         transport: &mut Transport,
         ctx: &mut Context,
@@ -43,13 +44,17 @@ impl Channel {
         peer: PeerRef,
         group_name: &Arc<str>,
         instance: u64,
-    ) -> (Self, u64) {
+    ) -> (Self, Option<u64>) {
         // Tokens start anew in a restarted process, whose instance id tells it apart.
         let epoch = ctx.next_token();
         let (sending, missed) = match transport.absent.take(now, peer.group, instance) {
-            Some(Returned::Complete(sending)) => (*sending, 0),
-            Some(Returned::Missed(missed)) => (Sending::new(epoch), missed),
-            None => (Sending::new(epoch), 0),
+            Some(Returned::Complete(sending)) => (*sending, Some(0)),
+            Some(Returned::Missed(missed)) => {
+                let mut sending = Sending::new(epoch);
+                sending.owes_end = true;
+                (sending, Some(missed))
+            }
+            None => (Sending::new(epoch), None),
         };
         let (group_name, receiving) = (Arc::clone(group_name), Receiving::default());
         let has_revision_2 = ctx.roles_of(peer.member).has_revision_2;
@@ -176,6 +181,30 @@ impl Channel {
             self.advance(transport, ctx, now);
         }
         if is_earlier || goes_ahead {
+            self.send_copies(ctx, now);
+        }
+    }
+
+    /// Sends a start or an end, if the member understands it.
+    pub(crate) fn send_boundary(
+        &mut self,
+        transport: &mut Transport,
+        ctx: &mut Context,
+        now: Time,
+        frame: Extension<'_>,
+    ) {
+        if ctx.roles_of(self.peer.member).has_revision_3 {
+            self.has_revision_2 = true;
+            self.send(transport, ctx, now, Extension::KIND, &[frame.encode()], None);
+        }
+    }
+
+    /// Marks the end of this node's messages, if the member has got any. The frame also goes in a datagram,
+    /// because the connection may be closed before it is written.
+    pub(crate) fn send_end(&mut self, transport: &mut Transport, ctx: &mut Context, now: Time) {
+        if std::mem::take(&mut self.sending.owes_end) {
+            self.send_boundary(transport, ctx, now, Extension::End);
+            self.sending.copy_at(now);
             self.send_copies(ctx, now);
         }
     }

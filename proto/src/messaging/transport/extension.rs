@@ -1,4 +1,4 @@
-//! The frames that version 0.2.0 has added. Only members of that version get them.
+//! The frames that versions 0.2.0 (types 1 to 3) and 0.3.0 have added. Earlier members do not get them.
 //!
 //! [`GroupFrameKind`] is released and cannot grow, so they have the kind 10, whose payload is otherwise empty. The
 //! payload begins with a type u8:
@@ -8,8 +8,11 @@
 //! | 1 | message to a subject | length u8, subject, the application's payload |
 //! | 2 | request to a subject | the same |
 //! | 3 | update of subscriptions and presence | see `subjects/update.rs` |
+//! | 4 | start: the sender has published before it met the receiver | age of its last such message in microseconds, u64 |
+//! | 5 | end: the sender leaves, and all its messages precede this frame | |
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::limits;
 use crate::messaging::transport::frame::GroupFrameKind;
@@ -17,6 +20,8 @@ use crate::messaging::transport::frame::GroupFrameKind;
 const MESSAGE: u8 = 1;
 const REQUEST: u8 = 2;
 const UPDATE: u8 = 3;
+const START: u8 = 4;
+const END: u8 = 5;
 
 /// A decoded payload.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -24,6 +29,8 @@ pub(crate) enum Extension<'a> {
     Message { subject: &'a str, bytes: &'a [u8] },
     Request { subject: &'a str, bytes: &'a [u8] },
     Update(&'a [u8]),
+    Start { age: Duration },
+    End,
 }
 
 impl<'a> Extension<'a> {
@@ -44,6 +51,10 @@ impl<'a> Extension<'a> {
                 })
             }
             [UPDATE, update @ ..] => Some(Self::Update(update)),
+            [START, age @ ..] => Some(Self::Start {
+                age: Duration::from_micros(u64::from_le_bytes(*age.first_chunk()?)),
+            }),
+            [END, ..] => Some(Self::End),
             _ => None,
         }
     }
@@ -58,6 +69,10 @@ impl<'a> Extension<'a> {
                 join(&[&[REQUEST, subject.len() as u8], subject.as_bytes(), bytes])
             }
             Self::Update(update) => join(&[&[UPDATE], update]),
+            Self::Start { age } => {
+                join(&[&[START], &u64::try_from(age.as_micros()).unwrap_or(u64::MAX).to_le_bytes()])
+            }
+            Self::End => join(&[&[END]]),
         }
     }
 }
@@ -91,6 +106,21 @@ impl GroupFrameKind {
     /// Returns whether a frame is a message of the application.
     pub(super) const fn is_message(self, payload: &[u8]) -> bool {
         matches!((self, payload), (Self::Message, _) | (Extension::KIND, [MESSAGE, ..]))
+    }
+
+    /// Returns whether a frame is a message, or stands for missing ones. An [`Extension::End`] must follow it.
+    pub(crate) const fn needs_end(self, payload: &[u8]) -> bool {
+        self.is_message(payload)
+            || matches!((self, payload), (Self::Missed, _) | (Extension::KIND, [START, ..]))
+    }
+
+    /// Returns whether a frame is an extension without a payload of the application.
+    pub(super) const fn is_internal(self, payload: &[u8]) -> bool {
+        matches!((self, payload), (Extension::KIND, [UPDATE | START | END, ..]))
+    }
+
+    pub(crate) const fn is_end(self, payload: &[u8]) -> bool {
+        matches!((self, payload), (Extension::KIND, [END, ..]))
     }
 
     /// Returns whether a frame is an update of subscriptions and presence. A receiver accepts one only while the

@@ -51,7 +51,7 @@ impl Item {
         if self.kind == GroupFrameKind::Missed {
             return read_missed(&self.payload).unwrap_or(0).max(1); // 0 is an unknown number
         }
-        u64::from(self.kind.is_message(&self.payload))
+        u64::from(self.kind.needs_end(&self.payload))
     }
 }
 
@@ -101,6 +101,8 @@ pub(crate) struct Sending {
     permit: DelayPermit,
     /// The number of the last message for whose acknowledgement a call waits.
     last_awaited: u64,
+    /// Whether the member may expect the frame that follows the last message.
+    pub(super) owes_end: bool,
 }
 
 impl Sending {
@@ -123,6 +125,7 @@ impl Sending {
             released: 0,
             can_delay_acks: false,
             last_awaited: 0,
+            owes_end: false,
             permit: DelayPermit::NONE,
         }
     }
@@ -193,7 +196,7 @@ impl Sending {
     /// application has room for any.
     pub(crate) fn has_room(&self, cost: usize) -> bool {
         self.cost + cost <= limits::GROUP_QUEUE_BYTES
-            || self.queue.iter().all(|it| it.kind.is_update(&it.payload))
+            || self.queue.iter().all(|item| item.kind.is_internal(&item.payload))
     }
 
     /// Queues a message. `resend` says when it is sent as a datagram if nothing is queued before it.
@@ -208,6 +211,7 @@ impl Sending {
             self.resend = Some(resend);
         }
         self.cost += cost(payload.len());
+        self.owes_end |= kind.needs_end(&payload);
         self.calls += usize::from(ticket.is_some());
         let is_request = kind.is_request(&payload);
         if ticket.is_some() && !is_request {
@@ -245,8 +249,12 @@ impl Sending {
     }
 
     /// Returns the number of messages that the member misses if it gets nothing of what is queued.
-    pub(super) fn queued_messages(&self) -> u64 {
+    pub(crate) fn queued_messages(&self) -> u64 {
         self.queue.iter().map(Item::messages).sum()
+    }
+
+    pub(crate) fn has_queued_messages(&self) -> bool {
+        self.queue.iter().any(|item| item.messages() > 0)
     }
 
     /// Sum of [`cost`] of all queued messages.
@@ -312,6 +320,7 @@ impl Sending {
         // A response acknowledges its request. Updates of subjects have no call, but are awaited.
         let is_awaited = !self.can_delay_acks
             || self.acknowledged + (self.written as u64) < self.last_awaited
+            || kind.is_end(payload)
             || kind.is_update(payload);
         if let Some(number) = self.permit.before(is_awaited) {
             return Some((

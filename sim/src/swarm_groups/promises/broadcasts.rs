@@ -1,7 +1,7 @@
 //! Every member of the cluster gets every broadcast, or learns that it has missed some. A member that
 //! lacks none is told so only if it was cut off, or after a partition with several members on each
 //! side, or with one on each. A member that was cut off but still heard others learns it only from a
-//! sender that still runs.
+//! sender that still runs. The loss of a member that was broadcasting is reported too.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -69,6 +69,15 @@ impl Broadcasts {
         }
     }
 
+    /// Returns whether a process that has broadcast recently was killed or cut off.
+    fn has_lost_origin(&self, facts: &Facts) -> bool {
+        let mut recent = self.log.values().filter(|(_, at)| facts.now < *at + REPORTED);
+        recent.any(|(origin, at)| {
+            let end = facts.life(*origin).and_then(|life| life.ended);
+            end.is_some_and(|(_, has_left)| !has_left) || facts.had_trouble_since(*origin, *at)
+        })
+    }
+
     /// Returns whether several processes are cut off or were so recently, or one of only two. The
     /// other one then hears nobody either.
     fn was_partitioned(&self, facts: &Facts) -> bool {
@@ -126,7 +135,11 @@ impl Promise for Broadcasts {
         if let What::LaggedInCluster = deed.what {
             self.lagged.insert(by, at);
             let is_true = self.lacking.get(&by).is_some_and(|lacking| !lacking.is_empty());
-            if !is_true && !facts.had_trouble(by) && !self.was_partitioned(facts) {
+            if !is_true
+                && !self.has_lost_origin(facts)
+                && !facts.had_trouble(by)
+                && !self.was_partitioned(facts)
+            {
                 return Err("it is told that it has missed events, and was never cut off".into());
             }
         }

@@ -1,5 +1,5 @@
 //! Every member gets every message of a sender, in order and once, or learns that it has missed some.
-//! Only members that were cut off or did not read miss any.
+//! Only members that were cut off or did not read miss any. After a cut or a crash, others can get `lagged` too.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -91,7 +91,10 @@ impl Promise for Delivery {
         }
         if let What::Lagged = deed.what {
             self.lagged.insert(by, deed.at);
-            if !facts.had_trouble(by) && !self.misses_any(by, deed.at) {
+            if facts.is_calm_since(deed.at)
+                && !facts.had_trouble(by)
+                && !self.misses_any(by, deed.at)
+            {
                 return Err("it is told that it has missed messages, and has not".into());
             }
         }

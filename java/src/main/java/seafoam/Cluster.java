@@ -136,12 +136,13 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * keys move when the application has stopped that work, or after {@code work_timeout_millis} with
    * a warning. Groups and locks remain usable until then. The timeout begins after that.
    *
-   * <p>The node delivers what it has sent to its groups as far as the timeout allows. The call
-   * completes when enough members have acknowledged the announcement, or if no other member is
-   * reachable. It is safe to call it again. Read-only calls work until {@link #close}.
+   * <p>The node delivers what it has sent to its groups as far as the timeout allows, and logs a
+   * warning about the rest. The call completes when enough members have acknowledged the
+   * announcement, or if no other member is reachable. It is safe to call it again. Read-only calls
+   * work until {@link #close}.
    *
-   * @throws SeafoamException {@code TIMEOUT} if too few members acknowledged in time: the node has
-   *     left nevertheless.
+   * @throws SeafoamException {@code TIMEOUT} if too few members acknowledged in time, or, with
+   *     {@code defaults} 0.3, if members lack messages: the node has left nevertheless.
    */
   public void leave(Duration timeout) throws InterruptedException {
     var millis = Arguments.millis(timeout);

@@ -1,0 +1,120 @@
+//! A receiver gets `lagged` even if the sender cannot report the loss, and not after an orderly leave.
+
+use std::sync::Arc;
+
+use crate::groups::{chat, join};
+use crate::support::{millis, plain, seconds};
+use seafoam_proto::unstable::EngineExt;
+use seafoam_proto::{Event, GroupEvent};
+use seafoam_sim::World;
+
+fn post(world: &mut World, node: usize, group: u64, count: usize, length: usize) {
+    let payloads = vec![Arc::from(vec![0; length]); count];
+    world
+        .command(node, |engine, now| engine.post_to_group(now, group, &payloads))
+        .unwrap()
+        .unwrap();
+}
+
+fn broadcast(world: &mut World, node: usize) {
+    world.command(node, |engine, now| engine.broadcast(now, b"news")).unwrap().unwrap();
+}
+
+/// Returns the numbers of messages and of `lagged` events in the groups of a node.
+fn received(world: &World, node: usize) -> (usize, usize) {
+    let events = || world.seen_in_groups.iter().filter(|seen| seen.by == node);
+    let messages = events().filter(|seen| matches!(seen.event, GroupEvent::Message { .. }));
+    let lagged = events().filter(|seen| matches!(seen.event, GroupEvent::Lagged { .. }));
+    (messages.count(), lagged.count())
+}
+
+/// The same for broadcasts.
+fn heard(world: &World, node: usize) -> (usize, usize) {
+    let events = || world.seen.iter().filter(|seen| seen.by == node);
+    let broadcasts = events().filter(|seen| matches!(seen.event, Event::Broadcast { .. }));
+    let lagged = events().filter(|seen| matches!(seen.event, Event::Lagged { .. }));
+    (broadcasts.count(), lagged.count())
+}
+
+fn leave_and_exit(world: &mut World, node: usize) {
+    world.command(node, |engine, now| engine.leave(now));
+    assert!(world.run_until(seconds(15), |world| world.has_left(node)));
+    world.crash(node);
+}
+
+#[test]
+fn only_the_crash_of_a_sender_is_reported() {
+    let (mut world, groups) = chat(1, 4);
+    for sender in [1, 2] {
+        post(&mut world, sender, groups[sender], 1, 5000);
+    }
+    broadcast(&mut world, 1);
+    leave_and_exit(&mut world, 1);
+    world.crash(3);
+    world.run(seconds(20));
+    assert_eq!((received(&world, 0), heard(&world, 0)), ((2, 0), (1, 0)));
+    broadcast(&mut world, 2);
+    world.run(seconds(1));
+    world.crash(2);
+    world.run(seconds(15));
+    assert_eq!((received(&world, 0), heard(&world, 0)), ((2, 1), (2, 1)));
+}
+
+#[test]
+fn a_leave_waits_for_a_busy_reader_until_its_timeout() {
+    for timeout in [30, 5] {
+        let (mut world, groups) = chat(2, 2);
+        world.leave_reading_to_caller();
+        post(&mut world, 1, groups[1], 6, 1 << 20);
+        world.command(1, |engine, now| engine.leave_within(now, seconds(timeout)));
+        world.run(seconds(14));
+        world.command(0, |engine, _| engine.group_read(groups[0], 4 << 20));
+        world.run(seconds(2));
+        assert!(world.has_left(1));
+        let undelivered = world.engine(1).unwrap().undelivered();
+        if timeout == 30 {
+            assert_eq!((received(&world, 0), undelivered), ((6, 0), None));
+        } else {
+            assert_eq!(received(&world, 0), (4, 1));
+            assert!(undelivered.unwrap().contains("messages: 2 for "), "{undelivered:?}");
+        }
+    }
+}
+
+#[test]
+fn a_script_runs_while_a_member_is_cut_off() {
+    for seed in 0..5 {
+        let (mut world, _) = chat(seed, 3);
+        world.network.silence(2, true);
+        assert!(world.run_until(seconds(10), |world| world.healthy(0) == 2));
+        let script = world.start(&[0]);
+        let group = join(&mut world, script);
+        world.run(millis(200));
+        post(&mut world, script, group, 1, 8);
+        broadcast(&mut world, script);
+        leave_and_exit(&mut world, script);
+        world.network.silence(2, false);
+        world.run(seconds(10));
+        assert!(matches!(received(&world, 2), (0, 1..=3)), "seed {seed}");
+        assert_ne!(heard(&world, 2), (0, 0), "seed {seed}");
+    }
+}
+
+#[test]
+fn a_late_meeting_is_reported_to_members_that_were_there() {
+    let mut world = World::new(3, plain());
+    let [sender, early] = [world.start(&[]), world.start(&[])];
+    let group = join(&mut world, sender);
+    join(&mut world, early);
+    world.run(seconds(10));
+    post(&mut world, sender, group, 1, 8);
+    broadcast(&mut world, sender);
+    world.run(seconds(1));
+    let late = world.start(&[]);
+    join(&mut world, late);
+    world.run(seconds(12));
+    world.command(sender, |engine, now| engine.contact(now, &[early, late].map(World::address)));
+    world.run(seconds(20));
+    assert_eq!([sender, early, late].map(|node| received(&world, node).1), [0, 1, 0]);
+    assert_eq!([sender, early, late].map(|node| heard(&world, node).1), [0, 1, 0]);
+}
