@@ -95,6 +95,17 @@ def test_a_wrong_outcome_of_a_task_is_noticed(site: Site, defect: str, check: st
     await_violation(site, check, site.running[0].name)
 
 
+@pytest.mark.slow
+def test_defects_of_messaging_are_noticed(site: Site) -> None:
+    for defect in ("drops messages", "posts twice", "hides presence"):
+        site.start(RIG_DEFECT=defect)
+    await_violation(site, "no_silent_loss", f"{site.running[-3].name} lacks")
+    await_violation(site, "once_in_order", "received")
+    site.kill(site.running[0])  # outside of a fault
+    await_violation(site, "no_needless_lagged", "got lagged")
+    await_violation(site, "presence_converges", "wrong presence")
+
+
 @pytest.mark.parametrize("decider", DATABASES)
 @pytest.mark.slow
 def test_abandoned_connections_are_noticed(site: Site) -> None:

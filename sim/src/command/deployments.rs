@@ -15,6 +15,7 @@ pub(super) fn run(asked: &Asked) -> bool {
     let scenario = &asked.scenario;
     (options.has_arbiter, options.has_tasks) = (scenario == "arbiter", scenario == "tasks");
     options.has_job_leases = scenario == "jobs";
+    options.has_messages = scenario == "messages";
     let only =
         if asked.only.is_empty() { String::new() } else { format!(" --only {}", asked.only) };
     let work = |seed| deployments::run(seed, &options);

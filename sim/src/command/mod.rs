@@ -40,6 +40,7 @@ Scenarios that look for errors
   arbiter     the same with an arbiter, and with kills, pauses, and a store that fails or loses writes
   tasks       both with scheduled tasks and wrong clocks: no second run, no overlap, no gap without a record
   jobs        deployments with job_leases, kills and pauses, in which the setting is also switched off and on
+  messages    deployments whose processes post to a group: each message arrives or is reported as lagged
   matrix      each kind of hold, under each decider, with each ending: work never overlaps, and resumes
 
 Scenarios that measure
@@ -198,7 +199,7 @@ pub fn run(asked: &Asked) -> Result<bool, Failure> {
             Ok(true)
         }
         "traces" => traces::run(asked),
-        "deployments" | "arbiter" | "tasks" | "jobs" => Ok(deployments::run(asked)),
+        "deployments" | "arbiter" | "tasks" | "jobs" | "messages" => Ok(deployments::run(asked)),
         "matrix" => matrix::run(asked),
         "swarm" | "programs" => seeds::run(asked),
         "leaders" | "workers" | "claims" | "members" => rules::run(asked),

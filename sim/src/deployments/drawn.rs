@@ -59,6 +59,12 @@ pub enum Control {
     SkippedCalls,
     /// Applications use the same token for each run.
     ReusedTokens,
+    /// Applications post each message twice.
+    PostsTwice,
+    /// Applications ignore `lagged`.
+    IgnoresLagged,
+    /// Processes exit at SIGTERM without leaving.
+    SkipsLeave,
 }
 
 /// What stays the same during a seed.
@@ -103,13 +109,15 @@ pub(super) struct Drawn {
     pub(super) nodes_per_machine: usize,
     pub(super) control: Option<Control>,
     pub(super) has_tasks: bool,
+    pub(super) has_messages: bool,
     pub(super) has_job_leases: bool,
 }
 
 impl Drawn {
     pub(super) fn new(seed: u64, random: &mut Random, options: &Options) -> Self {
-        let &Options { has_arbiter, has_tasks, has_job_leases, control, .. } = options;
-        let has_arbiter = has_arbiter || has_tasks && seed % 4 == 3;
+        let &Options { has_arbiter, has_tasks, has_job_leases, has_messages, control, .. } =
+            options;
+        let has_arbiter = has_arbiter || (has_tasks || has_messages) && seed % 4 == 3;
         let modes = if has_job_leases { 2 } else { 3 };
         let mode = if has_arbiter { Mode::Arbiter } else { Mode::ALL[(seed % modes) as usize] };
         let has_voters = matches!(mode, Mode::Disks | Mode::Memory);
@@ -138,6 +146,7 @@ impl Drawn {
             nodes_per_machine: if has_arbiter { one_of(&[0, 0, 3, 1000]) as usize } else { 0 },
             control,
             has_tasks,
+            has_messages,
             has_job_leases,
         }
     }

@@ -12,6 +12,7 @@ mod checkers;
 mod claiming;
 mod dns;
 mod drawn;
+mod messaging;
 mod platform;
 mod predecessor;
 mod rollouts;
@@ -47,6 +48,8 @@ pub struct Options {
     pub has_tasks: bool,
     /// Whether all seeds have voters, and the setting `job_leases`, which a deployment can switch.
     pub has_job_leases: bool,
+    /// Whether the processes post messages instead of working. Every fourth seed then has an arbiter.
+    pub has_messages: bool,
     /// Whether the story includes the log lines of the nodes.
     pub logs: bool,
 }

@@ -12,6 +12,7 @@ use super::checkers::{Claims, Leaders, Report, Work};
 use super::claiming::Caller;
 use super::dns::Dns;
 use super::drawn::{Control, Drawn, Mode};
+use super::messaging::Messaging;
 use super::predecessor::PredecessorCheck;
 use super::scheduling::Schedule;
 use super::seeds::Seeds;
@@ -88,6 +89,7 @@ pub(super) struct Platform {
     pub(super) work: Work,
     pub(super) claims: Claims,
     pub(super) schedule: Schedule,
+    pub(super) messaging: Messaging,
 }
 
 impl Platform {
@@ -117,6 +119,7 @@ impl Platform {
             work: Work::new(drawn.lease, drawn.mode == Mode::Arbiter, drawn.has_job_leases),
             claims: Claims::default(),
             schedule: Schedule::default(),
+            messaging: Messaging::default(),
             drawn,
         }
     }
@@ -242,7 +245,10 @@ impl Platform {
         pod.seeds = Seeds::new(service.into_iter().chain(voters));
         pod.seeds.follow(&mut self.world, &mut self.dns, node);
         let works = pod.role == Role::Replica || pod.role == Role::Voter && self.drawn.voters_work;
-        let works = works && !self.drawn.has_tasks;
+        let works = works && !self.drawn.has_tasks && !self.drawn.has_messages;
+        if self.drawn.has_messages {
+            self.messaging.start(&mut self.world, node, pod.role);
+        }
         let stop_time = self.random.span(Duration::ZERO, self.drawn.stop_time);
         pod.application = (works && (has_arbiter || !pod.list.is_empty()))
             .then(|| Application::start(&mut self.world, node, &self.drawn, stop_time));
@@ -262,6 +268,9 @@ impl Platform {
         self.world.resume(node);
         pod.terminated = Some(now);
         self.dns.withdraw(node, now + self.random.span(Duration::ZERO, self.drawn.dns_stale));
+        if self.drawn.has(Control::SkipsLeave) {
+            self.end_process(node);
+        }
         self.world.command(node, |engine, now| engine.shut_down(now, LEAVE_TIMEOUT));
         self.note(format_args!("node {node} gets SIGTERM"));
     }
@@ -281,6 +290,9 @@ impl Platform {
             return;
         }
         self.note(format_args!("node {node} exits"));
+        if self.pods.get(&node).is_some_and(|pod| pod.terminated.is_none()) {
+            self.messaging.note_fault(self.world.now);
+        }
         self.note_loss_of_memory(node);
         self.claims.exited(node);
         let lacks_store =
@@ -370,6 +382,7 @@ impl Platform {
         let has_skew = self.drawn.has_tasks && self.drawn.mode != Mode::Disks;
         self.leaders.check(&self.world, has_skew, &mut self.report);
         for seen in std::mem::take(&mut self.world.seen_in_groups) {
+            self.read_group_event(&seen);
             let Some(application) = self.application(seen.by) else { continue };
             if matches!(seen.event, GroupEvent::Work { .. } | GroupEvent::Closed { .. }) {
                 application.receive(now, seen.event);
@@ -421,6 +434,7 @@ impl Platform {
             self.look_for_predecessor(node);
             self.supervise(node);
             self.make_claims(node);
+            self.post_message(node);
             if self.drawn.has_tasks {
                 self.run_tasks(node);
             }

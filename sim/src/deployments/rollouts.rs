@@ -49,6 +49,15 @@ pub enum Kind {
     LostRecord,
     /// `job_leases` is switched on or off, and all processes restart one at a time.
     SwitchJobLeases,
+    /// With messages: a replica starts, and perhaps leaves again, while another one is cut off.
+    DuringCut,
+}
+
+impl Kind {
+    /// Returns whether processes can be cut off, paused or killed, or lose their name.
+    pub(super) const fn has_faults(self) -> bool {
+        matches!(self, Self::Overlap | Self::Outage | Self::Kills | Self::Pauses | Self::DuringCut)
+    }
 }
 
 impl Platform {
@@ -72,6 +81,9 @@ impl Platform {
         }
         if self.drawn.has_job_leases {
             kinds.extend([Kind::Kills, Kind::Pauses, Kind::SwitchJobLeases]);
+        }
+        if self.drawn.has_messages && self.drawn.mode != Mode::NoVoters {
+            kinds.extend([Kind::Kills, Kind::Pauses, Kind::DuringCut, Kind::DuringCut]);
         }
         kinds.retain(|kind| format!("{kind:?}").to_lowercase().contains(&only.to_lowercase()));
         self.random.pick(&kinds).copied()
@@ -99,10 +111,13 @@ impl Platform {
             Kind::StoreOutage => self.repeat(Self::interrupt_store),
             Kind::LostRecord => self.repeat(Self::lose_record),
             Kind::SwitchJobLeases => self.switch_job_leases(),
+            Kind::DuringCut => self.deploy_during_cut(),
         }
         self.claim_again(8);
         self.check_progress();
-        if kind == Kind::FirstStart {
+        if self.drawn.has_messages {
+            self.check_messages();
+        } else if kind == Kind::FirstStart {
             self.claim_ballast();
         }
         self.wait_up_to(3000);

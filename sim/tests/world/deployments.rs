@@ -62,7 +62,8 @@ fn assert_safe(seeds: std::ops::Range<u64>, modes: &[Mode]) -> Summary {
         assert_excuses_are_limited(&summary, mode);
         let concerns_claims = [Check::OneWinner, Check::FailedClaims, Check::Progress];
         let checks = if mode == Mode::NoVoters { &concerns_claims[..] } else { &Check::ALL };
-        for check in checks.iter().filter(|check| !Check::OF_TASKS.contains(check)) {
+        let of_others = [&Check::OF_TASKS[..], &Check::OF_MESSAGES].concat();
+        for check in checks.iter().filter(|check| !of_others.contains(check)) {
             let count = summary.count(mode, *check);
             assert!(count.checked > count.excused(), "{mode:?}, {check:?}:\n{summary}");
         }
@@ -161,6 +162,7 @@ fn assert_found(control: Control, only: &str, seeds: [u64; 3], checks: &[Check])
     options.has_arbiter = control == Control::HiddenFailover;
     options.has_tasks =
         matches!(control, Control::OwnTaskNames | Control::SkippedCalls | Control::ReusedTokens);
+    options.has_messages = checks.iter().any(|check| Check::OF_MESSAGES.contains(check));
     let is_found = seeds.into_iter().any(|seed| {
         let violations = deployments::run(seed, &options).violations;
         checks.iter().all(|check| violations.iter().any(|violation| violation.check == *check))
@@ -202,4 +204,39 @@ fn a_cluster_that_never_decides_is_found() {
 #[test]
 fn a_store_that_hides_its_failover_is_found() {
     assert_found(Control::HiddenFailover, "lostrecord", [0, 1, 2], &[Check::OneLeader]);
+}
+
+/// Runs seeds with messages in all modes. Returns the number of deployments.
+fn assert_no_silent_loss(seeds: std::ops::Range<u64>) -> u64 {
+    let (mut summary, mut options) = (Summary::default(), Options::default());
+    options.has_messages = true;
+    let run = |seed| deployments::run(seed, &options);
+    parallel::each_seed(seeds, parallel::cores(), run, |seed, outcome| {
+        assert!(outcome.violations.is_empty(), "seed {seed}: {}", outcome.violations[0]);
+        summary.add(&outcome);
+    });
+    for mode in Mode::ALL.into_iter().chain([Mode::Arbiter]) {
+        let losses = summary.count(mode, Check::NoSilentLoss);
+        assert!(losses.checked > 100 * losses.excused(), "{summary}");
+    }
+    assert_eq!(summary.count(Mode::Arbiter, Check::NoSilentLoss).excused(), 0, "{summary}");
+    summary.deployments()
+}
+
+#[test]
+fn messages_arrive_or_are_reported_in_a_few_deployments() {
+    assert_no_silent_loss(0..4);
+}
+
+#[test]
+#[ignore = "long"]
+fn messages_arrive_or_are_reported_in_five_thousand_deployments() {
+    assert!(assert_no_silent_loss(0..860) >= 5000);
+}
+
+#[test]
+fn doubled_messages_silent_losses_and_needless_reports_are_found() {
+    assert_found(Control::PostsTwice, "none", [0, 3, 6], &[Check::InOrder]);
+    assert_found(Control::IgnoresLagged, "duringcut", [3, 0, 6], &[Check::NoSilentLoss]);
+    assert_found(Control::SkipsLeave, "rolling", [3, 0, 6], &[Check::NoNeedlessLagged]);
 }

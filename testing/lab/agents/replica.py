@@ -23,6 +23,8 @@ from functools import partial
 
 import seafoam
 
+from messenger import Messenger
+
 LEASE_S = int(os.environ["SEAFOAM_LEADER_LEASE_MILLIS"]) / 1000
 PERIOD_S = float(os.environ["RIG_PERIOD_S"])
 """Interval between two occurrences or new claims. It is the same in all replicas."""
@@ -38,7 +40,7 @@ RETRIED_TASKS = 64
 """The occurrences take these names in turn, because a later occurrence would end the retries."""
 HAS_NEW_DEFAULTS = os.environ.get("SEAFOAM_DEFAULTS") == "0.3"
 DEFECT = os.environ.get("RIG_DEFECT")
-"""A control: `hides success`, `hides failure` or `never stops`."""
+"""A control: `hides success`, `hides failure`, `never stops`, or one of `messenger.py`."""
 
 
 class AttemptError(Exception):
@@ -287,6 +289,8 @@ async def main(keys: Sequence[str]) -> None:
         replica = Replica(cluster)
         parts = [follow_input(replica)]
         if keys:
+            messenger = Messenger(cluster, report, DEFECT)
+            parts += [messenger.serve(), messenger.talk()]
             parts += [replica.sample(), replica.lead(), replica.hold_job(), replica.claim()]
             parts += [
                 replica.work_on_keys(keys),
@@ -299,6 +303,7 @@ async def main(keys: Sequence[str]) -> None:
         done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
         for task in done:
             task.result()
+        report("traffic", kind="leaving", at=time.monotonic())
         await replica.leave()
         for task in tasks:
             task.cancel()

@@ -20,6 +20,7 @@ from rig.production.history import (
     Record,
     Stall,
     Step,
+    Traffic,
     Win,
     Window,
 )
@@ -48,6 +49,10 @@ STARTED, SUCCEEDED = Step("a", "attempt", 1, 4), Step("a", "success", 1, 5)
 RETRIED, RETURNED = Step("b", "attempt", 1, 8), Step("b", "return", 1, 9)
 REPEATED = [STARTED, SUCCEEDED, RETRIED]
 EXCESS = [Connections("a", 4, 5), Connections("a", 3, 9)]
+LOST = [Traffic("b", "joined", 0), Traffic("a", "sent", 6, "x", 1)]
+NEXT, LAGGED = Traffic("b", "received", 8, "x", 2), Traffic("b", "lagged", 7)
+CUT, SERVED = Window("partition", 1, 6), Traffic("b", "served", 1, "x", 1)
+WRONG = [Traffic("a", "wrong presence", at) for at in (1, 40)]
 CASES: dict[str, tuple[list[Record], str | None]] = {
     "a handover": (handover("job"), None),
     "two leaders": ([*handover("lead", held_until=6), LOSS, STALLED], "one_holder"),
@@ -83,6 +88,16 @@ CASES: dict[str, tuple[list[Record], str | None]] = {
     "a login in an outage": ([FAILED_LOGIN, Window(Excuse.OUTAGE, 4, 6)], None),
     "a login after it": ([FAILED_LOGIN, Window(Excuse.OUTAGE, 3, 4)], "application_unharmed"),
     "a blocked query": ([Operation("query", 0, 40)], "application_unharmed"),
+    "a gap": ([*LOST, NEXT, CUT, Traffic("b", "lagged", 5)], "no_silent_loss"),
+    "a reported gap": ([*LOST, LAGGED, NEXT, CUT], None),
+    "a lost last message": ([*LOST, Traffic("b", "leaving", 40)], "no_silent_loss"),
+    "a message to a member that leaves": ([*LOST, Traffic("b", "leaving", 7)], None),
+    "a message twice": ([NEXT, NEXT], "once_in_order"),
+    "a request twice": ([SERVED, SERVED], "once_in_order"),
+    "a damaged message": ([Traffic("b", "damaged", 1)], "once_in_order"),
+    "lagged in a deployment": ([LAGGED, Window("deploy", 1, 9)], "no_needless_lagged"),
+    "stale presence": ([*WRONG], "presence_converges"),
+    "presence recovers": ([WRONG[0], Traffic("a", "right presence", 2), WRONG[1]], None),
     "no recovery": ([Breakdown("stuck")], "progress"),
 }
 

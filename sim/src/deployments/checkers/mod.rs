@@ -45,11 +45,17 @@ pub enum Check {
     RunTokensRise,
     /// An occurrence runs, or is recorded as missed.
     NoGap,
+    /// A message arrives once, and after the earlier ones of its sender.
+    InOrder,
+    /// A message arrives, or `lagged` follows it.
+    NoSilentLoss,
+    /// A deployment without faults causes no `lagged`.
+    NoNeedlessLagged,
 }
 
 impl Check {
     /// All rules.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 14] = [
         Self::OneLeader,
         Self::TermsRise,
         Self::OneWorker,
@@ -61,7 +67,12 @@ impl Check {
         Self::NoOverlap,
         Self::RunTokensRise,
         Self::NoGap,
+        Self::InOrder,
+        Self::NoSilentLoss,
+        Self::NoNeedlessLagged,
     ];
+    /// The rules of messages.
+    pub const OF_MESSAGES: [Self; 3] = [Self::InOrder, Self::NoSilentLoss, Self::NoNeedlessLagged];
     /// The rules of tasks.
     pub const OF_TASKS: [Self; 4] =
         [Self::OneRun, Self::NoOverlap, Self::RunTokensRise, Self::NoGap];
@@ -81,6 +92,9 @@ impl Check {
             Self::NoOverlap => "runs do not overlap",
             Self::RunTokensRise => "tokens of runs rise",
             Self::NoGap => "run or recorded as missed",
+            Self::InOrder => "once and in order",
+            Self::NoSilentLoss => "delivered or lagged",
+            Self::NoNeedlessLagged => "no needless lagged",
         }
     }
 }

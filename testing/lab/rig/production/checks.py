@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 from collections import defaultdict
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
 
 from rig.periods import WAKING_S, Period, awake, violations
 from rig.production.conditions import CONNECTION_BUDGET
@@ -14,6 +13,7 @@ from rig.production.history import (
     Connections,
     CutOff,
     Excuse,
+    Finding,
     History,
     Hold,
     Operation,
@@ -22,21 +22,13 @@ from rig.production.history import (
     Win,
     Window,
 )
+from rig.production.message_checks import MESSAGE_CHECKS
 
 NEED_ALL_WRITES = {"claim", "occurrence", "run", "lock"}
 """The manual promises nothing about these kinds if the store loses writes."""
 RECORDING_S = 2.0
 """Longest time for which a call waits until its success is recorded."""
 SLOW_OPERATION_S = 30.0
-
-
-@dataclass(frozen=True)
-class Finding:
-    """A violation, unless a fault excuses it."""
-
-    at: float
-    text: str
-    is_excused: bool = False
 
 
 def period(hold: Hold, end: float) -> Period:
@@ -172,4 +164,5 @@ CHECKS = (
     connection_budget,
     application_unharmed,
     progress,
+    *MESSAGE_CHECKS,
 )

@@ -57,6 +57,17 @@ class Step:
 
 
 @dataclass(frozen=True)
+class Traffic:
+    """A process did something in its group. `sender` and `number` identify a message or request."""
+
+    process: str
+    kind: str
+    at: float
+    sender: str = ""
+    number: int = 0
+
+
+@dataclass(frozen=True)
 class CutOff:
     """A fault killed a process, or dropped its writes while others could reach the decider."""
 
@@ -110,7 +121,16 @@ class Window:
     end: float = math.inf
 
 
-Record = Hold | Win | Step | CutOff | Stall | Operation | Connections | Breakdown | Window
+@dataclass(frozen=True)
+class Finding:
+    """A violation, unless a fault excuses it."""
+
+    at: float
+    text: str
+    is_excused: bool = False
+
+
+Record = Hold | Win | Step | Traffic | CutOff | Stall | Operation | Connections | Breakdown | Window
 R = TypeVar("R", bound=Record)
 
 
@@ -168,6 +188,7 @@ class History:
         counts = Counter(hold.kind for hold in self.all(Hold))
         counts.update(win.kind for win in self.all(Win))
         counts.update(step.kind for step in self.all(Step))
+        counts.update(step.kind for step in self.all(Traffic))
         counts.update(operation.kind for operation in self.all(Operation))
         counts.update(stall=len(self.all(Stall)))
         return counts

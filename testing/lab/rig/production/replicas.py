@@ -14,12 +14,18 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from rig.production.history import Breakdown, History, Hold, Record, Stall, Step, Win
+from rig.production.history import Breakdown, History, Hold, Record, Stall, Step, Traffic, Win
 from rig.waiting import until
 
 AGENT = Path(__file__).resolve().parents[2] / "agents" / "replica.py"
 KEYS = tuple(f"account {number}" for number in range(24))
-REPORTS: dict[str, type[Record]] = {"hold": Hold, "win": Win, "step": Step, "stall": Stall}
+REPORTS: dict[str, type[Record]] = {
+    "hold": Hold,
+    "win": Win,
+    "step": Step,
+    "stall": Stall,
+    "traffic": Traffic,
+}
 
 
 @dataclass(frozen=True)

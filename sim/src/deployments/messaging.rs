@@ -1,0 +1,206 @@
+//! Applications that post numbered messages to a group, and the checks of what they receive.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use seafoam_proto::{GroupEvent, Time, limits};
+
+use super::checkers::{Check, Verdict};
+use super::drawn::Control;
+use super::platform::{Platform, Role};
+use crate::happening::SeenInGroup;
+use crate::world::World;
+
+/// A newcomer must get the messages from this time after its start on, as `docs/groups.md` promises.
+const JOINING: Duration = Duration::from_secs(5);
+/// The same after it has met its first member.
+const INTRODUCTION: Duration = Duration::from_secs(2);
+/// Time in which a message must arrive or be reported, and for which a fault explains `lagged`.
+const AFTERMATH: Duration = Duration::from_secs(30);
+/// The lengths of messages. The last one needs a connection.
+const LENGTHS: [usize; 3] = [8, 8, 2000];
+
+/// The application in one process.
+#[derive(Default)]
+struct Messenger {
+    group: u64,
+    owed_from: Time,
+    /// The nodes that it has seen in the group.
+    met: BTreeSet<usize>,
+    /// The number of the last message from each node.
+    last: BTreeMap<usize, usize>,
+    /// The messages that have neither arrived nor been followed by `lagged`.
+    owed: BTreeSet<usize>,
+    /// Whether a sender has found it only after `owed_from`.
+    is_found_late: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Messaging {
+    messengers: BTreeMap<usize, Messenger>,
+    /// The sender of each message, by its number.
+    senders: Vec<usize>,
+    /// Until when a fault explains `lagged`.
+    disturbed_until: Time,
+}
+
+impl Messaging {
+    pub(super) fn note_fault(&mut self, now: Time) {
+        self.disturbed_until = now + AFTERMATH;
+    }
+
+    pub(super) fn start(&mut self, world: &mut World, node: usize, role: Role) {
+        let joined = world.command(node, |engine, now| match role {
+            Role::Command => engine.join_group_for_sending(now, "news"),
+            Role::Replica | Role::Voter => engine.join_group(now, "news", false),
+        });
+        let group = joined.and_then(Result::ok).unwrap_or_default();
+        let owed_from = world.now + JOINING;
+        self.messengers.insert(node, Messenger { group, owed_from, ..Messenger::default() });
+    }
+}
+
+impl Platform {
+    /// Posts now and then, from the first meeting with a member until the leave has closed the group.
+    pub(super) fn post_message(&mut self, node: usize) {
+        let sender = self.messaging.messengers.get(&node).filter(|sender| !sender.met.is_empty());
+        let Some(group) = sender.map(|sender| sender.group) else { return };
+        if !self.random.chance(200) {
+            return;
+        }
+        let number = self.messaging.senders.len();
+        let mut payload = number.to_le_bytes().to_vec();
+        payload.resize(LENGTHS[number % LENGTHS.len()], 0);
+        let payloads = vec![payload.into(); 1 + usize::from(self.drawn.has(Control::PostsTwice))];
+        let posted =
+            self.world.command(node, |engine, now| engine.post_to_group(now, group, &payloads));
+        if posted != Some(Ok(())) {
+            return;
+        }
+        self.messaging.senders.push(node);
+        for other in self.long_lived().into_iter().filter(|other| *other != node) {
+            if let Some(receiver) = self.messaging.messengers.get_mut(&other)
+                && (receiver.owed_from <= self.world.now || receiver.last.contains_key(&node))
+            {
+                receiver.owed.insert(number);
+            }
+        }
+    }
+
+    pub(super) fn read_group_event(&mut self, seen: &SeenInGroup) {
+        let (node, now) = (seen.by, self.world.now);
+        if !self.messaging.messengers.contains_key(&node) {
+            return;
+        }
+        let cost = seen.event.payload().map_or(0, <[u8]>::len) + limits::GROUP_ITEM_BYTES;
+        self.world.command(node, |engine, _| engine.group_read(seen.group, cost));
+        if let GroupEvent::Message { bytes, .. } = &seen.event {
+            self.on_message(
+                node,
+                bytes.first_chunk().map_or(0, |head| usize::from_le_bytes(*head)),
+            );
+        } else if let GroupEvent::Member { node: member, joined: true } = &seen.event {
+            let is_member = |other: &usize| member.ip == Some(World::address(*other).ip());
+            if let Some(other) = (0..self.world.nodes()).find(is_member) {
+                self.on_meeting(now, node, other);
+            }
+        } else if let GroupEvent::Lagged { .. } = seen.event {
+            self.on_lagged(node);
+        } else if let GroupEvent::Closed { .. } = seen.event {
+            self.world.command(node, |engine, now| engine.group_read_to_end(now, seen.group));
+        }
+    }
+
+    fn on_meeting(&mut self, now: Time, node: usize, other: usize) {
+        let has_posted = self.messaging.senders.contains(&node);
+        self.messaging.messengers.entry(node).and_modify(|own| {
+            own.met.insert(other);
+            own.owed_from = own.owed_from.min(now + INTRODUCTION);
+        });
+        // Its first frame needs a connection.
+        let arrival = now + self.drawn.delay * 8;
+        self.messaging.messengers.entry(other).and_modify(|found| {
+            found.is_found_late |= has_posted && found.owed_from < arrival;
+        });
+    }
+
+    fn on_message(&mut self, node: usize, number: usize) {
+        let Messaging { messengers, senders, .. } = &mut self.messaging;
+        let Some(receiver) = messengers.get_mut(&node) else { return };
+        let (sender, now) = (senders[number], self.world.now);
+        let later = receiver.last.insert(sender, number).filter(|last| *last >= number);
+        let order = later.map(|last| format!("node {node} got message {number} after {last}"));
+        self.report.judge(now, Check::InOrder, order.map_or(Verdict::Held, Verdict::Violated));
+        let skipped = receiver.owed.range(..number).find(|owed| senders[**owed] == sender);
+        let gap =
+            skipped.map(|lost| format!("node {node} skipped message {lost} of node {sender}"));
+        self.report.judge(now, Check::NoSilentLoss, gap.map_or(Verdict::Held, Verdict::Violated));
+        receiver.owed.retain(|owed| *owed > number || senders[*owed] != sender);
+    }
+
+    fn on_lagged(&mut self, node: usize) {
+        self.note(format_args!("node {node} gets lagged"));
+        let Some(receiver) = self.messaging.messengers.get_mut(&node) else { return };
+        if !self.drawn.has(Control::IgnoresLagged) {
+            receiver.owed.clear();
+        }
+        let is_disturbed = self.world.now < self.messaging.disturbed_until;
+        let verdict = if is_disturbed || self.report.deployment.has_faults() {
+            Verdict::Held
+        } else if receiver.is_found_late {
+            Verdict::Excused("late discovery had hidden it from a sender")
+        } else {
+            Verdict::Violated(format!("node {node} got lagged in an orderly deployment"))
+        };
+        self.report.judge(self.world.now, Check::NoNeedlessLagged, verdict);
+    }
+
+    /// Waits until each message so far has arrived or is reported.
+    pub(super) fn check_messages(&mut self) {
+        if self.report.deployment.has_faults() {
+            self.messaging.note_fault(self.world.now);
+        }
+        let count = self.messaging.senders.len();
+        self.wait_until(AFTERMATH, |platform| {
+            let is_served =
+                |node: &usize| platform.messaging.messengers[node].owed.range(..count).count() == 0;
+            platform.long_lived().iter().all(is_served)
+        });
+        for node in self.long_lived() {
+            let Messaging { messengers, senders, .. } = &mut self.messaging;
+            let Some(receiver) = messengers.get_mut(&node) else { continue };
+            let later = receiver.owed.split_off(&count);
+            for number in std::mem::replace(&mut receiver.owed, later) {
+                let sender = senders[number];
+                let is_stranger = !receiver.met.contains(&sender) && !self.world.runs(sender);
+                let verdict = if is_stranger && !self.report.deployment.has_faults() {
+                    Verdict::Excused("the sender exited before discovery had connected the two")
+                } else {
+                    Verdict::Violated(format!(
+                        "node {node} lacks message {number} of node {sender}"
+                    ))
+                };
+                self.report.judge(self.world.now, Check::NoSilentLoss, verdict);
+            }
+            receiver.is_found_late = false;
+            self.report.judge(self.world.now, Check::NoNeedlessLagged, Verdict::Held);
+        }
+    }
+
+    /// Cuts a replica off while another one starts, posts, and perhaps leaves again.
+    pub(super) fn deploy_during_cut(&mut self) {
+        let Some(absent) = self.random.pick(&self.with_role(Role::Replica)).copied() else {
+            return;
+        };
+        self.note(format_args!("node {absent} is cut off"));
+        self.world.network.silence(absent, true);
+        self.wait_up_to(5000);
+        let new = self.create(Role::Replica);
+        self.wait_up_to(8000);
+        if self.random.chance(600) {
+            self.stop(&[new]);
+        }
+        self.note("the network heals");
+        self.world.network.silence(absent, false);
+    }
+}
