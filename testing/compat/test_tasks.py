@@ -98,7 +98,8 @@ def test_a_released_node_gets_no_row_and_finds_everything_after_the_way_back(
 ) -> None:
     variables = {"SEAFOAM_ARBITER": postgres.url(), "SEAFOAM_CLUSTER_NAME": "shop"}
     occurrence = f"report {int(time.time())}"
-    with Fleet(Path(), Path(), keys=KEYS[0], arbiter=postgres.url(), cluster_name="shop") as fleet:
+    settings = {"keys": KEYS[0], "cluster_name": "shop", "leader_lease_millis": "5000"}
+    with Fleet(Path(), Path(), arbiter=postgres.url(), **settings) as fleet:
         old, new = start(fleet, "a", release.packages()), start(fleet, "b", CURRENT_PACKAGES)
         old.ask("lock", "before 3600")
         convert_store("rows", **variables)
