@@ -138,6 +138,10 @@ impl LinkMonitor {
         self.links.iter().filter(|(_, link)| link.is_cut).map(|(id, _)| *id)
     }
 
+    pub(crate) fn is_broken(&self, id: MemberId) -> bool {
+        self.links.get(&id).is_some_and(Link::is_broken)
+    }
+
     /// Starts a packet: drops the record of the packet before.
     pub(crate) fn begin_packet(&mut self) {
         self.received = None;

@@ -80,7 +80,7 @@ impl Sender {
 fn a_connection_without_acknowledgements_is_replaced_at_growing_intervals() {
     let mut sender = Sender::new(2000);
     sender.run(30_000);
-    assert_eq!(sender.times(), [3500, 9800, 22_100]);
+    assert_eq!(sender.times(), [3500, 10_000, 22_500]);
     sender.receive(GroupFrameKind::Ack, 1);
     sender.run(120_000);
     assert_eq!(sender.times().len(), 3, "nothing is owed any more");

@@ -178,6 +178,16 @@ fn each_cut_is_reported_until_it_heals_and_loses_no_message() {
 }
 
 #[test]
+fn the_crash_of_a_sender_behind_a_cut_causes_lagged() {
+    let (mut world, group) = three(0);
+    world.network.partition(&[NEAR], &[FAR]);
+    assert!(world.run_until(seconds(15), |world| count_at_far(world, "lagged") == 1));
+    begin(&mut world, group, publish);
+    world.crash(NEAR);
+    assert!(world.run_until(seconds(15), |world| count_at_far(world, "lagged") > 1));
+}
+
+#[test]
 fn a_request_that_arrived_before_the_cut_fails() {
     let (mut world, group) = three(1);
     begin(&mut world, group, request);

@@ -85,8 +85,11 @@ impl Engine {
     }
 
     pub(in crate::engine) fn link_timer(&mut self, now: Time, id: MemberId) {
+        let was_broken = self.links.is_broken(id);
         if self.links.on_timer(&mut self.ctx, now, id, self.leaving.is_some()) {
             self.probe(now, id, ProbeKind::Link);
+        } else if was_broken {
+            self.with_groups(now, Groups::on_exit_behind_broken_link);
         }
     }
 

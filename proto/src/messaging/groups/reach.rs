@@ -17,8 +17,6 @@ use crate::timers::Timer;
 /// Time without a connection and without an acknowledgement after which a member is unreachable. It begins at the
 /// first check, and lets TCP retransmit a lost SYN.
 pub(super) const PATIENCE: Duration = Duration::from_secs(3);
-/// What remains of that after a connection has stalled, which has taken as long.
-const RECONNECT_TIME: Duration = Duration::from_millis(300);
 /// The same time after which requests fail.
 const REQUEST_PATIENCE: Duration = Duration::from_secs(10);
 /// The same time after which a datagram informs the member, and the interval at which that is repeated.
@@ -77,10 +75,8 @@ impl Peer {
             _ if self.suspected_since.is_some() => {} // its status explains the silence
             // A pause of this process counts as one interval.
             Some(before) => reach.silence += io.now.since(before).min(CHECK_INTERVAL),
-            None if sending.stalls() > 0 => {
-                reach.silence = PATIENCE.saturating_sub(RECONNECT_TIME);
-                io.ctx.timers.arm_by(io.now + RECONNECT_TIME, Timer::GroupConnect);
-            }
+            // A stall has taken as long already, so the new connection gets one interval.
+            None if sending.stalls() > 0 => reach.silence = PATIENCE.saturating_sub(CHECK_INTERVAL),
             None => {}
         }
         io.ctx.timers.arm_by(io.now + CHECK_INTERVAL, Timer::GroupConnect);
@@ -130,6 +126,11 @@ impl Groups {
     pub(crate) fn unreachable(&self) -> impl Iterator<Item = MemberId> {
         let peers = self.iter().flat_map(|group| group.peers.values());
         peers.filter(|peer| peer.is_unreachable()).map(Peer::id)
+    }
+
+    /// Handles the exit of a member behind a broken link, whose last messages never arrive. Its groups are no longer known.
+    pub(crate) fn on_exit_behind_broken_link(&mut self, env: Env<'_>) {
+        self.each(env, |group, io| report_delay(group, io));
     }
 
     /// Handles a report that datagrams to or from a healthy member do not pass. That member cannot report what this
