@@ -30,6 +30,8 @@ use crate::wire::{Record, Status};
 /// Rounds that only relays answered until a one-way link is reported. A round has three PINGs, so
 /// at a packet loss of 20 % about one probe in 10^8 reaches this number by chance.
 const FAILED_ROUNDS: u32 = 5;
+/// Further such rounds until groups report a broken link. A shorter cut only delays their messages.
+const LASTING_ROUNDS: u32 = 2;
 /// Consecutive rounds with a direct answer until a one-way link counts as repaired.
 const GOOD_ROUNDS: u32 = 3;
 /// Rounds without a result after which a link is no longer monitored.
@@ -259,8 +261,8 @@ impl LinkMonitor {
         }
     }
 
-    /// Handles an answer to a round that only a relay received. Returns true at the end of each series that
-    /// finds the link broken.
+    /// Handles an answer to a round that only a relay received. Returns true once in each series while
+    /// the link stays broken.
     pub(crate) fn on_relayed_answer(&mut self, ctx: &mut Context, now: Time, id: MemberId) -> bool {
         let Some(link) = self.links.get_mut(&id) else { return false };
         if let Some(LinkRecord::Reply { peer, millis }) = self.received
@@ -272,7 +274,7 @@ impl LinkMonitor {
         link.good = 0;
         link.failed += 1;
         if link.failed < FAILED_ROUNDS {
-            return false;
+            return link.is_broken() && link.failed == LASTING_ROUNDS;
         }
         link.failed = 0;
         let heard = ctx.members.get(id).map_or(Time::ZERO, |member| member.direct);
@@ -290,7 +292,7 @@ impl LinkMonitor {
                     );
                     ctx.log(LogLevel::Warn, text);
                 }
-                return true;
+                return false;
             }
             // Packet loss.
             (true, true) => {
@@ -304,7 +306,7 @@ impl LinkMonitor {
         if link.reported.replace(direction) != Some(direction) {
             report(ctx, id, direction);
         }
-        true
+        false
     }
 }
 

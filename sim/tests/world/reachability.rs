@@ -157,7 +157,7 @@ fn each_cut_is_reported_until_it_heals_and_loses_no_message() {
             let (mut world, group) = three(seed);
             cut(&mut world.network);
             begin(&mut world, group, publish);
-            world.run(seconds(8));
+            world.run(seconds(10));
             let case = format!("seed {seed}, cut {name}: {:?}", faults(&world, NEAR));
             assert!(faults(&world, NEAR).contains(&(far(), fault)), "{case}");
             let [(NEAR, Notice::GroupSent { missing, .. })] = &world.notices[..] else {

@@ -130,7 +130,7 @@ impl Groups {
 
     /// Handles the exit of a member behind a broken link, whose last messages never arrive. Its groups are no longer known.
     pub(crate) fn on_exit_behind_broken_link(&mut self, env: Env<'_>) {
-        self.each(env, |group, io| report_delay(group, io));
+        self.each(env, |group, io| losses::report_loss(group, io));
     }
 
     /// Handles a report that datagrams to or from a healthy member do not pass. That member cannot report what this

@@ -70,9 +70,11 @@ impl Copies<'_> {
 }
 
 impl Channel {
-    /// Informs the member that its frames wait for a connection.
+    /// Informs the member if messages of the application wait for a connection.
     pub(crate) fn report_blockage(&self, ctx: &mut Context) {
-        self.send_copy(ctx, &[want(BLOCKAGE)]);
+        if self.sending.queued_messages() > 0 {
+            self.send_copy(ctx, &[want(BLOCKAGE)]);
+        }
     }
 
     /// Sends the copies that are due, and sets the timer for the next ones.
