@@ -391,7 +391,11 @@ impl Arbiter {
             self.contender.note_term(announcement.term);
         }
         if !self.is_confirmed(announcement.term, store_id) {
-            let read_at = if is_new { now + self.confirmation_delay(ctx) } else { Time::NEVER };
+            let read_at = if is_new {
+                now + standby::confirmation_delay(ctx, self.is_standby)
+            } else {
+                Time::NEVER
+            };
             self.identity.doubt(now, announcement, read_at);
         } else if is_new {
             if !is_own {

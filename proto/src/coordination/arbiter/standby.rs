@@ -33,18 +33,6 @@ impl Arbiter {
         }
     }
 
-    /// Returns how long this node waits before it asks the store about an announcement. The members take
-    /// turns, because each may have to log in, and the first ones confirm it for the others.
-    pub(super) fn confirmation_delay(&self, ctx: &Context) -> Duration {
-        let own = ctx.short_id();
-        let others = || ctx.members.healthy_others().map(|(_, member)| member.short_id);
-        let turn = self.timing.lease / (others().count() as u32).max(100);
-        match self.is_standby {
-            true => Duration::ZERO,
-            false => turn * (1 + others().filter(|other| *other < own).count() as u32),
-        }
-    }
-
     /// Reads or takes the record if that is due. Returns the time of the next request.
     pub(super) fn stand_by(&mut self, ctx: &mut Context, now: Time, local: LocalState) -> Time {
         if local.is_leaving {
@@ -162,4 +150,16 @@ fn takes_at(contender: &Contender<String>, ctx: &Context, now: Time, read_at: Ti
     let ahead = contender.next_term().saturating_sub(clock_term(ctx, now));
     // The clock can be behind by years. One step keeps the terms from gaining on it.
     contender.free_at().max((now + time_for(ahead)).min(read_at + time_for(TERM_STEP)))
+}
+
+/// Returns how long this node waits before it asks the store about an announcement. The members take
+/// turns, because each may have to log in, and the first ones confirm it for the others.
+pub(super) fn confirmation_delay(ctx: &Context, is_standby: bool) -> Duration {
+    let own = ctx.short_id();
+    let others = || ctx.members.healthy_others().map(|(_, member)| member.short_id);
+    let turn = ctx.settings.leader_lease() / (others().count() as u32).max(100);
+    match is_standby {
+        true => Duration::ZERO,
+        false => turn * (1 + others().filter(|other| *other < own).count() as u32),
+    }
 }
