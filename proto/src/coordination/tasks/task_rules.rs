@@ -86,8 +86,12 @@ impl TaskRequest {
         } else {
             self.decide_retry(entry, held)
         };
+        // The store may have lost the run of an occurrence that seems to be missed.
+        let seems_missed =
+            matches!((step, &decision), (Step::Withdraw { .. }, Err(Verdict::Missed)));
+        let needs_whole_record = decision.is_ok() || seems_missed;
         match decision {
-            Ok(_) if !found.recovery.is_zero() => {
+            _ if needs_whole_record && !found.recovery.is_zero() => {
                 (was_reserved.then_some(held), Verdict::Recovering(found.recovery))
             }
             Ok(attempt) => {
