@@ -310,9 +310,9 @@ impl Site {
             self.world.follow_wall_clock(node);
         }
         if let Some(holder) = self.holder() {
-            // Only a member gets a reprieve, or a permit.
-            let is_exposed =
-                cell.kind == Kind::Timed || (!cell.has_peers && cell.kind != Kind::Lead);
+            // Only a member gets a permit, and keeps the row of a lock that has long expired.
+            let is_exposed = cell.kind == Kind::Timed
+                || (!cell.has_peers && matches!(cell.kind, Kind::Job | Kind::Lock));
             if is_forward && cell.has_store() && is_exposed {
                 self.allow(Rule::NoOverlap, Excuse::ClockJumped, holder, cell.lease() * 3 / 2);
             }

@@ -166,9 +166,12 @@ impl<'a> Found<'a> {
         let was_interrupted = self.own_delay > lease / 2 || !self.recovery.is_zero();
         let earns_reprieve =
             if *is_overdue { was_interrupted } else { self.content.held.is_zero() };
+        // Without peers, any holder may be alive. The slow login of each new process must not protect a dead one.
+        let may_be_login = *is_overdue && self.own_delay <= lease && self.recovery.is_zero();
+        let may_live = is_living(ctx, holder) || (!ctx.has_peers && !may_be_login);
         if *is_overdue && has_exited(ctx, holder) {
             Duration::ZERO
-        } else if earns_reprieve && is_living(ctx, holder) {
+        } else if earns_reprieve && may_live {
             *is_overdue = true;
             self.content.held.max(lease + self.holder_delay)
         } else {
