@@ -78,6 +78,21 @@ def test_no_block_can_hide_its_loss(behaviour: str) -> None:
     run(main())
 
 
+def test_a_block_that_cannot_be_cancelled_is_reported(caplog: pytest.LogCaptureFixture) -> None:
+    async def main() -> None:
+        async with joined(1) as (cluster,):
+            locking = cluster.lock("a", at_most=3600)
+            lock = await asyncio.create_task(locking.__aenter__())
+            await lock.extend(at_most=0.05)
+            await lock.wait_lost()
+            await asyncio.sleep(0.01)
+            with pytest.raises(seafoam.LockLost):
+                await locking.__aexit__(None, None, None)
+
+    run(main())
+    assert "its block cannot be cancelled" in caplog.text
+
+
 def test_a_loss_replaces_errors_but_not_interruptions() -> None:
     with ExitStack() as stack:
         (cluster,) = joined_blocking(stack, 1)

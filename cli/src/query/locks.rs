@@ -8,6 +8,9 @@ use super::records::Records;
 use crate::outcome::{NO, Outcome};
 use crate::show::{Cell, Screen, Table, complain, print, print_json, printable, span};
 
+/// A stored name of this length may have been cut, so it cannot be used to release the lock.
+const CUT_NAME_BYTES: usize = 97;
+
 /// Options of `seafoam locks`.
 #[derive(Args, Debug)]
 pub struct Locks {
@@ -45,7 +48,11 @@ struct Release {
 impl HeldLock {
     fn row(&self, now_millis: u64) -> [Cell; 6] {
         // Version 0.2.0 stores neither the name nor the time of the acquisition.
-        let name = if self.name.is_empty() { format!("id:{}", self.id) } else { self.name.clone() };
+        let name = match self.name.len() {
+            0 => format!("id:{}", self.id),
+            CUT_NAME_BYTES.. => format!("id:{} {}", self.id, self.name),
+            _ => self.name.clone(),
+        };
         let age = self.acquired_millis.map(|acquired| span(now_millis.saturating_sub(acquired)));
         let state = if self.is_revoked { " (told to stop)" } else { "" };
         let renewal = if self.has_lease && !self.is_revoked { " unless renewed" } else { "" };

@@ -94,7 +94,7 @@ impl Engine {
             ("rows of claims", self.claims.table().len(), limits::CLAIM_ROWS),
             ("votes on claims", self.claims.pending_votes(), limits::CLAIM_ANSWERS),
             ("registers", self.claims.registers(), limits::REGISTER_ROWS),
-            ("calls for tasks and locks", self.tasks.len(), limits::RUN_CALLS),
+            ("calls for tasks and locks", self.tasks.len(), limits::ALL_RUN_CALLS),
             (
                 "records of jobs",
                 self.election.as_ref().map_or(0, |election| election.job_records()),
@@ -108,7 +108,7 @@ impl Engine {
                 (3 + 2 * groups) * members
                     + 2 * probes
                     + 2 * limits::CLAIM_CALLS
-                    + 2 * limits::RUN_CALLS
+                    + 2 * limits::ALL_RUN_CALLS
                     + messages
                     + 2 * requests
                     + OTHERS,

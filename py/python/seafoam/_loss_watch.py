@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import TYPE_CHECKING
 
+from seafoam._log import records
 from seafoam._loop import LoopHub, current_task, running_hub
 
 if TYPE_CHECKING:
@@ -31,7 +32,12 @@ class LossWatch:
     def _rung(self, _resumes: bool) -> None:
         if not self._cancelled:
             self._cancelled = True
-            self._task.cancel(self._message)
+            if not self._task.cancel(self._message):
+                records.error(
+                    "%s, but its block cannot be cancelled, because the task that entered it has "
+                    "ended: enter the block in the task that runs it",
+                    self._message,
+                )
 
     def is_cleaning_up_here(self) -> bool:
         """Return whether the caller is the block's task, which no loss can cancel any more."""

@@ -2,7 +2,7 @@
 // Safety tests: never retried.
 
 use seafoam_proto::ErrorCode;
-use seafoam_proto::api::task::LockRecord;
+use seafoam_proto::api::task::{LockRecord, TaskOptions};
 use seafoam_proto::unstable::{EngineExt, Finding, RunStatus};
 use seafoam_sim::World;
 
@@ -187,6 +187,58 @@ fn a_waiter_is_not_overtaken_and_blocks_nobody_when_it_is_gone() {
         assert!(!is_free(world, 0));
         Call::waiter(world, 2, NAME, Some(seconds(4))).held(world);
     }
+}
+
+#[test]
+fn a_node_whose_waiters_keep_timing_out_gets_its_turns() {
+    let world = &mut running(store(), 3);
+    let (mut calls, mut grants) = (Vec::<(usize, Call)>::new(), [0; 3]);
+    let mut holder: Option<(u32, Call)> = None;
+    for tick in 0..1200 {
+        for node in 0..3 {
+            let is_idle = calls.iter().all(|(other, _)| *other != node);
+            if is_idle || (node == 0 && tick % 5 == 0) {
+                calls.push((node, Call::waiter(world, node, NAME, Some(seconds(2)))));
+            }
+        }
+        world.run(millis(10));
+        if let Some((_, call)) = holder.take_if(|(ends, _)| *ends <= tick) {
+            call.release(world);
+        }
+        calls.retain(|(_, call)| !matches!(call.status(world), RunStatus::Over(_)));
+        if let Some(index) = calls.iter().position(|(_, call)| call.start(world).is_some()) {
+            let (node, call) = calls.remove(index);
+            grants[node] += 1;
+            assert!(holder.replace((tick + 20, call)).is_none());
+        }
+    }
+    assert!(grants.iter().all(|count| *count >= 12), "{grants:?}");
+}
+
+#[test]
+fn waiters_fail_in_time_if_the_store_does_not_respond() {
+    for (timeout, expected) in [(Some(seconds(1)), 1), (None, 30), (Some(seconds(50)), 50)] {
+        let world = &mut running(store(), 1);
+        world.store().unreachable_from.insert(0);
+        let began = world.now;
+        let waiters = [(); 5].map(|()| Call::waiter(world, 0, NAME, timeout));
+        for (index, waiter) in waiters.into_iter().enumerate() {
+            let error = waiter.acquire(world).unwrap_err();
+            assert!(index > 0 || error.message().contains("arbiter"), "{error}");
+            assert_eq!(world.now.since(began).as_secs(), expected);
+        }
+    }
+}
+
+#[test]
+fn waiters_do_not_displace_tasks() {
+    let world = &mut running(store(), 1);
+    world
+        .command(0, |engine, now| {
+            while engine.begin_waiting_lock(now, NAME, leased(), None).is_ok() {}
+            engine.begin_task(now, "report", None, TaskOptions::default()).unwrap();
+        })
+        .unwrap();
 }
 
 #[test]

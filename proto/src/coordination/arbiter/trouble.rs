@@ -227,7 +227,7 @@ impl Arbiter {
             return found(
                 "The arbiter has failed",
                 failure.to_string(),
-                "check the store and the setting `arbiter`. Leaders, jobs and claims resume by themselves",
+                "check the store and the setting `arbiter`, and that a pooler has free connections. Leaders, jobs and claims resume by themselves",
             );
         }
         if let Some(short_id) = self.identity.foreign_leader() {

@@ -68,6 +68,14 @@ pub(super) enum Subject {
     Task(TaskRequest),
 }
 
+/// What a waiter for a lock leaves to another one of its node when it gives up. Otherwise a node whose calls keep
+/// timing out would always be last in the queue.
+pub(super) struct Place {
+    rank: Option<u64>,
+    stalled_since: Option<Time>,
+    obstacle: Option<Error>,
+}
+
 pub(super) struct Call {
     caller: u64,
     pub(super) key: ClaimKey,
@@ -87,6 +95,8 @@ pub(super) struct Call {
     start: Option<Start>,
     /// Whether the run that is ending has failed, and has retries left.
     is_retried: bool,
+    /// Whether it has taken over a [`Place`], and goes before the other waiters of its node.
+    is_heir: bool,
     /// Whether it never seeks again.
     is_stopped: bool,
     /// Whether the application has dropped the call.
@@ -113,6 +123,7 @@ impl Call {
             expires_at: Time::ZERO,
             start: None,
             is_retried: false,
+            is_heir: false,
             is_stopped: false,
             is_dropped: false,
             has_recorded_miss: false,
@@ -143,7 +154,7 @@ impl Call {
     pub(super) fn turn(&self) -> Option<u64> {
         match &self.subject {
             _ if self.status != RunStatus::Waiting || self.search.goal != Goal::First => None,
-            Subject::Lock(lock) => lock.waits.then_some(self.caller),
+            Subject::Lock(lock) => lock.waits.then_some(if self.is_heir { 0 } else { self.caller }),
             Subject::Task(task) => {
                 (task.options.overlap == Overlap::Wait).then_some(task.first.scheduled)
             }
@@ -180,6 +191,18 @@ impl Call {
     /// is whole when an outage begins, and is written again while a record recovers.
     fn short_lease(&self, io: &Io<'_>) -> Duration {
         self.lease.min(io.ctx.settings.leader_lease())
+    }
+
+    /// Returns how long before the end of a hold its work is told to stop. `try_lock` promises the whole maximum
+    /// hold time, so its margin covers only clock rates.
+    fn margin(&self, held: Duration) -> Duration {
+        if self.has_lease() {
+            stopping_part_of(self.lease)
+        } else if self.is_waiting_lock() {
+            stopping_part_of(self.lease.min(held)) + held / RATE_MARGIN
+        } else {
+            held / RATE_MARGIN
+        }
     }
 
     fn title(&self) -> String {
@@ -219,7 +242,7 @@ impl Call {
         let after = |time| since.map_or(Time::NEVER, |since| since + time);
         match self.status {
             RunStatus::Ending => after(PATIENCE),
-            RunStatus::Waiting | RunStatus::Offered => due.min(self.search.deadline),
+            RunStatus::Waiting | RunStatus::Offered => due.min(self.search.deadline()),
             RunStatus::Running => due.min(self.valid_until),
             RunStatus::Extending => self.due.min(self.valid_until),
             RunStatus::Lost => due,
@@ -233,7 +256,10 @@ impl Call {
             (RunStatus::Waiting, _) if self.search.goal == Goal::Miss => {
                 self.send(io, Step::Withdraw { is_late: true }, false);
             }
-            (RunStatus::Waiting, _) => self.send(io, Step::Acquire, false),
+            (RunStatus::Waiting, _) => {
+                self.search.stalled_since.get_or_insert(io.now);
+                self.send(io, Step::Acquire, false);
+            }
             (RunStatus::Running, Some(start)) if !self.has_lease() => {
                 self.send(io, Step::Verify(start, self.expires_at), false);
             }
@@ -254,7 +280,7 @@ impl Call {
                 io.ctx.log(LogLevel::Warn, text);
                 self.after_end(io.now);
             }
-            RunStatus::Waiting | RunStatus::Offered if io.now >= self.search.deadline => {
+            RunStatus::Waiting | RunStatus::Offered if io.now >= self.search.deadline() => {
                 self.give_up(io);
             }
             RunStatus::Offered if io.now >= self.due => {
@@ -287,11 +313,8 @@ impl Call {
     pub(super) fn on_response(&mut self, io: &mut Io<'_>, response: Response) {
         let Some((step, _)) = self.request.take() else { return };
         if let Ok(Verdict::Held { grant, held }) = response.result {
-            // With a lease, the work gets time to stop. Otherwise the margin covers only clock rates.
-            let margin =
-                if self.has_lease() { stopping_part_of(self.lease) } else { held / RATE_MARGIN };
             self.expires_at = response.basis + held;
-            (self.grant, self.valid_until) = (Some(grant), self.expires_at - margin);
+            (self.grant, self.valid_until) = (Some(grant), self.expires_at - self.margin(held));
         }
         match (&step, response.result) {
             (Step::Renew(_) | Step::Verify(..), result) => {
@@ -405,6 +428,7 @@ impl Call {
             Goal::Retry => "may need a retry, which could not be decided".to_owned(),
         };
         let obstacle = self.obstacle(io);
+        self.search.obstacle = Some(obstacle.clone());
         let text = format!("{} {what}: {}", self.title(), obstacle.message());
         self.stop_seeking(io, Err(Error::new(obstacle.code(), text)));
     }
@@ -435,8 +459,25 @@ impl Call {
         self.stop_seeking(io, if is_decided { Ok(None) } else { Err(error) });
     }
 
+    /// Returns the place of a waiter for a lock.
+    pub(super) fn place(&self) -> Option<Place> {
+        let Subject::Lock(lock) = &self.subject else { return None };
+        let obstacle = self.search.obstacle.clone();
+        Some(Place { rank: lock.rank, stalled_since: self.search.stalled_since, obstacle })
+    }
+
+    pub(super) fn is_nearly_over(&self, now: Time) -> bool {
+        self.search.is_nearly_over(now)
+    }
+
     /// Makes a call whose turn may have come read the register again.
-    pub(super) fn wake(&mut self, io: &Io<'_>) {
+    pub(super) fn wake(&mut self, io: &Io<'_>, place: Option<Place>) {
+        if let (Subject::Lock(lock), Some(place)) = (&mut self.subject, place) {
+            lock.rank = lock.rank.or(place.rank);
+            self.search.stalled_since = place.stalled_since;
+            self.search.obstacle = place.obstacle;
+            self.is_heir = true;
+        }
         let wall_millis = io.ctx.wall_millis(io.now);
         if self.task().is_none_or(|task| task.first.scheduled <= wall_millis) {
             self.due = io.now;
@@ -542,7 +583,8 @@ impl Call {
         let start = Start { at: io.now, ..start };
         (lock.options, self.start) = (options, Some(start.clone()));
         // A shorter time can take effect before its response arrives.
-        self.valid_until = self.valid_until.min(io.now + (at_most - at_most / RATE_MARGIN));
+        self.valid_until =
+            self.valid_until.min(io.now + at_most.saturating_sub(self.margin(at_most)));
         self.due = io.now + options.timeout.min(limits::WAIT);
         self.status = RunStatus::Extending;
         self.send(io, Step::Renew(start), false);

@@ -34,7 +34,7 @@ use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::ClaimKey;
 pub(crate) use call::Io;
-use call::{Call, Subject};
+use call::{Call, Place, Subject};
 use entry::Attempt;
 use lock_rules::{JobRequest, LockRequest};
 use operation::Action;
@@ -46,6 +46,15 @@ use task_rules::TaskRequest;
 /// What the new defaults add to the lease of a task. Four fifths of the sum outlast an outage of 60 s, and the request
 /// that is in flight at its end.
 const OUTAGE_ALLOWANCE: Duration = Duration::from_secs(85);
+
+/// Number of waiters among which one with enough time is sought.
+const HEIRS: usize = 64;
+
+/// A waiting call whose turn may have come.
+struct Follower {
+    id: RunId,
+    place: Option<Place>,
+}
 
 /// Identifies a call for a lock or for an occurrence of a task.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -211,8 +220,8 @@ impl Tasks {
         if self.is_closed {
             return Err(leaves());
         }
-        if self.calls.len() >= limits::RUN_CALLS {
-            let most = limits::RUN_CALLS;
+        let most = if call.is_task() { limits::ALL_RUN_CALLS } else { limits::RUN_CALLS };
+        if self.calls.len() >= most {
             let text =
                 format!("this node has {most} open calls for tasks and locks, which is the limit");
             return Err(Error::new(ErrorCode::Busy, text));
@@ -353,9 +362,10 @@ impl Tasks {
         change: impl FnOnce(&mut Call, &mut Io<'_>) -> R,
     ) -> Option<R> {
         let (result, mut follower) = self.update_one(io, id, change)?;
-        while let Some(id) = follower {
-            follower =
-                self.update_one(io, id, |call, io| call.wake(io)).and_then(|((), next)| next);
+        while let Some(Follower { id, place }) = follower {
+            follower = self
+                .update_one(io, id, |call, io| call.wake(io, place))
+                .and_then(|((), next)| next);
         }
         Some(result)
     }
@@ -366,10 +376,11 @@ impl Tasks {
         io: &mut Io<'_>,
         id: RunId,
         change: impl FnOnce(&mut Call, &mut Io<'_>) -> R,
-    ) -> Option<(R, Option<RunId>)> {
+    ) -> Option<(R, Option<Follower>)> {
         let call = self.calls.get_mut(&id)?;
         let (key, status) = (call.key, call.status.clone());
-        if let Some(time) = call.turn() {
+        let turn = call.turn();
+        if let Some(time) = turn {
             self.turns.remove(&(key, time, id));
         }
         let result = change(call, io);
@@ -383,6 +394,8 @@ impl Tasks {
         self.turns.extend(call.turn().map(|time| (key, time, id)));
         let has_changed = call.status != status;
         let has_ended = has_changed && matches!(call.status, RunStatus::Over(_));
+        let was_first = turn.zip(first).is_some_and(|(own, (_, time, _))| own < time);
+        let place = if has_ended && was_first { call.place() } else { None };
         if call.is_dropped && call.request.is_none() && next == Time::NEVER {
             self.calls.remove(&id);
         }
@@ -390,7 +403,18 @@ impl Tasks {
         if has_changed {
             self.changed.insert(id);
         }
-        Some((result, first.filter(|_| has_ended).map(|(.., id)| id)))
+        let heir = place.as_ref().and_then(|_| self.heir(io.now, key));
+        let follower = heir.or(first.filter(|_| has_ended).map(|(.., id)| id));
+        Some((result, follower.map(|id| Follower { id, place })))
+    }
+
+    /// Returns an early waiter for a lock that has time left to acquire it, or else the latest one if it has. Under
+    /// overload, the first one always times out before the register responds.
+    fn heir(&self, now: Time, key: ClaimKey) -> Option<RunId> {
+        let mut turns = self.turns.range((key, 0, RunId(0))..=(key, u64::MAX, RunId(u64::MAX)));
+        let latest = turns.next_back();
+        let mut waiters = turns.take(HEIRS).chain(latest).map(|(.., id)| *id);
+        waiters.find(|id| self.calls.get(id).is_some_and(|call| !call.is_nearly_over(now)))
     }
 }
 

@@ -18,6 +18,9 @@ const FIRST_KUBERNETES_POLL: Duration = Duration::from_millis(50);
 pub(super) const PATIENCE: Duration = Duration::from_secs(2);
 /// Outage after which a call stops waiting for a retry, unless its grace period is longer.
 const RETRY_PATIENCE: Duration = Duration::from_secs(3600);
+/// Time without a verdict after which a lock without a timeout fails. Its caller may occupy what the engine needs,
+/// such as the last connection of a pooler.
+const LOCK_PATIENCE: Duration = Duration::from_secs(30);
 
 /// What a call seeks.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -33,8 +36,11 @@ pub(super) enum Goal {
 pub(super) struct Search {
     pub(super) goal: Goal,
     began: Time,
-    /// When the call gives up its goal.
-    pub(super) deadline: Time,
+    deadline: Time,
+    /// Since when this node has asked without getting a verdict.
+    pub(super) stalled_since: Option<Time>,
+    /// Whether it waits for a lock without a timeout.
+    is_endless: bool,
     /// The deadline of a waiting lock, once its first attempt has failed.
     waits_until: Option<Time>,
     /// Time by which the recovery of a record can still postpone the deadline.
@@ -58,6 +64,8 @@ impl Search {
             goal: Goal::First,
             began: now,
             deadline,
+            stalled_since: None,
+            is_endless: false,
             waits_until: None,
             recovery_allowance: Duration::ZERO,
             miss_patience: PATIENCE,
@@ -87,12 +95,14 @@ impl Search {
         let after = |time: Duration| now + time.min(limits::WAIT);
         Self {
             waits_until: wait.map(after),
+            is_endless: wait >= Some(limits::WAIT),
             // Otherwise the first `try_lock` after each restart of the database would fail with the defaults.
             recovery_allowance: match wait {
                 None if timeout == limits::LOCK_TIMEOUT => PATIENCE,
                 Some(_) | None => Duration::ZERO,
             },
-            ..Self::until(now, after(timeout.max(wait.unwrap_or_default())))
+            // A wait of zero means one attempt.
+            ..Self::until(now, after(wait.filter(|wait| !wait.is_zero()).unwrap_or(timeout)))
         }
     }
 
@@ -101,8 +111,18 @@ impl Search {
         Self { lasting_from: lease * 2, ..Self::until(now, Time::NEVER) }
     }
 
-    pub(super) const fn duration(&self) -> Duration {
-        self.deadline.since(self.began)
+    /// Returns when the call gives up its goal.
+    pub(super) fn deadline(&self) -> Time {
+        let stalled_since = self.stalled_since.filter(|_| self.is_endless);
+        stalled_since.map_or(self.deadline, |since| since.max(self.began) + LOCK_PATIENCE)
+    }
+
+    pub(super) fn duration(&self) -> Duration {
+        self.deadline().since(self.began)
+    }
+
+    pub(super) fn is_nearly_over(&self, now: Time) -> bool {
+        self.deadline.since(now) < (self.duration() / 2).min(LONGEST_POLL)
     }
 
     pub(super) fn aim_at(&mut self, goal: Goal, now: Time) {
@@ -112,6 +132,7 @@ impl Search {
 
     pub(super) fn on_response(&mut self, now: Time) {
         self.obstacle = None;
+        self.stalled_since = None;
         match self.goal {
             Goal::First => {}
             Goal::Miss => self.deadline = now + self.miss_patience,

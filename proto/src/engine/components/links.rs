@@ -89,7 +89,7 @@ impl Engine {
         if self.links.on_timer(&mut self.ctx, now, id, self.leaving.is_some()) {
             self.probe(now, id, ProbeKind::Link);
         } else if was_broken {
-            self.with_groups(now, Groups::on_exit_behind_broken_link);
+            self.with_groups(now, reach::on_exit_behind_broken_link);
         }
     }
 

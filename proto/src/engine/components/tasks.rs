@@ -57,8 +57,8 @@ impl Engine {
         self.with_tasks(now, |tasks, io| tasks.begin_lock(io, name, options, None))
     }
 
-    /// Starts a call that waits for a lock, for at most `wait` if that is given. Its first attempt always has the
-    /// timeout of the options.
+    /// Starts a call that waits for a lock, for at most `wait` if that is given. With zero, it makes one attempt
+    /// within the timeout of `options`.
     pub(crate) fn begin_waiting_lock(
         &mut self,
         now: Time,

@@ -16,7 +16,7 @@ mod losses;
 mod membership;
 mod peer;
 mod questions;
-mod reach;
+pub(crate) mod reach;
 mod receiving;
 mod replies;
 mod routing;

@@ -128,11 +128,6 @@ impl Groups {
         peers.filter(|peer| peer.is_unreachable()).map(Peer::id)
     }
 
-    /// Handles the exit of a member behind a broken link, whose last messages never arrive. Its groups are no longer known.
-    pub(crate) fn on_exit_behind_broken_link(&mut self, env: Env<'_>) {
-        self.each(env, |group, io| losses::report_loss(group, io));
-    }
-
     /// Handles a report that datagrams to or from a healthy member do not pass. That member cannot report what this
     /// node misses.
     pub(crate) fn on_broken_link(&mut self, env: Env<'_>, id: MemberId) {
@@ -143,4 +138,9 @@ impl Groups {
             losses::report_loss(group, io);
         });
     }
+}
+
+/// Handles the exit of a member behind a broken link, whose last messages never arrive. Its groups are no longer known.
+pub(crate) fn on_exit_behind_broken_link(groups: &mut Groups, env: Env<'_>) {
+    groups.each(env, |group, io| losses::report_loss(group, io));
 }
