@@ -38,9 +38,13 @@ impl Chat {
 
     /// Returns whether the call has completed in time.
     pub(crate) fn subscribe(&mut self, node: usize, pattern: &str, within: Duration) -> bool {
+        let mut checked = self.world.notices.len();
         assert_eq!(self.call(node, |ticket| SubjectCall::Subscribe { pattern, ticket }), Ok(()));
         let done = (node, Notice::Sent { ticket: self.ticket, acknowledged: true });
-        self.world.run_until(within, |world| world.notices.last() == Some(&done))
+        self.world.run_until(within, |world| {
+            let from = std::mem::replace(&mut checked, world.notices.len());
+            world.notices[from..].contains(&done)
+        })
     }
 
     pub(crate) fn announce(&mut self, node: usize, key: &str) -> Result<(), ErrorCode> {
