@@ -175,6 +175,11 @@ _PAGE_SCRIPT = {
         "it calls private functions of the admin page's script with a model of its own"
     ),
 }
+_FLOODED_CACHE = {
+    "node/test/caches.test.mjs::clears when the cluster reports missed events": (
+        "a flood of unrelated broadcasts cleared all caches"
+    ),
+}
 _CONTINUES = "without `stop_on_error`, `serve` continues after an exception of a handler"
 
 
@@ -441,6 +446,7 @@ RELEASES = (
                 "they call private functions, whose rule is now in the core and is tested there",
             ),
             **_PAGE_SCRIPT,
+            **_FLOODED_CACHE,
             "go/ending_test.go::TestAWaitWithADeadlineIsOneCall": "it calls a private function",
         },
         adapted={
@@ -482,6 +488,7 @@ RELEASES = (
         "ea68ba843da1f64628d3050db462efec1ce76685",
         corrected={
             **_PAGE_SCRIPT,
+            **_FLOODED_CACHE,
             "java/spring/src/test/java/seafoam/spring/CachesTest.java::aMemberThatJoinsOrDiesClearsTheCachesButOneThatLeavesDoesNot": (  # noqa: E501
                 "each new replica cleared all caches, although nothing was stale"
             ),

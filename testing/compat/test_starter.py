@@ -77,7 +77,7 @@ def test_replicas_share_their_table_locks_and_invalidations(
             one.until("members", "", "2")
             assert (one.ask("lock", "report"), other.ask("lock", "report")) == ("true", "false")
             one.ask("unlock", "report")
-        fleet.watch(seconds=1.0)  # a replica that joins clears all caches
+        fleet.watch(seconds=1.0)  # a released replica that joins clears all caches
         for one, other in permutations((old, new)):
             other.ask("load", "tea")
             other.ask("load", "milk")

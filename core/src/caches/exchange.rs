@@ -14,10 +14,9 @@ use super::format::{COMMON_GROUP, Entries, Format};
 use super::history::{Histories, History};
 use super::inbox::Inbox;
 use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::event::{EventKind, EventKinds, GroupEvent};
+use crate::api::event::GroupEvent;
 use crate::api::receipt::Receipt;
 use crate::cluster::Cluster;
-use crate::events::{EventOptions, Events};
 use crate::limits;
 use crate::log::logged;
 use crate::pending::{Pending, Promise, pending};
@@ -47,8 +46,6 @@ pub(super) struct Exchange {
     /// The caches whose failure to open a bridge has been logged.
     unbridgeable: BTreeSet<Arc<str>>,
     bridges_checked: Instant,
-    /// The events that show an absence of this node, even if the senders are gone.
-    absences: Events,
     /// The first search for members, until it ends.
     search: Option<Pending<()>>,
     has_sent_during_search: bool,
@@ -62,11 +59,6 @@ pub(super) struct Exchange {
 impl Exchange {
     pub(super) fn open(cluster: &Cluster, wake: &Arc<Notify>) -> Result<Self> {
         let common = join(cluster, Format::Common, wake)?;
-        let kinds = EventKinds::of(&[EventKind::Merged]);
-        let absences = cluster.events(EventOptions { kinds, ..EventOptions::default() })?;
-        // Past the hub, which would hand over the early broadcasts that it keeps for the application.
-        absences.queue.add_kinds(EventKinds::of(&[EventKind::Broadcast]));
-        absences.set_wake(Some(Box::new(notifier(wake))));
         let search = cluster.settled(limits::WAIT);
         search.set_wake(Box::new(notifier(wake)));
         Ok(Self {
@@ -78,7 +70,6 @@ impl Exchange {
             bridges: BTreeMap::new(),
             unbridgeable: BTreeSet::new(),
             bridges_checked: Instant::now(),
-            absences,
             search: Some(search),
             has_sent_during_search: false,
             waiting: Vec::new(),
@@ -157,12 +148,12 @@ impl Exchange {
         if has_found || self.bridges_checked.elapsed() >= TICK {
             self.open_bridges()?;
         }
-        let has_read_all = self.read_events()?;
+        self.read_events()?;
         if has_found && std::mem::take(&mut self.has_sent_during_search) {
             self.cluster.shared.note_send();
         }
         self.channels().try_for_each(Channel::retry)?;
-        if self.search.is_none() && has_read_all {
+        if self.search.is_none() {
             self.confirm();
         }
         Ok(self.lacks_bridges() || self.channels().any(|channel| channel.owes_clear))
@@ -172,8 +163,7 @@ impl Exchange {
         std::iter::once(&mut self.common).chain(self.bridges.values_mut())
     }
 
-    /// Handles queued events, and returns whether these were all.
-    fn read_events(&mut self) -> Result<bool> {
+    fn read_events(&mut self) -> Result<()> {
         let inboxes = &self.inboxes;
         let deliver = |entries: Option<Entries<'_>>| {
             if let Some(entries) = entries {
@@ -200,19 +190,10 @@ impl Exchange {
                 deliver(bridge.handle(&event, &self.histories)?);
             }
         }
-        let mut absences = Vec::new();
-        self.absences.drain(&mut absences, usize::MAX)?;
-        if absences
-            .iter()
-            .any(|event| matches!(event.kind(), EventKind::Lagged | EventKind::Merged))
-        {
-            deliver(Some(Entries { cache: None, key: None }));
-        }
-        let has_more = longest == STEP_EVENTS || self.common.group.events().is_ended();
-        if has_more {
+        if longest == STEP_EVENTS || self.common.group.events().is_ended() {
             self.wake.notify_one();
         }
-        Ok(!has_more)
+        Ok(())
     }
 
     /// Completes the calls whose receipts have arrived, and requests one round of receipts for all later calls.

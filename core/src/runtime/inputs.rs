@@ -68,10 +68,16 @@ pub fn preview_defaults(settings: &AllSettings) -> Vec<String> {
     changes.chain(crate::arbiter::open::warnings(settings)).collect()
 }
 
-/// Variables that are not settings of a node. The Go package reads the first one, tests set the second,
-/// and the command `seafoam` sets the others for the programs that it starts.
-const NO_SETTINGS: [&str; 5] =
-    ["SEAFOAM_LIBRARY", seafoam_os::TEST_LOCK_DIR, "SEAFOAM_EVENT", "SEAFOAM_NODE", "SEAFOAM_TERM"];
+/// Variables that are not settings of a node. The Go package reads the first one, the starter for Spring
+/// Boot the second, tests set the third, and the command `seafoam` sets the others for the programs that it starts.
+const NO_SETTINGS: [&str; 6] = [
+    "SEAFOAM_LIBRARY",
+    "SEAFOAM_INVALIDATE_CACHES",
+    seafoam_os::TEST_LOCK_DIR,
+    "SEAFOAM_EVENT",
+    "SEAFOAM_NODE",
+    "SEAFOAM_TERM",
+];
 
 /// Ports of a node whose `listen_port` is not given, if it is on loopback, is a server's worker, or has
 /// an arbiter.
