@@ -268,7 +268,7 @@ pub(crate) const PROMISED_REGISTERS: usize = 16_000;
 pub const REGISTER_ROWS: usize = 2 * REGISTERS;
 /// Maximum number of open calls for tasks and locks on one node, including the locks that it holds.
 pub const RUN_CALLS: usize = 4096;
-/// The same with the further calls that only tasks may open, so that the waiters for a lock cannot displace them.
+/// The same with the further calls that only tasks and jobs may open, so that the waiters for a lock cannot displace them.
 pub(crate) const ALL_RUN_CALLS: usize = RUN_CALLS + 1024;
 
 /// Maximum number of connections to the admin endpoint.

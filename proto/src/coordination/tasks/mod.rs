@@ -220,7 +220,8 @@ impl Tasks {
         if self.is_closed {
             return Err(leaves());
         }
-        let most = if call.is_task() { limits::ALL_RUN_CALLS } else { limits::RUN_CALLS };
+        let is_lock = matches!(call.subject, Subject::Lock(LockRequest { job: None, .. }));
+        let most = if is_lock { limits::RUN_CALLS } else { limits::ALL_RUN_CALLS };
         if self.calls.len() >= most {
             let text =
                 format!("this node has {most} open calls for tasks and locks, which is the limit");

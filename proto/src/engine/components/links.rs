@@ -11,7 +11,7 @@ use crate::engine::Engine;
 use crate::engine::probe::{Probe, ProbeKind};
 use crate::membership::links::LinkFault;
 use crate::membership::members::MemberId;
-use crate::messaging::groups::Groups;
+use crate::messaging::groups::{Groups, reach};
 use crate::time::Time;
 use crate::wire::Status;
 
