@@ -203,7 +203,7 @@ func (g *Group) Post(payload []byte) error {
 // is none. Send copies the payload.
 //
 // Errors: ErrUnknownNode if the node is not a member of the group; ErrTimeout if the member has
-// died or left; ErrTimeout if this node cannot reach the member for 4 s, although it can still get
+// died or left; ErrTimeout if this node cannot reach the member for 10 s, although it can still get
 // the message; ErrNotAvailable if the member only sends; ErrPayloadTooLarge; ErrBusy if the send
 // queue for the member is full (64 MiB); ErrClosed, the context's error.
 func (g *Group) Send(ctx context.Context, node string, payload []byte) error {

@@ -475,6 +475,14 @@ enum {
 #define SEAFOAM_DEFAULT_ARBITER ""
 
 /**
+ * Whether this node communicates with other nodes. With `false`, it uses only its `arbiter`, opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that need other members fail with `not_available`.
+ * Takes true or false; fixed at start.
+ */
+#define SEAFOAM_KEY_PEERS "peers"
+#define SEAFOAM_ENV_PEERS "SEAFOAM_PEERS"
+#define SEAFOAM_DEFAULT_PEERS "true"
+
+/**
  * Number of lighthouses that a side of a partition must reach to be valid, that is to have a quorum.
  * Takes majority, all, any, or a number from 1 to 15; fixed at start.
  */
@@ -2561,7 +2569,7 @@ seafoam_code seafoam_group_post_to(const seafoam_group *group,
  * Threads: any.
  *
  * Errors: `SEAFOAM_UNKNOWN_NODE` if the node is not a member of the group; `SEAFOAM_TIMEOUT` if
- * the member has died or left; `SEAFOAM_TIMEOUT` if this node cannot reach the member for 4 s,
+ * the member has died or left; `SEAFOAM_TIMEOUT` if this node cannot reach the member for 10 s,
  * although it can still get the message; `SEAFOAM_NOT_AVAILABLE` if the member only sends;
  * `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for the member is full (64 MiB);
  * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.

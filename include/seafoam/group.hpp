@@ -153,7 +153,7 @@ public:
   /// The argument `node` is a name, an address or a `Node`.
   ///
   /// Throws `unknown_node` if the node is not a member of the group; `timeout` if the member has
-  /// died or left; `timeout` if this node cannot reach the member for 4 s, although it can still
+  /// died or left; `timeout` if this node cannot reach the member for 10 s, although it can still
   /// get the message; `not_available` if the member only sends; `payload_too_large`; `busy` if the
   /// send queue for the member is full (64 MiB).
   void send(const NodeArgument& node, std::string_view bytes) const {

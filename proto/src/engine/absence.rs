@@ -43,6 +43,8 @@ pub(super) struct Absence {
     returned: Option<(MemberId, Time)>,
     /// Start and end of a long silence after which only new members were heard so far.
     silence: Option<(Time, Time)>,
+    /// When a member last became SUSPECTED or DEAD.
+    pub(super) last_loss: Option<Time>,
 }
 
 impl Engine {
@@ -58,8 +60,8 @@ impl Engine {
         }
     }
 
-    /// Reports a long silence as an absence once a member is heard that was there before it. Members
-    /// that joined later cannot have sent anything to this node.
+    /// Reports a long silence as an absence once a member is heard that was there before it. If the
+    /// members were lost in it and only new ones are heard, the other side of a cut may have been replaced.
     pub(super) fn explain_silence(&mut self, now: Time, id: MemberId) {
         let Some((since, ended)) = self.absence.silence else { return };
         let was_there = self.ctx.members.get(id).is_some_and(|member| member.joined() <= since);
@@ -71,6 +73,8 @@ impl Engine {
             if ended.since(since) >= LONG {
                 self.report_absence(now, since);
             }
+        } else if !was_there && self.absence.last_loss.take().is_some_and(|lost| lost > since) {
+            self.report_cut(now);
         }
     }
 

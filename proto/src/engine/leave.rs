@@ -136,9 +136,14 @@ impl Engine {
     pub(super) fn check_leave_progress(&mut self, now: Time) {
         let Some(leaving) = self.leaving.as_ref().filter(|leaving| !leaving.done) else { return };
         let is_open = |short_id| leaving.tries(short_id).is_some();
-        let open = self.ctx.members.healthy_others().any(|(_, other)| is_open(other.short_id));
         let heard = leaving.heard();
-        let awaits_syncs = self.syncs.any_under_way() && now < leaving.awaits_syncs_until;
+        // A member that takes no messages has used up the timeout, and must not make the leave fail as well.
+        let is_late = self.groups.undelivered.is_some();
+        let open = self.ctx.members.healthy_others().any(|(_, other)| {
+            is_open(other.short_id) && (!is_late || (heard == 0 && other.status == Status::Alive))
+        });
+        let awaits_syncs =
+            !is_late && self.syncs.any_under_way() && now < leaving.awaits_syncs_until;
         let all = !open && (heard > 0 || !awaits_syncs);
         if heard >= HEARD || all {
             if self.arbiter.as_ref().is_some_and(|arbiter| arbiter.has_unfinished_writes()) {

@@ -406,6 +406,9 @@ impl Engine {
         source: u32,
     ) {
         self.tcp_probes.refused.remove(&id);
+        if matches!(status, Status::Suspected | Status::Dead) {
+            self.absence.last_loss = Some(now);
+        }
         let wall = self.ctx.wall_millis(now);
         let source_name = match source {
             0 => None,

@@ -111,7 +111,14 @@ impl Tunnels {
     /// Begins to use the tunnel to an address as well. Returns false if nothing has changed.
     pub(crate) fn doubt(&mut self, ctx: &Context, now: Time, address: SocketAddr) -> bool {
         let is_full = self.len() >= ctx.settings.max_members as usize;
-        if !self.is_enabled || self.is_udp_off || is_full || self.doubts.contains_key(&address) {
+        // A node probes its own address to find out whether a predecessor still runs.
+        let is_own = ctx.members.get(SELF).is_some_and(|me| me.address() == address);
+        if !self.is_enabled
+            || self.is_udp_off
+            || is_full
+            || is_own
+            || self.doubts.contains_key(&address)
+        {
             return false;
         }
         self.sequence = self.sequence.wrapping_sub(2);

@@ -338,7 +338,7 @@ class Group(GroupCalls):
         Note: `timeout` is in seconds.
 
         Raises `unknown_node` if the node is not a member of the group; `timeout` if the member has
-        died or left; `timeout` if this node cannot reach the member for 4 s, although it can still
+        died or left; `timeout` if this node cannot reach the member for 10 s, although it can still
         get the message; `timeout` if its queue stays full for `timeout`, although it can still get
         the message; `not_available` if the member only sends; `payload_too_large`; `busy` if the
         send queue for the member is full (64 MiB).
@@ -618,7 +618,7 @@ class BlockingGroup(GroupCalls):
         Note: `timeout` is in seconds.
 
         Raises `unknown_node` if the node is not a member of the group; `timeout` if the member has
-        died or left; `timeout` if this node cannot reach the member for 4 s, although it can still
+        died or left; `timeout` if this node cannot reach the member for 10 s, although it can still
         get the message; `timeout` if its queue stays full for `timeout`, although it can still get
         the message; `not_available` if the member only sends; `payload_too_large`; `busy` if the
         send queue for the member is full (64 MiB).

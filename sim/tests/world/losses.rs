@@ -118,3 +118,43 @@ fn a_late_meeting_is_reported_to_members_that_were_there() {
     assert_eq!([sender, early, late].map(|node| received(&world, node).1), [0, 1, 0]);
     assert_eq!([sender, early, late].map(|node| heard(&world, node).1), [0, 1, 0]);
 }
+
+#[test]
+fn a_cut_is_reported_although_the_other_side_was_replaced() {
+    let (mut world, groups) = chat(1, 2);
+    world.network.silence(0, true);
+    post(&mut world, 1, groups[1], 1, 8);
+    world.run(seconds(8));
+    world.crash(1);
+    world.network.silence(0, false);
+    world.start(&[0]);
+    world.run(seconds(10));
+    assert_eq!(received(&world, 0), (0, 1));
+}
+
+#[test]
+fn seeds_that_respond_late_are_reported() {
+    for (delay, expected) in [(1, 0), (9, 1)] {
+        let mut world = World::new(3, plain());
+        let [seed, node] = [world.start(&[]), world.start(&[])];
+        join(&mut world, node);
+        world.command(node, |engine, now| engine.set_unreached_seeds(now, Some("silent".into())));
+        world.run(seconds(delay));
+        world.command(node, |engine, now| engine.contact(now, &[World::address(seed)]));
+        world.run(millis(100));
+        world.command(node, |engine, now| engine.set_unreached_seeds(now, None));
+        world.run(seconds(2));
+        assert_eq!(received(&world, node), (0, expected));
+    }
+}
+
+#[test]
+fn a_paused_member_does_not_make_a_leave_time_out() {
+    for nodes in [2, 3] {
+        let (mut world, groups) = chat(1, nodes);
+        world.pause(0, seconds(20));
+        post(&mut world, 1, groups[1], 1, 8);
+        world.command(1, |engine, now| engine.leave_within(now, seconds(5)));
+        assert!(world.run_until(seconds(5), |world| world.has_left(1)), "{nodes} nodes");
+    }
+}

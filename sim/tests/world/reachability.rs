@@ -38,7 +38,7 @@ type Call = fn(&mut Engine, Time, u64) -> Result<()>;
 /// The calls with the bounds that docs/groups.md states, in milliseconds.
 const CALLS: [(&str, u64, Call); 11] = [
     ("publish", 4000, publish),
-    ("send", 4000, |engine, now, group| {
+    ("send", 12_000, |engine, now, group| {
         engine.send_to_group(now, (group, Some(&far())), &[MESSAGE.into()], TICKET)
     }),
     ("publish_subject", 4000, |engine, now, group| {

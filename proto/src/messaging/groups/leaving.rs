@@ -9,6 +9,7 @@
 use std::time::Duration;
 
 use crate::api::event::GroupEvent;
+use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::limits;
 use crate::messaging::groups::group::{Group, Io};
@@ -152,11 +153,13 @@ impl Group {
                 || self.is_busy(io, is_urgent));
         // A leave of the cluster has a timeout of its own.
         let may_deliver = is_urgent || !is_over;
-        if is_busy || may_deliver && is_delivering(self, now) {
+        if is_busy {
             return false;
         }
+        let has_backlog = may_deliver && is_delivering(self, now);
+        // A member that has everything must not get `lagged` because another one uses up the timeout.
         send_ends(self, io);
-        if io.work.is_stopping(self.id) {
+        if has_backlog || io.work.is_stopping(self.id) {
             return false;
         }
         self.leaving.iter_mut().for_each(|leaving| leaving.is_sealed = true);
@@ -186,6 +189,20 @@ fn is_delivering(group: &Group, now: Time) -> bool {
 pub(super) fn send_ends(group: &mut Group, io: &mut Io<'_>) {
     for peer in group.peers.values_mut().filter(|peer| peer.left.is_none()) {
         peer.channel.send_end(io.transport, io.ctx, io.now);
+    }
+}
+
+/// Warns of messages for members that were declared dead during the leave. That is no error, because they may have crashed.
+pub(super) fn warn_of_dead_members(group: &Group, io: &mut Io<'_>) {
+    let Some(leaving) = &group.leaving else { return };
+    let count = io.transport.messages_for_dead_members(group.id, leaving.since);
+    if count > 0 {
+        let text = format!(
+            "this node has left the group {:?} with {count} undelivered messages for members that were \
+             declared dead meanwhile",
+            group.name
+        );
+        io.ctx.log(LogLevel::Warn, text);
     }
 }
 

@@ -46,6 +46,13 @@ pub(super) fn suspect_loss(group: &Group, io: &mut Io<'_>) {
     io.ctx.timers.arm_by(io.now + REPORT_DELAY, Timer::GroupLagged(group.id));
 }
 
+/// Handles the end of a search for seeds that did not respond. Any process can have published and exited meanwhile.
+pub(crate) fn on_seeds_reached(group: &Group, io: &mut Io<'_>) {
+    if io.now > group.losses.joining_until {
+        suspect_loss(group, io);
+    }
+}
+
 /// Handles the first frame of a member that last published `age` before it met this node.
 pub(super) fn on_start(group: &mut Group, io: &mut Io<'_>, age: Duration) {
     if io.now > group.losses.joining_until && age < io.now.since(group.losses.reported) {

@@ -12,7 +12,7 @@ mod group;
 mod last_state;
 mod leaving;
 mod local_requests;
-mod losses;
+pub(crate) mod losses;
 mod membership;
 mod peer;
 mod questions;
@@ -189,6 +189,7 @@ impl Groups {
         io.work.remove_group(io.ctx, io.now, id);
         group.repeat_last_answers(io);
         leaving::send_ends(&mut group, io);
+        leaving::warn_of_dead_members(&group, io);
         if let Some(text) = leaving::describe_undelivered(&group, io.ctx) {
             io.ctx.log(LogLevel::Warn, text.clone());
             if is_leaving_cluster {

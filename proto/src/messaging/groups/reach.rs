@@ -17,8 +17,8 @@ use crate::timers::Timer;
 /// Time without a connection and without an acknowledgement after which a member is unreachable. It begins at the
 /// first check, and lets TCP retransmit a lost SYN.
 pub(super) const PATIENCE: Duration = Duration::from_secs(3);
-/// The same time after which requests fail.
-const REQUEST_PATIENCE: Duration = Duration::from_secs(10);
+/// The same time after which requests and `send` fail. They outlast a short cut, because a retry would arrive twice.
+pub(super) const REQUEST_PATIENCE: Duration = Duration::from_secs(10);
 /// The same time after which a datagram informs the member, and the interval at which that is repeated.
 const FIRST_NOTICE: Duration = Duration::from_secs(5);
 const NOTICE_INTERVAL: Duration = Duration::from_secs(10);
@@ -97,6 +97,7 @@ impl Peer {
             self.channel
                 .sending
                 .forget_requests(|ticket| io.calls.fail_unreachable(io.ctx, ticket, id, &node));
+            self.slow_timer(io);
         }
         if was_unreachable || !self.is_unreachable() {
             return false;

@@ -14,6 +14,7 @@ use crate::limits;
 use crate::messaging::groups::calls::Wait;
 use crate::messaging::groups::group::Io;
 use crate::messaging::groups::peer::{Peer, STUCK_AFTER};
+use crate::messaging::groups::reach::REQUEST_PATIENCE;
 use crate::messaging::transport::GroupFrameKind;
 use crate::timers::Timer;
 use crate::wire::Status;
@@ -97,7 +98,10 @@ impl Peer {
         if is_stuck
             || !is_patient && full_since.is_some_and(|since| since + FULL_PATIENCE <= io.now)
         {
-            self.end_waits(io, |wait| wait != Wait::All);
+            let may_heal = self.is_unreachable()
+                && self.suspected_since.is_none()
+                && self.reach.silence < REQUEST_PATIENCE;
+            self.end_waits(io, |wait| wait == Wait::Readers || (wait == Wait::Reader && !may_heal));
         }
         if !is_stuck && (full_since.is_some() || self.suspected_since.is_some()) {
             self.check_after(io, FULL_PATIENCE);

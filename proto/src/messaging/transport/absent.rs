@@ -135,6 +135,17 @@ impl AbsentMembers {
         }
     }
 
+    /// Returns the number of messages for the members that were declared dead at `since` or later.
+    pub(super) fn messages_since(&self, group: GroupId, since: Time) -> u64 {
+        let is_meant = |absent: &&Absent| {
+            absent.group == group && absent.until >= since + limits::GROUP_ABSENT
+        };
+        let count = |absent: &Absent| {
+            absent.missed + absent.sending.as_ref().map_or(0, Sending::queued_messages)
+        };
+        self.0.iter().filter(is_meant).map(count).sum()
+    }
+
     /// Forgets the members of a group that this node leaves.
     pub(super) fn leave(&mut self, group: GroupId) {
         self.0.retain(|absent| absent.group != group);

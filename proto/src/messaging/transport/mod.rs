@@ -124,6 +124,10 @@ impl Transport {
         self.absent.leave(group);
     }
 
+    pub(crate) fn messages_for_dead_members(&self, group: GroupId, since: Time) -> u64 {
+        self.absent.messages_since(group, since)
+    }
+
     /// The number of responses that are kept to retransmit them.
     pub(crate) fn kept_answers(&self) -> usize {
         self.kept.len()
