@@ -128,7 +128,7 @@ impl Engine {
         *search = if reason.is_none() { SeedSearch::Settled } else { SeedSearch::Open };
         if reason.is_none() && self.ctx.members.healthy_others().next().is_some() {
             self.with_groups(now, |groups, env| {
-                groups.each(env, |group, io| losses::on_seeds_reached(group, io))
+                groups.each(env, |group, io| losses::on_seeds_reached(group, io));
             });
         }
         self.ctx.unreached_seeds = reason;

@@ -31,6 +31,8 @@ pub struct Store {
     pub stalls_until: Time,
     /// The nodes whose requests never arrive.
     pub unreachable_from: BTreeSet<usize>,
+    /// The nodes whose writes fail.
+    pub read_only_for: BTreeSet<usize>,
     /// Time by which the requests of a node arrive later.
     pub distances: BTreeMap<usize, Duration>,
     /// Share of the responses that are lost.
@@ -260,6 +262,9 @@ impl World {
         self.store.requests += 1;
         let response = match self.now < self.store.down_until {
             true => StoreResponse::Failed("connection refused".to_owned()),
+            false if request.access.is_write() && self.store.read_only_for.contains(&node) => {
+                StoreResponse::Failed("permission denied".to_owned())
+            }
             false => match self.store.copy_of(node) {
                 Some(copy) => copy.serve(request.access, clock),
                 None => self.store.serve(request.access, clock),

@@ -67,6 +67,21 @@ fn a_candidate_without_the_store_does_not_block_the_job() {
 }
 
 #[test]
+fn candidates_that_cannot_write_do_not_block_the_job() {
+    let mut world = with_web_process(1, true);
+    world.command(0, |engine, now| engine.want_job(now, "other", true));
+    world.store().read_only_for.extend([1, 2]);
+    start(&mut world);
+    start(&mut world);
+    world.run(seconds(2));
+    world.command(0, |engine, now| engine.want_job(now, JOB, true));
+    assert!(world.run_until(LEASE * 5, |world| worker(world) == Some(0)));
+    world.store().read_only_for.clear();
+    leave(&mut world, 0);
+    assert!(world.run_until(LEASE, |world| worker(world).is_some()));
+}
+
+#[test]
 fn without_peers_a_job_outlasts_its_leader_and_moves_after_its_holder() {
     for seed in 0..8 {
         let mut world = with_web_process(seed, false);

@@ -248,7 +248,8 @@ impl Tunnel<'_> {
                 Some(from) => {
                     self.owes_frame = true;
                     self.with_entry(|entry| {
-                        (entry.peer, entry.used_at) = (Some(from), Instant::now())
+                        entry.peer = Some(from);
+                        entry.used_at = Instant::now();
                     })?;
                     counters.datagrams_received.one();
                     counters.bytes_received.add(body.len());

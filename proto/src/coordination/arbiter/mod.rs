@@ -215,7 +215,9 @@ impl Arbiter {
 
     /// Returns whether this node can expect to acquire the lock of a job.
     pub(crate) fn can_lock(&self) -> bool {
-        self.may_decide() && !self.has_lost_contact
+        // Otherwise the leader would alternate between two nodes that can only read.
+        let lanes = [&self.registers.lane, &self.registers.rows.lane];
+        self.may_decide() && !self.has_lost_contact && !lanes.into_iter().any(Lane::cannot_write)
     }
 
     pub(crate) const fn keeps_connection(&self) -> bool {

@@ -15,6 +15,8 @@ pub(super) const LONGEST_TIMEOUT: Duration = Duration::from_secs(10);
 const FIRST_PROBE: Duration = Duration::from_secs(1);
 const LONGEST_READ_PROBE: Duration = Duration::from_secs(5);
 const LONGEST_WRITE_PROBE: Duration = Duration::from_secs(15);
+/// Number of failures in a row that a new connection would have ended.
+const LASTING_FAILURES: u32 = 4;
 /// Maximum time by which a node's wall clock corrects that of an API server. A wrong clock prolongs holds by it.
 const CLOCK_CORRECTION: Duration = Duration::from_secs(30);
 
@@ -231,6 +233,11 @@ impl Lane {
         if !self.needs_read() {
             self.clear_failure();
         }
+    }
+
+    /// Returns whether writes keep failing although reads succeed.
+    pub(super) fn cannot_write(&self) -> bool {
+        self.failures >= LASTING_FAILURES && !self.needs_read()
     }
 
     /// Returns whether a read has failed, so that only another one can show that the store is back.

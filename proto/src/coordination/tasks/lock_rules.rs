@@ -154,7 +154,7 @@ impl LockRequest {
         if !lock.is_held_by(self.caller) {
             match &self.job {
                 Some(job) if job.exited.contains(&(lock.entry.holder as u32)) => {
-                    lock.held = Duration::ZERO
+                    lock.held = Duration::ZERO;
                 }
                 Some(_) if lock.entry.state == LockState::Leased => {}
                 Some(_) | None => lock.review_holder(ctx, found),

@@ -143,5 +143,5 @@ impl Groups {
 
 /// Handles the exit of a member behind a broken link, whose last messages never arrive. Its groups are no longer known.
 pub(crate) fn on_exit_behind_broken_link(groups: &mut Groups, env: Env<'_>) {
-    groups.each(env, |group, io| losses::report_loss(group, io));
+    groups.each(env, losses::report_loss);
 }
