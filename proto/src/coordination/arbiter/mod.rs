@@ -214,10 +214,12 @@ impl Arbiter {
     }
 
     /// Returns whether this node can expect to acquire the lock of a job.
-    pub(crate) fn can_lock(&self) -> bool {
+    pub(crate) fn can_lock(&self, ctx: &Context, now: Time) -> bool {
         // Otherwise the leader would alternate between two nodes that can only read.
         let lanes = [&self.registers.lane, &self.registers.rows.lane];
-        self.may_decide() && !self.has_lost_contact && !lanes.into_iter().any(Lane::cannot_write)
+        self.may_decide()
+            && !self.has_lost_contact
+            && !lanes.into_iter().any(|lane| lane.cannot_write(now, ctx.settings.leader_lease()))
     }
 
     pub(crate) const fn keeps_connection(&self) -> bool {

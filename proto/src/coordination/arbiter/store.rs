@@ -235,9 +235,9 @@ impl Lane {
         }
     }
 
-    /// Returns whether writes keep failing although reads succeed.
-    pub(super) fn cannot_write(&self) -> bool {
-        self.failures >= LASTING_FAILURES && !self.needs_read()
+    /// Returns whether writes keep failing although reads succeed. That expires, because the next probe can be far off.
+    pub(super) fn cannot_write(&self, now: Time, lease: Duration) -> bool {
+        self.failures >= LASTING_FAILURES && !self.needs_read() && now < self.failed_at + lease
     }
 
     /// Returns whether a read has failed, so that only another one can show that the store is back.

@@ -15,7 +15,11 @@ impl Engine {
     pub(super) fn job_standing(&self, now: Time, name: &str) -> Standing {
         if let Some(arbiter) = &self.arbiter {
             let is_holder = job_of(name).is_some_and(|job| self.job_term(now, job).is_some());
-            if is_holder || arbiter.can_lock() { Standing::Ready } else { Standing::Unreachable }
+            if is_holder || arbiter.can_lock(&self.ctx, now) {
+                Standing::Ready
+            } else {
+                Standing::Unreachable
+            }
         } else if !self.ctx.has_job_leases {
             Standing::Unleased
         } else if self.work.jobs.holds_lease(now, name) {
