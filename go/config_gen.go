@@ -26,7 +26,7 @@ const (
 	KeyIsLighthouse                     = "is_lighthouse"
 	KeyLighthouses                      = "lighthouses"
 	KeyArbiter                          = "arbiter"
-	KeyPeers                            = "peers"
+	KeyPeersEnabled                     = "peers_enabled"
 	KeyValidityRule                     = "validity_rule"
 	KeyFallback                         = "fallback"
 	KeyLeaderEligible                   = "leader_eligible"
@@ -82,7 +82,7 @@ const (
 	EnvIsLighthouse                     = "SEAFOAM_IS_LIGHTHOUSE"
 	EnvLighthouses                      = "SEAFOAM_LIGHTHOUSES"
 	EnvArbiter                          = "SEAFOAM_ARBITER"
-	EnvPeers                            = "SEAFOAM_PEERS"
+	EnvPeersEnabled                     = "SEAFOAM_PEERS_ENABLED"
 	EnvValidityRule                     = "SEAFOAM_VALIDITY_RULE"
 	EnvFallback                         = "SEAFOAM_FALLBACK"
 	EnvLeaderEligible                   = "SEAFOAM_LEADER_ELIGIBLE"
@@ -138,7 +138,7 @@ const (
 	DefaultIsLighthouse                     = "false"
 	DefaultLighthouses                      = ""
 	DefaultArbiter                          = ""
-	DefaultPeers                            = "true"
+	DefaultPeersEnabled                     = "true"
 	DefaultValidityRule                     = "majority"
 	DefaultFallback                         = "false"
 	DefaultLeaderEligible                   = "true"
@@ -220,7 +220,7 @@ var configKeys = []ConfigKey{
 	{"is_lighthouse", "SEAFOAM_IS_LIGHTHOUSE", "false", "true or false", false, true, false, "Whether this node is a lighthouse, that is a voter. Must agree with `lighthouses` if that is set."},
 	{"lighthouses", "SEAFOAM_LIGHTHOUSES", "", "a comma list of at most 15 of ip:port, [ipv6]:port or name=host:port, each name once, @datacenter behind it where wanted", true, true, false, "The lighthouses (voters) of the cluster: the same list on every node, in any order, each as `ip:port` or `name=host:port`. Nodes also join by them. The leader can add or remove one while the cluster runs."},
 	{"arbiter", "SEAFOAM_ARBITER", "", "a text of 1 to 8192 bytes", false, true, true, "The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none` states that having no store is intended. Only its kind is ever shown. A store changes the defaults of `listen_ip`, `listen_port`, `multicast_enabled`, `leader_lease_millis` and `forget_dead_after_seconds`."},
-	{"peers", "SEAFOAM_PEERS", "true", "true or false", false, true, false, "Whether this node communicates with other nodes. With `false`, it uses only its `arbiter`, opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that need other members fail with `not_available`."},
+	{"peers_enabled", "SEAFOAM_PEERS_ENABLED", "true", "true or false", false, true, false, "Whether this node communicates with other nodes. With `false`, it uses only its `arbiter`, opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that need other members fail with `not_available`."},
 	{"validity_rule", "SEAFOAM_VALIDITY_RULE", "majority", "majority, all, any, or a number from 1 to 15", false, true, false, "Number of lighthouses that a side of a partition must reach to be valid, that is to have a quorum."},
 	{"fallback", "SEAFOAM_FALLBACK", "false", "true or false", false, true, false, "Membership only: no quorum and no leader."},
 	{"leader_eligible", "SEAFOAM_LEADER_ELIGIBLE", "true", "true or false", true, true, false, "Whether this node may become the leader."},
@@ -394,11 +394,11 @@ func WithArbiter(value string) Option {
 	return With("arbiter", value)
 }
 
-// WithPeers sets peers. Whether this node communicates with other nodes. With false, it uses only its arbiter, opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that need other members fail with not_available.
+// WithPeersEnabled sets peers_enabled. Whether this node communicates with other nodes. With false, it uses only its arbiter, opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that need other members fail with not_available.
 //
 // Takes true or false; true by default.
-func WithPeers(value bool) Option {
-	return With("peers", strconv.FormatBool(value))
+func WithPeersEnabled(value bool) Option {
+	return With("peers_enabled", strconv.FormatBool(value))
 }
 
 // WithValidityRule sets validity_rule. Number of lighthouses that a side of a partition must reach to be valid, that is to have a quorum.

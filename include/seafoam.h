@@ -478,9 +478,9 @@ enum {
  * Whether this node communicates with other nodes. With `false`, it uses only its `arbiter`, opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that need other members fail with `not_available`.
  * Takes true or false; fixed at start.
  */
-#define SEAFOAM_KEY_PEERS "peers"
-#define SEAFOAM_ENV_PEERS "SEAFOAM_PEERS"
-#define SEAFOAM_DEFAULT_PEERS "true"
+#define SEAFOAM_KEY_PEERS_ENABLED "peers_enabled"
+#define SEAFOAM_ENV_PEERS_ENABLED "SEAFOAM_PEERS_ENABLED"
+#define SEAFOAM_DEFAULT_PEERS_ENABLED "true"
 
 /**
  * Number of lighthouses that a side of a partition must reach to be valid, that is to have a quorum.

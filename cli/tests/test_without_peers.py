@@ -70,7 +70,7 @@ def open_ports(pid: int) -> list[str]:
 
 
 def test_calls_that_need_peers_fail_immediately() -> None:
-    with Cluster.start(arbiter="in-process", peers=False) as cluster:
+    with Cluster.start(arbiter="in-process", peers_enabled=False) as cluster:
         calls: list[Callable[[], object]] = [
             lambda: cluster.group("chat"),
             lambda: cluster.broadcast(b"x"),
@@ -83,10 +83,10 @@ def test_calls_that_need_peers_fail_immediately() -> None:
             lambda: cluster.ping_node(cluster.local_node().name),
         ]
         for call in calls:
-            with pytest.raises(seafoam.SeafoamError, match="this node has peers = false"):
+            with pytest.raises(seafoam.SeafoamError, match="this node has peers_enabled = false"):
                 call()
     with pytest.raises(seafoam.SeafoamError, match="needs an arbiter"):
-        Cluster.start(peers=False)
+        Cluster.start(peers_enabled=False)
 
 
 def test_the_commands_need_only_the_url(url: str) -> None:
@@ -96,7 +96,14 @@ def test_the_commands_need_only_the_url(url: str) -> None:
         SEAFOAM_CLUSTER_NAME=name,
         SEAFOAM_ADMIN_ADDRESS=f"127.0.0.1:{free_port()}",
     )
-    once = ("once", "x", f"--arbiter={url}", f"--cluster-name={name}", "--peers=false", "--")
+    once = (
+        "once",
+        "x",
+        f"--arbiter={url}",
+        f"--cluster-name={name}",
+        "--peers-enabled=false",
+        "--",
+    )
     assert [run(*once, "echo", "ran")[1] for _ in range(2)] == ["ran\n", ""]
     key = seafoam.generate_key()
     with Cluster.start(
@@ -119,7 +126,9 @@ def test_the_commands_need_only_the_url(url: str) -> None:
 def test_a_command_moves_between_processes_without_ports(
     url: str, tmp_path: Path, options: tuple[str, ...]
 ) -> None:
-    with replicas(tmp_path, url, SEAFOAM_PEERS="false", SEAFOAM_LEADER_LEASE_MILLIS="4000") as made:
+    with replicas(
+        tmp_path, url, SEAFOAM_PEERS_ENABLED="false", SEAFOAM_LEADER_LEASE_MILLIS="4000"
+    ) as made:
         del made.variables["SEAFOAM_LISTEN_IP"], made.variables["SEAFOAM_LISTEN_PORT"]
         made.program("lead", "--job=web")  # it leads first, without waiting for the lead
         made.latest("web")
@@ -138,7 +147,9 @@ def test_a_command_moves_between_processes_without_ports(
 def test_a_frozen_process_loses_its_job_and_serves_its_next_request(
     url: str, tmp_path: Path
 ) -> None:
-    with replicas(tmp_path, url, SEAFOAM_PEERS="false", SEAFOAM_LEADER_LEASE_MILLIS="4000") as made:
+    with replicas(
+        tmp_path, url, SEAFOAM_PEERS_ENABLED="false", SEAFOAM_LEADER_LEASE_MILLIS="4000"
+    ) as made:
         function = subprocess.Popen(
             [sys.executable, "-c", FUNCTION],
             stdin=subprocess.PIPE,

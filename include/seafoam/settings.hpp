@@ -154,8 +154,8 @@ public:
   /// opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that
   /// need other members fail with `not_available`.
   /// Takes true or false; default `true`; fixed at start.
-  Self& peers(detail::Flag value) {
-    return self().set("peers", value.text());
+  Self& peers_enabled(detail::Flag value) {
+    return self().set("peers_enabled", value.text());
   }
 
   /// Number of lighthouses that a side of a partition must reach to be valid, that is to have a

@@ -44,8 +44,8 @@ export interface Settings {
   lighthouses: string[]
   /** The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none` states that having no store is intended. Only its kind is ever shown. A store changes the defaults of `listen_ip`, `listen_port`, `multicast_enabled`, `leader_lease_millis` and `forget_dead_after_seconds`. Environment: `SEAFOAM_ARBITER`. Default: `not set`. Takes a text of 1 to 8192 bytes. */
   arbiter: string
-  /** Whether this node communicates with other nodes. With `false`, it uses only its `arbiter`, opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that need other members fail with `not_available`. Environment: `SEAFOAM_PEERS`. Default: `true`. Takes true or false. */
-  peers: boolean
+  /** Whether this node communicates with other nodes. With `false`, it uses only its `arbiter`, opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that need other members fail with `not_available`. Environment: `SEAFOAM_PEERS_ENABLED`. Default: `true`. Takes true or false. */
+  peersEnabled: boolean
   /** Number of lighthouses that a side of a partition must reach to be valid, that is to have a quorum. Environment: `SEAFOAM_VALIDITY_RULE`. Default: `majority`. Takes majority, all, any, or a number from 1 to 15. */
   validityRule: string
   /** Membership only: no quorum and no leader. Environment: `SEAFOAM_FALLBACK`. Default: `false`. Takes true or false. */

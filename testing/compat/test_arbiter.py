@@ -128,7 +128,9 @@ def test_a_job_passes_between_permits_and_a_node_without_peers(
     with Fleet(program, Path(), **settings) as fleet:
         fleet.start("a", released).ask("lead", "mailer")
         tenure = fleet.leader()
-        fleet.start("b", current, peers="false", leader_eligible="false").ask("lead", "mailer")
+        fleet.start("b", current, peers_enabled="false", leader_eligible="false").ask(
+            "lead", "mailer"
+        )
         fleet.start("c", current)  # it wants no job, and reports the lead instead
         fleet.members["a"].leave()
         tenure = fleet.leader(above=tenure.term)

@@ -113,7 +113,7 @@ def start(site: Site, host: str, url: str, settings: dict[str, str]) -> Process:
     own = {"HOST_IP": site.network.ip(host), "PRIVATE_IP": private_ip(host)}
     env = {"PYTHONPATH": os.environ.get("PYTHONPATH", "")}
     env |= {"SEAFOAM_DEFAULTS": "0.3", "SEAFOAM_ARBITER": url}
-    if "SEAFOAM_PEERS" not in settings:
+    if "SEAFOAM_PEERS_ENABLED" not in settings:
         env["SEAFOAM_KEYS"] = KEY
     env |= {name: Template(value).substitute(own) for name, value in settings.items()}
     return site.start(host, [sys.executable, Path(__file__).with_name("service.py")], env)

@@ -140,7 +140,7 @@ impl Doctor {
         let mut targets = self.targets(subject, &table.members).await;
         targets.addresses.retain(|at| Some(*at) != own && !(is_here && subject.listens_on(*at)));
         let Targets { addresses, findings, .. } = targets;
-        let has_peers = subject.get("peers") != "false";
+        let has_peers = subject.get("peers_enabled") != "false";
         report.add((is_here && has_peers).then(|| host::addresses(subject, &addresses, true)))?;
         report.add(host::settings(subject).into_iter().chain(findings))?;
         let mut reached = None;
@@ -181,7 +181,7 @@ impl Doctor {
         report.add([Finding::note("subject", text)])?;
         let table = if self.members.is_empty() { &[] } else { table };
         let Targets { mut addresses, services, findings, .. } = self.targets(&subject, table).await;
-        if settings.peers {
+        if settings.peers_enabled {
             report.add([host::addresses(&subject, &addresses, false), host::port(settings)])?;
         }
         report.add(host::settings(&subject).into_iter().chain(findings))?;

@@ -86,7 +86,7 @@ pub async fn check_arbiter(
         tokio::time::sleep(time).await;
         let port = cluster.local_node().map_or(0, |node| node.port);
         findings.extend(observed(&cluster, settings, port, time).await);
-    } else if settings.peers {
+    } else if settings.peers_enabled {
         let text = "not tested: UDP and keys, because no other member was reached";
         findings.push(Finding::note("untested", text));
     }

@@ -59,7 +59,7 @@ impl Records {
     }
 
     fn store_config(&self) -> Outcome<Config> {
-        let mut config = Config::new().peers(false).leader_eligible(false);
+        let mut config = Config::new().peers_enabled(false).leader_eligible(false);
         if !config.is_given("log_level") {
             config = config.log_level(LogLevel::Error);
         }

@@ -101,7 +101,7 @@ impl Driver {
         follower: Follower,
         will: OwnWill,
     ) -> Self {
-        let has_peers = shared.settings.read().peers;
+        let has_peers = shared.settings.read().peers_enabled;
         Self {
             pairs: Pairs::new(&shared, &dialer),
             _exit_mark: has_peers.then(|| exit_marks::take(&shared)).flatten(),

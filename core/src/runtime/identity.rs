@@ -27,7 +27,7 @@ pub(super) async fn identity(
     };
     let name = match &settings.name {
         Some(name) => name.clone(),
-        None if !settings.peers => name_of_host(run),
+        None if !settings.peers_enabled => name_of_host(run),
         None => default_name(settings, address, chosen, run),
     };
     let me = LocalNode {

@@ -89,7 +89,7 @@ const DEFAULT_PORTS: RangeInclusive<u16> = 9999..=10_030;
 fn widen_default_port(config: &Config, settings: &mut AllSettings) -> bool {
     let advertised = settings.advertise_address.as_deref().and_then(split_host);
     let is_fixed = config.is_given("listen_port")
-        || !settings.peers
+        || !settings.peers_enabled
         || advertised.is_some_and(|(_, port)| port.is_some())
         || settings.is_lighthouse
         || !settings.lighthouses.is_empty();

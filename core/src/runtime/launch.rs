@@ -81,7 +81,7 @@ impl Launch {
     ) -> Result<Self> {
         let (mut settings, state, claims) = from_disk(settings).await?;
         super::choose_family(&mut settings).await;
-        let mut sockets = match settings.peers {
+        let mut sockets = match settings.peers_enabled {
             true => {
                 udp::bind(settings.listen_ip, &settings.listen_ports, origins.has_default_range)?
             }
@@ -234,7 +234,7 @@ impl Running {
 }
 
 fn log_start(settings: &AllSettings, me: &LocalNode, listen: SocketAddr) {
-    if !settings.peers {
+    if !settings.peers_enabled {
         logged!(Info, "{}: uses only the arbiter, in cluster {:?}", me.name, settings.cluster_name);
         return;
     }
@@ -289,7 +289,7 @@ async fn expire_early_events(shared: Arc<Shared>) {
 fn as_they_are(mut settings: AllSettings, me: &LocalNode, listen: SocketAddr) -> AllSettings {
     settings.listen_port = listen.port();
     settings.listen_ports = listen.port()..=listen.port();
-    settings.advertise_address = settings.peers.then(|| me.address.to_string());
+    settings.advertise_address = settings.peers_enabled.then(|| me.address.to_string());
     settings.name = Some(me.name.as_ref().to_owned());
     settings.is_lighthouse |=
         settings.lighthouse_entries().iter().any(|entry| *entry.name == *me.name);

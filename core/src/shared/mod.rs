@@ -321,11 +321,11 @@ impl Shared {
     /// Fails if this node has no peers. `what` names the call.
     pub(crate) fn check_peers(&self, what: &str) -> Result<()> {
         self.check()?;
-        if self.settings.read().peers {
+        if self.settings.read().peers_enabled {
             return Ok(());
         }
         let text = format!(
-            "{what} needs other members, but this node has peers = false (SEAFOAM_PEERS): only leaders, \
+            "{what} needs other members, but this node has peers_enabled = false (SEAFOAM_PEERS_ENABLED): only leaders, \
              jobs, tasks, locks and claims work without them"
         );
         Err(Error::new(ErrorCode::NotAvailable, text))

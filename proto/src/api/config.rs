@@ -289,7 +289,7 @@ config_table! {
         "The lighthouses (voters) of the cluster: the same list on every node, in any order, each as `ip:port` or `name=host:port`. Nodes also join by them. The leader can add or remove one while the cluster runs.";
     #[later] arbiter: Option<ArbiterAddress> = "", "SEAFOAM_ARBITER", Accepts::Bytes(1, arbiter::MAX_BYTES), start, secret,
         "The store that decides leaders, jobs and claims instead of voters, and by which nodes find each other: the URL of a PostgreSQL database, `kubernetes`, or `in-process` for tests. `none` states that having no store is intended. Only its kind is ever shown. A store changes the defaults of `listen_ip`, `listen_port`, `multicast_enabled`, `leader_lease_millis` and `forget_dead_after_seconds`.";
-    #[later] peers: bool = "true", "SEAFOAM_PEERS", Accepts::Bool, start, stands,
+    #[later] peers_enabled: bool = "true", "SEAFOAM_PEERS_ENABLED", Accepts::Bool, start, stands,
         "Whether this node communicates with other nodes. With `false`, it uses only its `arbiter`, opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that need other members fail with `not_available`.";
     validity_rule: String = "majority", "SEAFOAM_VALIDITY_RULE", Accepts::Rule, start, stands,
         "Number of lighthouses that a side of a partition must reach to be valid, that is to have a quorum.";
@@ -570,7 +570,7 @@ impl Config {
         if let Some(bytes) = &self.binary_meta {
             settings.meta = Meta(bytes.clone());
         }
-        if !settings.peers {
+        if !settings.peers_enabled {
             crate::api::rules::disconnect(&mut settings)?;
         }
         crate::api::rules::check_arbiter(&settings)?;

@@ -99,14 +99,14 @@ pub(super) fn check_arbiter(settings: &AllSettings) -> Result<()> {
 /// Overrides the network settings of a node without peers.
 pub(super) fn disconnect(settings: &mut AllSettings) -> Result<()> {
     if settings.arbiter.is_none() {
-        let text = "peers = false needs an arbiter, or each replica would decide alone: set arbiter \
+        let text = "peers_enabled = false needs an arbiter, or each replica would decide alone: set arbiter \
                     (SEAFOAM_ARBITER) to the URL of a PostgreSQL database, or to kubernetes";
         return Err(invalid(text.to_owned()));
     }
     // The seeds can be voters that still decide.
     if !settings.initial_hosts.is_empty() {
         return Err(invalid(
-            "peers = false and initial_hosts are both set: use one of them".to_owned(),
+            "peers_enabled = false and initial_hosts are both set: use one of them".to_owned(),
         ));
     }
     settings.listen_ip = Ipv4Addr::LOCALHOST.into();

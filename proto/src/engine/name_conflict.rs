@@ -191,7 +191,7 @@ impl Engine {
         self.tunnels.is_udp_off = !settings.udp;
         self.own_name.waits = settings.wait_for_name;
         self.ctx.store_policy = StorePolicy::of(settings);
-        self.ctx.has_peers = settings.peers;
+        self.ctx.has_peers = settings.peers_enabled;
         self.tasks.apply_settings(settings);
         // The kernel lock does not expire.
         let can_expire = settings.arbiter.is_some() || self.election.is_some();

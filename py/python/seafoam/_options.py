@@ -138,12 +138,12 @@ class Options(TypedDict, total=False):
 
     Environment: SEAFOAM_ARBITER.
     """
-    peers: bool | str | None
+    peers_enabled: bool | str | None
     """Whether this node communicates with other nodes. With `false`, it uses only its `arbiter`,
     opens no port and needs no key: leaders, jobs, tasks, locks and claims work, and calls that
     need other members fail with `not_available`.
 
-    Environment: SEAFOAM_PEERS. Default: true.
+    Environment: SEAFOAM_PEERS_ENABLED. Default: true.
     """
     validity_rule: int | str | None
     """Number of lighthouses that a side of a partition must reach to be valid, that is to have a

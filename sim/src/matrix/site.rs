@@ -181,7 +181,7 @@ pub(super) fn name_of(node: usize) -> String {
 fn config(setup: &Setup) -> Config {
     let config = Config::new().insecure(true).cluster_name("shop").listen_ip("10.0.0.0");
     let config = if setup.has_new_defaults { config.defaults("0.3") } else { config };
-    let config = config.peers(setup.cell.has_peers);
+    let config = config.peers_enabled(setup.cell.has_peers);
     match setup.cell.decider {
         Decider::Machine => config.listen_ip("127.0.0.1"),
         Decider::Voters => {

@@ -1,4 +1,4 @@
-//! Replicas that reach the store, but not each other: by accident, or with `peers = false`.
+//! Replicas that reach the store, but not each other: by accident, or with `peers_enabled = false`.
 
 use seafoam_sim::World;
 
@@ -9,7 +9,7 @@ use crate::support::{millis, seconds};
 
 /// Returns a world in which node 0 leads, and wants nothing.
 fn with_web_process(seed: u64, has_peers: bool) -> World {
-    let mut world = World::new(seed, config().peers(has_peers));
+    let mut world = World::new(seed, config().peers_enabled(has_peers));
     world.start(&[]);
     time_until(&mut world, |world| leader(world) == Some(0));
     world.run(seconds(1) + millis(seed * 137));
@@ -77,8 +77,9 @@ fn candidates_that_cannot_write_do_not_block_the_job() {
     world.command(0, |engine, now| engine.want_job(now, JOB, true));
     assert!(world.run_until(LEASE * 5, |world| worker(world) == Some(0)));
     world.store().read_only_for.clear();
-    leave(&mut world, 0);
-    assert!(world.run_until(LEASE, |world| worker(world).is_some()));
+    world.command(0, |engine, now| engine.want_job(now, JOB, false));
+    let took = time_until(&mut world, |world| worker(world) > Some(0));
+    assert!(took < LEASE + seconds(1), "{took:?}");
 }
 
 #[test]

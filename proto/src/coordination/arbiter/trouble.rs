@@ -21,7 +21,7 @@ const OTHER_STORE_FIX: &str = "give all replicas the same arbiter, and an enviro
     the database its own cluster_name and key";
 
 const UNREACHABLE_FIX: &str = "allow UDP and TCP between the replicas on listen_port, and check \
-    advertise_address; or set peers = false on all replicas if they need only leaders, jobs, tasks, \
+    advertise_address; or set peers_enabled = false on all replicas if they need only leaders, jobs, tasks, \
     locks and claims";
 
 /// A reason why a node cannot use its arbiter, or cannot follow the leader.

@@ -217,10 +217,10 @@ abstract sealed class ConfigKeys permits Config {
    * Whether this node communicates with other nodes. With <code>false</code>, it uses only its
    * <code>arbiter</code>, opens no port and needs no key: leaders, jobs, tasks, locks and claims
    * work, and calls that need other members fail with <code>not_available</code>. Takes true or
-   * false. Default: <code>true</code>. Variable: <code>SEAFOAM_PEERS</code>.
+   * false. Default: <code>true</code>. Variable: <code>SEAFOAM_PEERS_ENABLED</code>.
    */
-  public Config peers(boolean value) {
-    return set("peers", Boolean.toString(value));
+  public Config peersEnabled(boolean value) {
+    return set("peers_enabled", Boolean.toString(value));
   }
 
   /**

@@ -28,7 +28,7 @@ final class Manifest {
           new Settings.Key("is_lighthouse", Settings.Shape.TEXT),
           new Settings.Key("lighthouses", Settings.Shape.LIST),
           new Settings.Key("arbiter", Settings.Shape.TEXT),
-          new Settings.Key("peers", Settings.Shape.TEXT),
+          new Settings.Key("peers_enabled", Settings.Shape.TEXT),
           new Settings.Key("validity_rule", Settings.Shape.TEXT),
           new Settings.Key("fallback", Settings.Shape.TEXT),
           new Settings.Key("leader_eligible", Settings.Shape.TEXT),
