@@ -71,6 +71,8 @@ pub struct Watch {
     stats: Stats,
     broadcasts: u64,
     messages: u64,
+    /// Number of `lagged` events with 0. Only those that a member has sent count as messages.
+    unknown_losses: u64,
     /// The latest generation and incarnation of the engine itself.
     claim: (u64, u32),
 }
@@ -85,6 +87,7 @@ impl Watch {
             stats: Stats::default(),
             broadcasts: 0,
             messages: 0,
+            unknown_losses: 0,
             claim: (0, 0),
         };
         watch.apply(settings);
@@ -201,6 +204,11 @@ impl Watch {
                 assert!(bytes.len() <= limits::DATAGRAM_BYTES.max(limits::MESSAGE_BYTES));
                 self.messages += 1;
             }
+            Notice::Group { event: GroupEvent::Request { sender, .. }, .. }
+                if &*sender.name == ME => {}
+            Notice::Group { event: GroupEvent::Lagged { missed: 0 }, .. } => {
+                self.unknown_losses += 1
+            }
             Notice::Group {
                 event:
                     GroupEvent::Message { .. }
@@ -304,7 +312,8 @@ impl Watch {
         let counted = stats.members_alive + stats.members_suspected + stats.members_dead;
         assert_eq!(members, counted + stats.members_left, "{stats:?}");
         assert_eq!(stats.broadcasts_received, self.broadcasts);
-        assert_eq!(stats.messages_received, self.messages);
+        let messages = self.messages..=self.messages + self.unknown_losses;
+        assert!(messages.contains(&stats.messages_received), "{messages:?}, {stats:?}");
         let listed =
             |status| self.nodes.values().filter(|node| node.status == status).count() as u64;
         assert_eq!(listed(NodeStatus::Alive), stats.members_alive, "ALIVE in the view");
