@@ -46,6 +46,22 @@ fn a_success_during_an_outage_is_not_repeated() {
 }
 
 #[test]
+fn a_success_is_not_repeated_while_only_its_process_needs_long_to_connect() {
+    let world = &mut running(store().leader_lease_millis(1000), 2);
+    let (call, scheduled) = start_run(world, retried());
+    let waiter = Call::report(world, 0, scheduled, retried());
+    world.run(seconds(1));
+    world.store().unreachable_from.insert(1);
+    call.release(world);
+    for _ in 0..40 {
+        world.run(millis(100));
+        assert_eq!(waiter.start(world), None);
+    }
+    world.store().unreachable_from.clear();
+    assert_eq!(waiter.acquire(world), Ok(None));
+}
+
+#[test]
 fn a_call_after_the_grace_period_takes_part_in_the_retries() {
     for config in [store(), voters(), store().defaults("0.3")] {
         let world = &mut running(config, 3);

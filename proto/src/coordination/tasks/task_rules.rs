@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::entry::{Attempt, TaskEntry};
-use super::operation::{Applied, Found, Grant, Step, Verdict};
+use super::operation::{Applied, Found, Grant, Step, Verdict, is_living};
 use crate::api::task::{Overlap, RunOutcome, RunRecord, TaskOptions, TaskRecord};
 use crate::context::Context;
 use crate::coordination::register::{Content, LINGER};
@@ -13,6 +13,9 @@ use crate::limits;
 /// Bounds of the time between a failure and its retry. It doubles with each attempt.
 const FIRST_RETRY_DELAY: Duration = Duration::from_secs(1);
 const LONGEST_RETRY_DELAY: Duration = Duration::from_secs(60);
+/// Time that a retry adds to the reprieve of a healthy member, which may have succeeded. Its request or login can take
+/// that long even with a short lease.
+const RETRY_REPRIEVE: Duration = Duration::from_secs(10);
 
 /// What the caller of an occurrence wants.
 #[derive(Clone, Debug)]
@@ -73,10 +76,13 @@ impl TaskRequest {
     fn seek(
         &self,
         ctx: &Context,
-        found: Found<'_>,
+        mut found: Found<'_>,
         step: &Step,
         entry: &mut TaskEntry,
     ) -> (Option<Duration>, Verdict) {
+        if self.options.retries > 0 && ctx.has_arbiter && is_living(ctx, entry.holder) {
+            found.holder_delay = found.holder_delay.max(RETRY_REPRIEVE);
+        }
         let was_reserved = entry.holder == self.caller && entry.reserved.take().is_some();
         let held = if was_reserved { Duration::ZERO } else { review_holder(ctx, found, entry) };
         let decision = if let Step::Withdraw { is_late } = step {
