@@ -489,9 +489,6 @@ RELEASES = (
         corrected={
             **_PAGE_SCRIPT,
             **_FLOODED_CACHE,
-            "java/spring/src/test/java/seafoam/spring/CachesTest.java::aMemberThatJoinsOrDiesClearsTheCachesButOneThatLeavesDoesNot": (  # noqa: E501
-                "each new replica cleared all caches, although nothing was stale"
-            ),
             **dict.fromkeys(
                 (
                     "sim/tests/world/subjects.rs::an_observer_gets_messages_and_lagged_but_no_requests",

@@ -106,6 +106,12 @@ impl Channel {
         Ok(may_have_missed.then_some(Entries { cache: self.format.cache(), key: None }))
     }
 
+    /// Returns the entries that version 0.2.0 promises to clear whenever a member joins.
+    pub(super) fn cleared_at_each_join(&self) -> Option<Entries<'_>> {
+        let entries = Entries { cache: self.format.cache(), key: None };
+        matches!(self.format, Format::Spring).then_some(entries)
+    }
+
     fn meet(&mut self, member: &Arc<str>, histories: &Histories) -> Result<()> {
         self.receivers.push(Arc::clone(member));
         if !matches!(self.format, Format::Common) {

@@ -185,6 +185,9 @@ impl Exchange {
                 if let GroupEvent::Member { node, joined: true } = &*event
                     && self.common.group.members()?.iter().any(|member| member.name == node.name)
                 {
+                    if !self.cluster.shared.settings.read().has_defaults_0_3() {
+                        deliver(bridge.cleared_at_each_join());
+                    }
                     continue;
                 }
                 deliver(bridge.handle(&event, &self.histories)?);

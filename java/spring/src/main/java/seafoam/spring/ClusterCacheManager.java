@@ -14,8 +14,9 @@ import seafoam.Invalidator;
  * <p>{@code @CacheEvict}, {@code @CachePut} and the corresponding methods of {@link Cache} also
  * remove the entry in the other processes, without waiting for them. Inside a transaction, they do
  * so again when it ends. Values are never sent. All caches are cleared whenever an invalidation may
- * have been missed: when a replica dies, and when this process has lost messages. After the cluster
- * has closed, nothing is cached.
+ * have been missed: when a replica dies, and when this process has lost messages. Without the
+ * defaults of 0.3, they are also cleared when one joins. After the cluster has closed, nothing is
+ * cached.
  *
  * <p>The property {@code seafoam.invalidate-caches} puts it around the manager that Spring Boot
  * configures.

@@ -255,10 +255,20 @@ class CachesTest extends Support {
   }
 
   @Test
-  void aMemberThatDiesClearsTheCachesButOneThatJoinsOrLeavesDoesNot() {
-    b.load("tea");
+  void withTheNewDefaultsAMemberThatJoinsClearsNothing() {
+    var c = new Replica(run(application(Shop.class).properties("seafoam.defaults=0.3")));
+    a.flushTo(c);
+    b.flushTo(c);
+    c.load("tea");
+    new Replica(run(application(Shop.class))).flushTo(c);
+    assertThat(c.has("tea")).isTrue();
+  }
+
+  @Test
+  void aMemberThatJoinsOrDiesClearsTheCachesButOneThatLeavesDoesNot() {
     var c = new Replica(run(application(Shop.class)));
-    c.flushTo(b);
+    eventually(() -> !a.has("kept") && !b.has("kept"));
+    b.load("tea");
     c.context.close();
     eventually(() -> cluster(b.context).healthyNodes().size() == 2);
     a.flushTo(b);
