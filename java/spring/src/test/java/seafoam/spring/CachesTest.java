@@ -176,6 +176,8 @@ class CachesTest extends Support {
   @Test
   void aLoadThroughTheTransactionAwareProxyLeavesTheOtherCopy() {
     var c = new Replica(run(application(WithProxy.class)));
+    eventually(() -> !b.has("kept"));
+    b.load("kept");
     c.load("kept");
     c.flushTo(b);
     assertThat(b.has("kept")).isTrue();
