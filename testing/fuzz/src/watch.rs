@@ -207,7 +207,7 @@ impl Watch {
             Notice::Group { event: GroupEvent::Request { sender, .. }, .. }
                 if &*sender.name == ME => {}
             Notice::Group { event: GroupEvent::Lagged { missed: 0 }, .. } => {
-                self.unknown_losses += 1
+                self.unknown_losses += 1;
             }
             Notice::Group {
                 event:
