@@ -26,6 +26,9 @@ pub(crate) struct Handle {
 /// The value of each configuration key.
 pub(crate) type Values = BTreeMap<&'static str, Zeroizing<Vec<u8>>>;
 
+// `Cluster` is unwind safe, which the trait object in `caches` hides from the compiler.
+impl std::panic::RefUnwindSafe for Handle {}
+
 impl Handle {
     pub(crate) fn new(shared: Arc<Shared>, first_values: Values) -> Self {
         Self { shared, leadership_callbacks: Arc::default(), first_values, caches: OnceLock::new() }
