@@ -11,7 +11,7 @@ from contextlib import ExitStack, suppress
 
 import pytest
 import seafoam
-from support import SECONDS, joined, joined_blocking, run
+from support import SECONDS, joined, joined_blocking, run, until_true
 
 
 def test_tasks_that_share_one_object_take_turns() -> None:
@@ -84,8 +84,7 @@ def test_a_block_that_cannot_be_cancelled_is_reported(caplog: pytest.LogCaptureF
             locking = cluster.lock("a", at_most=3600)
             lock = await asyncio.create_task(locking.__aenter__())
             await lock.extend(at_most=0.05)
-            await lock.wait_lost()
-            await asyncio.sleep(0.01)
+            await until_true(lambda: "its block cannot be cancelled" in caplog.text)
             with pytest.raises(seafoam.LockLost):
                 await locking.__aexit__(None, None, None)
 

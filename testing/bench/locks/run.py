@@ -192,7 +192,7 @@ def distant_server() -> Iterator[tuple[Postgres, DelayLine]]:
         link = network.add_distant("store", 0)
         with network.entered("store"):
             postgres = Postgres(stack.enter_context(servers(network.ip("store")))).create()
-        # The images of whole pages after a checkpoint would count for whoever comes next.
+        # Full-page writes after a checkpoint would inflate the WAL of the next measurement.
         postgres.ask("ALTER SYSTEM SET checkpoint_timeout = '1h'")
         postgres.ask(f"SELECT pg_reload_conf(); SET ROLE shop; {TABLE}")
         with network.entered("client"):

@@ -21,7 +21,7 @@ const TERMS: JobTerms = JobTerms { notice: LEASE, floor: 0, offset: 0 };
 /// A rule that the model breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum BrokenUpgradeRule {
-    /// The lock suffices, whatever the record states.
+    /// A worker relies on its lock alone, and ignores the record of the leader.
     LockAlone,
     /// A leader states the terms while its own plain permits are valid.
     EarlyTerms,
