@@ -140,13 +140,12 @@ describe('the caches of a process', { concurrency: true }, () => {
 })
 
 describe('in trouble, an invalidator', { concurrency: true }, () => {
-  test('is not cleared by a flood of broadcasts', async (t) => {
+  test('clears when the cluster reports missed events', async (t) => {
     const [one] = await cluster(t, 1, { eventCapacity: 1 })
     const { invalidator, calls } = recording(t, one)
     await invalidator.ready()
     native.benchPublish(handleOf(one), 10, 1)
-    await invalidator.invalidate('tea')
-    assert.deepEqual(calls, ['clear', 'tea'])
+    await until('the second clear', () => calls.length === 2)
   })
 
   test('rejects wrong arguments', async (t) => {

@@ -175,11 +175,6 @@ _PAGE_SCRIPT = {
         "it calls private functions of the admin page's script with a model of its own"
     ),
 }
-_FLOODED_CACHE = {
-    "node/test/caches.test.mjs::clears when the cluster reports missed events": (
-        "a flood of unrelated broadcasts cleared all caches"
-    ),
-}
 _CONTINUES = "without `stop_on_error`, `serve` continues after an exception of a handler"
 
 
@@ -446,7 +441,6 @@ RELEASES = (
                 "they call private functions, whose rule is now in the core and is tested there",
             ),
             **_PAGE_SCRIPT,
-            **_FLOODED_CACHE,
             "go/ending_test.go::TestAWaitWithADeadlineIsOneCall": "it calls a private function",
         },
         adapted={
@@ -488,7 +482,6 @@ RELEASES = (
         "ea68ba843da1f64628d3050db462efec1ce76685",
         corrected={
             **_PAGE_SCRIPT,
-            **_FLOODED_CACHE,
             **dict.fromkeys(
                 (
                     "sim/tests/world/subjects.rs::an_observer_gets_messages_and_lagged_but_no_requests",

@@ -14,9 +14,10 @@ use super::format::{COMMON_GROUP, Entries, Format};
 use super::history::{Histories, History};
 use super::inbox::Inbox;
 use crate::api::error::{Error, ErrorCode, Result};
-use crate::api::event::GroupEvent;
+use crate::api::event::{EventKind, EventKinds, GroupEvent};
 use crate::api::receipt::Receipt;
 use crate::cluster::Cluster;
+use crate::events::{EventOptions, Events};
 use crate::limits;
 use crate::log::logged;
 use crate::pending::{Pending, Promise, pending};
@@ -46,6 +47,8 @@ pub(super) struct Exchange {
     /// The caches whose failure to open a bridge has been logged.
     unbridgeable: BTreeSet<Arc<str>>,
     bridges_checked: Instant,
+    /// The events that show an absence of this node, even if the senders are gone.
+    absences: Events,
     /// The first search for members, until it ends.
     search: Option<Pending<()>>,
     has_sent_during_search: bool,
@@ -59,6 +62,11 @@ pub(super) struct Exchange {
 impl Exchange {
     pub(super) fn open(cluster: &Cluster, wake: &Arc<Notify>) -> Result<Self> {
         let common = join(cluster, Format::Common, wake)?;
+        let kinds = EventKinds::of(&[EventKind::Merged]);
+        let absences = cluster.events(EventOptions { kinds, ..EventOptions::default() })?;
+        // Past the hub, which would hand over the early broadcasts that it keeps for the application.
+        absences.queue.add_kinds(EventKinds::of(&[EventKind::Broadcast]));
+        absences.set_wake(Some(Box::new(notifier(wake))));
         let search = cluster.settled(limits::WAIT);
         search.set_wake(Box::new(notifier(wake)));
         Ok(Self {
@@ -70,6 +78,7 @@ impl Exchange {
             bridges: BTreeMap::new(),
             unbridgeable: BTreeSet::new(),
             bridges_checked: Instant::now(),
+            absences,
             search: Some(search),
             has_sent_during_search: false,
             waiting: Vec::new(),
@@ -193,7 +202,16 @@ impl Exchange {
                 deliver(bridge.handle(&event, &self.histories)?);
             }
         }
-        if longest == STEP_EVENTS || self.common.group.events().is_ended() {
+        let mut absences = Vec::new();
+        self.absences.drain(&mut absences, usize::MAX)?;
+        if absences
+            .iter()
+            .any(|event| matches!(event.kind(), EventKind::Lagged | EventKind::Merged))
+        {
+            deliver(Some(Entries { cache: None, key: None }));
+        }
+        let has_more = longest == STEP_EVENTS || self.common.group.events().is_ended();
+        if has_more {
             self.wake.notify_one();
         }
         Ok(())
