@@ -76,6 +76,9 @@ def running(
         )
     try:
         yield process
+    except AssertionError as error:
+        last_lines = "\n".join(log.read_text(errors="replace").splitlines()[-3:])
+        raise AssertionError(f"{error}\n{log.name}, exit {process.poll()}: {last_lines}") from error
     finally:
         process.terminate()
         try:

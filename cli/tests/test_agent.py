@@ -15,8 +15,10 @@ from pathlib import Path
 import pytest
 from program import LONG_S, PROGRAM, environment, run, running, until
 
+from stores import free_port
+
 # Below the range for outgoing connections.
-PORT = 20_000 + os.getpid() * 7 % 10_000
+PORT = free_port()
 ADMIN = f"unix:/tmp/seafoam-cli-{os.getpid()}"
 CONFIG = f"""
 listen_port = {PORT}

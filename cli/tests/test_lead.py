@@ -18,6 +18,8 @@ import pytest
 from hosts import HARMS, hosts, repair, resigned
 from program import PROGRAM, environment, is_running, run, running, until
 
+from stores import free_port
+
 
 def test_the_command_runs_again_after_any_failure_of_the_leader(tmp_path: Path) -> None:
     with hosts(tmp_path, "--stubborn", "--scatter") as made:
@@ -46,11 +48,11 @@ def test_a_command_can_finish_when_its_host_stops(tmp_path: Path) -> None:
         os.kill(guard, signal.SIGKILL)
 
 
-def only_voter() -> tuple[str, ...]:
+def only_voter(lease_millis: int = 1000) -> tuple[str, ...]:
     """Return the command line of a host that is the only voter."""
-    port = 20_000 + os.getpid() % 10_000
+    port = free_port()
     voters = f"--lighthouses=127.0.0.1:{port}"
-    return ("lead", f"--listen-port={port}", voters, "--leader-lease-millis=500")
+    return ("lead", f"--listen-port={port}", voters, f"--leader-lease-millis={lease_millis}")
 
 
 def alone(*words: str, stdin: str = "") -> tuple[int, str, str]:
@@ -112,7 +114,7 @@ def test_lead_fails_after_its_timeout() -> None:
 def test_the_timeout_counts_again_after_a_loss_of_the_lead(tmp_path: Path) -> None:
     admin, log = f"unix:/tmp/seafoam-timeout-{os.getpid()}", tmp_path / "log"
     words = (
-        "--timeout=2",
+        "--timeout=6",
         f"--admin-address={admin}",
         "--",
         "sh",
@@ -122,18 +124,19 @@ def test_the_timeout_counts_again_after_a_loss_of_the_lead(tmp_path: Path) -> No
     with running(*only_voter(), *words, log=log) as process:
         until("the first run", lambda: "runs\n" in log.read_text() or process.poll() is not None)
         first = time.monotonic()
-        until("the first timeout is over", lambda: time.monotonic() > first + 1.5)
+        until("the first timeout is over", lambda: time.monotonic() > first + 5)
         assert run("resign", "--admin", admin)[0] == 0, log.read_text()
         until("an end", lambda: log.read_text().count("runs\n") == 2 or process.poll() is not None)
         assert process.poll() is None, log.read_text()
 
 
 def test_a_job_runs_beside_the_leader_and_ends_before_a_short_permit(tmp_path: Path) -> None:
-    _, _, voters, _ = only_voter()
+    voter = only_voter(lease_millis=2000)
+    _, _, voters, _ = voter
     words = ("lead", "--listen-port=0", voters, "--leader-lease-millis=60000", "--once")
     command, log = ("--", "sh", "-c", "echo runs; exec sleep 60"), tmp_path / "job"
     with (
-        running(*only_voter(), *command, log=tmp_path / "leader") as leader,
+        running(*voter, *command, log=tmp_path / "leader") as leader,
         running(*words, "--job=mailer", *command, log=log) as job,
     ):
         until("both run", lambda: all("runs\n" in it.read_text() for it in tmp_path.iterdir()))

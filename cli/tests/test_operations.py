@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import http.client
 import json
-import random
 import shutil
 import signal
 import socket
@@ -18,21 +17,11 @@ import pytest
 from fleet import Agents
 from program import run, running, until
 
-
-def is_free(port: int) -> bool:
-    with socket.socket() as stream, socket.socket(type=socket.SOCK_DGRAM) as datagrams:
-        try:
-            stream.bind(("127.0.0.1", port))
-            datagrams.bind(("127.0.0.1", port))
-        except OSError:
-            return False
-    return True
+from stores import free_port
 
 
 def free_ports(names: str) -> dict[str, int]:
-    """Return ports below the range from which the kernel could give one to another test."""
-    candidates = random.sample(range(20_000, 32_000), 1000)
-    return dict(zip(names, filter(is_free, candidates), strict=False))
+    return {name: free_port() for name in names}
 
 
 @dataclass

@@ -17,10 +17,7 @@ from nights import no_agent
 from program import environment, run, running, until
 from seafoam import LockLost, blocking
 
-
-def free_port() -> int:
-    with socket.create_server(("127.0.0.1", 0)) as listener:
-        return int(listener.getsockname()[1])
+from stores import free_port
 
 
 @pytest.fixture(params=["voter", "arbiter"])

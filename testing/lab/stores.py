@@ -67,9 +67,13 @@ def succeeds(*words: str | Path) -> bool:
     return False
 
 
+# Shuffled once, so that this process gets no port twice.
+_UNUSED_PORTS = iter(random.sample(range(20_000, 32_000), 12_000))
+
+
 def free_port() -> int:
     """Return a free port below those that the kernel gives to outgoing connections."""
-    for port in random.sample(range(20_000, 32_000), 100):
+    for port in _UNUSED_PORTS:
         with socket.socket() as probe, contextlib.suppress(OSError):
             probe.bind(("127.0.0.1", port))
             return port

@@ -33,6 +33,8 @@ const TICK: Duration = Duration::from_millis(100);
 const AGAIN: Duration = Duration::from_millis(10);
 /// Number of times by which that time grows. A process can wait for a disk and end much later.
 const MAX_KILLS: u32 = 100;
+/// Number of attempts to start the command before the lease that is known at the time runs out.
+const MAX_STARTS: u32 = 3;
 /// Time for which processes may outlive the command, to write the end of their output.
 const LINGER: Duration = Duration::from_secs(1);
 
@@ -89,28 +91,31 @@ impl Guard {
         let mut member = Member { socket: UnixStream::from(socket), read: Vec::new() };
         let micros = Duration::from_micros;
         let times = Times { grace: micros(self.grace_micros), margin: micros(self.margin_micros) };
-        // Without a lease, the lead was lost at once, or the member has ended.
-        let until = member.wait().unwrap_or_default();
-        let latest = times.terminate_at(until);
-        let is_late = move || now() >= latest;
-        if is_late() {
-            member.report(Report::Over { by_guard: true });
-            return Ok(0);
-        }
         let (children, ended) = UnixStream::pair().map_err(broken)?;
         children.set_nonblocking(true).map_err(broken)?;
         signal_hook::low_level::pipe::register(libc::SIGCHLD, ended).map_err(broken)?;
-        let (pid, _tripwire) = match start(&self.command, restored, is_late) {
-            Ok(started) => started,
-            Err(error) => {
-                member.report(Report::Failed(error.raw_os_error().unwrap_or(0)));
-                member.report(Report::Over { by_guard: is_late() });
-                return Ok(0);
+        member.wait().map_err(broken)?;
+        // On a busy machine, starting a process can take longer than one lease.
+        for _ in 0..MAX_STARTS {
+            let Some(until) = member.lease() else { break };
+            let is_late = move || now() >= times.terminate_at(until);
+            if is_late() {
+                break;
             }
-        };
-        member.report(Report::Started(pid.as_raw_nonzero().get()));
-        member.socket.set_nonblocking(true).map_err(broken)?;
-        Watch::new(times, until, pid, member).run(&children);
+            match start(&self.command, restored.clone(), is_late) {
+                Ok((pid, _tripwire)) => {
+                    member.report(Report::Started(pid.as_raw_nonzero().get()));
+                    Watch::new(times, until, pid, member).run(&children);
+                }
+                Err(_) if is_late() => continue,
+                Err(error) => {
+                    member.report(Report::Failed(error.raw_os_error().unwrap_or(0)));
+                    member.report(Report::Over { by_guard: false });
+                }
+            }
+            return Ok(0);
+        }
+        member.report(Report::Over { by_guard: true });
         Ok(0)
     }
 }
@@ -122,35 +127,58 @@ fn broken(error: impl Into<std::io::Error>) -> Failure {
 /// The connection to the member.
 struct Member {
     socket: UnixStream,
-    /// The beginning of a message whose rest has not arrived yet.
+    /// Messages that were not handled yet. The last one can be incomplete.
     read: Vec<u8>,
 }
 
 impl Member {
-    /// Waits for the first message, which tells when the lease ends. Returns `None` if it does not.
-    fn wait(&mut self) -> Option<Moment> {
+    /// Waits for the first message or the end of the member. No later call waits.
+    fn wait(&mut self) -> std::io::Result<()> {
         let mut bytes = [0; BYTES];
-        self.socket.read_exact(&mut bytes).ok()?;
-        match Order::parse(&bytes) {
-            Ok(Order::Until(until)) => Some(until),
-            _ => None,
+        if self.socket.read_exact(&mut bytes).is_ok() {
+            self.read.extend(bytes);
         }
+        self.socket.set_nonblocking(true)
+    }
+
+    /// Returns the end of the lease after all renewals that have arrived, or `None` if the lead was
+    /// lost or the member has ended. The messages remain for [`orders`](Self::orders).
+    fn lease(&mut self) -> Option<Moment> {
+        let runs = self.receive();
+        let mut lease = None;
+        for order in self.unhandled() {
+            match order {
+                Order::Until(until) => lease = Some(until),
+                Order::Kill => return None,
+                Order::Signal(_) => {}
+            }
+        }
+        lease.filter(|_| runs)
     }
 
     /// Returns the messages that have arrived, and whether the member still runs.
     fn orders(&mut self) -> (Vec<Order>, bool) {
-        let mut bytes = [0; 64 * BYTES];
-        let runs = loop {
-            match self.socket.read(&mut bytes) {
-                Ok(0) => break false,
-                Ok(count) => self.read.extend(bytes.iter().take(count)),
-                Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                Err(error) => break error.kind() == ErrorKind::WouldBlock,
-            }
-        };
-        let orders = self.read.as_chunks().0.iter().flat_map(Order::parse).collect();
+        let runs = self.receive();
+        let orders = self.unhandled().collect();
         self.read.drain(..self.read.len() - self.read.len() % BYTES);
         (orders, runs)
+    }
+
+    fn unhandled(&self) -> impl Iterator<Item = Order> {
+        self.read.as_chunks().0.iter().flat_map(Order::parse)
+    }
+
+    /// Reads what has arrived, and returns whether the member still runs.
+    fn receive(&mut self) -> bool {
+        let mut bytes = [0; 64 * BYTES];
+        loop {
+            match self.socket.read(&mut bytes) {
+                Ok(0) => return false,
+                Ok(count) => self.read.extend(bytes.iter().take(count)),
+                Err(error) if error.kind() == ErrorKind::Interrupted => {}
+                Err(error) => return error.kind() == ErrorKind::WouldBlock,
+            }
+        }
     }
 
     fn report(&mut self, report: Report) {
@@ -368,4 +396,25 @@ fn say(text: &str) -> Receiver<()> {
         drop(writing);
     });
     written
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_guard_that_starts_late_sees_the_renewals_and_the_loss_of_the_lease() {
+        let (mut sender, socket) = UnixStream::pair().unwrap();
+        let mut member = Member { socket, read: Vec::new() };
+        let [first, renewed] = [1, 2].map(Moment::from_secs);
+        for order in [Order::Until(first), Order::Signal(libc::SIGHUP), Order::Until(renewed)] {
+            sender.write_all(&order.bytes()).unwrap();
+        }
+        member.wait().unwrap();
+        assert_eq!(member.lease(), Some(renewed));
+
+        sender.write_all(&Order::Kill.bytes()).unwrap();
+        assert_eq!(member.lease(), None);
+        assert!(member.orders().0.contains(&Order::Signal(libc::SIGHUP)));
+    }
 }
