@@ -220,23 +220,23 @@ def test_any_loop(backend: str) -> None:
 
 
 # Safety test: never retried.
-def test_each_job_runs_on_one_process() -> None:
+def test_each_feed_is_polled_by_one_process() -> None:
     with (
         blocking.Cluster(name="peer", **own()) as peer,
-        program("ada", [str(EXAMPLES / "cron.py")], peer) as ada,
-        program("grace", [str(EXAMPLES / "cron.py")], peer) as grace,
+        program("ada", [str(EXAMPLES / "poll_feeds.py")], peer) as ada,
+        program("grace", [str(EXAMPLES / "poll_feeds.py")], peer) as grace,
     ):
         owners = dict[bytes, set[bytes]]()
         for child in (ada, grace):
             assert child.stdout is not None
-            name, _, job = child.stdout.readline().split()
-            owners.setdefault(job, set()).add(name)
+            name, _, feed = child.stdout.readline().split()
+            owners.setdefault(feed, set()).add(name)
         assert set().union(*owners.values()) == {b"ada", b"grace"}
         assert all(len(names) == 1 for names in owners.values())
         grace.kill()
         assert ada.stdout is not None
-        lost = next(job for job, names in owners.items() if names == {b"grace"})
-        assert b"ada runs " + lost + b"\n" in iter(ada.stdout.readline, b"")
+        lost = next(feed for feed, names in owners.items() if names == {b"grace"})
+        assert b"ada polls " + lost + b"\n" in iter(ada.stdout.readline, b"")
 
 
 # Safety test: never retried.
