@@ -81,6 +81,17 @@ jobs:
           COUNT: ${{ matrix.scenario == 'matrix' && 200 || contains('deployments arbiter tasks jobs messages', matrix.scenario) && 1000 || 10000 }}
           SCENARIO: ${{ matrix.scenario }}
 
+  # Advisories also appear for dependencies that have not changed.
+  advisories:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/rust
+      - run: make deny
+
   fuzz:
     runs-on: ubuntu-24.04
     timeout-minutes: 120

@@ -110,10 +110,27 @@ jobs:
           npx seafoam --version
           python ../tools/packaging/trial/pair.py node meet.mjs
 
+  # A separate job, so that no build script can use the identity that signs.
+  attest:
+    needs: [test, try]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      id-token: write
+      attestations: write
+    steps:
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with:
+          name: packages
+          path: packages
+      - uses: actions/attest@1e69f48acb82d1966a394da916b4c1698aa569d6 # v4.2.2
+        with:
+          subject-path: packages/*
+
   # The registries accept the identity of these jobs, so there are no passwords. Each registry names
   # this file and the environment `release`, in which a person can be asked to approve.
   pypi:
-    needs: [test, try]
+    needs: attest
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: release
@@ -133,7 +150,7 @@ jobs:
       - uses: pypa/gh-action-pypi-publish@dc37677b2e1c63e2034f94d8a5b11f265b73ba33 # v1.14.2
 
   npm:
-    needs: [test, try]
+    needs: attest
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: release
@@ -159,7 +176,7 @@ jobs:
           npm publish --access public "./$main"
 
   crates:
-    needs: [test, try]
+    needs: attest
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     environment: release
