@@ -9,7 +9,7 @@ use crate::show;
 
 #[derive(Clone, Copy, ValueEnum)]
 enum Format {
-    /// One row for each name, which is faster. Nodes of version 0.2.0 lose their claims, tasks and locks
+    /// One row for each name, which is faster. Nodes of version 0.2.0 cannot use it
     Rows,
     /// 96 shared records, which all versions can use
     Records,
@@ -19,6 +19,10 @@ enum Format {
 pub struct Store {
     /// Convert to this format while the cluster runs. After an interruption, run the command again
     format: Option<Format>,
+
+    /// Convert to rows although a node of version 0.2.0 is running. It loses its claims, tasks and locks
+    #[arg(long, requires = "format")]
+    force: bool,
 
     #[command(flatten)]
     source: Source,
@@ -32,8 +36,9 @@ impl Store {
             Format::Rows => StoreFormat::Rows,
             Format::Records => StoreFormat::Records,
         });
-        let before =
-            convert_store(&settings, target).await.map_err(|why| Failure::new(REFUSED, why))?;
+        let before = convert_store(&settings, target, self.force)
+            .await
+            .map_err(|why| Failure::new(REFUSED, why))?;
         let format = match target.or(before.format) {
             Some(StoreFormat::Rows) => "rows",
             Some(_) => "records",

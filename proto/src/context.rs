@@ -87,6 +87,8 @@ pub(crate) struct Context {
     /// The name of the host or pod, if that of this node is only its address.
     pub(crate) host: Option<Arc<str>>,
     pub(crate) store_policy: StorePolicy,
+    /// Whether requests to the store have failed shortly before its last response. The arbiter sets it.
+    pub(crate) follows_outage: bool,
     /// Whether jobs need a lease from the voters.
     pub(crate) has_job_leases: bool,
     /// Why this node cannot know yet whether other members exist. The driver sets it.
@@ -124,6 +126,7 @@ impl Context {
             has_peers: true,
             host: None,
             store_policy: StorePolicy::default(),
+            follows_outage: false,
             has_job_leases: false,
             unreached_seeds: None,
             list_conflict: None,

@@ -33,7 +33,7 @@ use crate::{AllSettings, AllStats, Engine, GroupRun, Lease, Node, Result, Time};
 pub mod rows {
     pub use crate::coordination::arbiter::rows::MARKER;
     pub use crate::coordination::arbiter::rows::conversion::{
-        Conversion, Converted, EMPTY_RECORD, record_names,
+        Conversion, Converted, EMPTY_RECORD, LegacyNode, record_names,
     };
     pub use crate::coordination::arbiter::rows::table::{
         Exchange, Header, Integrity, NewRow, Premise, RowAccess, RowOutcome, RowRequest,

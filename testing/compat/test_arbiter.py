@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from members import KEYS, Fleet, tenures, wrong_deaths, wrong_leaders
-from stores import ENCODED_PASSWORD, PASSWORD, Postgres
+from stores import ENCODED_PASSWORD, PASSWORD, Postgres, convert_store
 
 pytestmark = pytest.mark.with_arbiter
 
@@ -140,6 +140,28 @@ def test_a_job_passes_between_permits_and_a_node_without_peers(
         fleet.start("a", released, leader_eligible=old_leads).ask("lead", "mailer")
         fleet.wait("the permit", lambda: tenures(fleet.history)[-1].member == "a" or None)
         assert wrong_leaders(line for line in fleet.history if line.member != "c") == []
+
+
+@pytest.mark.parametrize("old_leads", [True, False])
+def test_the_conversion_to_rows_is_rejected_while_a_released_node_runs(
+    program: Path, released: Path, current: Path, postgres: Postgres, *, old_leads: bool
+) -> None:
+    variables = {"SEAFOAM_ARBITER": postgres.url(), "SEAFOAM_CLUSTER_NAME": "shop"}
+    with Fleet(program, Path(), arbiter=postgres.url(), cluster_name="shop", **SETTINGS) as fleet:
+        old = fleet.start("a", released, leader_eligible=str(old_leads).lower())
+        if not old_leads:
+            fleet.start("b", current)
+        fleet.leader()
+        shown = "SELECT 1 FROM seafoam_records WHERE value ~ ' (writer|legacy)=a'"
+        fleet.wait("the record", lambda: postgres.ask(shown) or None)
+        with pytest.raises(ChildProcessError, match=r"the node a has version 0\.2"):
+            convert_store("rows", **variables)
+        assert old.ask("claim", "order 1") == "1"
+        if old_leads:
+            old.kill()
+        else:
+            old.leave()
+        convert_store("rows", **variables)
 
 
 @pytest.mark.parametrize("place", PLACES)

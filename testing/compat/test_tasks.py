@@ -102,7 +102,7 @@ def test_a_released_node_gets_no_row_and_finds_everything_after_the_way_back(
     with Fleet(Path(), Path(), arbiter=postgres.url(), **settings) as fleet:
         old, new = start(fleet, "a", release.packages()), start(fleet, "b", CURRENT_PACKAGES)
         old.ask("lock", "before 3600")
-        convert_store("rows", **variables)
+        convert_store("rows", "--force", **variables)
         assert new.ask("lock", "before") == "held by a"
         assert (new.ask("claim", "order"), new.ask("task", occurrence)) == ("True", "1")
         token = int(new.ask("lock", "migrate"))

@@ -52,11 +52,11 @@ def call(*words: str | Path, stdin: str = "", cwd: Path | None = None) -> str:
     return str(done.stdout).strip()
 
 
-def convert_store(target: str, **variables: str) -> None:
+def convert_store(*words: str, **variables: str) -> None:
     """Run `seafoam store` of the latest build, which has also made the module for Python."""
     built = Path(os.environ.get("CARGO_TARGET_DIR", TOP / "target")).glob("*/seafoam")
     program = max(filter(Path.is_file, built), key=os.path.getmtime)
-    call("env", *(f"{name}={value}" for name, value in variables.items()), program, "store", target)
+    call("env", *(f"{name}={value}" for name, value in variables.items()), program, "store", *words)
 
 
 def succeeds(*words: str | Path) -> bool:

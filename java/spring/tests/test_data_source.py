@@ -23,6 +23,7 @@ SHEDLOCK_TABLE = """SET ROLE shop; CREATE TABLE shedlock (
     name text PRIMARY KEY, lock_until timestamp, locked_at timestamp, locked_by text)"""
 SESSIONS = "FROM pg_stat_activity WHERE usename = 'shop'"
 LEASE_S = 5
+FIRST_LOCK = "it's-$1?\\\"{é},"
 # In each, the application can borrow one connection.
 POOLS = {
     "hikari": {
@@ -93,7 +94,7 @@ def running(orders: Orders, properties: dict[str, str]) -> Iterator[Locks]:
         try:
             assert process.stdin
             locks = Locks(process.stdin, log)
-            locks.do("lock seafoam it's-$1?\\\"{é},")
+            locks.do(f"lock seafoam {FIRST_LOCK}")
             yield locks
         except AssertionError:
             print(log.read_text())
@@ -117,6 +118,14 @@ def test_an_exhausted_pool_stops_no_renewal(orders: Orders, pool: str) -> None:
         until("the threads exit", lambda: locks.ask("has-threads") == "false", 20)
         if pool == "dbcp":
             locks.do("borrow")
+
+
+def test_an_idle_node_keeps_its_borrowed_connection(orders: Orders) -> None:
+    with running(orders, {**POOLS["dbcp"], "seafoam.leader-eligible": "false"}) as locks:
+        locks.do(f"unlock seafoam {FIRST_LOCK}", "borrow")
+        for _ in range(LEASE_S):  # each waits for a second
+            assert "Exception" in locks.ask("borrow")
+        locks.do("lock seafoam report")
 
 
 def test_both_providers_wait_out_a_restart_with_a_new_password(orders: Orders) -> None:

@@ -100,6 +100,11 @@ const CHANGES: &[Change] = &[
         text: "a task's call that waits for a retry fails with `closed` when its node leaves",
     },
     Change {
+        applies: |settings| settings.arbiter.is_some() && settings.peers_enabled,
+        effect: Effect::Behaviour,
+        text: "a job is a lock in the store, which its holder keeps without a path to the leader",
+    },
+    Change {
         applies: |settings| has_store(settings, ArbiterKind::Kubernetes),
         effect: Effect::Behaviour,
         text: "claims, tasks and locks slow down before their writes endanger etcd",

@@ -43,6 +43,8 @@ pub(crate) struct Descriptions {
     others: SortedMap<MemberId, (u32, State)>,
     /// Whether the program has asked for descriptions.
     is_wanted: bool,
+    /// The short ids of the members of version 0.2.
+    legacy: SortedMap<MemberId, u32>,
 }
 
 impl Descriptions {
@@ -89,6 +91,22 @@ impl Descriptions {
 
     pub(crate) fn remove(&mut self, id: MemberId) {
         self.others.remove(&id);
+        self.legacy.remove(&id);
+    }
+
+    /// Collects the descriptions that [`legacy_member`](Self::legacy_member) needs.
+    pub(crate) fn watch_versions(&mut self, ctx: &mut Context, now: Time) {
+        if self.own.is_some() {
+            self.collect(ctx, now);
+        }
+    }
+
+    /// Returns the name of a healthy member that has stated version 0.2.
+    pub(crate) fn legacy_member(&self, ctx: &Context) -> Option<Arc<str>> {
+        self.legacy.iter().find_map(|(id, short_id)| {
+            let member = ctx.members.get(*id).filter(|member| member.short_id == *short_id)?;
+            member.is_healthy().then(|| Arc::clone(&member.identity.name))
+        })
     }
 
     /// Sends the requests that are due. The timer stays set while answers may still arrive.
@@ -128,11 +146,17 @@ impl Descriptions {
     ) {
         if bytes.is_empty() {
             ctx.send_records(from, self.own.clone().map(Record::About));
-        } else if about::decode(&bytes).is_err() {
+            return;
+        }
+        let Ok(about) = about::decode(&bytes) else {
             ctx.stats.dropped_malformed += 1;
-        } else if let (Some(entry), Some(member)) = (self.others.get_mut(&id), ctx.members.get(id))
-        {
+            return;
+        };
+        if let (Some(entry), Some(member)) = (self.others.get_mut(&id), ctx.members.get(id)) {
             *entry = (member.short_id, State::Known(bytes));
+            if about.version.starts_with("0.2.") {
+                self.legacy.insert(id, member.short_id);
+            }
         }
     }
 

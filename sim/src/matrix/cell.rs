@@ -189,19 +189,20 @@ pub(super) struct Setup {
 impl Setup {
     pub(super) fn draw(cell: Cell, control: Option<Control>, random: &mut Random) -> Self {
         let is_local = cell.decider == Decider::Machine;
+        // Without the new defaults, a lead that expires leaves no time to stop.
+        let can_expire = cell.kind == Kind::Lead && !cell.is_voluntary();
+        let has_new_defaults = random.chance(500) || can_expire;
+        let is_job_lock =
+            cell.kind == Kind::Job && cell.has_store() && (has_new_defaults || !cell.has_peers);
         // After an outage, the living holder of a run or lock goes first, even if its work is slow.
-        let outlasts_outage = cell.has_peers
-            && cell.ending == Ending::Outage
-            && matches!(cell.kind, Kind::Task | Kind::Lock);
+        let outlasts_outage = cell.ending == Ending::Outage
+            && (is_job_lock || matches!(cell.kind, Kind::Task | Kind::Lock));
         // An operator releases a lock because its work hangs, so that work is not awaited.
         let is_revoked =
             cell.ending == Ending::Resign && matches!(cell.kind, Kind::Lock | Kind::Timed);
         let is_slow = cell.is_voluntary() && !is_revoked || outlasts_outage && random.chance(500);
         let longest_stop =
             if is_slow { Duration::from_secs(15) } else { cell.time_to_stop() * 19 / 20 };
-        // Without the new defaults, a lead that expires leaves no time to stop.
-        let can_expire = cell.kind == Kind::Lead && !cell.is_voluntary();
-        let has_new_defaults = random.chance(500) || can_expire;
         Self {
             cell,
             control,

@@ -22,7 +22,11 @@ pub fn start(world: &mut World) -> usize {
 }
 
 pub fn running(seed: u64, count: usize) -> World {
-    let mut world = World::new(seed, config());
+    running_with(seed, count, config())
+}
+
+pub fn running_with(seed: u64, count: usize, config: Config) -> World {
+    let mut world = World::new(seed, config);
     for _ in 0..count {
         start(&mut world);
     }
@@ -135,11 +139,10 @@ fn the_load_on_the_store_does_not_grow_with_the_cluster() {
     let before = world.store().requests;
     world.run(seconds(30));
     let requests = world.store().requests - before;
-    // The leader and its standbys need 45, and the holder of the job up to 78.
-    assert!(requests <= 123, "{requests} in 30 s");
+    assert!(requests <= 45, "{requests} in 30 s");
     let connected =
         world.running().filter(|it| world.engine(*it).unwrap().keeps_store_connection());
-    assert!((3..=4).contains(&connected.count()));
+    assert_eq!(connected.count(), 3);
 }
 
 #[test]

@@ -3,13 +3,18 @@
 use seafoam_sim::World;
 
 use crate::arbiter::{
-    JOB, LEASE, config, leader, leave, running, start, term_of_job, time_until, trouble, worker,
+    JOB, LEASE, config, leader, leave, running, running_with, start, term_of_job, time_until,
+    trouble, worker,
 };
 use crate::support::{millis, seconds};
+use crate::task_calls::{self, Call, leased};
 
 /// Returns a world in which node 0 leads, and wants nothing.
 fn with_web_process(seed: u64, has_peers: bool) -> World {
-    let mut world = World::new(seed, config().peers_enabled(has_peers));
+    let mut world = World::new(
+        seed,
+        if has_peers { config().defaults("0.3") } else { config().peers_enabled(false) },
+    );
     world.start(&[]);
     time_until(&mut world, |world| leader(world) == Some(0));
     world.run(seconds(1) + millis(seed * 137));
@@ -38,7 +43,7 @@ fn an_isolated_worker_gets_its_job_and_both_sides_report_it() {
 #[test]
 fn a_holder_keeps_its_job_through_a_partition() {
     for seed in 0..4 {
-        let mut world = running(seed, 3);
+        let mut world = running_with(seed, 3, config().defaults("0.3"));
         let holder = worker(&world).unwrap();
         let token = term_of_job(&world, holder, JOB);
         world.network.partition(&[holder], &[0, 1, 2]);
@@ -124,5 +129,111 @@ fn without_peers_the_lead_goes_to_an_application_that_waits_for_it() {
         assert!(took < LEASE, "seed {seed}: {took:?}");
         world.run(LEASE * 4);
         assert_eq!(world.tenures().len(), 2, "seed {seed}");
+    }
+}
+
+/// Returns whether the store has only the load of the leader and its standbys.
+fn has_load_of_permits(world: &mut World) -> bool {
+    world.run(LEASE * 3);
+    let before = world.store().requests;
+    world.run(seconds(30));
+    world.store().requests - before <= 45
+}
+
+#[test]
+fn with_the_old_defaults_many_jobs_keep_running_far_from_the_store() {
+    let mut world = running(1, 4);
+    let jobs = Vec::from_iter((0..60).map(|number| format!("tenant-{number}")));
+    for node in 0..4 {
+        world.store().distances.insert(node, millis(300));
+        for job in &jobs {
+            world.command(node, |engine, now| engine.want_job(now, job, true));
+        }
+    }
+    world.run(LEASE);
+    let tokens = |world: &World| {
+        let token = |job: &String| (0..4).find_map(|node| term_of_job(world, node, job));
+        Vec::from_iter(jobs.iter().filter_map(token))
+    };
+    let first = tokens(&world);
+    assert!(has_load_of_permits(&mut world));
+    assert_eq!((first.len(), tokens(&world)), (jobs.len(), first));
+}
+
+#[test]
+fn with_the_old_defaults_a_partition_leaves_no_load() {
+    let mut world = running(1, 3);
+    world.network.partition(&[0], &[1, 2]);
+    world.run(seconds(60));
+    world.network.heal();
+    time_until(&mut world, World::is_whole);
+    assert!(has_load_of_permits(&mut world));
+}
+
+#[test]
+fn with_the_old_defaults_jobs_are_locks_only_while_an_isolated_worker_needs_that() {
+    for seed in 0..4 {
+        let mut world = running(seed, 4);
+        let holder = worker(&world).unwrap();
+        let before = term_of_job(&world, holder, JOB);
+        world.network.partition(&[0, 1, 2, 3], &[4]);
+        let isolated = start(&mut world);
+        world.command(isolated, |engine, now| engine.want_job(now, "own", true));
+        let own = |world: &World| term_of_job(world, isolated, "own");
+        let took = time_until(&mut world, |world| own(world).is_some());
+        assert!(took < LEASE * 4, "seed {seed}: {took:?}");
+        let token = own(&world);
+        let replace_leader = |world: &mut World| {
+            world.run(LEASE * 8);
+            leave(world, leader(world).unwrap());
+            world.run(LEASE * 3);
+        };
+        world.run(LEASE * 2);
+        assert_eq!(term_of_job(&world, holder, JOB), before, "seed {seed}");
+        assert_eq!(term_of_job(&world, isolated, JOB), None, "seed {seed}");
+        replace_leader(&mut world);
+        assert_eq!(own(&world), token, "seed {seed}");
+        leave(&mut world, isolated);
+        replace_leader(&mut world);
+        let heir = leader(&world).unwrap();
+        world.command(heir, |engine, now| engine.want_job(now, "own", true));
+        assert!(has_load_of_permits(&mut world), "seed {seed}");
+        assert!(term_of_job(&world, heir, "own") > token, "seed {seed}");
+    }
+}
+
+#[test]
+fn without_peers_a_resigned_job_passes_killed_candidates() {
+    let mut world = with_web_process(1, false);
+    for _ in 0..4 {
+        start(&mut world);
+        world.run(LEASE);
+    }
+    world.vanish(2);
+    world.vanish(3);
+    let term = term_of_job(&world, 1, JOB).unwrap();
+    world.command(1, |engine, now| engine.resign_job(now, JOB, term));
+    let took = time_until(&mut world, |world| worker(world) == Some(4));
+    assert!(took < millis(1200), "{took:?}");
+    world.run(LEASE);
+    world.vanish(1);
+    world.vanish(4);
+    start(&mut world);
+    let took = time_until(&mut world, |world| worker(world).is_some());
+    assert!(took < LEASE + millis(600), "{took:?}");
+}
+
+#[test]
+fn without_peers_a_crashed_holder_blocks_its_lock_for_one_lease() {
+    for has_rows in [false, true] {
+        let config = task_calls::store().arbiter("postgres://database.invalid/shop");
+        let world = &mut World::new(1, config.peers_enabled(false));
+        let (holder, rival) = (world.start(&[]), world.start(&[]));
+        world.convert_store(has_rows, 1000).unwrap();
+        world.run(LEASE * 3);
+        Call::lock(world, holder, "migrate", leased()).held(world);
+        world.vanish(holder);
+        world.run(LEASE + millis(100));
+        Call::lock(world, rival, "migrate", leased()).held(world);
     }
 }

@@ -48,11 +48,8 @@ fn each_rule_finds_its_defect() {
     for (rule, control, filter) in CONTROLS {
         let cells = Cell::matching(filter);
         assert!(!cells.is_empty(), "{filter}");
-        // The hold time of such a lock ends without a release, and only a member gets a reprieve.
-        let is_exempt = |name: &str| {
-            name.starts_with("timed") || (rule == Rule::HolderFirst && name.ends_with("alone"))
-        };
-        for cell in cells.into_iter().filter(|cell| !is_exempt(&cell.to_string())) {
+        // The hold time of such a lock ends without a release.
+        for cell in cells.into_iter().filter(|cell| !cell.to_string().starts_with("timed")) {
             let finds =
                 |seed| matrix::run(cell, seed, Some(control)).violations.contains_key(&rule);
             assert!((0..20).any(finds), "{rule:?} does not find {control:?} in {cell}");

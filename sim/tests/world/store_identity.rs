@@ -117,8 +117,7 @@ fn a_new_leader_does_not_send_all_members_to_the_store() {
     leave(&mut world, old);
     world.run(seconds(2));
     let requests = world.store().requests - before;
-    // Half of them move and renew the job.
-    assert!(requests <= 20 && worker(&world).is_some(), "{requests}");
+    assert!(requests <= 10 && worker(&world).is_some(), "{requests}");
 }
 
 #[test]

@@ -73,7 +73,7 @@ impl std::fmt::Debug for DriverCommand {
 
 pub(super) struct Driver {
     commands: mpsc::Sender<DriverCommand>,
-    is_borrowing: bool,
+    pub(super) is_borrowing: bool,
     next_number: AtomicU64,
     logins: Mutex<Logins>,
 }

@@ -115,7 +115,11 @@ impl Store for Postgres {
     }
 
     fn close_idle(&self) {
-        self.records.pool.close_idle();
+        // The application may have exhausted its pool when the node needs a borrowed connection again.
+        let pool = &self.records.pool;
+        if !pool.connector.driver.as_ref().is_some_and(|driver| driver.is_borrowing) {
+            pool.close_idle();
+        }
     }
 
     fn serve_engine<'a>(&'a self, access: &'a Access) -> StoreFuture<'a, StoreResponse> {

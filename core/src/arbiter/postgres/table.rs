@@ -13,8 +13,8 @@ use super::pool::Pool;
 use crate::log::logged;
 
 /// The schema in which the search path finds the table, or NULL.
-pub(super) const VISIBLE_SCHEMA: &str = "(SELECT nspname FROM pg_namespace n JOIN pg_class c \
-    ON relnamespace = n.oid WHERE c.oid = to_regclass('seafoam_records'))";
+pub(super) const VISIBLE_SCHEMA: &str = "((pg_identify_object_as_address('pg_class'::regclass, \
+    to_regclass('seafoam_records'), 0)).object_names[1])";
 /// Undoes the `SET` statements of the session for this transaction.
 const RESET: &str = "SELECT set_config('search_path', NULL, true), set_config('role', NULL, true)";
 /// Lists the schemas with a table that this role could use.

@@ -38,6 +38,8 @@ pub(crate) struct StorePolicy {
     enforces_budget: bool,
     /// Whether the store can rely on at most three concurrent operations.
     pub(super) is_sequential: bool,
+    /// Whether jobs are locks in the store even if each candidate reaches the leader.
+    pub(super) prefers_job_locks: bool,
 }
 
 impl StorePolicy {
@@ -48,6 +50,7 @@ impl StorePolicy {
             respects_incumbent: settings.has_defaults_0_3(),
             is_kubernetes,
             is_sequential: kind == Some(ArbiterKind::Custom) && !settings.has_defaults_0_3(),
+            prefers_job_locks: settings.has_defaults_0_3() || !settings.peers_enabled,
             enforces_budget: is_kubernetes && settings.has_defaults_0_3(),
         }
     }

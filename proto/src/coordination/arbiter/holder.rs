@@ -282,6 +282,7 @@ impl Arbiter {
         let mut record =
             LeaderRecord { name, short_id, addresses, recovery_millis, ..Default::default() };
         record.host.clone_from(&ctx.host);
+        record.legacy_member.clone_from(&self.legacy_member);
         record.yields = Some(self.holder.yields(ctx));
         record.visitor = self.visitors.repeated(now, self.timing.lease).cloned();
         self.rivals.complete(now, self.timing.lease, &mut record);

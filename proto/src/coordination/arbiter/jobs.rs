@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::healthy;
 use super::job_rules::{Clearance, JobMode, JobTerms};
 use super::record::LeaderRecord;
-use super::rules::{Contender, Write};
+use super::rules::{Contender, Entry, Write};
 use super::store::Snapshot;
 use crate::context::Context;
 use crate::coordination::work::assignment::{TERM_STEP, TOKENS_PER_TERM};
@@ -13,6 +13,8 @@ use crate::time::Time;
 
 /// Upper bound for the error of a recent estimate of the store's clock.
 const CLOCK_ERROR: Duration = Duration::from_secs(2);
+/// Number of leases for which a demand for locks counts. A visitor repeats it after about one.
+const DEMAND_LEASES: u32 = 5;
 
 /// The origin of the token of a tenure that begins now.
 #[derive(Clone, Copy, Default)]
@@ -61,6 +63,16 @@ impl JobView {
         };
     }
 
+    /// Returns whether this node asks the holder of `record`, which it cannot reach, to let locks decide jobs.
+    pub(super) fn demands_locks(&self, ctx: &Context, record: &LeaderRecord) -> bool {
+        // A partition that heals must not leave the load of locks to a cluster that has not chosen it.
+        let is_lasting = ctx.members.by_short_id(record.short_id).is_none();
+        let holder_has_peers = !record.addresses.is_empty();
+        self.interest != Interest::None
+            && holder_has_peers
+            && (ctx.store_policy.prefers_job_locks || is_lasting)
+    }
+
     /// Returns whether a tenure begins only after another request.
     pub(super) fn is_outdated(&self) -> bool {
         self.interest > Interest::Starting(self.as_of)
@@ -84,6 +96,10 @@ pub(crate) struct JobPolicy {
     pub(super) mode: JobMode,
     /// The short id of the last worker that takes no locks.
     legacy_worker: Option<u32>,
+    /// Until when a node may exist that gets its job only by a lock.
+    demanded_until: Time,
+    /// Whether the last leader has stated terms, even if its record is lost.
+    had_terms: bool,
     /// The highest offset that this node has seen. It keeps tokens rising if the record is lost.
     offset: u64,
     /// A lower bound for the store's clock at the time `clock_read`.
@@ -97,8 +113,25 @@ impl JobPolicy {
         self.clock_read = now;
     }
 
-    pub(super) fn note_terms(&mut self, terms: Option<JobTerms>) {
+    pub(super) fn note_terms(&mut self, entry: Entry, terms: Option<JobTerms>) {
         self.offset = self.offset.max(terms.map_or(0, |terms| terms.offset));
+        self.had_terms = terms.is_some() || (self.had_terms && !entry.leads);
+    }
+
+    pub(super) fn on_demand(&mut self, ctx: &Context, now: Time) {
+        self.demanded_until = now + ctx.settings.leader_lease() * DEMAND_LEASES;
+    }
+
+    /// Begins an attempt to hold the record. `record` is `None` unless it is reliable.
+    pub(super) fn inherit(&mut self, ctx: &Context, now: Time, record: Option<&LeaderRecord>) {
+        self.mode = JobMode::inheriting(record.and_then(|record| record.jobs));
+        if record.map_or(self.had_terms, |record| record.jobs.is_some()) {
+            self.on_demand(ctx, now); // visitors need time to mark the new record
+        }
+    }
+
+    fn wants_locks(&self, ctx: &Context, now: Time) -> bool {
+        ctx.store_policy.prefers_job_locks || now < self.demanded_until
     }
 
     /// Handles a request of a worker that takes no locks. Returns whether it needs a new tenure.
@@ -113,7 +146,8 @@ impl JobPolicy {
 
     /// Returns whether the permits that this node gives now are plain.
     pub(crate) fn gives_plain_permits(&mut self, ctx: &Context, now: Time) -> bool {
-        self.legacy_worker.is_some_and(|short_id| healthy(ctx, short_id).is_some())
+        let has_legacy_worker = self.legacy_worker.and_then(|id| healthy(ctx, id)).is_some();
+        (has_legacy_worker || !self.wants_locks(ctx, now))
             && self.mode.allow_plain_permit(now + ctx.settings.leader_lease())
     }
 
@@ -124,6 +158,13 @@ impl JobPolicy {
         contender: &mut Contender<String>,
         write: &mut Write<String>,
     ) -> Option<JobTerms> {
+        if !self.wants_locks(ctx, write.sent) {
+            // Inherited terms stay until the release, because the tokens of permits need a new term.
+            self.mode.allow_plain_permit(write.sent + ctx.settings.leader_lease());
+            if contender.is_releasing() {
+                self.mode.end();
+            }
+        }
         let elapsed = write.sent.since(self.clock_read);
         // The rates of the clocks can differ.
         let clock_micros = (self.clock + elapsed * 499 / 500).as_micros() as u64;
@@ -131,7 +172,7 @@ impl JobPolicy {
         let offset = self.offset.max(floor.saturating_sub(clock_micros));
         let own = JobTerms { notice: ctx.settings.leader_lease(), floor, offset };
         let terms = self.mode.complete(contender, write, own);
-        self.note_terms(terms);
+        self.note_terms(write.entry, terms);
         if terms.is_none() && self.mode.terms().is_some() && write.entry.owner.is_none() {
             // The tokens of the successor's permits follow from this term.
             let token = clock_micros + CLOCK_ERROR.as_micros() as u64 + self.offset;

@@ -120,6 +120,10 @@ pub(crate) struct Arbiter {
     visitors: Visitors,
     pub(crate) job_view: JobView,
     pub(crate) job_policy: JobPolicy,
+    /// The name of a healthy member of version 0.2, which the holder shows to `seafoam store rows`.
+    pub(crate) legacy_member: Option<Arc<str>>,
+    /// Until when other nodes may still wait for a request that the last outage has swallowed.
+    outage_lingers_until: Time,
     /// Whether this node decides nothing while an earlier cluster with other keys runs.
     respects_incumbent: bool,
     /// The addresses in the last record of another node that was read.
@@ -159,6 +163,8 @@ impl Arbiter {
             visitors: Visitors::default(),
             job_view: JobView::default(),
             job_policy: JobPolicy::default(),
+            legacy_member: None,
+            outage_lingers_until: Time::ZERO,
             respects_incumbent: ctx.store_policy.respects_incumbent,
             listed: Vec::new(),
             contacts: Vec::new(),
@@ -260,6 +266,10 @@ impl Arbiter {
     ) {
         self.counts.0 += 1;
         self.counts.1 += u64::from(response.failure().is_some());
+        if self.is_failing() {
+            self.outage_lingers_until = now + self.timing.lease + store::LONGEST_TIMEOUT;
+        }
+        ctx.follows_outage = now < self.outage_lingers_until;
         if let Some(began) = self.registers.rows.lane.finish(now, token, &response) {
             let knows_leader = self.knows_leader();
             self.registers.rows.on_response(ctx, token, began, now, response, knows_leader);
@@ -315,6 +325,7 @@ impl Arbiter {
         self.rivals.on_read(now, self.timing.lease, content.as_ref(), may_be_stale);
         self.read_at = Some(now);
         if let Some(record) = &content {
+            self.job_policy.note_terms(record.entry, record.jobs);
             if record.short_id != ctx.short_id() {
                 self.listed.clone_from(&record.addresses);
             }
@@ -327,7 +338,6 @@ impl Arbiter {
                 addresses.extend(&record.addresses);
             }
         }
-        self.job_policy.note_terms(content.as_ref().and_then(|record| record.jobs));
         self.record = content.filter(|_| !may_be_stale);
         let own = self.record.as_ref().filter(|record| self.rivals.shares_key(&record.keys));
         let terms = own.and_then(|record| record.jobs);
@@ -362,9 +372,15 @@ impl Arbiter {
             let mark = self.rivals.new_mark(now, lease, record, ctx.me().identity.name);
             marked.rival = mark.filter(|_| ctx.settings.leader_eligible).or(marked.rival);
         } else if healthy(ctx, record.short_id).is_some() {
-            record.visitor.iter().for_each(|mark| self.visitors.on_mark(now, lease, mark));
+            let Some(mark) = &record.visitor else { return };
+            self.visitors.on_mark(now, lease, mark);
+            if mark.demands_locks {
+                self.job_policy.on_demand(ctx, now);
+            }
         } else if !ctx.has_peers || self.watch.has_lasting_stranger(lease) {
-            marked.visitor = self.visitors.new_mark(ctx, now, record).or(marked.visitor);
+            let demands_locks = self.job_view.demands_locks(ctx, record);
+            marked.visitor =
+                self.visitors.new_mark(ctx, now, record, demands_locks).or(marked.visitor);
         }
         if marked != *record {
             let holder = Some(marked.label());

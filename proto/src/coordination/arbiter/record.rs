@@ -46,6 +46,8 @@ pub(super) struct LeaderRecord {
     /// Whether the holder would pass the lead to a visitor.
     pub(super) yields: Option<bool>,
     pub(super) visitor: Option<Visitor>,
+    /// The name of a member of version 0.2.
+    pub(super) legacy_member: Option<Arc<str>>,
 }
 
 /// A node of the same cluster that cannot reach the holder.
@@ -57,6 +59,8 @@ pub(super) struct Visitor {
     pub(super) has_peers: bool,
     /// Whether it asks for the lead.
     pub(super) seeks: bool,
+    /// Whether it wants a job, which only a lock can give it.
+    pub(super) demands_locks: bool,
 }
 
 impl Visitor {
@@ -67,6 +71,7 @@ impl Visitor {
             short_id: parts.next()?.parse().ok()?,
             has_peers: parts.next()?.parse().ok()?,
             seeks: parts.next()?.parse().ok()?,
+            demands_locks: parts.next()?.parse().ok()?,
         })
     }
 }
@@ -145,8 +150,11 @@ impl LeaderRecord {
         if let Some(yields) = self.yields {
             text += &format!(" yields={yields}");
         }
-        if let Some(Visitor { label, short_id, has_peers, seeks }) = &self.visitor {
-            text += &format!(" visitor={label},{short_id},{has_peers},{seeks}");
+        if let Some(Visitor { label, short_id, has_peers, seeks, demands_locks }) = &self.visitor {
+            text += &format!(" visitor={label},{short_id},{has_peers},{seeks},{demands_locks}");
+        }
+        if let Some(name) = &self.legacy_member {
+            text += &format!(" legacy={name}");
         }
         text
     }
@@ -183,6 +191,7 @@ impl LeaderRecord {
             host: get("host").filter(|host| is_valid_name(host)).map(Arc::from),
             yields: get("yields").and_then(|yields| yields.parse().ok()),
             visitor: get("visitor").and_then(Visitor::decode),
+            legacy_member: get("legacy").filter(|name| is_valid_name(name)).map(Arc::from),
             recovery_millis: get("recovery").unwrap_or("0").parse().ok()?,
             name: get("writer").filter(|name| is_valid_name(name))?.into(),
             short_id: get("member")?.parse().ok()?,

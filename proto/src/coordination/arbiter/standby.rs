@@ -6,7 +6,6 @@
 use std::time::Duration;
 
 use super::candidates::{STANDBYS, StoreCandidates};
-use super::job_rules::JobMode;
 use super::jobs::Interest;
 use super::rules::Contender;
 use super::{Arbiter, LocalState, SUCCEEDS, clock_term};
@@ -134,7 +133,7 @@ impl Arbiter {
             }
         });
         let terms = self.record.as_ref().and_then(|record| record.jobs);
-        self.job_policy.mode = JobMode::inheriting(terms);
+        self.job_policy.inherit(ctx, now, self.record.as_ref());
         let note = note.filter(|note| terms.is_some() || !is_note_for_locks(note));
         let is_transfer =
             self.record.as_ref().is_some_and(|it| it.is_transfer && it.short_id == ctx.short_id());

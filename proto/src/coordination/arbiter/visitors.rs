@@ -1,5 +1,6 @@
 //! Nodes of the cluster that reach the store, but not the holder of its record. They leave a mark in the
-//! record, by which the holder reports them or passes the lead on. Exclusion does not depend on anything here.
+//! record, by which the holder reports them, passes the lead on, or lets locks decide jobs.
+//! Exclusion does not depend on anything here.
 
 use std::time::Duration;
 
@@ -55,12 +56,15 @@ impl Visitors {
         ctx: &Context,
         now: Time,
         record: &LeaderRecord,
+        demands_locks: bool,
     ) -> Option<Visitor> {
         // Version 0.2.0 does not write `yields`, and ignores marks.
         let seeks = record.yields? && ctx.me().candidacy.seeks && ctx.settings.leader_eligible;
         let is_news = match &record.visitor {
-            Some(mark) => seeks && !mark.seeks,
-            None => seeks || ctx.has_peers,
+            Some(mark) => {
+                (seeks && !mark.seeks) || (demands_locks && !mark.demands_locks && !mark.seeks)
+            }
+            None => seeks || demands_locks || ctx.has_peers,
         };
         (is_news && now >= self.next_mark).then(|| {
             self.next_mark = now + ctx.settings.leader_lease() / 5;
@@ -69,6 +73,7 @@ impl Visitors {
                 short_id: ctx.short_id(),
                 has_peers: ctx.has_peers,
                 seeks,
+                demands_locks,
             }
         })
     }

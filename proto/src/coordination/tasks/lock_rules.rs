@@ -29,7 +29,7 @@ pub(crate) struct LockRequest {
     pub(super) job: Option<JobRequest>,
 }
 
-/// Marks the lock of a job. Its holder gets no reprieve, because a job must move within one lease.
+/// Marks the lock of a job. It has no turns, because candidates wait for days and many of them get killed.
 #[derive(Clone, Debug)]
 pub(super) struct JobRequest {
     /// Short ids of processes whose last wills were executed.
@@ -64,6 +64,20 @@ impl Draft {
             entry.member = cut(ctx.members.name_of(entry.holder as u32), MEMBER_BYTES);
             (entry.state, self.held) = (LockState::Promised, TURN);
         }
+    }
+
+    /// Ends the hold of a job. Its node stands back until the waiters have read the register, and entered it again.
+    fn offer_to_waiters(&mut self) {
+        self.entry.waiters.clear();
+        (self.entry.state, self.held) = (LockState::Released, TURN / 2);
+    }
+
+    /// Returns whether a candidate for a job can ignore the hold time.
+    fn is_open_to(&self, ctx: &Context, job: &JobRequest) -> bool {
+        let (node, state) = (self.entry.holder as u32, self.entry.state);
+        job.exited.contains(&node)
+            || state == LockState::Promised
+            || (state == LockState::Released && node != ctx.short_id())
     }
 
     /// Corrects the hold time by what this node knows about the holder's process.
@@ -144,6 +158,9 @@ impl LockRequest {
             Step::End(start, ..) if !minimum(start).is_zero() => {
                 (lock.entry.state, lock.held) = (LockState::Released, minimum(start));
             }
+            Step::End(..) if self.job.is_some() && !lock.entry.waiters.is_empty() => {
+                lock.offer_to_waiters();
+            }
             Step::End(..) | Step::Withdraw { .. } => lock.pass_on(ctx),
         }
         let writes = lock != before || matches!(verdict, Verdict::Held { .. });
@@ -152,12 +169,10 @@ impl LockRequest {
 
     fn acquire(&self, ctx: &Context, found: Found<'_>, lock: &mut Draft) -> Verdict {
         if !lock.is_held_by(self.caller) {
-            match &self.job {
-                Some(job) if job.exited.contains(&(lock.entry.holder as u32)) => {
-                    lock.held = Duration::ZERO;
-                }
-                Some(_) if lock.entry.state == LockState::Leased => {}
-                Some(_) | None => lock.review_holder(ctx, found),
+            if self.job.as_ref().is_some_and(|job| lock.is_open_to(ctx, job)) {
+                lock.held = Duration::ZERO;
+            } else if lock.entry.state != LockState::Leased || self.grants_reprieve(ctx, found) {
+                lock.review_holder(ctx, found);
             }
         } else if !found.recovery.is_zero() && lock.entry.state != LockState::Promised {
             lock.pass_on(ctx); // the caller has missed this grant, and would never release it
@@ -170,7 +185,7 @@ impl LockRequest {
         if self.waits && !is_own {
             lock.entry.enqueue(Waiter { caller: self.caller, rank: self.rank.unwrap_or(token) });
         }
-        if lock.held.is_zero() && !is_own {
+        if lock.held.is_zero() && !is_own && self.job.is_none() {
             lock.pass_on(ctx);
         }
         if lock.held.is_zero() || lock.is_held_by(self.caller) {
@@ -184,6 +199,12 @@ impl LockRequest {
         }
         let ahead = lock.entry.waiters.iter().take_while(|waiter| waiter.caller != self.caller);
         Verdict::Queued { holder, token, ahead: ahead.count() as u32 }
+    }
+
+    /// A job must move before a crash is detected, and a node without peers detects none. Both take an expired
+    /// lease for a crash unless the store has just had an outage.
+    fn grants_reprieve(&self, ctx: &Context, found: Found<'_>) -> bool {
+        (ctx.has_peers && self.job.is_none()) || ctx.follows_outage || found.was_interrupted(ctx)
     }
 
     const fn state(&self) -> LockState {
@@ -261,6 +282,7 @@ pub(crate) fn lock_record(ctx: &Context, key: ClaimKey, content: &Content) -> Op
 
 /// Returns whether a value is that of a lock whose holder is due a reprieve when its lease has expired.
 pub(crate) fn awaits_holder(ctx: &Context, value: &[u8]) -> bool {
+    let may_live = |holder| is_living(ctx, holder) || (!ctx.has_peers && ctx.follows_outage);
     LockEntry::decode(value)
-        .is_ok_and(|entry| entry.state == LockState::Leased && is_living(ctx, entry.holder))
+        .is_ok_and(|entry| entry.state == LockState::Leased && may_live(entry.holder))
 }

@@ -155,6 +155,11 @@ impl<'a> Found<'a> {
         !self.recovery.is_zero() && stored_token < start.grant.token
     }
 
+    /// Returns whether this operation has met an outage.
+    pub(super) fn was_interrupted(self, ctx: &Context) -> bool {
+        self.own_delay > ctx.settings.leader_lease() / 2 || !self.recovery.is_zero()
+    }
+
     /// Returns for how long the lease of `holder` still excludes others.
     ///
     /// A lease also expires during an outage, or when the store's clock jumps, while its work continues or has
@@ -163,9 +168,8 @@ impl<'a> Found<'a> {
     /// has interrupted the first.
     pub(super) fn lease_left(self, ctx: &Context, holder: u64, is_overdue: &mut bool) -> Duration {
         let lease = ctx.settings.leader_lease();
-        let was_interrupted = self.own_delay > lease / 2 || !self.recovery.is_zero();
         let earns_reprieve =
-            if *is_overdue { was_interrupted } else { self.content.held.is_zero() };
+            if *is_overdue { self.was_interrupted(ctx) } else { self.content.held.is_zero() };
         // Without peers, any holder may be alive. The slow login of each new process must not protect a dead one.
         let may_be_login = *is_overdue && self.own_delay <= lease && self.recovery.is_zero();
         let may_live = is_living(ctx, holder) || (!ctx.has_peers && !may_be_login);

@@ -3,7 +3,7 @@
 //! The holder of a job keeps it. A free job goes to the candidate whose host, and then whose
 //! process, holds the fewest jobs; the last holder comes last.
 //!
-//! With an arbiter, the job's lock in the store decides, and the leader only nominates the node that requests
+//! With an arbiter, the job's lock in the store can decide, and the leader then only nominates the node that requests
 //! it. A candidate to which no leader responds requests the lock by itself.
 
 use std::sync::Arc;

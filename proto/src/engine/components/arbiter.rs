@@ -88,9 +88,11 @@ impl Engine {
             if let Some(term) = term {
                 let (note, expiry) = arbiter.holder.take_inheritance(now);
                 leader.begin(now, term, self.ctx.permit_times(), note.as_deref(), expiry);
+                self.descriptions.watch_versions(&mut self.ctx, now);
             }
         }
         leader.require_locks(!arbiter.job_policy.gives_plain_permits(&self.ctx, now));
+        arbiter.legacy_member = self.descriptions.legacy_member(&self.ctx);
         let effects = arbiter.advance(&mut self.ctx, now, local);
         let valid_until = if local.is_leaving { Time::ZERO } else { arbiter.valid_until() };
         if self.quorum.follow_arbiter(now, valid_until) {

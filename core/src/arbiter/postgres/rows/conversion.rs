@@ -4,8 +4,8 @@ use std::io;
 use std::time::Duration;
 
 use seafoam_proto::unstable::rows::{
-    Conversion, Converted, EMPTY_RECORD, Exchange, Integrity, MARKER, RowAccess, RowOutcome,
-    RowRequest, record_names,
+    Conversion, Converted, EMPTY_RECORD, Exchange, Integrity, LegacyNode, MARKER, RowAccess,
+    RowOutcome, RowRequest, record_names,
 };
 use tokio::time::{Instant, sleep, timeout};
 
@@ -51,19 +51,24 @@ pub struct StoreSurvey {
     pub is_used: bool,
 }
 
-/// Converts the store of a cluster, if a format is given. Returns what the store had before.
+/// Converts the store of a cluster, if a format is given. Returns what the store had before. With `force`, it
+/// converts to rows even if a node of version 0.2 is running.
 ///
 /// # Errors
 /// The reason, without credentials. The cluster keeps working, and another call continues.
 pub async fn convert_store(
     settings: &AllSettings,
     target: Option<StoreFormat>,
+    force: bool,
 ) -> Result<StoreSurvey, String> {
     let address = settings.arbiter.as_ref().filter(|url| url.kind() == ArbiterKind::Postgres);
     let address = address.ok_or("arbiter (SEAFOAM_ARBITER) must be the URL of PostgreSQL")?;
     let records = Records::new(settings, address.secret_text())?;
     let survey = step(survey(&records)).await?;
     let Some(target) = target.filter(|_| target != survey.format) else { return Ok(survey) };
+    if target == StoreFormat::Rows && survey.is_used && !force {
+        reject_legacy_nodes(&records).await?;
+    }
     let mut converter = step(Converter::prepare(&records, target, settings.leader_lease())).await?;
     for name in record_names() {
         let began = Instant::now();
@@ -71,6 +76,28 @@ pub async fn convert_store(
         sleep(began.elapsed() / 2).await; // the nodes catch up
     }
     Ok(survey)
+}
+
+/// Fails if the record `leader` shows a node of version 0.2 and is being renewed. A crash leaves it as it was.
+async fn reject_legacy_nodes(records: &Records) -> Result<(), String> {
+    let (began, mut first) = (Instant::now(), None);
+    loop {
+        let leader = step(records.select(&["leader"])).await?.pop().and_then(|read| read.record);
+        let value = leader.map(|record| record.value).unwrap_or_default();
+        let Some(LegacyNode { name, renewal }) = LegacyNode::shown_by(&value) else {
+            return Ok(());
+        };
+        if *first.get_or_insert_with(|| value.clone()) != value {
+            return Err(format!(
+                "the node {name} has version 0.2, and would lose its claims, tasks and locks. Nothing \
+                 was converted: upgrade all nodes first, or pass --force"
+            ));
+        }
+        if began.elapsed() > renewal {
+            return Ok(());
+        }
+        sleep(renewal / 20).await;
+    }
 }
 
 async fn step<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, String> {

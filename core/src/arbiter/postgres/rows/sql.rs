@@ -52,7 +52,12 @@ impl Tables {
                     || [i64::MAX.to_string(), String::new()],
                     |premise| [premise.least_token.to_string(), premise.is_recovering.to_string()],
                 ));
-                self.exchange()
+                let adds = |row: &RowAccess| row.write.is_some() && row.expected.is_none();
+                self.exchange(&if exchange.rows.iter().any(adds) {
+                    self.upsert()
+                } else {
+                    self.update()
+                })
             }
             RowRequest::Recover(Header { version, token, recovery, .. }) => {
                 values.extend([version.clone(), token.to_string()]);
@@ -80,20 +85,10 @@ impl Tables {
         )
     }
 
-    /// The conditions are checked in the snapshot, so a caller that loses locks and logs nothing. The upsert then
+    /// The conditions are checked in the snapshot, so a caller that loses locks and logs nothing. The write then
     /// demands the row of that snapshot. All nodes lock rows in the same order, which rules out deadlocks.
-    fn exchange(&self) -> String {
+    fn exchange(&self, write: &str) -> String {
         let (Self { records, names }, header) = (self, self.header());
-        let [name, holder] = ["name", "holder"].map(|column| {
-            // A character that the encoding of the database lacks would fail the whole statement.
-            format!(
-                "CASE getdatabaseencoding() WHEN 'UTF8' THEN convert_from({column}, 'UTF8') \
-                 ELSE encode({column}, 'escape') END"
-            )
-        });
-        let texts = ["kind", "name", "holder"]
-            .map(|column| format!("{column} = coalesce(nullif(excluded.{column}, ''), r.{column})"))
-            .join(", ");
         format!(
             "WITH {header}, \
              seen AS MATERIALIZED (SELECT i.*, r.*, m.is_moved, \
@@ -106,21 +101,40 @@ impl Tables {
                  name bytea, holder bytea, new_token bigint, held bigint, kept bigint, new_value bytea) \
                LEFT JOIN LATERAL (SELECT starts_with(value, '{MARKER}') AS is_moved FROM {records} \
                  WHERE cluster = $1 AND name = i.record LIMIT 1) m ON true \
-               LEFT JOIN LATERAL (SELECT xmin::text AS writer, token, held_until, kept_until, value FROM {names} \
+               LEFT JOIN LATERAL (SELECT ctid AS place, xmin::text AS writer, token, held_until, kept_until, value FROM {names} \
                  WHERE cluster = $1 AND record = i.record AND key = i.key LIMIT 1) r ON true), \
-             written AS (INSERT INTO {names} AS r ({COLUMNS}) \
-               SELECT $1::text, record, key, kind, {name}, {holder}, new_token, \
-                 clock + held * {MICROSECOND}, clock + kept * {MICROSECOND}, new_value \
-               FROM seen, header WHERE is_allowed ORDER BY key \
-               ON CONFLICT (cluster, record, key) DO UPDATE SET {texts}, token = greatest(r.token, excluded.token), \
-                 held_until = excluded.held_until, kept_until = excluded.kept_until, value = excluded.value \
-               WHERE r.xmin = (SELECT xmin FROM {names} s \
-                 WHERE s.cluster = r.cluster AND s.record = r.record AND s.key = r.key) \
-               RETURNING key) \
+             written AS ({write} RETURNING r.key) \
              {results} WHERE is_allowed IS NOT TRUE \
              UNION ALL SELECT 'written', encode(key, 'hex'), server || {TRANSACTION}, 0, 0, 0, '' FROM written, header",
             clock = micros("clock"),
             results = results(),
+        )
+    }
+
+    fn upsert(&self) -> String {
+        let (names, name, holder) = (&self.names, text("name"), text("holder"));
+        let texts = set_texts(["excluded.kind", "excluded.name", "excluded.holder"]);
+        format!(
+            "INSERT INTO {names} AS r ({COLUMNS}) \
+             SELECT $1::text, record, key, kind, {name}, {holder}, new_token, \
+               clock + held * {MICROSECOND}, clock + kept * {MICROSECOND}, new_value \
+             FROM seen, header WHERE is_allowed ORDER BY key \
+             ON CONFLICT (cluster, record, key) DO UPDATE SET {texts}, token = greatest(r.token, excluded.token), \
+               held_until = excluded.held_until, kept_until = excluded.kept_until, value = excluded.value \
+             WHERE r.xmin = (SELECT xmin FROM {names} s \
+               WHERE s.cluster = r.cluster AND s.record = r.record AND s.key = r.key)"
+        )
+    }
+
+    /// Writes renewals and releases. An upsert would lock each row first, which takes 56 bytes of WAL.
+    fn update(&self) -> String {
+        let texts = set_texts(["s.kind", &text("s.name"), &text("s.holder")]);
+        format!(
+            "UPDATE {} r SET {texts}, token = greatest(r.token, new_token), value = new_value, \
+               held_until = clock + held * {MICROSECOND}, kept_until = clock + kept * {MICROSECOND} \
+             FROM (SELECT seen.*, clock FROM seen, header WHERE is_allowed ORDER BY key) s \
+             WHERE r.ctid = s.place AND r.xmin::text = s.writer",
+            self.names
         )
     }
 
@@ -167,6 +181,21 @@ impl Tables {
              SELECT record, encode(key, 'hex') FROM examined OFFSET $4::bigint - 1"
         )
     }
+}
+
+/// Converts UTF-8 to text. A character that the encoding of the database lacks would fail the whole statement.
+fn text(bytes: &str) -> String {
+    format!(
+        "CASE getdatabaseencoding() WHEN 'UTF8' THEN convert_from({bytes}, 'UTF8') \
+         ELSE encode({bytes}, 'escape') END"
+    )
+}
+
+/// Assigns the kind, the name and the holder. An empty text keeps the stored one.
+fn set_texts([kind, name, holder]: [&str; 3]) -> String {
+    [("kind", kind), ("name", name), ("holder", holder)]
+        .map(|(column, new)| format!("{column} = coalesce(nullif({new}, ''), r.{column})"))
+        .join(", ")
 }
 
 fn micros(time: &str) -> String {
