@@ -145,6 +145,20 @@ fn an_unresponsive_subscriber_comes_last_until_it_responds_or_time_has_passed() 
 }
 
 #[test]
+fn an_unresponsive_subscriber_gets_one_trial_request_if_the_others_have_a_backlog() {
+    let mut chat = Chat::new(3);
+    assert!((1..3).all(|node| chat.subscribe(node, "resize", MOMENT)));
+    chat.request("resize").unwrap();
+    let (avoided, _) = chat.last_request();
+    chat.cancel(chat.ticket);
+    let goes_there = [(); 6].map(|()| {
+        chat.request("resize").unwrap();
+        chat.last_request().0 == avoided
+    });
+    assert_eq!(goes_there, [false, false, true, false, false, false]);
+}
+
+#[test]
 fn a_response_survives_the_connection_to_which_it_was_written() {
     for length in [5, 5000, 20 << 20] {
         let mut chat = Chat::new(2);

@@ -136,8 +136,7 @@ impl Routing {
                 || peer.is_unreachable();
             (
                 is_in_trouble,
-                peer.turn.is_unresponsive(now),
-                sending.load(),
+                peer.turn.weighted_load(now, sending.load()),
                 peer.turn.last_chosen,
                 peer.channel.instance() ^ salt,
             )

@@ -4,9 +4,13 @@ use std::time::Duration;
 
 use crate::time::Time;
 
-/// Time for which an unresponsive subscriber is chosen last. It then gets another request, because its application
+/// Time for which an unresponsive subscriber is avoided. It then gets another request, because its application
 /// may have dropped only one.
 const AVOIDANCE: Duration = Duration::from_secs(30);
+/// An avoided subscriber may be healthy, so it gets a request once all others have this many outstanding.
+const TRIAL_BACKLOG: usize = 2;
+/// Weight of each outstanding request of an avoided subscriber.
+const AVOIDED_WEIGHT: usize = 8;
 
 #[derive(Default)]
 pub(super) struct Turn {
@@ -31,7 +35,12 @@ impl Turn {
         }
     }
 
-    pub(super) fn is_unresponsive(&self, now: Time) -> bool {
-        now < self.avoided_until
+    /// Returns the load by which a member with this number of outstanding requests is compared with the others.
+    pub(super) fn weighted_load(&self, now: Time, outstanding: usize) -> usize {
+        if now < self.avoided_until {
+            outstanding * AVOIDED_WEIGHT + TRIAL_BACKLOG
+        } else {
+            outstanding
+        }
     }
 }
