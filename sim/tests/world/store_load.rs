@@ -1,5 +1,7 @@
 //! Many calls at a distant store, in both of its formats, and the way from one format to the other.
 
+use std::time::Duration;
+
 use seafoam_proto::api::task::LockOptions;
 use seafoam_proto::unstable::{EngineExt, RunStatus};
 use seafoam_proto::{Config, Result};
@@ -162,4 +164,60 @@ fn claims_and_holds_survive_each_step_of_a_conversion_and_its_reversal() {
         }
     }
     assert_eq!(world.store().row_count(), 0);
+}
+
+/// Lets each node claim the same 100 names, 20 per second, 70 ms from the store. Returns the number of wins.
+fn steady_claims(world: &mut World, nodes: usize, timeout: Duration) -> usize {
+    world.store().distances.extend((0..nodes).map(|node| (node, millis(70))));
+    for order in 0..100 {
+        for node in 0..nodes {
+            let (name, times) = (format!("order {order}"), (seconds(600), timeout));
+            world.command(node, |engine, now| engine.claim(now, &name, times, order));
+        }
+        world.run(millis(50));
+    }
+    assert!(world.run_until(timeout, |world| world.claimed.len() == 100 * nodes));
+    world.claimed.drain(..).filter(|claimed| claimed.1.clone().unwrap()).count()
+}
+
+#[test]
+fn claims_share_their_requests_to_a_distant_store() {
+    assert_eq!(steady_claims(&mut with_rows(1), 1, millis(400)), 100);
+    assert_eq!(steady_claims(&mut with_rows(3), 3, seconds(1)), 100);
+    assert_eq!(steady_claims(&mut running(postgres(), 1), 1, seconds(1)), 100);
+}
+
+#[test]
+fn claims_that_wait_for_their_records_take_turns() {
+    let world = &mut running(store(), 1);
+    world.store().distances.insert(0, millis(70));
+    for order in 0..300 {
+        let (name, times) = (format!("order {order}"), (seconds(600), seconds(15)));
+        world.command(0, |engine, now| engine.claim(now, &name, times, order));
+        world.run(millis(100));
+    }
+    assert!(world.claimed.drain(..).all(|claimed| claimed.1 == Ok(true)));
+    world.command(0, |engine, now| engine.claim(now, "hasty", (seconds(600), millis(100)), 300));
+    world.run(millis(110));
+    let error = world.claimed.iter().find_map(|claimed| claimed.1.clone().err()).unwrap();
+    assert!(error.message().contains("the arbiter is overloaded"), "{error}");
+}
+
+#[test]
+fn a_distant_waiter_gets_a_row_that_a_near_node_keeps_locking() {
+    let world = &mut with_rows(2);
+    world.store().distances.insert(1, millis(100));
+    let mut waiter = None;
+    for round in 0..30 {
+        let near = Call::lock(world, 0, "account", leased()).run(world).unwrap();
+        world.run(millis(37));
+        if round == 5 {
+            waiter = Some(Call::waiter(world, 1, "account", None));
+        }
+        if near.is_none() {
+            waiter.unwrap().held(world);
+            return;
+        }
+    }
+    panic!("the waiter starves");
 }

@@ -34,6 +34,8 @@ pub(crate) struct StorePolicy {
     /// Whether a node decides nothing while an earlier cluster with other keys runs.
     pub(super) respects_incumbent: bool,
     pub(crate) is_kubernetes: bool,
+    /// Whether one request can cover several records.
+    pub(super) batches: bool,
     /// Whether calls wait for the budget. Otherwise the node only warns.
     enforces_budget: bool,
     /// Whether the store can rely on at most three concurrent operations.
@@ -49,6 +51,7 @@ impl StorePolicy {
         Self {
             respects_incumbent: settings.has_defaults_0_3(),
             is_kubernetes,
+            batches: kind == Some(ArbiterKind::Postgres),
             is_sequential: kind == Some(ArbiterKind::Custom) && !settings.has_defaults_0_3(),
             prefers_job_locks: settings.has_defaults_0_3() || !settings.peers_enabled,
             enforces_budget: is_kubernetes && settings.has_defaults_0_3(),

@@ -6,16 +6,17 @@
 //!
 //! Other callers lose against a confirmed row. They wait for an unconfirmed one, because its call can
 //! still fail, unless that caller has exited or has not been a healthy member for a lease. All calls of a
-//! node that concern one record share its reads and writes.
+//! node that concern one record share its reads and writes, and so do all that concern rows.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::bucket::{self, BUCKETS, Bucket, ROW_BYTES, ROWS, Row};
 use super::budget::{self, Budget, Delay, Demand, first_due};
+use super::registers::WIDTH;
 use super::rows::claims::Excerpt;
-use super::rows::table::{RowOutcome, RowResponse};
+use super::rows::table::RowOutcome;
 use super::rows::{MARKER, Moved};
 use super::store::{Access, Lane, ReadTime, Record, RecordWrite, Snapshot, StoreResponse};
 use crate::api::error::{Error, ErrorCode, Result};
@@ -32,12 +33,15 @@ use crate::wire::ClaimKey;
 /// Bounds of the pause after a conflict, a failure or an unconfirmed row. It doubles each time.
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+/// The index of the one queue that all moved records share.
+const ALL_ROWS: u8 = BUCKETS;
 
 struct Call {
     ticket: Ticket,
     name: Arc<str>,
     key: ClaimKey,
     remember: Duration,
+    began: Time,
     timeout: Duration,
     /// The expiry in the last row that it has tried to write, and when the store's clock was read for it.
     written: Option<(u64, Time)>,
@@ -73,7 +77,7 @@ struct Lookup {
     found: Option<(Row, Duration)>,
 }
 
-/// Everything that concerns one record.
+/// Everything that concerns one record, or all rows.
 #[derive(Default)]
 struct Queue {
     calls: BTreeMap<u64, Call>,
@@ -131,20 +135,29 @@ impl Draft {
         Self { bucket: excerpt.bucket(), source: Source::Rows(excerpt) }
     }
 
-    /// Returns whether the whole write has succeeded.
-    fn on_written(&mut self, response: StoreResponse) -> bool {
+    /// Returns the keys for which the write has failed, or `None` if it has written nothing for certain.
+    fn on_written(&mut self, response: StoreResponse) -> Option<BTreeSet<ClaimKey>> {
         match (&mut self.source, response) {
             (Source::Record(version), StoreResponse::Written(new)) => {
                 *version = Some(new);
-                true
+                Some(BTreeSet::new())
             }
             (Source::Rows(excerpt), StoreResponse::Rows(response)) => excerpt.on_written(response),
-            _ => false,
+            _ => None,
         }
     }
 }
 
-/// The request in flight.
+/// The result of a read that was sent at `began`.
+struct Read {
+    index: u8,
+    /// `None` if it is damaged.
+    draft: Option<Draft>,
+    began: Time,
+    time: ReadTime,
+}
+
+/// The part of the request in flight that concerns one queue.
 struct Operation {
     index: u8,
     /// For a write: the new content, and the number of settlements that it includes.
@@ -156,7 +169,9 @@ pub(crate) struct StoreClaims {
     pub(super) lane: Lane,
     /// Only records with calls or settlements have a queue.
     queues: BTreeMap<u8, Queue>,
-    operation: Option<Operation>,
+    operations: Vec<Operation>,
+    /// Number of records that were due at the last turn, but had to wait.
+    backlog: usize,
     moved: Moved,
     /// The record of the last request.
     last_index: u8,
@@ -170,6 +185,17 @@ pub(crate) struct StoreClaims {
 impl StoreClaims {
     pub(super) fn is_idle(&self) -> bool {
         self.queues.is_empty()
+    }
+
+    /// Returns the index of the queue of a record.
+    fn queue_of(&self, index: u8) -> u8 {
+        if self.moved.contains(index) { ALL_ROWS } else { index }
+    }
+
+    /// A new queue takes its turn after those that have been due before `now`.
+    fn queue_for(&mut self, now: Time, key: ClaimKey) -> &mut Queue {
+        let index = self.queue_of(bucket::index_of(&key));
+        self.queues.entry(index).or_insert_with(|| Queue { not_before: now, ..Queue::default() })
     }
 
     pub(crate) fn poll_result(&mut self) -> Option<(Ticket, Result<bool>)> {
@@ -196,21 +222,26 @@ impl StoreClaims {
             name: name.into(),
             key,
             remember,
+            began: now,
             timeout,
             written: None,
             rival: None,
             delay: None,
         };
-        let queue = self.queues.entry(index).or_default();
+        let is_row = self.moved.contains(index);
+        let queue = self.queue_for(now, key);
         queue.calls.insert(caller, call);
+        if is_row {
+            queue.pause = queue.pause.min(FIRST_PAUSE); // it has grown for other names
+        }
         queue.not_before =
             queue.not_before.min(now + FIRST_PAUSE * u32::from(!queue.pause.is_zero()));
         ctx.timers.arm(now + timeout, Timer::StoreClaim(index, caller));
         Ok(())
     }
 
-    pub(super) fn inspect(&mut self, ticket: Ticket, key: ClaimKey, releases: bool) {
-        let queue = self.queues.entry(bucket::index_of(&key)).or_default();
+    pub(super) fn inspect(&mut self, now: Time, ticket: Ticket, key: ClaimKey, releases: bool) {
+        let queue = self.queue_for(now, key);
         queue.lookups.push(Lookup { ticket, key, releases, found: None });
     }
 
@@ -249,6 +280,7 @@ impl StoreClaims {
         caller: u64,
         obstacle: Option<&str>,
     ) {
+        let index = self.queue_of(index);
         let Some(call) = self
             .queues
             .get(&index)
@@ -265,6 +297,11 @@ impl StoreClaims {
                 let name = ctx.members.name_of(rival as u32);
                 format!("the outcome of a call of {name} is not known yet")
             }
+            (None, None, None) if self.backlog > 0 && self.lane.ended > call.began => format!(
+                "the arbiter is overloaded: {} records wait for their turn on this node. Make fewer \
+                 claims, or use PostgreSQL with `seafoam store rows`",
+                self.backlog
+            ),
             (None, None, None) => "the arbiter has not responded yet".to_owned(),
         };
         let error = match delay {
@@ -294,7 +331,7 @@ impl StoreClaims {
         let Some(call) = queue.calls.remove(&caller).invariant("a call finishes once") else {
             return;
         };
-        ctx.timers.disarm(Timer::StoreClaim(index, caller));
+        ctx.timers.disarm(Timer::StoreClaim(bucket::index_of(&call.key), caller));
         // A call that has lost has read a later version than any that it tried to replace.
         if call.written.is_some() && result != Ok(false) {
             let has_won = result.is_ok();
@@ -303,52 +340,69 @@ impl StoreClaims {
         self.results.push_back((call.ticket, result));
     }
 
-    /// Reads the record that has waited longest. Returns the time of the next thing to do.
+    /// Reads the records that have waited longest. Returns the time of the next thing to do.
     pub(super) fn update(&mut self, ctx: &mut Context, now: Time, may_decide: bool) -> Time {
         self.queues.retain(|_, queue| !queue.calls.is_empty() || queue.needs_store());
+        if !self.lane.is_idle() {
+            return Time::NEVER;
+        }
         let for_calls = if may_decide { self.budget.next_read() } else { Time::NEVER };
-        let turns = self
-            .queues
-            .iter()
-            .map(|(index, queue)| (queue.due(for_calls).max(now), queue.not_before, *index));
-        let probe = (self.lane.probe_at().max(now), Time::NEVER, self.last_index);
-        let (due, _, index) = turns.fold(probe, Ord::min);
+        let turn = |(index, queue): (&u8, &Queue)| {
+            (queue.due(for_calls).max(now), queue.not_before, *index)
+        };
+        let mut turns = Vec::from_iter(self.queues.iter().map(turn));
+        let probe = (self.lane.probe_at().max(now), Time::NEVER, self.queue_of(self.last_index));
+        let (due, _, first) = turns.iter().copied().fold(probe, Ord::min);
         let due = due.max(self.lane.ready_at(FIRST_PAUSE * 10, LONGEST_PAUSE));
         if now < due {
             return due;
         }
-        if self.queues.get(&index).is_some_and(|queue| !queue.needs_store()) {
+        if self.queues.get(&first).is_some_and(|queue| !queue.needs_store()) {
             self.budget.count_read(ctx, now);
         }
-        self.last_index = index;
-        let access = if self.moved.contains(index) {
-            let keys = self.queues.get(&index).into_iter().flat_map(Queue::keys);
-            Access::Rows(Excerpt::request(index, keys.collect()))
+        turns.retain(|(due, _, index)| *due <= now && ![first, ALL_ROWS].contains(index));
+        turns.sort_unstable();
+        let mut indices = vec![first];
+        if ctx.store_policy.batches && self.lane.failures == 0 && first != ALL_ROWS {
+            indices.extend(turns.iter().take(WIDTH - 1).map(|(.., index)| *index));
+        }
+        self.backlog = turns.len() + 1 - indices.len();
+        let access = if first == ALL_ROWS {
+            let keys = self.queues.get(&first).into_iter().flat_map(Queue::keys);
+            Access::Rows(Excerpt::request(self.last_index, keys.collect()))
         } else {
-            Access::Record { name: bucket::name_of(index), write: None }
+            self.last_index = first;
+            Access::ReadEach(indices.iter().copied().map(bucket::name_of).collect())
         };
         self.lane.start(now, ctx.next_token(), ctx.settings.leader_lease(), access);
-        self.operation = Some(Operation { index, write: None });
+        self.operations.extend(indices.into_iter().map(|index| Operation { index, write: None }));
         Time::NEVER
     }
 
-    fn write(&mut self, ctx: &mut Context, now: Time, index: u8, mut draft: Draft, settled: usize) {
-        draft.bucket.writes += 1;
-        let access = match &mut draft.source {
-            Source::Record(version) => {
-                let (expected, value) = (version.take(), draft.bucket.encode());
-                let write = Some(RecordWrite { expected, value, holder: None });
-                Access::Record { name: bucket::name_of(index), write }
+    /// Sends the writes that the last response has led to. They concern either records or rows.
+    fn send_writes(&mut self, ctx: &mut Context, now: Time) {
+        let (mut records, mut rows) = (Vec::new(), None);
+        for Operation { index, write } in &mut self.operations {
+            let Some((Draft { bucket, source }, _)) = write else { continue };
+            bucket.writes += 1;
+            match source {
+                Source::Record(version) => {
+                    let (expected, value) = (version.take(), bucket.encode());
+                    let write = RecordWrite { expected, value, holder: None };
+                    records.push((bucket::name_of(*index), write));
+                }
+                Source::Rows(excerpt) => {
+                    let queue = self.queues.entry(*index).or_default();
+                    let names = queue.calls.values().map(|call| (call.key, Arc::clone(&call.name)));
+                    let (names, holder) = (names.collect(), ctx.me().identity.name);
+                    rows = Some(excerpt.write(bucket, queue.settled_keys(), &names, &holder));
+                }
             }
-            Source::Rows(excerpt) => {
-                let queue = self.queues.entry(index).or_default();
-                let names = queue.calls.values().map(|call| (call.key, Arc::clone(&call.name)));
-                let (names, holder) = (names.collect(), ctx.me().identity.name);
-                Access::Rows(excerpt.write(&draft.bucket, queue.settled_keys(), &names, &holder))
-            }
-        };
-        self.lane.start(now, ctx.next_token(), ctx.settings.leader_lease(), access);
-        self.operation = Some(Operation { index, write: Some((draft, settled)) });
+        }
+        if !self.operations.is_empty() {
+            let access = rows.map_or(Access::WriteEach(records), Access::Rows);
+            self.lane.start(now, ctx.next_token(), ctx.settings.leader_lease(), access);
+        }
     }
 
     /// Handles the response to the request that began at `began`.
@@ -360,49 +414,65 @@ impl StoreClaims {
         response: StoreResponse,
         may_decide: bool,
     ) {
-        let Some(Operation { index, write }) =
-            self.operation.take().invariant("a request has an operation")
-        else {
-            return;
-        };
-        let is_marked = |snapshot: &Snapshot| {
-            snapshot.record.as_ref().is_some_and(|record| record.value.starts_with(MARKER))
-        };
-        let is_unmarked =
-            |found: &RowResponse| found.rows.values().any(|row| *row == RowOutcome::NotMoved);
-        let (draft, time) = match (response, write) {
-            (StoreResponse::Read(snapshot), _) if is_marked(&snapshot) => {
-                return self.moved.insert(index);
+        let (operations, parts) = (std::mem::take(&mut self.operations), response.into_parts());
+        if self.note_moves(&operations, &parts) {
+            return self.regroup(now);
+        }
+        let mut parts = parts.into_iter();
+        for Operation { index, write } in operations {
+            match (parts.next(), write) {
+                (Some(response), Some((draft, settled))) => {
+                    self.on_written(ctx, now, index, draft, settled, response);
+                }
+                (Some(StoreResponse::Read(snapshot)), None) => {
+                    let time = ReadTime::of(ctx, began, now, &snapshot);
+                    let draft = Draft::of_record(snapshot.record);
+                    self.on_read(ctx, now, Read { index, draft, began, time }, may_decide);
+                }
+                (Some(StoreResponse::Rows(found)), None) => {
+                    let time = ReadTime::exact(found.clock);
+                    let draft = Excerpt::decode(found).map(Draft::of_rows);
+                    self.on_read(ctx, now, Read { index, draft, began, time }, may_decide);
+                }
+                (Some(_) | None, _) => self.back_off(ctx, now, index),
             }
-            (StoreResponse::Rows(found), _) if is_unmarked(&found) => {
-                return self.moved.remove(index);
+        }
+        self.send_writes(ctx, now);
+    }
+
+    /// Returns whether a response shows that a record has moved to rows, or back.
+    fn note_moves(&mut self, operations: &[Operation], parts: &[StoreResponse]) -> bool {
+        let mut has_moved = false;
+        for (operation, part) in operations.iter().zip(parts) {
+            if let StoreResponse::Read(Snapshot { record: Some(record), .. }) = part
+                && record.value.starts_with(MARKER)
+            {
+                self.moved.insert(operation.index);
+                has_moved = true;
+            } else if let StoreResponse::Rows(found) = part {
+                for (key, _) in found.rows.iter().filter(|(_, row)| **row == RowOutcome::NotMoved) {
+                    self.moved.remove(bucket::index_of(key));
+                    has_moved = true;
+                }
             }
-            (StoreResponse::Read(snapshot), None) => {
-                let time = ReadTime::of(ctx, began, now, &snapshot);
-                (Draft::of_record(snapshot.record), time)
+        }
+        has_moved
+    }
+
+    /// Puts everything into the queue of its present format. No request may be in flight.
+    fn regroup(&mut self, now: Time) {
+        for queue in std::mem::take(&mut self.queues).into_values() {
+            let since = queue.not_before.min(now);
+            for (caller, call) in queue.calls {
+                self.queue_for(since, call.key).calls.insert(caller, call);
             }
-            (StoreResponse::Rows(found), None) => {
-                let time = ReadTime::exact(found.clock);
-                (Excerpt::decode(index, found).map(Draft::of_rows), time)
+            for settlement in queue.settlements {
+                self.queue_for(since, settlement.key).settlements.push(settlement);
             }
-            (response, Some((mut draft, settled))) => {
-                return match draft.on_written(response) {
-                    true => self.on_written(ctx, now, index, draft, settled),
-                    false => self.back_off(ctx, now, index),
-                };
+            for lookup in queue.lookups {
+                self.queue_for(since, lookup.key).lookups.push(lookup);
             }
-            (_, None) => return self.back_off(ctx, now, index),
-        };
-        let Some(draft) = draft else {
-            let reason = format!(
-                "its record {} is damaged, or needs a later version of seafoam; deleting it forgets \
-                 its claims",
-                bucket::name_of(index)
-            );
-            self.lane.fail(&reason, false);
-            return self.back_off(ctx, now, index);
-        };
-        self.on_read(ctx, began, now, draft, time, may_decide);
+        }
     }
 
     fn on_written(
@@ -412,19 +482,29 @@ impl StoreClaims {
         index: u8,
         mut draft: Draft,
         settled: usize,
+        response: StoreResponse,
     ) {
+        let Some(failed) = draft.on_written(response) else {
+            return self.back_off(ctx, now, index);
+        };
         let Some(queue) = self.queues.get_mut(&index) else { return };
-        queue.settlements.drain(..settled.min(queue.settlements.len()));
+        let sent = ..settled.min(queue.settlements.len());
+        queue.settlements.extract_if(sent, |done| !failed.contains(&done.key)).for_each(drop);
         (queue.not_before, queue.pause) = (now, Duration::ZERO);
+        draft.bucket.rows.retain(|key, _| !failed.contains(key));
         let row = |call: &Call| draft.bucket.rows.get(&call.key);
         let won =
             queue.calls.iter().filter(|(caller, call)| call.has_won(now, **caller, row(call)));
-        for caller in won.map(|(caller, _)| *caller).collect::<Vec<_>>() {
+        let won = Vec::from_iter(won.map(|(caller, _)| *caller));
+        // The write of the next turn can confirm rows too.
+        let has_next_turn =
+            !failed.is_empty() || (index == ALL_ROWS && won.len() < queue.calls.len());
+        for caller in won {
             self.finish(ctx, index, caller, Ok(true));
         }
         let settled = self.settle(index, &mut draft.bucket);
-        if settled > 0 {
-            self.write(ctx, now, index, draft, settled);
+        if settled > 0 && !has_next_turn {
+            self.operations.push(Operation { index, write: Some((draft, settled)) });
         }
     }
 
@@ -440,19 +520,22 @@ impl StoreClaims {
         queue.not_before = now + queue.pause / 2 + jitter;
     }
 
-    fn on_read(
-        &mut self,
-        ctx: &mut Context,
-        began: Time,
-        now: Time,
-        mut draft: Draft,
-        time: ReadTime,
-        may_decide: bool,
-    ) {
-        let index = self.last_index;
+    fn on_read(&mut self, ctx: &mut Context, now: Time, read: Read, may_decide: bool) {
+        let Read { index, draft, began, time } = read;
+        let Some(mut draft) = draft else {
+            let what = match index {
+                ALL_ROWS => "a row of a claim".to_owned(),
+                _ => format!("its record {}", bucket::name_of(index)),
+            };
+            let reason = format!(
+                "{what} is damaged, or needs a later version of seafoam; deleting it forgets its claims"
+            );
+            self.lane.fail(&reason, false);
+            return self.back_off(ctx, now, index);
+        };
         draft.bucket.rows.retain(|_, row| u128::from(row.expires) > time.earliest.as_millis());
         let found = draft.bucket.rows.clone();
-        self.last_rows = if self.moved.contains(index) { 0 } else { found.len() };
+        self.last_rows = if index == ALL_ROWS { 0 } else { found.len() };
         self.look_up(index, &mut draft, time.earliest);
         self.settle(index, &mut draft.bucket);
         if may_decide {
@@ -471,7 +554,7 @@ impl StoreClaims {
             self.queues.entry(index).and_modify(|queue| queue.settlements.clear());
             return self.back_off(ctx, now, index);
         }
-        self.write(ctx, now, index, draft, settled);
+        self.operations.push(Operation { index, write: Some((draft, settled)) });
     }
 
     /// Finishes the calls that a record decides, and adds the rows of those whose names are free.
@@ -504,7 +587,7 @@ impl StoreClaims {
                     call.delay = None;
                     is_abandoned(ctx, now, call, rival).then_some(Ok(false))
                 }
-                None if bucket.rows.len() >= ROWS => {
+                None if index != ALL_ROWS && bucket.rows.len() >= ROWS => {
                     self.budget.full_at = Some(now);
                     Some(Err(full()))
                 }

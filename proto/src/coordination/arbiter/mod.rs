@@ -568,7 +568,7 @@ impl Registers for Arbiter {
         match inspection {
             Inspection::List(listed) => self.registers.list(ticket, listed),
             Inspection::Claim { key, releases } => {
-                self.claims.inspect(ticket, key, releases);
+                self.claims.inspect(now, ticket, key, releases);
                 ctx.timers.arm(now, Timer::Arbiter);
             }
         }

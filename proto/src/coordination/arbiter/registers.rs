@@ -31,7 +31,7 @@ const DAMAGED_PAUSE: Duration = Duration::from_secs(1);
 /// Number of turns for renewals and releases after which a new call gets one.
 const URGENT_TURNS: u32 = 3;
 /// Maximum number of records in one turn.
-const WIDTH: usize = 8;
+pub(super) const WIDTH: usize = 8;
 /// Number of conflicts in a row from which a record counts as overloaded.
 const MANY_CONFLICTS: u32 = 3;
 

@@ -72,7 +72,9 @@ pub async fn convert_store(
     let mut converter = step(Converter::prepare(&records, target, settings.leader_lease())).await?;
     for name in record_names() {
         let began = Instant::now();
-        step(converter.convert(&name)).await?;
+        step(converter.convert(&name)).await.map_err(|why| {
+            format!("{why}. The cluster keeps working with both formats: run the command again")
+        })?;
         sleep(began.elapsed() / 2).await; // the nodes catch up
     }
     Ok(survey)

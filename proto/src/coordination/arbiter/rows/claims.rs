@@ -5,16 +5,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::table::{Exchange, NewRow, RowAccess, RowOutcome, RowRequest, RowResponse};
-use crate::coordination::arbiter::bucket::{Bucket, Row, name_of};
+use crate::coordination::arbiter::bucket::{Bucket, Row, index_of, name_of};
 use crate::coordination::register::{Content, LINGER};
 use crate::wire::ClaimKey;
 
 /// Stands for a removed claim. Its row is not vacant, so a late write of a failed call cannot succeed.
 const REMOVED: Row = Row { expires: 0, caller: None };
 
-/// The rows of one record that a node has read.
+/// The rows that a node has read.
 pub(crate) struct Excerpt {
-    index: u8,
     clock: Duration,
     /// `None` for a missing row.
     versions: BTreeMap<ClaimKey, Option<String>>,
@@ -30,17 +29,19 @@ pub(super) fn new_row(claim: Row, clock: Duration) -> NewRow {
 }
 
 impl Excerpt {
+    /// Without keys, it reads a row of the record `index`.
     pub(crate) fn request(index: u8, mut keys: BTreeSet<ClaimKey>) -> RowRequest {
         if keys.is_empty() {
             keys.insert([index; 16]); // no name has this key, which serves to test the store
         }
-        let read = |key| RowAccess { record: name_of(index), key, expected: None, write: None };
+        let read =
+            |key| RowAccess { record: name_of(index_of(&key)), key, expected: None, write: None };
         let rows = keys.into_iter().map(read).collect();
         RowRequest::Exchange(Exchange { rows, deadline: Duration::ZERO, premise: None })
     }
 
     /// Returns `None` if a row is damaged.
-    pub(crate) fn decode(index: u8, response: RowResponse) -> Option<Self> {
+    pub(crate) fn decode(response: RowResponse) -> Option<Self> {
         let (mut versions, mut claims) = (BTreeMap::new(), BTreeMap::new());
         for (key, outcome) in response.rows {
             let RowOutcome::Found(row) = outcome else { return None };
@@ -50,7 +51,7 @@ impl Excerpt {
             versions.insert(key, row.map(|row| row.version));
         }
         claims.retain(|_, claim| u128::from(claim.expires) > response.clock.as_millis());
-        Some(Self { index, clock: response.clock, versions, claims, unconfirmed: BTreeSet::new() })
+        Some(Self { clock: response.clock, versions, claims, unconfirmed: BTreeSet::new() })
     }
 
     pub(in crate::coordination::arbiter) fn bucket(&self) -> Bucket {
@@ -83,15 +84,16 @@ impl Excerpt {
                 (row.name, row.holder) = (Arc::clone(name), Arc::clone(holder));
             }
             let expected = self.versions.get(&key).cloned().flatten();
-            RowAccess { record: name_of(self.index), key, expected, write: Some(row) }
+            RowAccess { record: name_of(index_of(&key)), key, expected, write: Some(row) }
         };
         let rows = keys.iter().copied().map(access).collect();
         self.unconfirmed = keys;
         RowRequest::Exchange(Exchange { rows, deadline: self.clock + LINGER, premise: None })
     }
 
-    /// Returns whether all rows of the last write were written.
-    pub(crate) fn on_written(&mut self, response: RowResponse) -> bool {
+    /// Returns the keys for which the last write has failed, or `None` if it has written nothing.
+    pub(crate) fn on_written(&mut self, response: RowResponse) -> Option<BTreeSet<ClaimKey>> {
+        let sent = self.unconfirmed.len();
         self.clock = response.clock;
         for (key, outcome) in response.rows {
             if let RowOutcome::Written(version) = outcome {
@@ -99,6 +101,6 @@ impl Excerpt {
                 self.versions.insert(key, Some(version));
             }
         }
-        self.unconfirmed.is_empty()
+        (self.unconfirmed.len() < sent).then(|| std::mem::take(&mut self.unconfirmed))
     }
 }

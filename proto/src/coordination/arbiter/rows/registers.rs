@@ -55,6 +55,8 @@ struct Name {
     known: Option<Known>,
     /// Whether a failed write may still take effect. Only another write rules that out.
     is_unsettled: bool,
+    /// Whether a write has failed although the lock is free, because a nearer node has held it meanwhile.
+    is_overtaken: bool,
 }
 
 struct Draft {
@@ -94,6 +96,8 @@ pub(crate) struct RowRegisters {
     /// The last request that was sent while none was in flight.
     unhindered: u64,
     pruned_at: Time,
+    /// The duration of the last exchange.
+    last_duration: Duration,
     pub(crate) responses: VecDeque<Response>,
     /// Requests whose records have not moved.
     pub(crate) returned: Vec<(ClaimKey, Request)>,
@@ -229,6 +233,11 @@ impl RowRegisters {
 
     fn exchange(&mut self, ctx: &mut Context, now: Time) {
         let sample = &mut self.sample;
+        if self.ready.iter().filter_map(|key| self.names.get(key)).any(|name| name.is_overtaken) {
+            // The estimate of the clock is a round trip old when the write arrives. A recovery outlasts this lead.
+            let lead = (self.last_duration * 3 / 2).min(ctx.settings.leader_lease() / 5);
+            sample.token = sample.token.max(sample.clock_at(now + lead).as_micros() as u64);
+        }
         let mut rows = Vec::new();
         for key in std::mem::take(&mut self.ready) {
             let Some(name) = self.names.get_mut(&key) else { continue };
@@ -236,8 +245,11 @@ impl RowRegisters {
                 continue;
             }
             let is_new = |request: &Request| request.operation.is_seeking() && !request.has_written;
-            let known = name.known.take();
-            let can_guess = known.is_some() || name.requests.iter().all(is_new);
+            // The version that was read is likely to be outdated again, but the row to be vacant.
+            let expects_vacancy = std::mem::take(&mut name.is_overtaken)
+                && name.requests.iter().all(|request| request.operation.is_seeking());
+            let known = name.known.take().filter(|_| !expects_vacancy);
+            let can_guess = expects_vacancy || known.is_some() || name.requests.iter().all(is_new);
             name.sent = Some(name.requests.len());
             name.draft = can_guess.then(|| {
                 sample.apply(ctx, now, known.as_ref(), &mut name.requests, name.is_unsettled)
@@ -323,6 +335,7 @@ impl RowRegisters {
         response: RowResponse,
     ) {
         let RowResponse { clock, header, mut rows, .. } = response;
+        self.last_duration = now.since(began);
         let token = self.sample.token.max(header.token);
         self.sample = Sample { received: now, clock, header: header.clone(), token };
         for key in keys {
@@ -375,10 +388,12 @@ impl RowRegisters {
                 if self.sample.header.integrity != Integrity::Intact {
                     return;
                 }
+                let is_free = row.as_ref().is_some_and(|row| row.content.value.is_empty());
                 let known = &*name.known.insert(Known { row, received: now });
                 let requests = &mut name.requests[..sent];
                 let draft = self.sample.apply(ctx, now, Some(known), requests, name.is_unsettled);
                 if draft.write.is_some() {
+                    name.is_overtaken = is_free && !name.is_unsettled;
                     return;
                 }
                 draft.results
