@@ -660,14 +660,14 @@ fn queue_of(id: u64, shared: Weak<Handle>) -> Queue<GroupEvent> {
 impl Shared {
     /// Reports that the application has looked for events of a group, and has freed this much memory.
     pub(crate) fn note_read(&self, id: u64, cost: usize, is_end: bool) {
+        if !is_end {
+            self.feed_frames(|path| path.note_read(id, cost));
+            return;
+        }
         self.feed(|engine, now| {
             engine.group_alive(now, id);
-            if cost > 0 || is_end {
-                engine.group_read(id, cost);
-            }
-            if is_end {
-                engine.group_read_to_end(now, id);
-            }
+            engine.group_read(id, cost);
+            engine.group_read_to_end(now, id);
         });
     }
 }

@@ -104,8 +104,6 @@ pub(crate) enum Timer {
     GroupCopies(PeerRef),
     /// Sends a delayed acknowledgement to a member of a group.
     GroupAck(PeerRef),
-    /// Writes the messages that were held back during a burst.
-    GroupBurst,
     /// Removes old answers to members of groups.
     GroupAnswers,
     /// Continues to leave groups: checks what they still wait for.

@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 use super::channel::{CHECK, Channel, Seal, greeting_of, reject_as_busy};
-use super::pair::{MAGIC, Pairs};
+use super::pair::{MAGIC, Pairs, is_preface};
 use super::per_group;
 use super::slots::{Greetings, Slot, Slots};
 use super::task::first_of;
@@ -149,7 +149,7 @@ async fn serve(
         } else {
             let mut read = Vec::with_capacity(FIRST_READ_BYTES);
             while read.len() < MAGIC.len() && stream.read_buf(&mut read).await? > 0 {}
-            if read.starts_with(&MAGIC) {
+            if is_preface(&read) {
                 if let Some(offer) = limits.pairs.authenticate(stream, from, read).await? {
                     limits.pairs.accept(offer, slot)?; // exchanges begin in this way only with keys
                 }
@@ -250,7 +250,7 @@ async fn accept_sealed(
     let (mut greeted, mut offer) = (None, None);
     let request = async {
         let Some(theirs) = greeting_of(&mut stream).await? else { return Ok(None) };
-        if theirs.bytes.starts_with(&MAGIC) {
+        if is_preface(&theirs.bytes) {
             offer = limits.pairs.authenticate(stream, from, theirs.bytes.to_vec()).await?;
             return Ok(None);
         }

@@ -1,7 +1,6 @@
 //! The open connections of groups, and which of them close early because the process has too few
 //! file descriptors.
 
-mod direct;
 mod mailbox;
 
 use std::io;
@@ -18,8 +17,6 @@ use super::room::Room;
 use crate::limits;
 use crate::log::{LogLimiter, logged};
 use crate::sync::Mutex;
-use crate::system::executor::is_engine_thread;
-use direct::DirectWrites;
 pub(crate) use mailbox::{Command, Mailbox};
 use seafoam_proto::{Engine, GroupAction, SortedMap, Time};
 
@@ -66,7 +63,6 @@ struct State {
     /// The shared connections, by the instance ids of the members.
     sockets: SortedMap<u64, Arc<Mailbox>>,
     connects: Vec<Connect>,
-    direct: DirectWrites,
 }
 
 /// The connections of all groups of one cluster.
@@ -115,19 +111,9 @@ impl GroupConnections {
         false
     }
 
-    /// Returns the connection of a stream if the calling thread should write to it itself.
-    pub(crate) fn direct_writer(&self, token: u64, now: Time) -> Option<Arc<Mailbox>> {
-        // Only the engine thread blocks SIGPIPE. On Linux, `send` suppresses it with a flag.
-        if is_engine_thread() || !cfg!(target_os = "linux") {
-            return None;
-        }
-        let mut state = self.state.lock();
-        let (mailbox, _) = state.direct.admit(now).then(|| state.streams.get(&token))??;
-        Some(Arc::clone(mailbox))
-    }
-
-    pub(crate) fn note_received(&self) {
-        self.state.lock().direct.note_received();
+    /// Returns the shared connection of a stream.
+    pub(crate) fn mailbox(&self, token: u64) -> Option<Arc<Mailbox>> {
+        self.state.lock().streams.get(&token).map(|(mailbox, _)| Arc::clone(mailbox))
     }
 
     /// Takes the connections that are to be opened.

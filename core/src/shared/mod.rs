@@ -2,6 +2,7 @@
 //!
 //! This module does not import the runtime or the facade. They are built on top of it.
 
+mod batching;
 pub(crate) mod buffers;
 pub(crate) mod calls;
 pub(crate) mod connections;
@@ -46,6 +47,7 @@ use crate::pending::{Pending, Promise, pending};
 use crate::sync::{Mutex, RwLock};
 use crate::system::executor::Tasks;
 use crate::view::View;
+use batching::Batching;
 use calls::{Call, Calls, Reply};
 use connections::GroupConnections;
 use counters::Counters;
@@ -56,7 +58,7 @@ use machine::MachineSockets;
 use outbox::{Burst, Outbox};
 use peers::PeerAddresses;
 use seafoam_proto::secure::KeyList;
-use seafoam_proto::unstable::{EngineExt, HoldKey};
+use seafoam_proto::unstable::{EngineExt, FramePath, HoldKey};
 use seafoam_proto::{Engine, LocalNode, Time};
 use search::{Found, Search};
 use seeds::Seeds;
@@ -123,6 +125,7 @@ pub(crate) struct Shared {
     pub(crate) groups: GroupConnections,
     pub(crate) inboxes: Inboxes,
     pub(crate) outbox: Outbox,
+    pub(crate) batching: Batching,
 }
 
 /// The subscriptions, the callbacks and the log of a cluster. They exist before the cluster starts.
@@ -180,6 +183,7 @@ impl Shared {
             groups: GroupConnections::default(),
             inboxes: Inboxes::default(),
             outbox: Outbox::default(),
+            batching: Batching::default(),
         };
         // This publishes what the engine reports before its first input.
         shared.feed(|_, _| ());
@@ -282,6 +286,31 @@ impl Shared {
         })
     }
 
+    /// Does the same as [`feed`](Self::feed) for inputs that have few kinds of output, at a fraction of the cost.
+    pub(crate) fn feed_frames<T>(&self, input: impl FnOnce(&mut FramePath<'_>) -> T) -> Option<T> {
+        let (mut input, mut outcome) = (Some(input), None);
+        let is_done = self.run_frames(&mut |path| outcome = input.take().map(|input| input(path)));
+        outcome.filter(|_| is_done)
+    }
+
+    fn run_frames(&self, input: &mut dyn FnMut(&mut FramePath<'_>)) -> bool {
+        let run = AssertUnwindSafe(|| {
+            let mut engine = self.engine.lock();
+            let now = self.now();
+            FramePath::run(&mut engine, now, input);
+            let actions: Vec<_> = std::iter::from_fn(|| engine.poll_group_action()).collect();
+            let mut concerns_driver = self.sleeps_too_long(&engine, now);
+            drop(engine);
+            for action in actions {
+                concerns_driver |= self.groups.act(action);
+            }
+            if concerns_driver {
+                self.wake.notify_one();
+            }
+        });
+        catch_unwind(run).map_err(|_| self.shut(Some(defect()))).is_ok()
+    }
+
     /// Runs a command whose outcome the engine reports later, with the ticket that `command` gets.
     pub(crate) fn call<T>(
         &self,
@@ -310,7 +339,7 @@ impl Shared {
         added.unwrap_or_else(|payload| {
             self.call(Call::Receipt, |engine, now, ticket| {
                 engine.send_to_group(now, (group, None), &[payload], ticket)?;
-                if is_short && engine.group_others(group) > 0 {
+                if is_short && self.batching.is_burst(now) && engine.group_others(group) > 0 {
                     self.outbox.open(group);
                 }
                 Ok(())

@@ -5,6 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use super::batching::DIRECT_WRITES;
 use super::calls::Reply;
 use super::holds::Due;
 use super::{Shared, defect};
@@ -12,6 +13,7 @@ use crate::api::event::{Event, GroupEvent};
 use crate::api::label::Label;
 use crate::api::receipt::Receipt;
 use crate::log::is_logged;
+use crate::system::executor::is_engine_thread;
 use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Engine, GroupAction, Notice, Time, WorkNotice};
 
@@ -75,17 +77,21 @@ impl Shared {
         if engine.take_machine_change() {
             self.machine.wake.notify_one();
         }
-        let sleeps_until = Time(self.sleeps_until.load(Ordering::Relaxed));
-        // A busy thread polls the driver's alarm only after many other tasks, so an input also wakes
-        // a driver that has overslept.
-        let is_overdue = sleeps_until != Time::ZERO && sleeps_until <= now;
-        output.concerns_driver =
-            engine.has_transmits() || engine.next_deadline() < sleeps_until || is_overdue;
+        output.concerns_driver = engine.has_transmits() || self.sleeps_too_long(engine, now);
         if let Some(lighthouses) = output.lighthouses.take() {
             // Still under the engine's lock, so that an older list cannot replace a newer one.
             self.store_lighthouses(lighthouses);
         }
         output
+    }
+
+    /// Returns whether the driver would miss a deadline of the engine.
+    pub(super) fn sleeps_too_long(&self, engine: &Engine, now: Time) -> bool {
+        let sleeps_until = Time(self.sleeps_until.load(Ordering::Relaxed));
+        // A busy thread polls the driver's alarm only after many other tasks, so an input also wakes
+        // a driver that has overslept.
+        let is_overdue = sleeps_until != Time::ZERO && sleeps_until <= now;
+        is_overdue || engine.next_deadline() < sleeps_until
     }
 
     /// Updates the view and the subscriptions to the state of the engine, and returns its other
@@ -195,14 +201,24 @@ impl Shared {
     }
 
     fn act_on_connections(&self, actions: Vec<GroupAction>, now: Time) {
-        if let [GroupAction::Write { token }] = actions[..]
-            && let Some(mailbox) = self.groups.direct_writer(token, now)
-        {
-            let written = catch_unwind(AssertUnwindSafe(|| mailbox.write_now(token)));
-            return written.unwrap_or_else(|_| self.shut(Some(defect())));
+        let is_application = !is_engine_thread();
+        if is_application {
+            self.batching.note_send(now);
         }
+        // Only the engine thread blocks SIGPIPE. On Linux, `send` suppresses it with a flag.
+        let is_direct = is_application
+            && cfg!(target_os = "linux")
+            && actions.len() <= DIRECT_WRITES
+            && !self.batching.is_burst(now);
         for action in actions {
-            if self.groups.act(action) {
+            if is_direct
+                && let GroupAction::Write { token } = action
+                && let Some(mailbox) = self.groups.mailbox(token)
+            {
+                let written = catch_unwind(AssertUnwindSafe(|| mailbox.write_now(token)));
+                written.unwrap_or_else(|_| self.shut(Some(defect())));
+                self.batching.begin_gap(self.now());
+            } else if self.groups.act(action) {
                 self.wake.notify_one();
             }
         }
@@ -223,7 +239,9 @@ impl Shared {
             self.calls.complete(ticket, reply);
         }
         output.holds.deliver();
-        self.act_on_connections(output.group_actions, output.now);
+        if output.has_sent || !output.group_actions.is_empty() {
+            self.act_on_connections(output.group_actions, output.now);
+        }
         if output.left {
             self.report_lost_messages();
             self.left.notify_one();

@@ -26,7 +26,7 @@ fn copy_slowly(mut from: &TcpStream, mut to: &TcpStream) {
 }
 
 /// Starts a node behind a proxy, which keeps connections open if the node has exited. Also returns the first bytes
-/// of each connection.
+/// of each connection. The proxy declines a dial that allows it, as a chooser would whose own connection never arrives.
 fn behind_proxy(config: &Config) -> (Cluster, Receiver<[u8; 11]>) {
     let port = free_ports(1)[0];
     let proxy = TcpListener::bind(("127.0.0.2", port)).unwrap();
@@ -38,6 +38,10 @@ fn behind_proxy(config: &Config) -> (Cluster, Receiver<[u8; 11]>) {
                 let mut first = [0; 11]; // a TCP probe sends less
                 outer.read_exact(&mut first)?;
                 let _ = sender.send(first);
+                if first.starts_with(b"SFC3") {
+                    outer.write_all(&[1])?;
+                    return outer.read_to_end(&mut Vec::new()).map(drop);
+                }
                 let Ok(mut inner) = TcpStream::connect(("127.0.0.1", port)) else {
                     return outer.read_to_end(&mut Vec::new()).map(drop);
                 };
@@ -85,6 +89,20 @@ fn without_udp_each_connection_uses_tls() {
     assert!(beginnings.len() >= 2);
     // 22 is the type of a handshake record.
     assert!(beginnings.iter().all(|bytes| bytes.starts_with(b"SFC2") && bytes[10] == 22));
+}
+
+#[test]
+fn a_declined_member_dials_again() {
+    // The random instance ids decide which member is the chooser.
+    let was_declined = (0..40).any(|_| {
+        let (nodes, beginnings) = two(&tls_only());
+        let [reader, sender] = nodes.each_ref().map(|node| node.group("chat").unwrap());
+        sender.ready(2, LONG).wait().unwrap();
+        sender.post(&[7; 5000]).unwrap();
+        wait_for(reader.events(), "message", |event| event.payload().is_some());
+        beginnings.try_iter().any(|bytes| bytes.starts_with(b"SFC3"))
+    });
+    assert!(was_declined);
 }
 
 #[test]

@@ -14,6 +14,7 @@ mod discovery;
 pub(crate) mod exit_marks;
 mod flap_damping;
 mod forget;
+pub(crate) mod frame_path;
 mod full_table;
 mod gossip;
 mod heartbeat;
@@ -337,7 +338,6 @@ impl Engine {
                 Timer::GroupLeft(id) => self.with_groups(now, |it, env| it.update_member(env, id)),
                 Timer::LeaveGroups => self.continue_leaving(now),
                 Timer::Leave => self.check_leave_progress(now),
-                Timer::GroupBurst => self.with_groups(now, Groups::burst_timer),
                 Timer::GroupAnswers => self.groups.answers_timer(&mut self.ctx, now),
                 Timer::GroupRequest(ticket) => {
                     self.groups.request_timer(&mut self.ctx, now, ticket);

@@ -26,6 +26,8 @@ pub struct Route {
     pub addresses: [SocketAddr; 2],
     /// Whether the member accepts a shared connection.
     pub is_shared: bool,
+    /// Whether the member has version 0.3.0 or later.
+    pub has_revision_3: bool,
     /// Whether the member has opened the connection.
     pub is_incoming: bool,
 }
@@ -51,6 +53,7 @@ impl Engine {
             instance: channel.instance(),
             addresses: [address(SELF)?, address(channel.peer().member)?],
             is_shared: channel.has_revision_2 && !tag.lacks_shared_connections,
+            has_revision_3: tag.has_revision_3,
             is_incoming,
         })
     }

@@ -1,4 +1,4 @@
-//! What version 0.2.0 adds to the frames of groups, and that members of version 0.1.0 get none of it.
+//! What versions 0.2.0 and 0.3.0 add to the frames of groups, and that earlier members get none of it.
 
 use std::time::Duration;
 
@@ -7,8 +7,9 @@ use crate::support::{Bench, member};
 use seafoam_proto::GroupFrameKind::{Ack, Keys, Message, Want};
 use seafoam_proto::unstable::{EngineExt, SubjectCall, SubjectMessage};
 use seafoam_proto::wire::{self, FrameWriter, MAX_FRAME_BYTES};
-use seafoam_proto::{GroupAction, GroupFlow, GroupFrame, GroupFrameKind, hash};
+use seafoam_proto::{GroupAction, GroupFlow, GroupFrame, GroupFrameKind, Transmit, hash};
 
+const REVISION_3: &str = "chat & ; ~";
 const CURRENT: &str = "chat & ~";
 const RELEASED: &str = "chat ~";
 
@@ -65,8 +66,9 @@ fn a_sender_allows_delays_only_while_no_call_waits() {
 
 #[test]
 fn a_receiver_with_a_permit_acknowledges_once_per_interval() {
-    check_interval("127.0.0.1:2000", 100);
-    check_interval("127.0.0.2:2000", 20);
+    check_interval("127.0.0.1:2000", 1, 100);
+    check_interval("127.0.0.2:2000", 1, 20);
+    check_interval("127.0.0.2:2000", 2, 500);
 }
 
 #[test]
@@ -86,7 +88,7 @@ fn a_sender_that_leaves_gets_its_acknowledgement_immediately() {
     assert_eq!(written(&mut bench, token), [frame(Ack, 2, b"")]);
 }
 
-fn check_interval(sender: &str, millis: u64) {
+fn check_interval(sender: &str, permit: u64, millis: u64) {
     let (mut bench, _) = chat_at(sender, CURRENT);
     let token = open(&mut bench, ids().0, ids().1, "chat").unwrap();
     written(&mut bench, token);
@@ -96,7 +98,7 @@ fn check_interval(sender: &str, millis: u64) {
         wait(&mut bench, millis);
         bench.engine.poll_group_action().map_or(vec![], |_| written(&mut bench, token))
     };
-    assert_eq!(step(Some(frame(Want, 1, b"")), 0), []);
+    assert_eq!(step(Some(frame(Want, permit, b"")), 0), []);
     assert_eq!(step(Some(frame(Message, 1, b"")), 0), [frame(Ack, 1, b"")]);
     assert_eq!(step(Some(frame(Message, 2, b"")), 0), []);
     assert_eq!(step(Some(frame(Message, 3, b"")), millis - 1), []);
@@ -108,29 +110,104 @@ fn check_interval(sender: &str, millis: u64) {
 }
 
 #[test]
-fn a_tight_loop_of_posts_is_written_when_it_pauses_or_reaches_a_limit() {
-    for (gap_micros, length, writes) in
-        [(60, 0, 600), (40, 0, 8 + 2), (0, 0, 8), (0, 20_000, 8 + 148)]
-    {
-        let (mut bench, group) = chat_with(CURRENT);
-        bench.engine.subject_call(bench.now, group, SubjectCall::Watch { pattern: "a" }).unwrap();
-        let (token, message) =
-            (accept(&mut bench), SubjectMessage::new("a", &vec![0; length]).unwrap());
+fn no_post_of_a_tight_loop_waits_for_a_timer() {
+    let (mut bench, group) = chat_with(CURRENT);
+    bench.engine.subject_call(bench.now, group, SubjectCall::Watch { pattern: "a" }).unwrap();
+    let (token, message) = (accept(&mut bench), SubjectMessage::new("a", b"").unwrap());
+    for _ in 0..100 {
         written(&mut bench, token);
-        let step = |bench: &mut Bench, micros| {
-            bench.now = bench.now + Duration::from_micros(micros);
-            bench.engine.handle_timeout(bench.now);
-            bench.engine.poll_group_action()?;
-            Some(written(bench, token).iter().filter(|it| it.kind == Keys).count())
-        };
-        let post = |_| {
-            bench.engine.send_to_subject(bench.now, group, &message, None, None).unwrap();
-            step(&mut bench, gap_micros)
-        };
-        let counts: Vec<_> = (0..600).filter_map(post).collect();
-        assert_eq!(counts.len(), writes, "{gap_micros} µs, {length} bytes");
-        assert_eq!(counts.into_iter().chain(step(&mut bench, 500)).sum::<usize>(), 600);
+        bench.engine.send_to_subject(bench.now, group, &message, None, None).unwrap();
+        assert_eq!(bench.engine.poll_group_action(), Some(GroupAction::Write { token }));
     }
+}
+
+/// A node that has posted 50 messages to another host, all of them acknowledged.
+struct Stream {
+    bench: Bench,
+    group: u64,
+    token: u64,
+}
+
+impl Stream {
+    const PAYLOAD: &[u8] = b"the last frame";
+
+    fn to(roles: &str) -> Self {
+        let (mut bench, group) = chat_at("127.0.0.2:2000", roles);
+        bench.engine.post_to_group(bench.now, group, &[[].into()]).unwrap();
+        let token = accept(&mut bench);
+        for _ in 1..50 {
+            bench.engine.post_to_group(bench.now, group, &[[].into()]).unwrap();
+        }
+        let last = written(&mut bench, token).pop().unwrap().number;
+        let flow = bench.engine.handle_group_frame(bench.now, token, frame(Ack, last, b""));
+        assert_eq!(flow, GroupFlow::Continue);
+        Self { bench, group, token }
+    }
+
+    fn post(&mut self) {
+        self.bench
+            .engine
+            .post_to_group(self.bench.now, self.group, &[Self::PAYLOAD.into()])
+            .unwrap();
+    }
+
+    fn new_permits(&mut self) -> Vec<u64> {
+        let frames = written(&mut self.bench, self.token);
+        frames.iter().filter(|frame| frame.kind == Want).map(|frame| frame.number).collect()
+    }
+
+    fn millis_until_copy(&mut self) -> Option<u64> {
+        (1..1000).find(|_| {
+            wait(&mut self.bench, 1);
+            std::iter::from_fn(|| self.bench.engine.poll_transmit()).any(|transmit| {
+                let Transmit::Datagram { bytes, .. } = transmit else { return false };
+                bytes.windows(Self::PAYLOAD.len()).any(|part| part == Self::PAYLOAD)
+            })
+        })
+    }
+}
+
+#[test]
+fn only_a_steady_stream_to_a_new_member_waits_long_for_acknowledgements() {
+    for (roles, pause, permits, copy) in
+        [(REVISION_3, 200, vec![], 540), (REVISION_3, 201, vec![1], 40), (CURRENT, 0, vec![], 40)]
+    {
+        let mut stream = Stream::to(roles);
+        wait(&mut stream.bench, pause);
+        stream.post();
+        assert_eq!(stream.new_permits(), permits);
+        assert_eq!(stream.millis_until_copy(), Some(copy));
+    }
+}
+
+#[test]
+fn a_call_ends_the_delays_of_a_stream() {
+    let mut stream = Stream::to(REVISION_3);
+    stream.post();
+    let (now, to) = (stream.bench.now, (stream.group, None));
+    stream.bench.engine.send_to_group(now, to, &[[].into()], 1).unwrap();
+    assert_eq!(stream.new_permits(), [0]);
+    assert_eq!(stream.millis_until_copy(), Some(40));
+}
+
+#[test]
+fn a_receiver_that_leaves_delays_no_acknowledgement() {
+    let (mut bench, group) = chat_with(REVISION_3);
+    let token = open(&mut bench, ids().0, ids().1, "chat").unwrap();
+    let receive = |bench: &mut Bench, frames: [(GroupFrameKind, u64); 3]| {
+        for (kind, number) in frames {
+            written(bench, token);
+            while bench.engine.poll_group_action().is_some() {}
+            let flow = bench.engine.handle_group_frame(bench.now, token, frame(kind, number, b""));
+            assert_eq!(flow, GroupFlow::Continue);
+        }
+    };
+    receive(&mut bench, [(Want, 2), (Message, 1), (Message, 2)]);
+    assert_eq!(bench.engine.poll_group_action(), None);
+    bench.engine.leave_group(bench.now, group);
+    assert_eq!(bench.engine.poll_group_action(), Some(GroupAction::Write { token }));
+    receive(&mut bench, [(Want, 2), (Message, 3), (Message, 4)]);
+    assert_eq!(bench.engine.poll_group_action(), Some(GroupAction::Write { token }));
 }
 
 #[test]

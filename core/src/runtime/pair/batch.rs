@@ -21,6 +21,11 @@ pub(super) struct Batch {
 }
 
 impl Batch {
+    /// Returns a batch that need not grow for a short frame.
+    pub(super) fn for_one_frame() -> Self {
+        Self { copied: Vec::with_capacity(SHARED_BYTES), ..Self::default() }
+    }
+
     pub(super) const fn len(&self) -> usize {
         self.length
     }

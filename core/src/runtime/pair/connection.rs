@@ -137,7 +137,7 @@ impl<'a> Connection<'a> {
             self.socket.poll_read(context, &mut |bytes| self.streams.receive(&mut inner, bytes));
         if read.is_ready() {
             self.received_at = Instant::now();
-            self.streams.access.shared.groups.note_received();
+            self.streams.access.shared.batching.note_received();
         }
         self.streams.deliver(context);
         let read = read?;
@@ -163,7 +163,7 @@ impl<'a> Connection<'a> {
         token: u64,
     ) -> io::Result<bool> {
         self.streams.write(token);
-        let batch = &mut Batch::default();
+        let batch = &mut Batch::for_one_frame();
         // The second batch is usually empty, and tells the engine that the first was written.
         let has_more = self.poll_write(context, batch)?.is_ready()
             && self.poll_write(context, batch)?.is_ready();

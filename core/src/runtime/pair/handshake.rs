@@ -2,7 +2,8 @@
 //!
 //! Both members can dial concurrently. The one with the lower instance id is the *chooser*: it uses the
 //! first connection that is ready, and sends its hello only there. The other member uses a connection
-//! only after that hello.
+//! only after that hello. It also names itself before TLS, so that a chooser that has dialed too can save the second
+//! handshake.
 
 use std::future::poll_fn;
 use std::io::{self, IoSlice};
@@ -12,7 +13,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use tokio::io::AsyncReadExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use super::credential::Credential;
@@ -27,10 +28,20 @@ use seafoam_proto::unstable::{EngineExt, LocalEnd};
 
 /// The first bytes of a shared connection. No greeting and no sequence of frames begins with them.
 pub(crate) const MAGIC: [u8; 4] = *b"SFC2";
+/// Replaces [`MAGIC`] if the client's instance id follows the preface. That id is not authenticated, so it can only
+/// get its own connection declined.
+const NAMED_MAGIC: [u8; 4] = *b"SFC3";
+/// The chooser's only response to a connection that it declines. No record of TLS begins with it.
+const DECLINED: [u8; 1] = [1];
 /// Length of the preface: [`MAGIC`], key id u16, cluster tag u32.
 const PREFACE_BYTES: usize = 10;
 /// Time for which a member waits for the connection that the chooser has preferred.
-const CROSSED_TIME: Duration = Duration::from_secs(1);
+pub(super) const CROSSED_TIME: Duration = Duration::from_secs(1);
+
+/// Returns whether these are the first bytes of a shared connection.
+pub(crate) fn is_preface(bytes: &[u8]) -> bool {
+    bytes.starts_with(&MAGIC) || bytes.starts_with(&NAMED_MAGIC)
+}
 
 /// Returns whether a new connection with the peer's hello `offered` replaces the one in use, on which the
 /// peer has sent the serial `current`. Otherwise the peer had dialed before it learned of the one in use.
@@ -160,15 +171,24 @@ impl Handshaker {
         shared: &Shared,
         stream: TcpStream,
         to: SocketAddr,
+        may_be_declined: bool,
     ) -> io::Result<Opened> {
         let key = shared.engine.lock().ring().first().cloned();
         let id = key.as_ref().map(Key::id).unwrap_or_default();
-        let preface =
-            [&MAGIC[..], &id.0.to_le_bytes(), &self.own.cluster_tag.to_le_bytes()].concat();
+        let is_named = may_be_declined && key.is_some();
+        let magic = if is_named { NAMED_MAGIC } else { MAGIC };
+        let mut preface =
+            [&magic[..], &id.0.to_le_bytes(), &self.own.cluster_tag.to_le_bytes()].concat();
+        if is_named {
+            preface.extend(self.own.instance.to_le_bytes());
+        }
         let tls = key.map(|key| Tls::client(self.credential(shared, key)?, to.ip())).transpose()?;
         let mut opened = Opened::new(Socket::new(stream, to, tls, preface), &mut [])?;
         if opened.socket.tls.is_some() {
             opened.socket.await_response().await?; // TLS would report a rejection as a forgery
+        }
+        if is_named && opened.socket.peek_byte().await? == DECLINED {
+            return Err(io::ErrorKind::AlreadyExists.into());
         }
         while opened.socket.tls.as_ref().is_some_and(Tls::is_handshaking) {
             opened.exchange().await?;
@@ -184,7 +204,7 @@ impl Handshaker {
         to: SocketAddr,
         purpose: Purpose,
     ) -> io::Result<Opened> {
-        let opened = self.secure(shared, stream, to).await;
+        let opened = self.secure(shared, stream, to, false).await;
         let mut opened = opened.inspect_err(|error| count_forgery(shared, to, error))?;
         let hello = Hello { from: self.own.instance, to: ANY_INSTANCE, serial: purpose as u64 };
         poll_fn(|context| Poll::Ready(opened.send_hello(context, hello))).await?;
@@ -192,15 +212,17 @@ impl Handshaker {
         Ok(opened)
     }
 
-    /// Makes the handshake on a connection to the process with the instance id `peer`.
+    /// Makes the handshake on a connection to the process with the instance id `peer`. Fails with `AlreadyExists` if
+    /// that process declines it.
     pub(super) async fn dial(
         &self,
         shared: &Shared,
         stream: TcpStream,
         to: SocketAddr,
         peer: u64,
+        may_be_declined: bool,
     ) -> io::Result<Opened> {
-        let mut opened = self.secure(shared, stream, to).await?;
+        let mut opened = self.secure(shared, stream, to, may_be_declined).await?;
         if self.is_chooser(peer) {
             return Ok(opened);
         }
@@ -213,21 +235,31 @@ impl Handshaker {
         Err(io::ErrorKind::TimedOut.into())
     }
 
-    /// Makes the handshake on an accepted connection, from which the bytes `read` were taken.
+    /// Makes the handshake on an accepted connection, from which the bytes `read` were taken. `has_dialed` returns
+    /// whether this node has just connected to the member with an instance id.
     pub(super) async fn accept(
         &self,
         shared: &Shared,
         mut stream: TcpStream,
         from: SocketAddr,
         mut read: Vec<u8>,
+        has_dialed: impl Fn(u64) -> bool,
     ) -> io::Result<Offer> {
-        let missing = PREFACE_BYTES.saturating_sub(read.len());
+        let name_bytes = if read.starts_with(&NAMED_MAGIC) { size_of::<u64>() } else { 0 };
+        let missing = (PREFACE_BYTES + name_bytes).saturating_sub(read.len());
         (&mut stream).take(missing as u64).read_to_end(&mut read).await?;
         let (preface, rest) = read.split_first_chunk_mut().ok_or(io::ErrorKind::UnexpectedEof)?;
         let key = self.key_of(shared, *preface).map_err(|error| {
             shared.feed(|engine, now| engine.refuse_stream(now, from, error));
             io::ErrorKind::InvalidData
         })?;
+        let (name, rest) =
+            rest.split_at_mut_checked(name_bytes).ok_or(io::ErrorKind::UnexpectedEof)?;
+        let client = name.first_chunk().copied().map(u64::from_le_bytes);
+        if client.is_some_and(|client| self.is_chooser(client) && has_dialed(client)) {
+            let _ = stream.write_all(&DECLINED).await; // fails if the client has closed it already
+            return Err(io::ErrorKind::ConnectionReset.into());
+        }
         let tls = key.map(|key| Tls::server(self.credential(shared, key)?)).transpose()?;
         let mut opened = Opened::new(Socket::new(stream, from, tls, Vec::new()), rest)?;
         let hello = opened.read_hello().await?;

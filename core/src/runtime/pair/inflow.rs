@@ -13,8 +13,8 @@ use crate::limits;
 use crate::shared::Shared;
 use crate::shared::buffers::{BUFFER_BYTES, Lent, Pool};
 use crate::shared::room::Share;
-use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::unstable::pair_limits::BLOCKED_BYTES;
+use seafoam_proto::unstable::{EngineExt, FramePath};
 use seafoam_proto::{Engine, GroupFlow, GroupFrame, GroupFrameHead, GroupRun, Time};
 
 /// Interval of [`Inflow::tick`].
@@ -39,6 +39,39 @@ impl Access<'_> {
             self.credential.as_ref().is_none_or(has).then(|| input(engine, now))
         });
         outcome.flatten().ok_or_else(|| io::Error::other("its key was removed"))
+    }
+
+    pub(super) fn feed_frames<T>(
+        &self,
+        input: impl FnOnce(&mut FramePath<'_>) -> T,
+    ) -> io::Result<T> {
+        let outcome = self.shared.feed_frames(|path| {
+            let has_key =
+                self.credential.as_ref().is_none_or(|credential| path.has_key(&credential.key));
+            has_key.then(|| input(path))
+        });
+        outcome.flatten().ok_or_else(|| io::Error::other("its key was removed"))
+    }
+
+    /// Copies a single message from the read buffer into its event. Returns false if `bytes` need an [`Inflow`].
+    pub(super) fn deliver_single(&self, token: u64, bytes: &[u8]) -> io::Result<bool> {
+        let head = GroupFrameHead::decode(bytes).ok().flatten();
+        let is_one_frame =
+            head.is_some_and(|head| GroupFrameHead::BYTES + head.length == bytes.len());
+        if !is_one_frame || GroupRun::find(bytes).is_none() {
+            return Ok(false);
+        }
+        // Under the engine's lock, so that no later event overtakes the message.
+        self.feed_frames(|path| {
+            let Some((group, event)) = path.accept_message(token, bytes) else { return false };
+            let payload_bytes = event.payload().map_or(0, <[u8]>::len);
+            self.shared.inboxes.publish_batch(
+                group,
+                Box::new(std::iter::once(event)),
+                payload_bytes,
+            );
+            true
+        })
     }
 }
 
@@ -213,8 +246,8 @@ impl<'a> Inflow<'a> {
         let front = self.bytes().get(..BUFFER_BYTES).unwrap_or(self.bytes());
         let Some(batch) = GroupRun::find(front) else { return Ok(false) };
         // Under the engine's lock, so that no later event overtakes the messages.
-        access.feed(|engine, now| {
-            let accepted = engine.handle_group_batch(now, self.token, batch, self.bytes());
+        access.feed_frames(|path| {
+            let accepted = path.accept_batch(self.token, batch, self.bytes());
             let Some((group, sender)) = accepted else { return false };
             let events = batch.events(sender, self.take(batch.length(), pool));
             self.shared.inboxes.publish_batch(group, Box::new(events), batch.payload_bytes());

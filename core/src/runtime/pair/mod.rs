@@ -42,8 +42,8 @@ use crate::sync::Mutex;
 use crate::system::executor::is_engine_thread;
 use crate::wakeups;
 use connection::Connection;
-pub(super) use handshake::MAGIC;
-use handshake::{Handshaker, Offer, Opened, Purpose, count_forgery, replaces};
+use handshake::{CROSSED_TIME, Handshaker, Offer, Opened, Purpose, count_forgery, replaces};
+pub(super) use handshake::{MAGIC, is_preface};
 use pacing::{Pacing, UNPACED_MEMBERS};
 use seafoam_proto::unstable::{EngineExt, Route};
 use seafoam_proto::{SortedMap, StreamFailure};
@@ -65,6 +65,8 @@ enum Arrival {
 struct Entry {
     mailbox: Arc<Mailbox>,
     arrivals: Vec<Arrival>,
+    /// When the peer accepted the last dial of this node.
+    connected_at: Option<Instant>,
 }
 
 /// The shared connections of one cluster.
@@ -106,8 +108,8 @@ impl Pairs {
         }
     }
 
-    /// Authenticates an accepted connection whose first bytes, `read`, begin with [`MAGIC`]. Returns `None`
-    /// if the peer closes it, as it does when both members have dialed.
+    /// Authenticates an accepted connection whose first bytes, `read`, are a [preface](is_preface). Returns `None`
+    /// if either end closes it, as happens when both members have dialed.
     pub(super) async fn authenticate(
         &self,
         stream: TcpStream,
@@ -115,7 +117,11 @@ impl Pairs {
         read: Vec<u8>,
     ) -> io::Result<Option<Offer>> {
         let closed = [io::ErrorKind::UnexpectedEof, io::ErrorKind::ConnectionReset];
-        match self.handshaker.accept(&self.shared, stream, from, read).await {
+        let has_dialed = |peer: u64| {
+            let connected_at = self.tasks.lock().get(&peer).and_then(|entry| entry.connected_at);
+            connected_at.is_some_and(|at| at.elapsed() < CROSSED_TIME)
+        };
+        match self.handshaker.accept(&self.shared, stream, from, read, has_dialed).await {
             Err(error) if closed.contains(&error.kind()) => Ok(None),
             offer => offer.map(Some).inspect_err(|error| count_forgery(&self.shared, from, error)),
         }
@@ -148,7 +154,7 @@ impl Pairs {
             let mailbox = Arc::new(Mailbox::new(peer));
             let task = Box::pin(Arc::clone(self).run(Arc::clone(&mailbox)));
             super::spawn(&self.shared, Arc::clone(&mailbox).host(task));
-            Entry { mailbox, arrivals: Vec::new() }
+            Entry { mailbox, arrivals: Vec::new(), connected_at: None }
         });
         entry.arrivals.push(arrival);
         entry.mailbox.post(Command::Collect);
@@ -167,7 +173,7 @@ impl Pairs {
     async fn dial_in_turn(&self, route: Route) -> Result<Opened, StreamFailure> {
         let Route { instance, addresses: [own, to], .. } = route;
         // Allocated in its turn, because the future is large.
-        let dial = async { Box::pin(self.dial(to, instance)).await };
+        let dial = async { Box::pin(self.dial(route)).await };
         let is_local = to.ip().is_loopback() || to.ip() == own.ip();
         let is_crowded = is_local || self.pacing.is_overloaded(Instant::now());
         if is_crowded && self.shared.view.read().healthy_count() > UNPACED_MEMBERS {
@@ -176,14 +182,38 @@ impl Pairs {
         dial.await
     }
 
-    async fn dial(&self, to: SocketAddr, peer: u64) -> Result<Opened, StreamFailure> {
+    async fn dial(&self, route: Route) -> Result<Opened, StreamFailure> {
+        let mut may_be_declined =
+            route.has_revision_3 && !self.handshaker.is_chooser(route.instance);
+        loop {
+            if let Some(opened) =
+                self.dial_once(route, std::mem::take(&mut may_be_declined)).await?
+            {
+                return Ok(opened);
+            }
+            tokio::time::sleep(CROSSED_TIME).await; // the peer's connection usually cancels this dial
+        }
+    }
+
+    /// Returns `None` if the peer declines the connection, because it has dialed too.
+    async fn dial_once(
+        &self,
+        route: Route,
+        may_be_declined: bool,
+    ) -> Result<Option<Opened>, StreamFailure> {
+        let Route { instance: peer, addresses: [_, to], .. } = route;
         let shared = &*self.shared;
         shared.counters.streams_opened.one();
         let is_connected = &AtomicBool::new(false);
         let handshake = |stream| async move {
             is_connected.store(true, Ordering::Relaxed);
-            let opened = self.handshaker.dial(shared, stream, to, peer).await;
-            opened.inspect_err(|error| count_forgery(shared, to, error))
+            if let Some(entry) = self.tasks.lock().get_mut(&peer) {
+                entry.connected_at = Some(Instant::now());
+            }
+            match self.handshaker.dial(shared, stream, to, peer, may_be_declined).await {
+                Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(None),
+                opened => opened.map(Some).inspect_err(|error| count_forgery(shared, to, error)),
+            }
         };
         let opened =
             timeout(limits::STREAM_TIME, self.dialer.open_with(shared, to, handshake)).await;

@@ -27,10 +27,6 @@ thread_local! {
 }
 
 fn with_buffer<T>(work: impl FnOnce(&mut [u8]) -> T) -> T {
-    if !is_engine_thread() {
-        // The application can have thousands of threads, which only write.
-        return work(&mut vec![0; RECORD_BYTES + 2 * ENCRYPTED_BYTES]);
-    }
     let mut buffer = BUFFER.take().unwrap_or_else(|| vec![0; BUFFER_BYTES]);
     let outcome = work(&mut buffer);
     BUFFER.set(Some(buffer));
@@ -113,6 +109,13 @@ impl Socket {
         await_response(&self.output.stream, Ok(())).await
     }
 
+    /// Returns the next byte without removing it, or zero at the end of the connection.
+    pub(super) async fn peek_byte(&mut self) -> io::Result<[u8; 1]> {
+        let mut byte = [0];
+        self.output.stream.peek(&mut byte).await?;
+        Ok(byte)
+    }
+
     /// Handles bytes that were read from the stream.
     pub(super) fn receive(&mut self, bytes: &mut [u8], reader: Reader<'_>) -> io::Result<()> {
         match &mut self.tls {
@@ -153,8 +156,9 @@ impl Socket {
             self.output.write(context, parts);
             return Ok(());
         };
-        with_buffer(|buffer| {
-            let (joined, out) = buffer.split_at_mut(RECORD_BYTES);
+        let record_bytes = parts.iter().map(|part| part.len()).sum::<usize>().min(RECORD_BYTES);
+        let mut encrypt = |buffer: &mut [u8]| {
+            let (joined, out) = buffer.split_at_mut(record_bytes);
             let mut length = 0;
             while !parts.is_empty() {
                 let record = next_record(parts, joined);
@@ -167,7 +171,12 @@ impl Socket {
                 }
             }
             Ok(())
-        })
+        };
+        if is_engine_thread() {
+            return with_buffer(encrypt);
+        }
+        // The application can have thousands of threads, so they keep no buffer.
+        encrypt(&mut vec![0; record_bytes + 2 * (record_bytes + ENCRYPTED_BYTES - RECORD_BYTES)])
     }
 
     /// Is ready when the kernel has all written bytes.

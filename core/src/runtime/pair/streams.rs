@@ -12,8 +12,8 @@ use super::segment::{Hello, Segment, violation};
 use crate::limits;
 use crate::shared::buffers::Pool;
 use crate::shared::connections::{Connect, Mailbox};
-use seafoam_proto::unstable::{EngineExt, Route};
-use seafoam_proto::{Engine, SortedMap, StreamFailure, Time};
+use seafoam_proto::unstable::{EngineExt, FramePath, Route};
+use seafoam_proto::{Engine, SortedMap, StreamFailure};
 
 pub(super) struct Streams<'a> {
     pub(super) access: Access<'a>,
@@ -37,22 +37,21 @@ pub(super) struct Streams<'a> {
     pub(super) pool: Option<Arc<Pool>>,
 }
 
-struct Frames<'a> {
-    engine: &'a mut Engine,
-    now: Time,
+struct Frames<'a, 'engine> {
+    path: &'a mut FramePath<'engine>,
     tokens: &'a SortedMap<u32, u64>,
 }
 
-impl Source for Frames<'_> {
+impl Source for Frames<'_, '_> {
     fn take(&mut self, stream: u32, sink: Sink<'_>) {
         if let Some(token) = self.tokens.get(&stream) {
-            self.engine.take_group_frames(*token, sink);
+            self.path.take_frames(*token, sink);
         }
     }
 
     fn written(&mut self, stream: u32) {
         if let Some(token) = self.tokens.get(&stream) {
-            self.engine.group_frames_written(self.now, *token);
+            self.path.frames_written(*token);
         }
     }
 }
@@ -209,6 +208,12 @@ impl<'a> Streams<'a> {
                 }
                 Segment::Data { stream, bytes, rest } => {
                     let Some(&token) = self.tokens.get(&stream) else { continue };
+                    let is_alone =
+                        rest == 0 && input.is_empty() && self.inflows.get(&stream).is_none();
+                    if is_alone && self.access.deliver_single(token, bytes)? {
+                        self.mux.grant(stream);
+                        continue;
+                    }
                     let new = || Box::new(Inflow::new(self.access.shared, token));
                     self.inflows.get_or_insert_with(stream, new).push(bytes, rest, &mut self.pool);
                     if self.due.last() != Some(&stream) {
@@ -260,9 +265,9 @@ impl<'a> Streams<'a> {
     }
 
     pub(super) fn fill(&mut self, batch: &mut Batch) -> io::Result<()> {
-        self.access.feed(|engine, now| {
-            self.mailbox.note_use(now);
-            self.mux.fill(batch, &mut Frames { engine, now, tokens: &self.tokens });
+        self.access.feed_frames(|path| {
+            self.mailbox.note_use(path.now());
+            self.mux.fill(batch, &mut Frames { path, tokens: &self.tokens });
         })
     }
 

@@ -98,6 +98,7 @@ impl Group {
             last_state: None,
         });
         self.routing.fail_calls(io.ctx);
+        self.peers.values_mut().for_each(|peer| peer.channel.stop_delaying_acks(io.transport));
     }
 
     /// The application has read its last event.

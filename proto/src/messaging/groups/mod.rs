@@ -332,14 +332,6 @@ impl Groups {
         self.with_peer(env, at, |peer, io| peer.channel.ack_timer(io.transport, io.ctx, io.now));
     }
 
-    pub(crate) fn burst_timer(&mut self, mut env: Env<'_>) {
-        for at in self.shared.transport.burst.timer(env.ctx, env.now) {
-            self.with_peer(env.reborrow(), at, |it, io| {
-                it.channel.advance(io.transport, io.ctx, io.now);
-            });
-        }
-    }
-
     /// Returns whether frames of a member can still arrive on a connection.
     pub(crate) fn is_connected(&self, id: MemberId) -> bool {
         let mut peers = self.iter().filter_map(|group| group.peers.get(&id));

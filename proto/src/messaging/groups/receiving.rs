@@ -28,9 +28,15 @@ impl Group {
         frame: GroupFrame,
     ) -> Option<GroupFlow> {
         let (has_room, is_closed) = (self.inbox.has_room(), self.is_closed());
-        let channel = &mut self.known_peer(member)?.channel;
+        let is_leaving = self.is_leaving();
+        let peer = self.known_peer(member)?;
+        let channel = &mut peer.channel;
         if !frame.kind.is_numbered() {
-            return channel.on_pace(io.transport, io.ctx, &frame).map(|()| GroupFlow::Continue);
+            channel.on_pace(io.transport, io.ctx, &frame)?;
+            if is_leaving || peer.left.is_some() {
+                channel.stop_delaying_acks(io.transport);
+            }
+            return Some(GroupFlow::Continue);
         }
         match channel.arrival(frame.number, has_room || frame.kind.is_end(&frame.payload)) {
             Arrival::Gap => return None,

@@ -178,7 +178,6 @@ impl Router<'_> {
         call: Option<Call>,
     ) -> Result<()> {
         self.activate(io);
-        io.transport.burst.note_post(io.now);
         let mut members = Vec::new();
         let reads = |id| self.sender.peers.get(&id).is_some_and(Peer::reads);
         if self.routing.subjects.route(message.subject, reads, &mut members) {

@@ -107,6 +107,14 @@ impl GroupRun {
         sender: Arc<Node>,
         frames: impl AsRef<[u8]> + Send + 'static,
     ) -> impl ExactSizeIterator<Item = GroupEvent> + Send + 'static {
+        self.decode(sender, frames)
+    }
+
+    pub(crate) fn decode(
+        self,
+        sender: Arc<Node>,
+        frames: impl AsRef<[u8]>,
+    ) -> impl ExactSizeIterator<Item = GroupEvent> {
         let (mut at, mut last) = (0, Arc::<str>::default());
         (0..self.count).map(move |_| {
             let frame = frames.as_ref().get(at..).and_then(GroupFrameHead::split);

@@ -9,8 +9,9 @@ use crate::messaging::transport::absent::Returned;
 use crate::messaging::transport::datagram::{FIRST_DELAY, first_copy, is_on_this_host, is_small};
 use crate::messaging::transport::extension::Extension;
 use crate::messaging::transport::frame::{GroupFrame, GroupFrameKind};
+use crate::messaging::transport::pace::{AckPace, Delay};
 use crate::messaging::transport::receiving::{Arrival, Receiving};
-use crate::messaging::transport::sending::{Link, Sending, cost};
+use crate::messaging::transport::sending::{Link, Sending};
 use crate::messaging::transport::{Numbering, Transport};
 use crate::time::Time;
 use crate::timers::Timer;
@@ -155,7 +156,11 @@ impl Channel {
         ticket: Option<Ticket>,
     ) {
         let Some((last, others)) = payloads.split_last() else { return };
-        let (sending, resend) = (&mut self.sending, first_copy(ctx, now, self.peer.member));
+        let member = ctx.members.get(self.peer.member);
+        let may_stream = member.is_some_and(|member| member.tags.groups().has_revision_3);
+        let is_post = may_stream && ticket.is_none() && kind.is_message(last);
+        let sending = &mut self.sending;
+        let resend = sending.follow_stream(now, is_post, first_copy(ctx, now, self.peer.member));
         sending.can_delay_acks = self.has_revision_2;
         let is_first = !sending.has_queued();
         let mut push = |payload, ticket| {
@@ -173,13 +178,7 @@ impl Channel {
             sending.copy_at(now);
         }
         let is_earlier = sending.copies_at.is_none_or(|at| resend.deadline() < at);
-        let is_post = ticket.is_none() && kind.is_extension(last) && kind.is_message(last);
-        if !(is_post
-            && sending.is_connected()
-            && transport.burst.holds(ctx, now, self.peer, cost(last.len())))
-        {
-            self.advance(transport, ctx, now);
-        }
+        self.advance(transport, ctx, now);
         if is_earlier || goes_ahead {
             self.send_copies(ctx, now);
         }
@@ -274,22 +273,21 @@ impl Channel {
         ctx: &Context,
         frame: &GroupFrame,
     ) -> Option<()> {
-        (frame.kind == GroupFrameKind::Want && frame.number <= 1).then(|| {
-            self.receiving.pace.may_delay = frame.number == 1;
-            self.receiving.pace.is_local = is_on_this_host(ctx, self.peer.member);
-            self.flush_ack(transport);
-        })
+        let delay = Delay::of(frame.number).filter(|_| frame.kind == GroupFrameKind::Want)?;
+        self.receiving.pace = AckPace::new(delay, is_on_this_host(ctx, self.peer.member));
+        self.flush_ack(transport);
+        Some(())
     }
 
-    /// Acknowledges immediately from now on, because a member that leaves waits for that.
+    /// Acknowledges immediately from now on, because the leave of either member waits for that.
     pub(crate) fn stop_delaying_acks(&mut self, transport: &mut Transport) {
-        if std::mem::take(&mut self.receiving.pace.may_delay) {
-            self.flush_ack(transport);
-        }
+        self.receiving.pace = AckPace::default();
+        self.flush_ack(transport);
     }
 
     /// Tells the member that there is no room for its next frame.
     pub(crate) fn report_full(&mut self, transport: &mut Transport, connection: ConnectionId) {
+        self.receiving.pace.hurry(); // the next acknowledgement ends the backpressure
         if self.has_newer_frames {
             self.receiving.owes_full = true;
             transport.connections.write(connection);

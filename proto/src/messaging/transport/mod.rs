@@ -10,7 +10,6 @@
 
 mod absent;
 mod batch;
-mod burst;
 mod channel;
 mod connections;
 mod copies;
@@ -34,7 +33,6 @@ use crate::limits;
 use crate::membership::members::SELF;
 use crate::time::Time;
 use absent::AbsentMembers;
-use burst::Burst;
 use connections::Connections;
 use kept_answers::KeptAnswers;
 
@@ -90,7 +88,6 @@ impl ClosedChannels {
 #[derive(Default)]
 pub(crate) struct Transport {
     pub(crate) connections: Connections,
-    pub(crate) burst: Burst,
     closed: ClosedChannels,
     absent: AbsentMembers,
     kept: KeptAnswers,

@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::ids::{ConnectionId, Ticket};
 use crate::limits;
 use crate::messaging::transport::frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
-use crate::messaging::transport::pace::DelayPermit;
+use crate::messaging::transport::pace::{DelayPermit, PostStream, STREAM_INTERVAL};
 use crate::support::retransmit::Retransmit;
 use crate::time::Time;
 
@@ -99,6 +99,7 @@ pub(crate) struct Sending {
     /// Whether the member understands a permit to delay acknowledgements.
     pub(super) can_delay_acks: bool,
     permit: DelayPermit,
+    stream: PostStream,
     /// The number of the last message for whose acknowledgement a call waits.
     last_awaited: u64,
     /// Whether the member may expect the frame that follows the last message.
@@ -127,6 +128,7 @@ impl Sending {
             last_awaited: 0,
             owes_end: false,
             permit: DelayPermit::NONE,
+            stream: PostStream::NONE,
         }
     }
 
@@ -199,6 +201,27 @@ impl Sending {
             || self.queue.iter().all(|item| item.kind.is_internal(&item.payload))
     }
 
+    /// Must be called before frames are queued. Returns when they are retransmitted, which is at `usual` outside of a
+    /// stream.
+    pub(super) fn follow_stream(
+        &mut self,
+        now: Time,
+        is_post: bool,
+        usual: Retransmit,
+    ) -> Retransmit {
+        let was_steady = self.stream.is_steady();
+        self.stream.note_frame(now, is_post && self.is_connected());
+        if was_steady && !self.stream.is_steady() {
+            self.resend = Some(usual);
+        }
+        self.after_ack_delay(usual)
+    }
+
+    fn after_ack_delay(&self, usual: Retransmit) -> Retransmit {
+        let delay = if self.stream.is_steady() { STREAM_INTERVAL } else { Duration::ZERO };
+        usual.starting_at(usual.deadline() + delay)
+    }
+
     /// Queues a message. `resend` says when it is sent as a datagram if nothing is queued before it.
     pub(super) fn push(
         &mut self,
@@ -228,6 +251,7 @@ impl Sending {
     pub(super) fn paused(mut self) -> Self {
         (self.link, self.written) = (Link::Closed(Time::ZERO), 0);
         (self.resend, self.copies_at, self.full_since) = (None, None, None);
+        self.stream = PostStream::NONE;
         self.asked.clear();
         self.queue.iter_mut().for_each(|item| item.ticket = None);
         self.calls = 0;
@@ -322,7 +346,7 @@ impl Sending {
             || self.acknowledged + (self.written as u64) < self.last_awaited
             || kind.is_end(payload)
             || kind.is_update(payload);
-        if let Some(number) = self.permit.before(is_awaited) {
+        if let Some(number) = self.permit.before(is_awaited, &self.stream) {
             return Some((
                 GroupFrameHead { kind: GroupFrameKind::Want, number, length: 0 },
                 &EMPTY,
@@ -349,7 +373,9 @@ impl Sending {
             room = rest.unwrap_or(room);
             rest.is_some()
         };
+        let delayed = self.after_ack_delay(delayed);
         if !self.queue.is_empty() && self.resend.get_or_insert(delayed).fire(now) {
+            self.stream = PostStream::NONE; // the connection does not keep up
             let numbered = self.queue.iter().zip(self.acknowledged + 1..);
             let copies = numbered.map(|(item, number)| {
                 let payload = Arc::clone(&item.payload);
