@@ -1,6 +1,7 @@
 # make install    installs the jar of this machine and the starter into your local Maven repository
 # make check      the tests of the starter
 # make example    whole applications with PostgreSQL, on each supported version of Spring Boot
+# make faults     compares the ShedLock provider with that for JDBC under the faults of the rig (root)
 # LIBRARY_DIR=directory takes a library that was built elsewhere.
 
 SHELL := /bin/bash
@@ -12,10 +13,10 @@ own = $(shell sed -n 's|^  <$(1)>\(.*\)</$(1)>|\1|p' pom.xml)
 MVN = JAVA_HOME=$(JDK) MAVEN_OPTS="$(QUICK) $${MAVEN_OPTS:-}" mvn --batch-mode --no-transfer-progress \
   --strict-checksums -Doutput=$(TARGET)/java/spring $(REPOSITORY)
 
-.PHONY: install binding check example class-path
+.PHONY: install binding check example faults class-path
 
 # The checks leave the user's own repository alone.
-check example class-path: REPOSITORY = -Dmaven.repo.local=$(TOP)/.tools/maven
+check example faults class-path: REPOSITORY = -Dmaven.repo.local=$(TOP)/.tools/maven
 
 binding:
 	@$(MAKE) --no-print-directory -C .. jar
@@ -36,3 +37,6 @@ class-path: binding
 
 example: install
 	@JAVA_HOME=$(JDK) MAVEN_REPOSITORY=$(TOP)/.tools/maven pytest tests $(ARGS)
+
+faults: install
+	@JAVA_HOME=$(JDK) MAVEN_REPOSITORY=$(TOP)/.tools/maven pytest tests/compare_faults.py -s -k 3.5 $(ARGS)
