@@ -4,23 +4,31 @@
 PYTHON ?= python3
 export RIVALS ?= $(abspath ../../../.tools/rivals)
 
+# `make packages NAME=baseline TREE=CHECKOUT` installs another version as a further contestant.
+NAME := seafoam
 TREE := ../../..
-BUILT := $(or $(CARGO_TARGET_DIR),target)/dist
+LIBRARIES := $(or $(CARGO_TARGET_DIR),target)/dist
+INTO := $(RIVALS)/$(NAME)
 
-.PHONY: run packages clients worker lint
+.PHONY: run packages install clients lint
 
-run: clients worker
+run: clients
 	@$(RIVALS)/venv/bin/python run.py $(ARGS)
 
 # With the profile of the published packages, as the rivals have theirs.
 packages:
 	@cd $(TREE) && PYO3_BUILD_EXTENSION_MODULE=1 cargo build --locked --profile dist -p seafoam-py -p seafoam-ffi -p seafoam-node
-	@rm -rf $(RIVALS)/seafoam && mkdir -p $(RIVALS)/seafoam
-	@cd $(TREE) && git ls-files py/python node | xargs cp --parents -t $(RIVALS)/seafoam
-	@cd $(TREE) && cp $(BUILT)/libseafoam.so $(RIVALS)/seafoam
-	@cd $(TREE) && cp $(BUILT)/lib_native.so $(RIVALS)/seafoam/py/python/seafoam/_native.abi3.so
-	@cd $(TREE) && cp $(BUILT)/libseafoam_node.so $(RIVALS)/seafoam/node/seafoam.$$(node -p 'require("./node/lib/platform.js").platform()').node
-	@ln -s $(abspath $(TREE))/node/node_modules $(RIVALS)/seafoam/node
+	@$(MAKE) --no-print-directory install
+
+install:
+	@rm -rf $(INTO) && mkdir -p $(INTO)/testing/bench/rivals
+	@cd $(TREE) && git ls-files py/python node go | xargs cp --parents -t $(INTO)
+	@cd $(TREE) && cp $(LIBRARIES)/libseafoam.so $(INTO)
+	@cd $(TREE) && cp $(LIBRARIES)/lib_native.so $(INTO)/py/python/seafoam/_native.abi3.so
+	@cd $(TREE) && cp $(LIBRARIES)/libseafoam_node.so $(INTO)/node/seafoam.$$(node -p 'require("./node/lib/platform.js").platform()').node
+	@ln -s $(abspath ../../../node/node_modules) $(INTO)/node
+	@cp -r go $(INTO)/testing/bench/rivals
+	@go build -C $(INTO)/testing/bench/rivals/go -buildvcs=false -o $(INTO)/worker-go .
 
 clients: $(RIVALS)/venv/.ready $(RIVALS)/node_modules/.ready
 
@@ -34,9 +42,6 @@ $(RIVALS)/node_modules/.ready: package.json
 	@cd $(RIVALS) && npm install --silent --no-audit --no-fund
 	@touch $@
 
-worker:
-	@go build -C go -o $(RIVALS)/bin/worker-go .
-
 lint:
 	@! gofmt -l go | grep .
-	@biome ci --error-on-warnings --config-path ../../../node worker.mjs
+	@biome ci --error-on-warnings --config-path ../../../node worker.mjs ../delivery/receiver.mjs

@@ -16,6 +16,8 @@ TREE = HERE.parents[2]
 TOOLS = Path(os.environ.get("RIVALS", TREE / ".tools" / "rivals"))
 WORK = TREE / "build" / "rivals"
 """Logs, keys and data of the last run. Not a temporary directory, which can ignore fsync."""
+NETWORK = "10.9.0"
+"""Addresses of the loopback interface that seafoam takes for those of different hosts."""
 
 
 class MeasurementError(Exception):
@@ -25,7 +27,13 @@ class MeasurementError(Exception):
 class Process:
     """A child process."""
 
-    def __init__(self, name: str, command: Iterable[object], reports: bool = True) -> None:
+    def __init__(
+        self,
+        name: str,
+        command: Iterable[object],
+        reports: bool = True,
+        variables: dict[str, str] | None = None,
+    ) -> None:
         """Start it. Without `reports`, its output goes to its log."""
         self.name = name
         self._rest = b""
@@ -39,6 +47,7 @@ class Process:
                 stderr=log,
                 stdout=subprocess.PIPE if reports else log,
                 bufsize=0,
+                env={**os.environ, **(variables or {})},
             )
         _running.add(self)
 

@@ -12,11 +12,19 @@ from processes import MeasurementError, Process
 
 RATES = ("messages/s", "claims/s", "changes/s")
 """The units for which a higher value is better."""
-FLOORS = ("sockets", "asyncio")
-"""No rivals: plain TCP, with blocking calls and in an event loop."""
-COLUMNS = ("seafoam", "zenoh", "zenoh-shm", "nats", "etcd", "redis", *FLOORS)
+OURS = ("seafoam", "baseline")
+"""This tree, and optionally another version."""
+RIVALS = ("zenoh", "nats", "etcd", "redis")
+COLUMNS = (*OURS, *RIVALS, "sockets")
+PEERS = (*OURS, "zenoh")
+"""The systems that behave differently on one host."""
+APART = "-apart"
+"""The suffix of a system that runs with an address for each process."""
+LAYOUTS = {"": "one host", APART: "an address for each process"}
 
 Turns = dict[int, float]
+Figures = dict[str, dict[str, Turns]]
+"""The samples of one row, by unit and system."""
 
 
 class Table:
@@ -42,15 +50,45 @@ class Table:
             self.problems.append(f"{self.title}, {what}: {error}")
             print("problem:", self.problems[-1], file=sys.stderr)
 
-    def markdown(self) -> str:
-        """Return the medians. A variant in brackets has the rivals of its plain row."""
-        names = [name for name in COLUMNS if any(name in row for row in self.samples.values())]
-        lines = [[self.title, "unit", *names, "against the best rival"], ["---"] * (len(names) + 3)]
+    def names(self) -> set[str]:
+        """Return the systems that have samples."""
+        return {name for columns in self.samples.values() for name in columns}
+
+    def rows(self, layout: str) -> dict[str, Figures]:
+        """Return the samples of a layout. A variant in brackets has the rivals of its plain row."""
+        rows: dict[str, Figures] = defaultdict(dict)
         for (row, unit), own in self.samples.items():
-            columns = self.samples.get((row.partition(" [")[0], unit), {}) | own
-            cells = [_shown(columns[name]) if name in columns else "" for name in names]
-            lines.append([row, unit, *cells, _against_best(columns, unit in RATES)])
-        return "".join(f"| {' | '.join(line)} |\n" for line in lines)
+            plain = self.samples.get((row.partition(" [")[0], unit), {})
+            found = {name: plain[name] for name in plain if not name.startswith(OURS)} | own
+            rows[row][unit] = {
+                name: found.get(name + layout if name in PEERS else name, {}) for name in COLUMNS
+            }
+        return rows
+
+    def markdown(self, layout: str) -> str:
+        """Return the medians of all systems, and the ratios."""
+        names = [name for name in COLUMNS if name in self.names()]
+        ours = [name for name in OURS if name in names]
+        head = [f"{self.title}, {LAYOUTS[layout]}", "unit", *names]
+        lines = [[*head, *(f"ratio of {name}" for name in ours)]]
+        for row, figures in self.rows(layout).items():
+            cells = [_medians(figures, name) for name in names]
+            lines.append(
+                [row, "; ".join(figures), *cells, *(_ratios(figures, name) for name in ours)]
+            )
+        return _markdown(lines)
+
+
+def summary(parts: dict[str, tuple[Table, Table]], layout: str) -> str:
+    """Return one table for the manual, from the unencrypted and the encrypted one of each part."""
+    names = ("seafoam", "Zenoh", "NATS", "Redis")
+    lines = [["case", "unit", *names, "ratio", "ratio with a key"]]
+    for part, (plain, secure) in parts.items():
+        for row, figures in plain.rows(layout).items():
+            cells = [_medians(figures, name.lower()) for name in names]
+            ratios = [_ratios(table.rows(layout)[row], "seafoam") for table in (plain, secure)]
+            lines.append([f"{part}: {row}", "; ".join(figures), *cells, *ratios])
+    return _markdown(lines)
 
 
 def footprint(processes: list[Process]) -> dict[str, float]:
@@ -59,15 +97,24 @@ def footprint(processes: list[Process]) -> dict[str, float]:
     return {unit: median(each[unit] for each in sizes) for unit in sizes[0]}
 
 
-def _shown(turns: Turns) -> str:
-    value = median(turns.values())
-    return f"{value:,.0f}" if value >= 100 else f"{value:.3g}"
+def _markdown(lines: list[list[str]]) -> str:
+    head, *body = lines
+    return "".join(f"| {' | '.join(line)} |\n" for line in [head, ["---"] * len(head), *body])
 
 
-def _against_best(columns: dict[str, Turns], is_rate: bool) -> str:
-    ours, ratios = columns.get("seafoam", {}), []
-    for name, turns in columns.items():
-        pairs = [(ours[turn], value) for turn, value in turns.items() if ours.get(turn) and value]
-        if pairs and name not in ("seafoam", *FLOORS):
-            ratios.append((median(a / b if is_rate else b / a for a, b in pairs), name))
-    return "{:.2f} {}".format(*min(ratios)) if ratios else ""
+def _medians(figures: Figures, name: str) -> str:
+    values = [median(columns[name].values()) for columns in figures.values() if columns[name]]
+    return "; ".join(f"{value:,.0f}" if value >= 100 else f"{value:.3g}" for value in values)
+
+
+def _ratios(figures: Figures, name: str) -> str:
+    """Compare a system with the best rival for each unit."""
+    cells = []
+    for unit, columns in figures.items():
+        ours, ratios = columns[name], []
+        for rival in RIVALS:
+            turns = columns[rival].items()
+            if pairs := [(ours[turn], value) for turn, value in turns if ours.get(turn) and value]:
+                ratios.append(median(a / b if unit in RATES else b / a for a, b in pairs))
+        cells.append(f"{min(ratios):.2f}" if ratios else "-")
+    return "; ".join(cells)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import argparse
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -18,28 +19,32 @@ from pathlib import Path
 import coordination
 import messaging
 import scale
-from processes import TOOLS, WORK, kill_children, make_secrets
-from results import Table
+from processes import NETWORK, TOOLS, TREE, WORK, kill_children, make_secrets
+from results import LAYOUTS, Table, summary
 
 PARTS = [*messaging.SYSTEMS, "scale", "coordination"]
 MODES = {"plain": "unencrypted", "secure": "with a key or TLS"}
+BRIEF_PARTS = ["asyncio", "blocking", "go"]
+PAGE = TREE / "docs" / "internals" / "measurements.md"
+BLOCK = re.compile(r"(?<=<!-- measured: rivals -->\n).*?(?=<!-- end -->)", re.DOTALL)
+SUMMARY = WORK / "summary.md"
 
 
 def parse() -> argparse.Namespace:
     """Read the command line."""
     parser = argparse.ArgumentParser(description=__doc__)
     add = parser.add_argument
-    add("--brief", action="store_true", help="only the main rows; without node and coordination")
+    add("--brief", action="store_true", help="only the main rows, in Python and Go")
+    add("--docs", action="store_true", help="only copy the last run's tables into the manual")
     add("--parts", nargs="+", choices=PARTS)
     add("--modes", nargs="+", choices=MODES, default=list(MODES))
-    add("--systems", nargs="+", choices=[*messaging.SYSTEMS["python"], "zenoh-shm"])
+    add("--systems", nargs="+", choices=[*messaging.SYSTEMS["asyncio"], "baseline"])
     add("--only", nargs="+", default=[""], metavar="TEXT", help="messaging rows with such a text")
     add("--turns", type=int, choices=range(1, 31), default=5, metavar="1..30")
     add("--receivers", type=int, choices=range(8, 201), default=32, metavar="8..200")
     add("--members", type=int, choices=range(3, 1001), default=200, metavar="3..1000")
     options = parser.parse_args()
-    omitted = ("node", "coordination") if options.brief else ()
-    options.parts = options.parts or [part for part in PARTS if part not in omitted]
+    options.parts = options.parts or (BRIEF_PARTS if options.brief else PARTS)
     return options
 
 
@@ -47,13 +52,15 @@ def enter_namespaces() -> None:
     """Run this program again, with only loopback and with the builds of this tree."""
     user = [] if os.geteuid() == 0 else ["--map-root-user"]
     enter = ["unshare", *user, "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
-    script = 'ip link set lo up; mount -t tmpfs tmpfs /dev/shm; ulimit -n $(ulimit -Hn); exec "$@"'
+    script = (
+        f"ip link set lo up; ip address add {NETWORK}.254/24 dev lo; "
+        'mount -t tmpfs tmpfs /dev/shm; ulimit -n $(ulimit -Hn); exec "$@"'
+    )
     variables = {
         "PATH": f"{TOOLS / 'bin'}:{os.environ['PATH']}",
         "PYTHONPATH": str(TOOLS / "seafoam" / "py" / "python"),
         "RIVALS": str(TOOLS),
         "RIVALS_INSIDE": "1",
-        "SEAFOAM_LIBRARY": str(TOOLS / "seafoam" / "libseafoam.so"),
         "SEAFOAM_LOG_LEVEL": "warn",
         "SEAFOAM_MULTICAST_ENABLED": "false",
     }
@@ -80,13 +87,40 @@ def run(part: str, mode: str, options: argparse.Namespace) -> Table:
     seconds = time.monotonic() - start
     share = max(0, foreign_seconds() - before) / seconds / (os.cpu_count() or 1)
     load = f"{seconds:.0f} s; other programs took {share:.0%} of the processor time."
-    print(f"\n{table.markdown()}\n{load}", flush=True)
+    layouts = LAYOUTS if part in messaging.SYSTEMS else [""]
+    print("", *map(table.markdown, layouts), load, sep="\n", flush=True)
     return table
+
+
+def write_summary(tables: dict[tuple[str, str], Table]) -> None:
+    """Store the text for the manual, if a part about messages has run in both modes."""
+    parts = {
+        part: (tables[part, "plain"], tables[part, "secure"])
+        for part in messaging.SYSTEMS
+        if all((part, mode) in tables for mode in MODES)
+    }
+    if not parts:
+        return
+    model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
+    text = (
+        f"`make bench-rivals ARGS='{' '.join(sys.argv[1:])}'` on {time.strftime('%Y-%m-%d')}, "
+        f"on {os.cpu_count()} cores ({model[1] if model else os.uname().machine}).\n"
+        "Only the last column is encrypted. Times are delays, or processor time per sent message.\n"
+    )
+    for layout, title in LAYOUTS.items():
+        text += f"\n### {title.capitalize()}\n\n{summary(parts, layout)}"
+    text += "".join(f"\nFailed: {line}\n" for table in tables.values() for line in table.problems)
+    SUMMARY.write_text(text)
 
 
 def main() -> int:
     """Run the chosen parts, and return 1 if a measurement has failed."""
     options = parse()
+    if options.docs:
+        if not SUMMARY.exists():
+            sys.exit("--docs needs an earlier run that has measured messages in both modes")
+        PAGE.write_text(BLOCK.sub(lambda _: SUMMARY.read_text(), PAGE.read_text()))
+        return 0
     if "RIVALS_INSIDE" not in os.environ:
         enter_namespaces()
     shutil.rmtree(WORK, ignore_errors=True)
@@ -95,14 +129,15 @@ def main() -> int:
     for server in ("nats-server", "redis-server", "etcd"):
         print(subprocess.getoutput(f"{server} --version").splitlines()[0])
     modes = {"scale": ["secure"], "coordination": ["plain"]}
-    tables = [
-        run(part, mode, options)
+    tables = {
+        (part, mode): run(part, mode, options)
         for part in options.parts
         for mode in modes.get(part, options.modes)
-    ]
-    samples = {table.title: list(table.samples.items()) for table in tables}
+    }
+    write_summary(tables)
+    samples = {table.title: list(table.samples.items()) for table in tables.values()}
     (WORK / "samples.json").write_text(json.dumps(samples))
-    problems = [f"problem: {text}" for table in tables for text in table.problems]
+    problems = [f"problem: {text}" for table in tables.values() for text in table.problems]
     print(f"\nAbove 1, seafoam is better. Samples and logs: {WORK}", *problems, sep="\n")
     return 1 if problems else 0
 

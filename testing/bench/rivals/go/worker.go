@@ -25,9 +25,10 @@ import (
 )
 
 const last, timed, hello = 1, 2, 4
+const leadIn = 20
 
 var (
-	system, role, secrets = os.Args[1], os.Args[2], strings.Join(os.Args[6:], "")
+	system, role, secrets = strings.TrimPrefix(os.Args[1], "go-"), os.Args[2], strings.Join(os.Args[6:], "")
 	me, port, n           = number(os.Args[3]), number(os.Args[4]), number(os.Args[5])
 	topics                = map[string]int{"t1": 1, "t8": min(8, n), "all": n, "own": n, "mesh": n}
 	count                 atomic.Int64
@@ -54,9 +55,9 @@ func now() int64 {
 	return t.Nano()
 }
 
-func median(values []int64) int64 {
+func percentile(values []int64, percent int) int64 {
 	slices.Sort(values)
-	return append(values, 0)[len(values)/2]
+	return append(values, 0)[len(values)*percent/100]
 }
 
 func take(data []byte) {
@@ -77,7 +78,7 @@ func take(data []byte) {
 	}
 	if data[0]&last != 0 {
 		if marks++; marks >= int(data[3]) {
-			fmt.Println("got", turn, count.Swap(0), now(), median(delays))
+			fmt.Println("got", turn, count.Swap(0), now(), percentile(delays, 50), percentile(delays, 99))
 			marks, delays = 0, nil
 		}
 	}
@@ -100,15 +101,7 @@ func names(prefix string) (all []string) {
 
 func runSeafoam() (sender, requester) {
 	ctx := context.Background()
-	options := []seafoam.Option{seafoam.WithName(fmt.Sprint("n", me)), seafoam.WithClusterName(fmt.Sprint("bench", port)),
-		seafoam.WithListenPort(port + me), seafoam.WithMulticastEnabled(false)}
-	if role != "sender" {
-		options = append(options, seafoam.WithInitialHosts(fmt.Sprint("127.0.0.1:", port+n)))
-	}
-	if secrets != "" {
-		options = append(options, seafoam.WithKeysFile(secrets+"/keys"))
-	}
-	cluster, groups, own := must(seafoam.Start(ctx, options...)), map[string]*seafoam.Group{}, names("own.")
+	cluster, groups, own := must(seafoam.Start(ctx)), map[string]*seafoam.Group{}, names("own.")
 	for _, topic := range []string{"t1", "t8", "all", "own"} {
 		if role == "sender" || role == "newcomer" && topic == "t1" {
 			groups[topic] = must(cluster.Group(topic, seafoam.OnlySends()))
@@ -211,7 +204,6 @@ func runSockets() (sender, requester) {
 			take(frame[2:])
 			must(in.Discard(len(frame)))
 		}
-		fmt.Println("gone", first[1], now())
 	}
 	if role == "receiver" {
 		server := must(net.Listen("tcp", address(me)))
@@ -267,10 +259,14 @@ func main() {
 		}
 		total, turn, targets, awaited := number(words[3]), number(words[4]), 1, 1
 		if words[0] == "paced" {
-			start := now()
+			start, to := now(), 255
+			if topic == "stream" {
+				topic, to = "own", 0
+				send(topic, slices.Repeat([][]byte{payload(size, turn, 0, to, 1)}, leadIn))
+			}
 			for i := range total {
 				time.Sleep(time.Duration(start + int64(i*number(words[5])*1000) - now()))
-				send(topic, [][]byte{payload(size, turn, timed|(i+1)/total*last, 255, 1)})
+				send(topic, [][]byte{payload(size, turn, timed|(i+1)/total*last, to, 1)})
 			}
 			fmt.Println("sent", turn, start)
 			continue
@@ -290,6 +286,9 @@ func main() {
 			} else {
 				messages[i] = payload(size, turn, 0, to(i), 1)
 			}
+		}
+		for i := range min(targets, total-targets) {
+			messages[(total/targets-1)/2*targets+i] = payload(size, turn, timed, to(i), 1)
 		}
 		start := now()
 		send(topic, messages)
