@@ -125,7 +125,7 @@ rig: setup ## Replicas and an application on a distant PostgreSQL, under seeded 
 soak: setup ## One cluster of six languages under churn, loss, kills and key rotation (root; 12 minutes): MINUTES=, LONG=1 (two hours), SEED=
 	@$(MAKE) --no-print-directory -C testing/lab soak
 
-gate: ## Count instructions of what an engine does most, and fail above the baseline; BLESS=1 rewrites it (valgrind; 4 minutes)
+gate: ## Count instructions of membership and of messages in C, Python and Node, and fail above the baseline; BLESS=1 rewrites it (valgrind; minutes)
 	@$(PYTHON) tools/gate.py
 
 bench: setup ## Measure: a hundred nodes on loopback, events into C and Node (docs/internals/measurements.md; minutes)

@@ -215,6 +215,7 @@ _LINT = (
     replace(_types(f"{_PAGE}/test"), env={"MYPYPATH": f"{_PAGE}/test"}),
     _types("testing/bench/locks"),
     replace(_types("testing/deployment"), env={"MYPYPATH": "testing/deployment"}),
+    _types("testing/bench/delivery"),
     replace(_types(_RIVALS), env={"MYPYPATH": _RIVALS}),
     replace(_lint("benchmark style", _make(_RIVALS, "lint"), f"{_RIVALS}/*"), needs=_GO_NEEDS),
     _lint("generated sources", "python3 tools/generate.py --check", "*"),

@@ -20,5 +20,10 @@ def test_more_than_the_margin_fails(now: int, bad: int) -> None:
     assert len(gate.report({"open": now}, {"open": 1000})) == bad
 
 
+@pytest.mark.parametrize(("now", "bad"), [(1100, 0), (1300, 1)])
+def test_messages_have_a_wider_margin(now: int, bad: int) -> None:
+    assert len(gate.report({"c-send-single": now}, {"c-send-single": 1000})) == bad
+
+
 def test_what_was_never_measured_fails() -> None:
     assert gate.report({"open": 1, "new": 1}, {"open": 1}) == ["new is not in the baseline"]
