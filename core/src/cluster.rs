@@ -380,7 +380,7 @@ impl Cluster {
         tags: &BTreeMap<String, String>,
     ) -> Result<Vec<Arc<Node>>> {
         self.shared.check_peers("the owner of a key")?;
-        Ok(seafoam_proto::hash::owners(self.healthy_nodes()?, key, count, tags))
+        Ok(self.shared.view.read().owners(key, count, tags, self.shared.now()))
     }
 }
 

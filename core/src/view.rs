@@ -1,5 +1,6 @@
 //! The table of nodes for readers, who never wait for the engine.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -7,12 +8,15 @@ use crate::api::event::Event;
 use crate::api::node::{Node, NodeStatus};
 use crate::api::validity::Validity;
 use crate::links::Links;
+use seafoam_proto::unstable::owner_indexes;
 use seafoam_proto::{Change, Time};
 
 /// Copy of the engine's table, and of the quorum and the leader.
 pub(crate) struct View {
     /// Each node with the time of its last packet, sorted by name.
     nodes: Vec<(Arc<Node>, Time)>,
+    /// Number of nodes that are ALIVE or SUSPECTED.
+    healthy_count: usize,
     /// Where the last two changes were. At rest, only the neighbours on the ring change.
     recent: [usize; 2],
     /// Increases with each change of `nodes`. Never 0.
@@ -30,6 +34,7 @@ impl Default for View {
         let validity = Arc::new(Validity::fallback());
         Self {
             nodes: Vec::new(),
+            healthy_count: 0,
             recent: [0; 2],
             revision: 1,
             validity,
@@ -62,7 +67,8 @@ impl View {
             Change::Put { node, heard } => self.put(node, heard),
             Change::Remove { name } => {
                 if let Ok(place) = self.place(&name) {
-                    self.nodes.remove(place);
+                    let (node, _) = self.nodes.remove(place);
+                    self.healthy_count -= usize::from(node.is_healthy());
                 }
                 if self.nodes.capacity() > 4 * self.nodes.len() {
                     self.nodes.shrink_to(2 * self.nodes.len());
@@ -75,9 +81,11 @@ impl View {
     fn put(&mut self, node: Node, heard: Time) {
         let is_it = |place: &usize| self.nodes.get(*place).is_some_and(|it| it.0.name == node.name);
         let known = self.recent.into_iter().find(is_it);
+        self.healthy_count += usize::from(node.is_healthy());
         match known.map_or_else(|| self.place(&node.name), Ok) {
             Ok(place) => {
                 let entry = &mut self.nodes[place];
+                self.healthy_count -= usize::from(entry.0.is_healthy());
                 // Update the node in place, unless a reader still holds it.
                 match Arc::get_mut(&mut entry.0) {
                     Some(stored) => *stored = node,
@@ -129,7 +137,25 @@ impl View {
     }
 
     pub(crate) fn healthy_count(&self) -> usize {
-        self.nodes.iter().filter(|(node, _)| node.is_healthy()).count()
+        self.healthy_count
+    }
+
+    /// Iterates over all nodes by name, without copies. Their ages are not set.
+    pub(crate) fn nodes(&self) -> impl Iterator<Item = &Node> {
+        self.nodes.iter().map(|(node, _)| &**node)
+    }
+
+    /// Returns the first `count` owners of a key among the healthy nodes that have these tags.
+    pub(crate) fn owners(
+        &self,
+        key: &[u8],
+        count: usize,
+        tags: &BTreeMap<String, String>,
+        now: Time,
+    ) -> Vec<Arc<Node>> {
+        let mut healthy = self.nodes().enumerate().filter(|(_, node)| node.is_healthy());
+        let owners = owner_indexes(&mut healthy, key, count, tags);
+        owners.map(|index| aged(&self.nodes[index], now)).collect()
     }
 
     /// Returns the node with this name, or else with this address. If several nodes have had the

@@ -7,9 +7,11 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::hash::Hasher;
 use std::sync::Arc;
 
 use crate::api::node::Node;
+use crate::membership::owners::owner_indexes;
 use crate::wire::{Identity, StatusClass};
 use siphasher::{sip::SipHasher24 as Sip64, sip128::SipHasher24 as Sip128};
 
@@ -22,10 +24,14 @@ const BRIDGE_KEY: &[u8; 16] = b"seafoam bridges1";
 const ELECTOR_KEY: &[u8; 16] = b"seafoam elector1";
 const SUBJECT_KEY: &[u8; 16] = b"seafoam subject1";
 
-/// Appends `lp(bytes)`. All inputs are far shorter than 4 GiB.
+/// All inputs are far shorter than 4 GiB.
+fn length_prefix(bytes: &[u8]) -> [u8; 4] {
+    u32::try_from(bytes.len()).unwrap_or(u32::MAX).to_le_bytes()
+}
+
+/// Appends `lp(bytes)`.
 fn push_prefixed(input: &mut Vec<u8>, bytes: &[u8]) {
-    let length = u32::try_from(bytes.len()).unwrap_or(u32::MAX);
-    input.extend_from_slice(&length.to_le_bytes());
+    input.extend_from_slice(&length_prefix(bytes));
     input.extend_from_slice(bytes);
 }
 
@@ -162,10 +168,18 @@ pub fn ring_position(identity: &Identity) -> u64 {
 /// member keeps its keys.
 #[must_use]
 pub fn score(key: &[u8], name: &str) -> u64 {
-    let mut input = Vec::with_capacity(key.len() + name.len() + 8);
-    push_prefixed(&mut input, key);
-    push_prefixed(&mut input, name.as_bytes());
-    Sip64::new_with_key(OWNER_KEY).hash(&input)
+    scorer(key)(name)
+}
+
+/// Returns [`score`] as a function of the name. It hashes the key only once, and does not allocate.
+pub(crate) fn scorer(key: &[u8]) -> impl Fn(&str) -> u64 + use<> {
+    let with_prefixed = |mut hasher: Sip64, bytes: &[u8]| {
+        hasher.write(&length_prefix(bytes));
+        hasher.write(bytes);
+        hasher
+    };
+    let after_key = with_prefixed(Sip64::new_with_key(OWNER_KEY), key);
+    move |name: &str| with_prefixed(after_key, name.as_bytes()).finish()
 }
 
 /// The weight of member `name` as a bridge to datacenter `number`: SipHash-2-4 over
@@ -183,24 +197,21 @@ pub fn bridge(number: u8, name: &str) -> u64 {
 /// bytes. The order of `names` does not matter. Returns `None` only if there are no names.
 #[must_use]
 pub fn owner<'a>(key: &[u8], names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    names.into_iter().map(|name| (score(key, name), Reverse(name))).max().map(|(_, name)| name.0)
+    let score = scorer(key);
+    names.into_iter().map(|name| (score(name), Reverse(name))).max().map(|(_, name)| name.0)
 }
 
 /// The `count` members with the highest [`score`] for `key`, the highest first. Only members that
 /// have all of `tags` are considered.
 #[must_use]
+#[allow(clippy::needless_pass_by_value)] // the signature is released
 pub fn owners(
-    mut members: Vec<Arc<Node>>,
+    members: Vec<Arc<Node>>,
     key: &[u8],
     count: usize,
     tags: &BTreeMap<String, String>,
 ) -> Vec<Arc<Node>> {
-    // Nodes of version 0.1.0 keep white space around values.
-    let has = |node: &Arc<Node>, name: &String, value: &String| {
-        node.tags.get(name).is_some_and(|own| own.trim() == value.trim())
-    };
-    members.retain(|node| tags.iter().all(|(name, value)| has(node, name, value)));
-    members.sort_by_cached_key(|node| (Reverse(score(key, &node.name)), Arc::clone(&node.name)));
-    members.truncate(count);
-    members
+    let mut candidates = members.iter().map(|node| &**node).enumerate();
+    let owners = owner_indexes(&mut candidates, key, count, tags);
+    owners.filter_map(|index| members.get(index).cloned()).collect()
 }

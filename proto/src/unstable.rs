@@ -24,6 +24,7 @@ pub use crate::engine::exit_marks::ExitMark;
 pub use crate::engine::frame_path::FramePath;
 pub use crate::engine::routes::{LocalEnd, Route};
 pub use crate::membership::links::LinkFault;
+pub use crate::membership::owners::owner_indexes;
 pub use crate::membership::seed_evidence::SeedEvidence;
 pub use crate::messaging::groups::{SubjectCall, SubjectMessage};
 pub use crate::wire::registers::RegisterRow;

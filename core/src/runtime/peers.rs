@@ -24,12 +24,11 @@ const TRIES: usize = 4;
 /// Returns the addresses of the members, healthy ones first.
 fn present(shared: &Shared) -> Vec<SocketAddr> {
     let own = shared.local_name();
-    let mut nodes = shared.view.read().all(shared.now());
-    nodes.retain(|node| {
-        node.name != own && !matches!(node.status, NodeStatus::Left | NodeStatus::Unknown)
-    });
-    nodes.sort_by_key(|node| !node.is_healthy());
-    let addresses = nodes.iter().filter_map(|node| Some(SocketAddr::new(node.ip?, node.port)));
+    let view = shared.view.read();
+    let healthy = view.nodes().filter(|node| node.is_healthy());
+    let dead = view.nodes().filter(|node| node.status == NodeStatus::Dead);
+    let others = healthy.chain(dead).filter(|node| node.name != own);
+    let addresses = others.filter_map(|node| Some(SocketAddr::new(node.ip?, node.port)));
     addresses.take(limits::PEERS_REMEMBERED).collect()
 }
 

@@ -244,8 +244,9 @@ impl Shared {
 
     /// Returns the addresses of the healthy members, including this node.
     pub(crate) fn healthy_addresses(&self) -> BTreeSet<SocketAddr> {
-        let nodes = self.view.read().healthy(self.now());
-        nodes.iter().filter_map(|node| Some(SocketAddr::new(node.ip?, node.port))).collect()
+        let view = self.view.read();
+        let healthy = view.nodes().filter(|node| node.is_healthy());
+        healthy.filter_map(|node| Some(SocketAddr::new(node.ip?, node.port))).collect()
     }
 
     /// Runs a command of the program, as [`feed`](Self::feed) does. Fails if the cluster is closed.
@@ -499,8 +500,10 @@ impl Shared {
         let view = self.view.read();
         let Some(me) = view.find(&self.name, now) else { return false };
         let (age, generation) = (now.since(Time::ZERO), me.generation);
-        let oldest =
-            &|| view.healthy(now).iter().map(|it| it.generation).fold(generation, u64::min);
+        let oldest = &|| {
+            let healthy = view.nodes().filter(|node| node.is_healthy());
+            healthy.map(|node| node.generation).fold(generation, u64::min)
+        };
         let found = Found { age, generation, members: view.healthy_count(), oldest };
         self.search.is_over(awaits_seeds, &found)
     }

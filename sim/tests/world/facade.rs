@@ -125,6 +125,18 @@ fn a_node_stops_after_it_has_left() {
 }
 
 #[test]
+fn owners_are_the_members_with_the_highest_scores() {
+    let cluster = settled(Options::new(7).seed(1));
+    for count in (0..9).chain([usize::MAX]) {
+        let key = count.to_le_bytes();
+        let mut expected = cluster.healthy_nodes("n0").unwrap();
+        expected.sort_by_key(|node| u64::MAX - seafoam_proto::hash::score(&key, &node.name));
+        expected.truncate(count);
+        assert_eq!(cluster.owners("n0", &key, count, &BTreeMap::new()).unwrap(), expected);
+    }
+}
+
+#[test]
 fn both_sides_of_a_partition_own_every_key() {
     let worker = BTreeMap::from([("role".to_owned(), "worker".to_owned())]);
     let options = Options::new(5).seed(1).config(Config::new().tags(worker.clone()));
