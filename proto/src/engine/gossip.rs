@@ -36,6 +36,9 @@ const BROADCAST_SHARE: usize = 40;
 
 /// Shortest member record. With less room in a datagram, no update fits.
 const LEAST_RECORD_BYTES: usize = 20;
+/// Number of updates that may be too long for the rest of a datagram before it counts as full. Without
+/// this limit, each datagram would try the whole queue.
+const MAX_MISFITS: usize = 16;
 
 /// State of the gossip rounds.
 #[derive(Default)]
@@ -264,14 +267,14 @@ impl Engine {
         far: bool,
         since: Time,
     ) {
-        let mut sent = Vec::new();
+        let (mut sent, mut misfits) = (Vec::new(), 0);
         let kept = match self.broadcasts.waiting() {
             0 => 0,
             _ => packet.remaining() * BROADCAST_SHARE / 100,
         };
         let updates = if far { &self.datacenters.across } else { &self.ctx.updates };
         for id in updates.keys().filter(|id| Some(*id) != first && !self.is_leave_pending(*id)) {
-            if packet.remaining() < kept + LEAST_RECORD_BYTES {
+            if packet.remaining() < kept + LEAST_RECORD_BYTES || misfits == MAX_MISFITS {
                 break;
             }
             let Some(record) = self.update_about(id) else {
@@ -279,6 +282,8 @@ impl Engine {
             };
             if packet.remaining() > kept && self.push_news(packet, &record, since) {
                 sent.push(id);
+            } else if !sent.is_empty() {
+                misfits += 1;
             }
         }
         for id in sent {

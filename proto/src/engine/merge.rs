@@ -73,7 +73,7 @@ impl Engine {
         if !self.is_plausible(now, &record.identity) {
             return Applied::Silently;
         }
-        if record.identity.name == self.ctx.me().identity.name {
+        if self.ctx.members.get(SELF).is_some_and(|me| me.identity.name == record.identity.name) {
             return self.apply_to_self(now, record, source);
         }
         if record.status == Status::Unknown
