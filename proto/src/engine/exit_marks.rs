@@ -8,6 +8,7 @@
 //! only after a lost watch connection or a DEAD record, neither of which follows from a leave.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use super::Engine;
 use crate::api::validity::Hint;
@@ -18,6 +19,13 @@ use crate::wire::{Evidence, Message};
 
 /// Maximum number of members to which an exit is reported directly.
 const REPORTS: usize = 64;
+/// Number of marks that a node looks for while members still join. Each lookup opens a socket, so n
+/// processes that start together would otherwise open n² while their host is busiest.
+const EARLY_MARKS: usize = 64;
+/// Time without a new member on this host after which a node looks for further marks.
+const CALM: Duration = Duration::from_secs(5);
+/// Number of such lookups per probe interval.
+const LATE_MARKS: usize = 8;
 
 /// A mark that the driver must look for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -42,6 +50,9 @@ pub(super) struct ExitMarks {
     /// The marks of the healthy members that may be on this host.
     known: SortedMap<MemberId, ExitMark>,
     due: BTreeSet<MemberId>,
+    /// Further members that may be on this host. Their lookups begin at `calm_from`.
+    deferred: BTreeSet<MemberId>,
+    calm_from: Time,
     /// Members whose marks are gone, but whose last messages may still be unread.
     draining: BTreeSet<MemberId>,
     /// The member whose watch connection was lost last. This node reports its exit to the whole host.
@@ -82,7 +93,7 @@ impl Engine {
     }
 
     /// Looks for the mark of a new member with an address of this host.
-    pub(super) fn follow_exit_mark(&mut self, id: MemberId) {
+    pub(super) fn follow_exit_mark(&mut self, now: Time, id: MemberId) {
         if !self.exit_marks.is_enabled || id == SELF {
             return;
         }
@@ -93,12 +104,39 @@ impl Engine {
         let Some(instance) = member.map(|it| it.identity.instance) else {
             self.exit_marks.known.remove(&id);
             self.exit_marks.draining.remove(&id);
+            self.exit_marks.deferred.remove(&id);
             return;
         };
-        if self.exit_marks.known.get(&id).is_none_or(|it| it.instance != instance) {
-            self.exit_marks.known.insert(id, self.exit_mark(id, instance));
-            self.exit_marks.due.insert(id);
+        let ExitMarks { known, deferred, calm_from, .. } = &mut self.exit_marks;
+        if known.get(&id).is_some_and(|mark| mark.instance == instance) || deferred.contains(&id) {
+            return;
         }
+        known.remove(&id);
+        let was_calm = now >= *calm_from;
+        *calm_from = now + CALM;
+        if was_calm || known.len() < EARLY_MARKS {
+            self.look_for_mark(id);
+        } else {
+            deferred.insert(id);
+        }
+    }
+
+    /// Looks for some of the deferred marks. Must be called once per probe interval.
+    pub(super) fn exit_marks_tick(&mut self, now: Time) {
+        if now < self.exit_marks.calm_from {
+            return;
+        }
+        for _ in 0..LATE_MARKS {
+            let Some(id) = self.exit_marks.deferred.pop_first() else { return };
+            self.look_for_mark(id);
+        }
+    }
+
+    fn look_for_mark(&mut self, id: MemberId) {
+        let Some(member) = self.ctx.members.get(id) else { return };
+        let mark = self.exit_mark(id, member.identity.instance);
+        self.exit_marks.known.insert(id, mark);
+        self.exit_marks.due.insert(id);
     }
 
     /// Returns the next mark to look for. [`has_transmits`](Self::has_transmits) is true while there is one.

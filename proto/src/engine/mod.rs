@@ -297,6 +297,7 @@ impl Engine {
             match timer {
                 Timer::ProbeInterval => {
                     self.probe_tick(now);
+                    self.exit_marks_tick(now);
                     self.tunnels.tick(&self.ctx, now);
                     self.watch_work(now);
                     self.with_claims(now, |claims, ctx| claims.tick(ctx, now));

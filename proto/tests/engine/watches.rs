@@ -147,6 +147,20 @@ fn only_a_mark_that_was_seen_and_is_gone_proves_an_exit() {
 }
 
 #[test]
+fn most_marks_of_a_crowded_host_are_looked_for_after_the_joins() {
+    let (mut bench, _) = bench();
+    for port in 4000..4098 {
+        let address = ([127, 0, 0, 1], port).into();
+        bench.meet(&MemberRecord { address, ..member(&format!("n{port}"), Status::Alive, 0) });
+    }
+    assert_eq!(find_marks(&mut bench, true), 64);
+    bench.wait(Duration::from_secs(4));
+    assert_eq!(find_marks(&mut bench, true), 0);
+    bench.wait(Duration::from_secs(10));
+    assert_eq!(find_marks(&mut bench, true), 36);
+}
+
+#[test]
 fn the_mark_of_a_member_that_leaves_is_not_checked() {
     let (mut bench, [near, _]) = bench();
     find_marks(&mut bench, true);

@@ -91,7 +91,7 @@ impl Engine {
     /// Informs the components that the process, the status or the record of a member has changed.
     pub(in crate::engine) fn member_changed(&mut self, now: Time, id: MemberId) {
         self.ctx.follow_roles(now, id);
-        self.follow_exit_mark(id);
+        self.follow_exit_mark(now, id);
         self.with_groups(now, |groups, env| groups.update_member(env, id));
         if let Some(election) = &mut self.election {
             election.on_member_changed(&mut self.ctx, now, id);
