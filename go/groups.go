@@ -203,9 +203,10 @@ func (g *Group) Post(payload []byte) error {
 // is none. Send copies the payload.
 //
 // Errors: ErrUnknownNode if the node is not a member of the group; ErrTimeout if the member has
-// died or left; ErrTimeout if this node cannot reach the member for 10 s, although it can still get
-// the message; ErrNotAvailable if the member only sends; ErrPayloadTooLarge; ErrBusy if the send
-// queue for the member is full (64 MiB); ErrClosed, the context's error.
+// died or left; ErrTimeout if this node cannot reach the member for 10 s and defaults is 0.3,
+// although it can still get the message; ErrNotAvailable if the member only sends;
+// ErrPayloadTooLarge; ErrBusy if the send queue for the member is full (64 MiB); ErrClosed, the
+// context's error.
 func (g *Group) Send(ctx context.Context, node string, payload []byte) error {
 	return wait(ctx, "send", func(call uintptr) error {
 		message := pass().text("node", node).bytes(payload)

@@ -2569,10 +2569,10 @@ seafoam_code seafoam_group_post_to(const seafoam_group *group,
  * Threads: any.
  *
  * Errors: `SEAFOAM_UNKNOWN_NODE` if the node is not a member of the group; `SEAFOAM_TIMEOUT` if
- * the member has died or left; `SEAFOAM_TIMEOUT` if this node cannot reach the member for 10 s,
- * although it can still get the message; `SEAFOAM_NOT_AVAILABLE` if the member only sends;
- * `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for the member is full (64 MiB);
- * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * the member has died or left; `SEAFOAM_TIMEOUT` if this node cannot reach the member for 10 s and
+ * `defaults` is 0.3, although it can still get the message; `SEAFOAM_NOT_AVAILABLE` if the member
+ * only sends; `SEAFOAM_PAYLOAD_TOO_LARGE`; `SEAFOAM_BUSY` if the send queue for the member is full
+ * (64 MiB); `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_group_send(const seafoam_group *group,
                                 const char *node,

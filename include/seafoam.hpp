@@ -12,6 +12,7 @@
 /// logged.
 
 #include "seafoam/cluster.hpp"
+#include "seafoam/invalidator.hpp"
 #include "seafoam/process.hpp"
 
 #endif

@@ -335,9 +335,10 @@ impl Group {
     ///
     /// # Errors
     /// `unknown_node` if the node is not a member of the group; `timeout` if the member has died or
-    /// left; `timeout` if this node cannot reach the member for 10 s, although it can still get the
-    /// message; `not_available` if the member only sends; `payload_too_large`; `busy` if the send
-    /// queue for the member is full (64 MiB); `closed`, `forked`.
+    /// left; `timeout` if this node cannot reach the member for 10 s and `defaults` is 0.3,
+    /// although it can still get the message; `not_available` if the member only sends;
+    /// `payload_too_large`; `busy` if the send queue for the member is full (64 MiB); `closed`,
+    /// `forked`.
     pub fn send(&self, node: &str, bytes: &[u8]) -> Pending<()> {
         self.send_with(node, bytes, None)
     }

@@ -165,6 +165,25 @@ static void each_cluster_can_have_its_own_logger() {
   seafoam::set_logger(nullptr);
 }
 
+static void an_invalidator_evicts_and_clears_if_that_throws() {
+  const Pair pair("caches");
+  check::Latch evicted, cleared;
+  const auto evict = [&](std::string_view key) {
+    if (key != "tea") {
+      throw std::runtime_error("expected");
+    }
+    evicted.up();
+  };
+  const auto ignore = [](auto...) {};
+  const seafoam::Invalidator reader(pair.a, "prices", evict, [&] { cleared.up(); });
+  const seafoam::Invalidator writer(pair.b, "prices", ignore, ignore);
+  writer.invalidate("tea");
+  CHECK(evicted.wait(1));
+  writer.invalidate("jam");
+  writer.invalidate_all();
+  CHECK(cleared.wait(2) && reader.version() >= 3);
+}
+
 int main() {
   RUN(each_cluster_can_have_its_own_logger);
   RUN(functions_are_called);
@@ -173,5 +192,6 @@ int main() {
   RUN(captures_of_callbacks_are_freed_once);
   RUN(no_call_begins_after_removal);
   RUN(a_callback_can_make_any_call);
+  RUN(an_invalidator_evicts_and_clears_if_that_throws);
   return check::report();
 }

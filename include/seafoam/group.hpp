@@ -153,9 +153,9 @@ public:
   /// The argument `node` is a name, an address or a `Node`.
   ///
   /// Throws `unknown_node` if the node is not a member of the group; `timeout` if the member has
-  /// died or left; `timeout` if this node cannot reach the member for 10 s, although it can still
-  /// get the message; `not_available` if the member only sends; `payload_too_large`; `busy` if the
-  /// send queue for the member is full (64 MiB).
+  /// died or left; `timeout` if this node cannot reach the member for 10 s and `defaults` is 0.3,
+  /// although it can still get the message; `not_available` if the member only sends;
+  /// `payload_too_large`; `busy` if the send queue for the member is full (64 MiB).
   void send(const NodeArgument& node, std::string_view bytes) const {
     detail::must(seafoam_group_send, raw(), node.c_str(), payload(bytes), bytes.size());
   }

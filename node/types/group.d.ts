@@ -173,10 +173,10 @@ export interface Group {
    * The argument `node` is a name, an address or a `Node`.
    *
    * @throws {SeafoamError} `unknown_node` if the node is not a member of the group; `timeout` if
-   * the member has died or left; `timeout` if this node cannot reach the member for 10 s, although
-   * it can still get the message; `timeout` if its queue stays full for `timeoutMillis`, although
-   * it can still get the message; `not_available` if the member only sends; `payload_too_large`;
-   * `busy` if the send queue for the member is full (64 MiB).
+   * the member has died or left; `timeout` if this node cannot reach the member for 10 s and
+   * `defaults` is 0.3, although it can still get the message; `timeout` if its queue stays full for
+   * `timeoutMillis`, although it can still get the message; `not_available` if the member only
+   * sends; `payload_too_large`; `busy` if the send queue for the member is full (64 MiB).
    */
   send(node: NodeArgument, payload: string | Uint8Array, options?: GroupWaitOptions): Promise<void>
   /**

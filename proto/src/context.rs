@@ -84,6 +84,9 @@ pub(crate) struct Context {
     pub(crate) has_arbiter: bool,
     /// Whether this node can communicate with other nodes.
     pub(crate) has_peers: bool,
+    pub(crate) has_defaults_0_3: bool,
+    /// When any process has last exited or left a group, as far as this node knows. Zero if none has.
+    pub(crate) last_departure: Time,
     /// The name of the host or pod, if that of this node is only its address.
     pub(crate) host: Option<Arc<str>>,
     pub(crate) store_policy: StorePolicy,
@@ -124,6 +127,8 @@ impl Context {
             accepts_aes: false,
             has_arbiter: false,
             has_peers: true,
+            has_defaults_0_3: false,
+            last_departure: Time::ZERO,
             host: None,
             store_policy: StorePolicy::default(),
             follows_outage: false,

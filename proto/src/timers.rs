@@ -84,6 +84,8 @@ pub(crate) enum Timer {
     GroupState(GroupId),
     /// Reports that the application may have missed messages of a group.
     GroupLagged(GroupId),
+    /// Decides whether a cut has hidden a sender.
+    Departures,
     /// Continues the calls about the subjects of a group that wait for members, and the work on its tables.
     GroupSubjects(GroupId),
     /// Divides the work of a group among its members.

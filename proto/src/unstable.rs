@@ -127,6 +127,7 @@ engine_ext! {
     &mut self {
         fn apply_later_settings(settings: &AllSettings);
         fn set_wall_clock(now: Time, wall_micros: u64);
+        fn end_arbiter_search(now: Time);
         fn set_unreached_seeds(now: Time, reason: Option<Arc<str>>);
         fn take_has_sent() -> bool;
         fn set_name_doubt(now: Time, reason: Option<Arc<str>>);

@@ -81,7 +81,7 @@ pub struct World {
     /// Whether hosts record when each member was last heard from.
     pub(crate) keeps_ages: bool,
     /// The last lines that nodes have logged, oldest first, or `None` if they are not kept.
-    pub(crate) log: Option<VecDeque<(usize, LogLevel, String)>>,
+    pub log: Option<VecDeque<(usize, LogLevel, String)>>,
     /// Whether hosts store only the status of each member.
     pub(crate) slim: bool,
     /// Whether programs read the messages of their groups at once.

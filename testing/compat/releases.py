@@ -485,11 +485,10 @@ RELEASES = (
             **dict.fromkeys(
                 (
                     "sim/tests/world/subjects.rs::an_observer_gets_messages_and_lagged_but_no_requests",
-                    "sim/tests/world/subjects.rs::entries_vanish_in_a_partition_and_return_when_it_heals",
                     "sim/tests/world/subject_faults.rs::deployments_lose_no_message",
                     "sim/tests/world/subject_faults.rs::the_guarantees_hold_for_many_seeds",
                 ),
-                "a cut or a crash caused `lagged` only if a sender reported a loss",
+                "the last messages of a sender that was declared dead were lost without `lagged`",
             ),
         },
         adapted={**_NAMED_CLUSTER},

@@ -1,6 +1,5 @@
 //! The membership in one group that carries invalidations.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,8 +20,8 @@ pub(super) struct Channel {
     format: Format,
     /// The members that have the history, and get each later invalidation.
     receivers: Vec<Arc<str>>,
-    /// The members that can die with unsent invalidations.
-    writers: BTreeSet<Arc<str>>,
+    /// Whether `lagged` clears the cache. The common group reports for a bridge that has never had a member.
+    reports_losses: bool,
     /// Whether a message did not fit into the send queue, so that the receivers must clear their caches.
     pub(super) owes_clear: bool,
     has_unconfirmed: bool,
@@ -32,9 +31,9 @@ impl Channel {
     pub(super) fn new(group: Group, format: Format) -> Self {
         Self {
             group,
+            reports_losses: matches!(format, Format::Common),
             format,
             receivers: Vec::new(),
-            writers: BTreeSet::new(),
             owes_clear: false,
             has_unconfirmed: false,
         }
@@ -81,23 +80,23 @@ impl Channel {
         event: &'a GroupEvent,
         histories: &Histories,
     ) -> Result<Option<Entries<'a>>> {
-        let mut may_have_missed = matches!(event, GroupEvent::Lagged { .. });
-        if let GroupEvent::Message { sender, bytes } = event {
-            let entries = self.format.decode(bytes);
-            if entries.is_some() {
-                self.writers.insert(Arc::clone(&sender.name));
-            }
-            return Ok(entries);
+        let mut may_have_missed = self.reports_losses && matches!(event, GroupEvent::Lagged { .. });
+        if let GroupEvent::Message { bytes, .. } = event {
+            return Ok(self.format.decode(bytes));
         } else if let GroupEvent::Member { node, joined } = event {
+            let was_receiver = self.receivers.contains(&node.name);
             self.receivers.retain(|name| *name != node.name);
             if *joined {
                 self.meet(&node.name, histories)?;
                 // That version replays no history.
                 may_have_missed = matches!(self.format, Format::Spring);
             } else {
-                // No version of the starter waits until its first invalidation has arrived.
-                let is_writer =
-                    self.writers.remove(&node.name) || matches!(self.format, Format::Spring);
+                // Neither version 0.1.0 nor the starter waits until its first invalidation has arrived.
+                let is_writer = match self.format {
+                    Format::Common => false, // the death of a sender causes `lagged`
+                    Format::Single(_) => was_receiver,
+                    Format::Spring => true,
+                };
                 may_have_missed = is_writer && node.status == NodeStatus::Dead;
             }
         } else if let GroupEvent::Request { id, .. } = event {
@@ -114,10 +113,7 @@ impl Channel {
 
     fn meet(&mut self, member: &Arc<str>, histories: &Histories) -> Result<()> {
         self.receivers.push(Arc::clone(member));
-        if !matches!(self.format, Format::Common) {
-            // Older versions do not wait until their first invalidation has arrived.
-            self.writers.insert(Arc::clone(member));
-        }
+        self.reports_losses = true;
         for (cache, history) in histories {
             if self.format.cache().is_none_or(|own| own == &**cache) {
                 for key in history.keys() {

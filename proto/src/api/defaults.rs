@@ -52,6 +52,11 @@ const CHANGES: &[Change] = &[
         text: "`leave` fails with `timeout` if members lack messages, instead of logging a warning",
     },
     Change {
+        applies: |settings| settings.arbiter.is_some() || has_seeds(settings),
+        effect: Effect::Behaviour,
+        text: "`send` and requests in groups fail with `timeout` after 10 s behind a broken link",
+    },
+    Change {
         applies: AllSettings::has_empty_arbiter,
         effect: Effect::Rejection,
         text: "arbiter (SEAFOAM_ARBITER) is set but empty, so this node has no arbiter, and each \

@@ -7,7 +7,7 @@
 //! broadcasts meanwhile, their missing indexes show it ([`Broadcasts::missing_timer`]). These rules
 //! are quick, and need no origin that still runs. What they overlook, the origin's tally reports later.
 //!
-//! Groups have no repair through other members, so they report each cut in which a sender can have given up.
+//! Groups have no repair through other members, so `departures` examines each cut in which a sender can have given up.
 //!
 //! [`Broadcasts::missing_timer`]: crate::messaging::broadcast::Broadcasts::missing_timer
 
@@ -16,7 +16,6 @@ use std::time::Duration;
 use super::Engine;
 use crate::limits;
 use crate::membership::members::MemberId;
-use crate::messaging::groups::Groups;
 use crate::time::Time;
 use crate::wire::{Evidence, Status};
 
@@ -69,12 +68,12 @@ impl Engine {
             self.absence.silence = None;
         }
         if was_there && !self.was_paused(id) {
-            self.report_cut(now);
+            self.end_cut(now, Some(id));
             if ended.since(since) >= LONG {
                 self.report_absence(now, since);
             }
         } else if !was_there && self.absence.last_loss.take().is_some_and(|lost| lost > since) {
-            self.report_cut(now);
+            self.report_departure(now, now);
         }
     }
 
@@ -83,7 +82,7 @@ impl Engine {
     pub(super) fn note_return(&mut self, now: Time, id: MemberId, separated: Option<Time>) {
         let was_dead = self.ctx.members.get(id).is_some_and(|member| member.healthy_since == now);
         if separated.is_some_and(|since| was_dead || now.since(since) >= SHORT) {
-            self.report_cut(now);
+            self.end_cut(now, Some(id));
         }
         let Some(since) = separated.filter(|since| now.since(*since) >= LONG) else { return };
         let is_together = |(other, at): (MemberId, Time)| other != id && now.since(at) < TOGETHER;
@@ -110,11 +109,6 @@ impl Engine {
     fn was_paused(&self, id: MemberId) -> bool {
         let held = self.ctx.members.get(id).and_then(|member| member.suspicion());
         held.is_some_and(|held| held.witnesses.count(Evidence::Hung) > 0)
-    }
-
-    /// Reports to all groups that this node was separated from other members.
-    pub(super) fn report_cut(&mut self, now: Time) {
-        self.with_groups(now, Groups::suspect_loss);
     }
 
     /// Reports an absence once, if it was long enough to miss broadcasts for good.

@@ -11,7 +11,6 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::node::{DATACENTER_NONE, Node, NodeRank, NodeStatus, PING_NO_DATA};
 use crate::limits;
 use crate::membership::members::{Member, MemberId, SELF};
-use crate::messaging::groups::losses;
 use crate::output::Change;
 use crate::support::retransmit::Retransmit;
 use crate::support::sorted::SortedMap;
@@ -126,10 +125,8 @@ impl Engine {
             return;
         }
         *search = if reason.is_none() { SeedSearch::Settled } else { SeedSearch::Open };
-        if reason.is_none() && self.ctx.members.healthy_others().next().is_some() {
-            self.with_groups(now, |groups, env| {
-                groups.each(env, |group, io| losses::on_seeds_reached(group, io));
-            });
+        if reason.is_none() {
+            self.end_search(now);
         }
         self.ctx.unreached_seeds = reason;
         self.with_claims(now, |_, _| ());

@@ -208,7 +208,7 @@ impl Engine {
             return Applied::Silently;
         }
         if record.status == Status::Dead {
-            self.report_cut(now);
+            self.end_cut(now, self.ctx.members.by_short_id(source.speaker));
         }
         if record.status == Status::Left {
             self.refute(now, u32::MAX); // only a new instance overrides LEFT

@@ -223,6 +223,9 @@ impl Engine {
             self.set_status(now, id, Status::Dead, old.incarnation, 0);
             self.emit_status(id, was);
         }
+        if !goes_on {
+            self.ctx.last_departure = now;
+        }
         if let Some(channel) = &mut self.channel {
             channel.on_new_process(record.address);
         }
@@ -344,6 +347,7 @@ impl Engine {
         let before =
             self.ctx.members.get(id).map_or(NodeStatus::Unknown, |m| public_status(m.status));
         self.set_status(now, id, Status::Left, record.incarnation, 0);
+        self.ctx.last_departure = now;
         self.emit_left(now, id, before);
         self.enqueue_update(now, id);
         self.schedule_reaping(now + limits::LEFT_LISTED);

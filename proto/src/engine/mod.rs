@@ -10,6 +10,7 @@ mod bench;
 mod blocked_udp;
 mod components;
 mod datacenters;
+mod departures;
 mod discovery;
 pub(crate) mod exit_marks;
 mod flap_damping;
@@ -117,6 +118,7 @@ pub struct Engine {
     ctx: Context,
     awareness: Awareness,
     absence: Absence,
+    departures: departures::Departures,
     histories: SortedMap<u8, PingHistory>,
     probing: Probing,
     heartbeats: Heartbeats,
@@ -209,6 +211,7 @@ impl Engine {
             ctx: Context::new(with_room(settings, channel.is_some()), seed),
             awareness: Awareness::default(),
             absence: Absence::default(),
+            departures: departures::Departures::default(),
             histories: SortedMap::new(),
             probing: Probing::default(),
             heartbeats: Heartbeats::default(),
@@ -327,6 +330,7 @@ impl Engine {
                 Timer::MissingBroadcasts => self.broadcasts.missing_timer(&mut self.ctx, now),
                 Timer::LostOrigin(id) => self.broadcasts.lost_origin_timer(&mut self.ctx, now, id),
                 Timer::GroupLagged(id) => self.group_loss_timer(now, id),
+                Timer::Departures => self.departures_timer(now),
                 Timer::Roles => self.ctx.request_roles(now),
                 Timer::GroupConnect => self.group_connect_timer(now),
                 Timer::GroupState(id) => self.group_state_timer(now, id),

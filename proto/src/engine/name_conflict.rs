@@ -147,6 +147,7 @@ impl Engine {
         let (instance, short_id) = (record.identity.instance, record.identity.short_id());
         if source.speaker == short_id {
             self.own_name.namesake = Some(short_id);
+            self.departures.last_unreached = now;
         }
         // Records of earlier instances can arrive at any time, and must not silence a voter again.
         if !self.established && self.own_name.predecessor.replace(instance) != Some(instance) {
@@ -192,6 +193,7 @@ impl Engine {
         self.own_name.waits = settings.wait_for_name;
         self.ctx.store_policy = StorePolicy::of(settings);
         self.ctx.has_peers = settings.peers_enabled;
+        self.ctx.has_defaults_0_3 = settings.has_defaults_0_3();
         self.tasks.apply_settings(settings);
         // The kernel lock does not expire.
         let can_expire = settings.arbiter.is_some() || self.election.is_some();
@@ -250,6 +252,7 @@ impl Engine {
         let text = format!("the name {} is free: this node joins", self.ctx.me().identity.name);
         self.ctx.log(LogLevel::Info, text);
         self.on_name_doubt_changed(now);
+        self.report_departure(now, now);
         for address in members {
             self.sync_with(now, address);
         }

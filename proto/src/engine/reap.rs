@@ -21,6 +21,9 @@ impl Engine {
 
     /// Removes a member and everything that refers to it.
     pub(super) fn take_out(&mut self, now: Time, id: MemberId) -> Option<Member> {
+        if self.ctx.members.get(id).is_some_and(|member| member.status != Status::Left) {
+            self.ctx.last_departure = now;
+        }
         self.quorum.schedule_update(&mut self.ctx, now);
         self.ctx.updates.end(id);
         self.datacenters.across.end(id);

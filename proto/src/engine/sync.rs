@@ -176,6 +176,7 @@ impl Engine {
                 frames.push(&Record::Newcomer(member.record()));
             }
         }
+        self.write_departures(now, &mut frames);
         frames.finish();
         bytes
     }
@@ -189,6 +190,7 @@ impl Engine {
             frames.push(&record);
         }
         frames.push_member(&self.ctx.me());
+        self.write_departures(now, &mut frames);
         frames.finish();
         bytes
     }
@@ -266,6 +268,9 @@ impl Engine {
             return;
         }
         let Some(to) = self.syncs.under_way.remove(&token) else { return };
+        if matches!(answer, Err(StreamFailure::TimedOut | StreamFailure::Broken)) {
+            self.departures.last_unreached = now;
+        }
         let shares_store = answer.as_ref().ok().and_then(|table| self.shares_store(now, to, table));
         let is_query = self.syncs.queries.remove(&token);
         if is_query && shares_store == Some(true) {
@@ -332,6 +337,7 @@ impl Engine {
     ) -> Result<(u32, u8), DecodeError> {
         self.check_name_first(now, bytes);
         let mut reader = FrameReader::new();
+        let was_alone = self.ctx.members.len() == 1;
         let mut said = 0;
         let mut source = UpdateSource { reply_to: None, speaker: 0, gossips };
         let mut heard = true; // nobody speaks yet
@@ -343,6 +349,7 @@ impl Engine {
                     | Message::SyncResponse { from, flags } = packet.message
                     {
                         (source.speaker, said) = (from, flags);
+                        self.departures.note_exchange(now, from);
                         heard = self.note_stream_sender(now, from);
                     }
                     for record in packet.records {
@@ -365,18 +372,25 @@ impl Engine {
                         if let Record::Datacenter(word) = &record {
                             self.apply_datacenter_record(now, word);
                         }
+                        if let Record::Heard { peer, millis } = record {
+                            self.read_departure(now, source.speaker, peer, millis);
+                        }
                         if let Record::Tombstone(tombstone) = record {
                             self.apply_tombstone(now, tombstone, source);
                         }
                     }
                 }
-                FrameStep::End => return Ok((source.speaker, said)),
+                FrameStep::End => break,
                 FrameStep::More => {
                     reader.finish()?;
-                    return Ok((source.speaker, said));
+                    break;
                 }
             }
         }
+        if was_alone {
+            self.end_solitude(now);
+        }
+        Ok((source.speaker, said))
     }
 
     /// Notes that a member was heard over TCP. Returns whether it is known.

@@ -144,6 +144,15 @@ impl LinkMonitor {
         self.links.get(&id).is_some_and(Link::is_broken)
     }
 
+    /// Whether the link is broken, or only relays have responded in the last rounds.
+    pub(crate) fn is_failing(&self, id: MemberId) -> bool {
+        self.links.get(&id).is_some_and(|link| link.is_broken() || link.failed >= LASTING_ROUNDS)
+    }
+
+    pub(crate) fn begins_series(&self, id: MemberId) -> bool {
+        self.links.get(&id).is_some_and(|link| link.failed == 0)
+    }
+
     /// Starts a packet: drops the record of the packet before.
     pub(crate) fn begin_packet(&mut self) {
         self.received = None;

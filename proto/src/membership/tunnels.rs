@@ -232,3 +232,17 @@ fn ping(ctx: &Context, sequence: u32) -> Vec<u8> {
     );
     packet
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_own_address_is_never_in_doubt() {
+        let ctx = Context::for_test(&["peer"]);
+        let mut tunnels = Tunnels { is_enabled: true, ..Tunnels::default() };
+        for (id, member) in ctx.members.iter() {
+            assert_eq!(tunnels.doubt(&ctx, Time::ZERO, member.address()), id != SELF);
+        }
+    }
+}

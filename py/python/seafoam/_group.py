@@ -338,10 +338,10 @@ class Group(GroupCalls):
         Note: `timeout` is in seconds.
 
         Raises `unknown_node` if the node is not a member of the group; `timeout` if the member has
-        died or left; `timeout` if this node cannot reach the member for 10 s, although it can still
-        get the message; `timeout` if its queue stays full for `timeout`, although it can still get
-        the message; `not_available` if the member only sends; `payload_too_large`; `busy` if the
-        send queue for the member is full (64 MiB).
+        died or left; `timeout` if this node cannot reach the member for 10 s and `defaults` is 0.3,
+        although it can still get the message; `timeout` if its queue stays full for `timeout`,
+        although it can still get the message; `not_available` if the member only sends;
+        `payload_too_large`; `busy` if the send queue for the member is full (64 MiB).
         """
         timeout = to_seconds("timeout", timeout)
         await result(self._native.send(node, bytes, timeout))
@@ -618,10 +618,10 @@ class BlockingGroup(GroupCalls):
         Note: `timeout` is in seconds.
 
         Raises `unknown_node` if the node is not a member of the group; `timeout` if the member has
-        died or left; `timeout` if this node cannot reach the member for 10 s, although it can still
-        get the message; `timeout` if its queue stays full for `timeout`, although it can still get
-        the message; `not_available` if the member only sends; `payload_too_large`; `busy` if the
-        send queue for the member is full (64 MiB).
+        died or left; `timeout` if this node cannot reach the member for 10 s and `defaults` is 0.3,
+        although it can still get the message; `timeout` if its queue stays full for `timeout`,
+        although it can still get the message; `not_available` if the member only sends;
+        `payload_too_large`; `busy` if the send queue for the member is full (64 MiB).
         """
         timeout = to_seconds("timeout", timeout)
         self._native.send(node, bytes, timeout).wait()

@@ -24,7 +24,10 @@ const LENGTHS: [usize; 3] = [8, 8, 2000];
 #[derive(Default)]
 struct Messenger {
     group: u64,
+    started: Time,
     owed_from: Time,
+    /// Whether it has met a member within [`JOINING`], or has got `lagged` since.
+    is_up_to_date: bool,
     /// The nodes that it has seen in the group.
     met: BTreeSet<usize>,
     /// The number of the last message from each node.
@@ -42,11 +45,21 @@ pub(super) struct Messaging {
     senders: Vec<usize>,
     /// Until when a fault explains `lagged`.
     disturbed_until: Time,
+    /// When a process was last shutting down.
+    pub(super) last_departure: Option<Time>,
 }
 
 impl Messaging {
     pub(super) fn note_fault(&mut self, now: Time) {
         self.disturbed_until = now + AFTERMATH;
+    }
+
+    /// Whether discovery has kept a node alone while a process departed, or no member can tell it otherwise.
+    fn cannot_rule_out_loss(&self, node: usize) -> bool {
+        let receiver = &self.messengers[&node];
+        let joined = receiver.started + JOINING;
+        let has_witness = receiver.met.iter().any(|other| self.messengers[other].started <= joined);
+        !receiver.is_up_to_date && self.last_departure.is_some_and(|at| at > joined || !has_witness)
     }
 
     pub(super) fn start(&mut self, world: &mut World, node: usize, role: Role) {
@@ -56,7 +69,10 @@ impl Messaging {
         });
         let group = joined.and_then(Result::ok).unwrap_or_default();
         let owed_from = world.now + JOINING;
-        self.messengers.insert(node, Messenger { group, owed_from, ..Messenger::default() });
+        self.messengers.insert(
+            node,
+            Messenger { group, started: world.now, owed_from, ..Messenger::default() },
+        );
     }
 }
 
@@ -115,6 +131,7 @@ impl Platform {
         let has_posted = self.messaging.senders.contains(&node);
         self.messaging.messengers.entry(node).and_modify(|own| {
             own.met.insert(other);
+            own.is_up_to_date |= now <= own.started + JOINING;
             own.owed_from = own.owed_from.min(now + INTRODUCTION);
         });
         // Its first frame needs a connection.
@@ -140,13 +157,23 @@ impl Platform {
 
     fn on_lagged(&mut self, node: usize) {
         self.note(format_args!("node {node} gets lagged"));
+        let is_in_doubt = self.messaging.cannot_rule_out_loss(node);
         let Some(receiver) = self.messaging.messengers.get_mut(&node) else { return };
+        let senders = &self.messaging.senders;
+        let has_lost = receiver.owed.iter().any(|number| {
+            let sender = senders[*number];
+            !receiver.met.contains(&sender)
+                && self.pods.get(&sender).is_none_or(|pod| pod.terminated.is_some())
+        });
         if !self.drawn.has(Control::IgnoresLagged) {
             receiver.owed.clear();
         }
+        receiver.is_up_to_date = true;
         let is_disturbed = self.world.now < self.messaging.disturbed_until;
-        let verdict = if is_disturbed || self.report.deployment.has_faults() {
+        let verdict = if has_lost || is_disturbed || self.report.deployment.has_faults() {
             Verdict::Held
+        } else if is_in_doubt {
+            Verdict::Excused("a process had exited while discovery kept it alone")
         } else if receiver.is_found_late {
             Verdict::Excused("late discovery had hidden it from a sender")
         } else {

@@ -267,6 +267,7 @@ impl Platform {
         };
         self.world.resume(node);
         pod.terminated = Some(now);
+        self.messaging.last_departure = Some(now);
         self.dns.withdraw(node, now + self.random.span(Duration::ZERO, self.drawn.dns_stale));
         if self.drawn.has(Control::SkipsLeave) {
             self.end_process(node);
@@ -293,6 +294,7 @@ impl Platform {
         if self.pods.get(&node).is_some_and(|pod| pod.terminated.is_none()) {
             self.messaging.note_fault(self.world.now);
         }
+        self.messaging.last_departure = Some(self.world.now);
         self.note_loss_of_memory(node);
         self.claims.exited(node);
         let lacks_store =

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::reachability::CUTS;
 use crate::support::{millis, plain, seconds};
 use seafoam_proto::{GroupEvent, Notice};
 use seafoam_sim::{Delay, Random, World};
@@ -400,5 +401,26 @@ fn parts_that_began_separately_exchange_their_state_when_they_meet() {
         let exchanges = all.exchanges.len();
         all.run(seconds(10));
         assert_eq!(all.exchanges.len(), exchanges, "seed {seed}: each origin is merged once");
+    }
+}
+
+#[test]
+fn a_newcomer_gets_the_state_although_its_link_to_the_oldest_member_is_cut() {
+    for (name, cut, _) in CUTS {
+        let mut all = Programs::start(1, 0);
+        all.world.has_tunnels = true;
+        for _ in 0..2 {
+            all.add(&[0]);
+            all.run(seconds(3));
+        }
+        all.publish(1, 7);
+        all.world.restart(0, &[1]);
+        let joined = all.world.command(0, |engine, now| engine.join_group(now, "cache", true));
+        all.groups[0] = joined.unwrap().unwrap();
+        all.run(seconds(3));
+        cut(&mut all.world.network);
+        let newcomer = all.add(&[0]);
+        assert!(all.run_until_current(newcomer, seconds(4)).is_some(), "{name}");
+        assert!(all.states[newcomer].contains(&7), "{name}");
     }
 }

@@ -1,5 +1,6 @@
 //! A receiver gets `lagged` even if the sender cannot report the loss, and not after an orderly leave.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use crate::groups::{chat, join};
@@ -133,19 +134,60 @@ fn a_cut_is_reported_although_the_other_side_was_replaced() {
 }
 
 #[test]
-fn seeds_that_respond_late_are_reported() {
-    for (delay, expected) in [(1, 0), (9, 1)] {
-        let mut world = World::new(3, plain());
-        let [seed, node] = [world.start(&[]), world.start(&[])];
-        join(&mut world, node);
-        world.command(node, |engine, now| engine.set_unreached_seeds(now, Some("silent".into())));
-        world.run(seconds(delay));
-        world.command(node, |engine, now| engine.contact(now, &[World::address(seed)]));
-        world.run(millis(100));
-        world.command(node, |engine, now| engine.set_unreached_seeds(now, None));
-        world.run(seconds(2));
-        assert_eq!(received(&world, node), (0, expected));
+fn a_late_join_is_reported_if_a_sender_has_exited_meanwhile() {
+    let endings: [fn(&mut World, usize); 2] = [leave_and_exit, World::crash];
+    for ending in endings {
+        for (is_before_the_start, has_seeds) in [(false, true), (true, true), (false, false)] {
+            let mut world = World::new(3, plain());
+            let [seed, script] = [world.start(&[]), world.start(&[0])];
+            let group = join(&mut world, script);
+            let run_script = |world: &mut World| {
+                world.run(seconds(7));
+                post(world, script, group, 1, 8);
+                ending(world, script);
+                world.run(seconds(10));
+            };
+            if is_before_the_start {
+                run_script(&mut world);
+            }
+            let node = world.start(&[]);
+            join(&mut world, node);
+            world.command(node, |engine, now| {
+                engine.set_unreached_seeds(now, has_seeds.then(|| "silent".into()))
+            });
+            if !is_before_the_start {
+                run_script(&mut world);
+            }
+            world.run(seconds(9));
+            world.command(node, |engine, now| engine.contact(now, &[World::address(seed)]));
+            world.run(millis(100));
+            world.command(node, |engine, now| engine.set_unreached_seeds(now, None));
+            world.run(seconds(2));
+            assert_eq!(received(&world, node), (0, usize::from(!is_before_the_start)));
+        }
     }
+}
+
+#[test]
+fn a_sender_crashes_while_its_first_message_waits_for_tcp() {
+    let (mut world, groups) = chat(1, 3);
+    world.network.cut_tcp(1, 0);
+    post(&mut world, 1, groups[1], 1, 5000);
+    world.run(millis(10));
+    world.crash(1);
+    world.run(seconds(10));
+    assert_eq!(received(&world, 0), (0, 1));
+}
+
+#[test]
+fn a_leave_warns_of_messages_for_a_member_that_dies_meanwhile() {
+    let (mut world, groups) = chat(1, 3);
+    world.log = Some(VecDeque::new());
+    world.vanish(0);
+    post(&mut world, 1, groups[1], 2, 8);
+    leave_and_exit(&mut world, 1);
+    let log = world.log.unwrap();
+    assert!(log.iter().any(|(.., text)| text.contains("with 2 undelivered messages")), "{log:?}");
 }
 
 #[test]

@@ -11,6 +11,7 @@ use seafoam_sim::{Network, World};
 
 use crate::groups::join;
 use crate::support::{deaths, millis, plain, seconds, status_events};
+use crate::task_calls::{self, leased, voters};
 
 /// The node that makes the calls, and the one behind the cut.
 const NEAR: usize = 1;
@@ -24,7 +25,7 @@ const MESSAGE: [u8; 5000] = [7; 5000];
 type Cut = fn(&mut Network);
 
 /// Each cut with the fault that [`NEAR`] must report.
-const CUTS: [(&str, Cut, LinkFault); 6] = [
+pub(crate) const CUTS: [(&str, Cut, LinkFault); 6] = [
     ("all", |network| network.partition(&[NEAR], &[FAR]), LinkFault::Cut),
     ("outbound", |network| network.cut_one_way(NEAR, FAR), LinkFault::NoTcp),
     ("inbound", |network| network.cut_one_way(FAR, NEAR), LinkFault::NoTcp),
@@ -38,9 +39,7 @@ type Call = fn(&mut Engine, Time, u64) -> Result<()>;
 /// The calls with the bounds that docs/groups.md states, in milliseconds.
 const CALLS: [(&str, u64, Call); 11] = [
     ("publish", 4000, publish),
-    ("send", 12_000, |engine, now, group| {
-        engine.send_to_group(now, (group, Some(&far())), &[MESSAGE.into()], TICKET)
-    }),
+    ("send", 12_000, send),
     ("publish_subject", 4000, |engine, now, group| {
         engine.send_to_subject(
             now,
@@ -81,6 +80,10 @@ fn publish(engine: &mut Engine, now: Time, group: u64) -> Result<()> {
     engine.send_to_group(now, (group, None), &[MESSAGE.into()], TICKET)
 }
 
+fn send(engine: &mut Engine, now: Time, group: u64) -> Result<()> {
+    engine.send_to_group(now, (group, Some(&far())), &[MESSAGE.into()], TICKET)
+}
+
 fn request(engine: &mut Engine, now: Time, group: u64) -> Result<()> {
     engine.ask_group(now, (group, Some(&far())), &MESSAGE.into(), (TICKET, HOUR))
 }
@@ -93,7 +96,11 @@ fn with_tunnels(seed: u64, config: Config) -> World {
 
 /// Returns three members of a group, and its id at [`NEAR`]. With an odd seed, they have connections.
 fn three(seed: u64) -> (World, u64) {
-    let mut world = with_tunnels(seed, plain());
+    three_with(seed, plain().defaults("0.3"))
+}
+
+fn three_with(seed: u64, config: Config) -> (World, u64) {
+    let mut world = with_tunnels(seed, config);
     world.start_many(3);
     assert!(world.run_until(seconds(10), World::is_whole));
     let groups = [0, NEAR, FAR].map(|node| join(&mut world, node));
@@ -148,6 +155,44 @@ fn each_call_ends_within_its_bound_under_each_lasting_cut() {
         }
     }
     assert!(late.is_empty(), "{late:#?}");
+}
+
+#[test]
+fn a_lock_and_a_leave_end_within_their_timeouts_under_each_lasting_cut() {
+    for seed in 0..2 {
+        for (name, cut, fault) in CUTS {
+            let (mut world, group) = three_with(seed, voters());
+            world.run(seconds(15));
+            cut(&mut world.network);
+            let deadline = world.now + seconds(5);
+            let lock = task_calls::Call::lock(&mut world, NEAR, "a", leased()).run(&mut world);
+            assert!(matches!(lock, Ok(Some(_))) && world.now < deadline, "{name}: {lock:?}");
+
+            begin(&mut world, group, publish);
+            world.command(NEAR, |engine, now| engine.leave_within(now, seconds(5)));
+            assert!(world.run_until(seconds(5), |world| world.has_left(NEAR)), "{name}");
+            world.crash(NEAR);
+            world.run(seconds(10));
+            let expected = if fault == LinkFault::NoUdp { "message" } else { "lagged" };
+            assert!(count_at_far(&world, expected) > 0, "seed {seed}, cut {name}");
+        }
+    }
+}
+
+#[test]
+fn with_the_released_defaults_send_and_request_wait_for_the_link() {
+    for call in [send as Call, request] {
+        let (mut world, group) = three_with(1, plain());
+        world.network.cut_tcp(NEAR, FAR);
+        begin(&mut world, group, publish);
+        assert!(world.run_until(seconds(5), has_result));
+        world.notices.clear();
+        begin(&mut world, group, call);
+        assert!(!world.run_until(seconds(40), has_result));
+        world.network.heal();
+        world.run(seconds(15));
+        assert_eq!(count_at_far(&world, "message") + count_at_far(&world, "request"), 2);
+    }
 }
 
 #[test]

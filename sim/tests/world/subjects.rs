@@ -198,9 +198,7 @@ fn entries_vanish_in_a_partition_and_return_when_it_heals() {
     chat.announce(1, "bob").unwrap();
     assert_eq!(chat.events(LONG), ["0 -ada"]);
     chat.world.network.heal();
-    let mut events = chat.events(LONG);
-    events.sort();
-    assert_eq!(events, ["0 +ada", "0 +bob", "0 lagged", "1 lagged", "2 lagged"]);
+    assert_eq!(chat.events(LONG), ["0 +ada", "0 +bob"]);
     chat.world.command(1, |engine, now| engine.leave_group(now, chat.groups[1]));
     join(&mut chat.world, 1);
     assert_eq!(chat.events(LONG), ["1 closed", "0 -ada", "0 -bob"]);

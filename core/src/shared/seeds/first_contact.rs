@@ -88,7 +88,10 @@ impl Shared {
         let has_others = self.view.read().healthy_count() > 1;
         let has_joined = is_known && has_others && (is_listing_clear || !evidence.is_empty());
         if has_joined || (is_known && is_listing_clear) {
-            state.is_in_doubt.store(false, Ordering::Release);
+            let was_in_doubt = state.is_in_doubt.swap(false, Ordering::AcqRel);
+            if was_in_doubt && evidence.is_empty() {
+                self.feed(EngineExt::end_arbiter_search);
+            }
         }
         if has_joined && state.has_sent_alone.load(Ordering::Acquire) {
             self.warn_once(|| {

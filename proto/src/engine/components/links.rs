@@ -79,16 +79,35 @@ impl Engine {
             self.links.watch(&mut self.ctx, now, id);
         } else if probe.kind == ProbeKind::Link
             && self.links.on_relayed_answer(&mut self.ctx, now, id)
+            && !self.is_reached_by_tcp(now, id)
         {
             self.with_groups(now, |groups, env| groups.on_broken_link(env, id));
         }
     }
 
+    /// Whether the messages of groups pass although datagrams do not, as with a version without tunnels.
+    fn is_reached_by_tcp(&self, now: Time, id: MemberId) -> bool {
+        let member = self.ctx.members.get(id).filter(|_| self.is_connected_without_tunnel(id));
+        member.is_some_and(|member| self.departures.has_recent_exchange(now, member.short_id))
+    }
+
+    fn is_connected_without_tunnel(&self, id: MemberId) -> bool {
+        !self.ctx.roles_of(id).has_revision_3 && self.groups.is_connected(id)
+    }
+
     pub(in crate::engine) fn link_timer(&mut self, now: Time, id: MemberId) {
-        let was_broken = self.links.is_broken(id);
+        let (was_broken, was_failing) = (self.links.is_broken(id), self.links.is_failing(id));
         if self.links.on_timer(&mut self.ctx, now, id, self.leaving.is_some()) {
             self.probe(now, id, ProbeKind::Link);
-        } else if was_broken {
+            // An idle connection does not show whether TCP still works.
+            if was_broken
+                && self.is_connected_without_tunnel(id)
+                && self.links.begins_series(id)
+                && let Some(address) = self.ctx.members.get(id).map(|member| member.address())
+            {
+                self.request_table(now, address);
+            }
+        } else if was_failing {
             self.with_groups(now, reach::on_exit_behind_broken_link);
         }
     }

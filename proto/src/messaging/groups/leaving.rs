@@ -88,6 +88,7 @@ impl Group {
     /// Ends the application's work in the group, and begins to leave it. The caller publishes the new roles.
     pub(crate) fn begin_leaving(&mut self, io: &mut Io<'_>) {
         self.stop_work(io);
+        io.ctx.last_departure = io.now;
         self.leaving.get_or_insert(Leaving {
             since: io.now,
             last_arrival: io.now,

@@ -1,7 +1,7 @@
 //! Decides when the application may have missed messages. A sender reports what it has discarded, but it can
 //! be gone, or not know this node. So the receiver also emits `lagged`:
 //!
-//! - after a cut (`engine/absence.rs`), because any process can have published and exited meanwhile;
+//! - after a cut or a late join, if a process can have published and exited meanwhile (`engine/departures.rs`);
 //! - while the link to a member is broken (`reach`);
 //! - if a member that meets this node late has published since this node joined ([`Extension::Start`]);
 //! - if a member that has sent messages is gone without an [`Extension::End`].
@@ -19,7 +19,7 @@ use crate::time::Time;
 use crate::timers::Timer;
 
 /// Delay of an event, in which further causes add no second one.
-const REPORT_DELAY: Duration = Duration::from_millis(500);
+pub(crate) const REPORT_DELAY: Duration = Duration::from_millis(500);
 /// Time in which all members learn of a newcomer once it has found one of them.
 const INTRODUCTION_TIME: Duration = Duration::from_secs(2);
 
@@ -46,11 +46,25 @@ pub(super) fn suspect_loss(group: &Group, io: &mut Io<'_>) {
     io.ctx.timers.arm_by(io.now + REPORT_DELAY, Timer::GroupLagged(group.id));
 }
 
-/// Handles the end of a search for seeds that did not respond. Any process can have published and exited meanwhile.
-pub(crate) fn on_seeds_reached(group: &Group, io: &mut Io<'_>) {
-    if io.now > group.losses.joining_until {
+/// Handles a sender that may have departed unseen, at `departure` or earlier.
+pub(crate) fn on_departure(group: &Group, io: &mut Io<'_>, departure: Time) {
+    if departure > group.losses.joining_until && departure >= group.losses.reported {
         suspect_loss(group, io);
     }
+}
+
+/// The same after a cut, in which a member of an earlier version may also have published without a report.
+pub(crate) fn after_cut(group: &mut Group, io: &mut Io<'_>, departure: Time) {
+    let has_older = group.members().any(|id| !io.ctx.roles_of(id).has_revision_3);
+    if has_older || departure > group.losses.reported {
+        report_loss(group, io);
+    }
+}
+
+/// Notes that the application gets `lagged` now, which covers all earlier causes.
+pub(super) fn note_report(group: &mut Group, io: &mut Io<'_>) {
+    group.losses.reported = io.now;
+    io.ctx.timers.disarm(Timer::GroupLagged(group.id));
 }
 
 /// Handles the first frame of a member that last published `age` before it met this node.
@@ -68,7 +82,7 @@ pub(super) fn report_loss(group: &mut Group, io: &mut Io<'_>) {
     if !group.inbox.has_room() {
         return suspect_loss(group, io);
     }
-    group.losses.reported = io.now;
+    note_report(group, io);
     group.inbox.unread += cost(0);
     group.emit(io.ctx, GroupEvent::Lagged { missed: 0 });
 }

@@ -131,6 +131,7 @@ impl Group {
             peer.left = Some(Left { at: io.now, is_running, is_reported });
         }
         if before.is_none() {
+            io.ctx.last_departure = io.now;
             self.clear_role(io, id);
         }
         let Some(peer) = self.known_peer(id) else { return };

@@ -186,6 +186,7 @@ impl Groups {
     pub(crate) fn leave(&mut self, env: Env<'_>, id: GroupId, is_leaving_cluster: bool) {
         let Some(mut group) = self.joined.remove(&id) else { return };
         let io = &mut self.shared.io(env);
+        io.ctx.last_departure = io.now;
         io.work.remove_group(io.ctx, io.now, id);
         group.repeat_last_answers(io);
         leaving::send_ends(&mut group, io);
@@ -227,11 +228,6 @@ impl Groups {
         } else {
             self.discarded.remove(&id);
         }
-    }
-
-    /// Reports `lagged` soon in all groups.
-    pub(crate) fn suspect_loss(&mut self, env: Env<'_>) {
-        self.each(env, |group, io| losses::suspect_loss(group, io));
     }
 
     pub(crate) fn loss_timer(&mut self, env: Env<'_>, id: GroupId) {

@@ -184,7 +184,12 @@ impl Peer {
 
     /// Whether calls do not wait for the member, because it has taken nothing for a second or is unreachable.
     pub(super) fn is_stuck(&self, now: Time) -> bool {
+        self.takes_nothing(now) || self.is_unreachable()
+    }
+
+    /// Whether the member has been suspected, or its application has had no capacity, for a second.
+    pub(super) fn takes_nothing(&self, now: Time) -> bool {
         let since = self.channel.sending.full_since().into_iter().chain(self.suspected_since).min();
-        since.is_some_and(|since| since + STUCK_AFTER <= now) || self.is_unreachable()
+        since.is_some_and(|since| since + STUCK_AFTER <= now)
     }
 }

@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use crate::api::level::LogLevel;
+use crate::context::Context;
 use crate::membership::members::MemberId;
 use crate::messaging::groups::Groups;
 use crate::messaging::groups::group::{Env, Group, Io};
@@ -17,8 +18,9 @@ use crate::timers::Timer;
 /// Time without a connection and without an acknowledgement after which a member is unreachable. It begins at the
 /// first check, and lets TCP retransmit a lost SYN.
 pub(super) const PATIENCE: Duration = Duration::from_secs(3);
-/// The same time after which requests and `send` fail. They outlast a short cut, because a retry would arrive twice.
-pub(super) const REQUEST_PATIENCE: Duration = Duration::from_secs(10);
+/// The same time after which requests and `send` fail with `defaults = "0.3"`.
+/// They outlast a short cut, because a retry would arrive twice.
+const REQUEST_PATIENCE: Duration = Duration::from_secs(10);
 /// The same time after which a datagram informs the member, and the interval at which that is repeated.
 const FIRST_NOTICE: Duration = Duration::from_secs(5);
 const NOTICE_INTERVAL: Duration = Duration::from_secs(10);
@@ -61,6 +63,11 @@ impl Peer {
         owes_ack || sending.is_busy() && now < self.reach.broken_until
     }
 
+    /// Whether requests and `send` fail. Version 0.2.0 has promised that they wait for a healthy member.
+    pub(super) fn has_lasting_cut(&self, ctx: &Context) -> bool {
+        ctx.has_defaults_0_3 && self.is_unreachable() && self.reach.silence >= REQUEST_PATIENCE
+    }
+
     fn measure_silence(&mut self, io: &mut Io<'_>) {
         let is_cut_off = self.left.is_none() && self.is_cut_off(io.now);
         let (sending, reach) = (&self.channel.sending, &mut self.reach);
@@ -90,7 +97,7 @@ impl Peer {
             self.reach.next_notice += NOTICE_INTERVAL;
             self.channel.report_blockage(io.ctx);
         }
-        if self.reach.silence >= REQUEST_PATIENCE
+        if self.has_lasting_cut(io.ctx)
             && let Some(node) = self.snapshot(io.ctx)
         {
             let id = self.id();
@@ -105,7 +112,7 @@ impl Peer {
         self.log(io.ctx, LogLevel::Warn, |name, group| {
             format!(
                 "{name} is healthy, but this node cannot reach it by TCP. Its messages in the group {group:?} stay \
-                 queued, and calls do not wait for it. Check firewalls and routes"
+                 queued, and `publish` does not wait for it. Check firewalls and routes"
             )
         });
         self.slow_timer(io);

@@ -16,7 +16,6 @@ use crate::messaging::transport::{
     Transport, cost, read_missed,
 };
 use crate::time::Time;
-use crate::timers::Timer;
 
 impl Group {
     /// Handles a frame on the connection that the member has opened. Returns `None` if it breaks the rules.
@@ -98,6 +97,9 @@ impl Group {
         if !peer.is_some_and(|peer| peer.channel.follow_numbering(io.transport, &copies)) {
             return;
         }
+        if let Some(peer) = self.known_peer(member) {
+            peer.lacks_end |= peer.channel.is_announced(&copies);
+        }
         if copies.reports_blockage() {
             return losses::report_loss(self, io);
         }
@@ -169,7 +171,7 @@ impl Group {
             (Some(id), _) => GroupEvent::Request { sender, id, bytes },
             (None, Some(missed)) => {
                 self.exchange.catch_up(io, member, self.peers.len());
-                io.ctx.timers.disarm(Timer::GroupLagged(self.id));
+                losses::note_report(self, io);
                 GroupEvent::Lagged { missed }
             }
             (None, None) => GroupEvent::Message { sender, bytes },

@@ -14,7 +14,6 @@ use crate::limits;
 use crate::messaging::groups::calls::Wait;
 use crate::messaging::groups::group::Io;
 use crate::messaging::groups::peer::{Peer, STUCK_AFTER};
-use crate::messaging::groups::reach::REQUEST_PATIENCE;
 use crate::messaging::transport::GroupFrameKind;
 use crate::timers::Timer;
 use crate::wire::Status;
@@ -34,13 +33,24 @@ impl Peer {
         payloads: &[Arc<[u8]>],
         ticket: Option<Ticket>,
     ) {
-        let skipped =
-            ticket.filter(|it| self.is_stuck(io.now) && io.calls.wait(*it) != Some(Wait::All));
+        let skipped = ticket.filter(|ticket| {
+            self.is_stuck(io.now)
+                && match io.calls.wait(*ticket) {
+                    Some(Wait::All) => false,
+                    Some(Wait::Reader) => !self.awaits_link(io),
+                    Some(Wait::Readers) | None => true,
+                }
+        });
         let waiting = ticket.filter(|_| skipped.is_none());
         self.channel.send(io.transport, io.ctx, io.now, kind, payloads, waiting);
         if let Some(ticket) = skipped.filter(|_| !payloads.is_empty()) {
             self.stop_waiting(io, ticket);
         }
+    }
+
+    /// Whether `send` waits until the link to the member works again.
+    fn awaits_link(&self, io: &Io<'_>) -> bool {
+        self.is_unreachable() && !self.takes_nothing(io.now) && !self.has_lasting_cut(io.ctx)
     }
 
     /// Lets the member miss messages for which there is no room.
@@ -98,12 +108,10 @@ impl Peer {
         if is_stuck
             || !is_patient && full_since.is_some_and(|since| since + FULL_PATIENCE <= io.now)
         {
-            let may_heal = self.is_unreachable()
-                && self.suspected_since.is_none()
-                && self.reach.silence < REQUEST_PATIENCE;
+            let may_heal = self.awaits_link(io);
             self.end_waits(io, |wait| wait == Wait::Readers || (wait == Wait::Reader && !may_heal));
         }
-        if !is_stuck && (full_since.is_some() || self.suspected_since.is_some()) {
+        if !self.takes_nothing(io.now) && (full_since.is_some() || self.suspected_since.is_some()) {
             self.check_after(io, FULL_PATIENCE);
         }
         let was_reported =

@@ -25,7 +25,8 @@
 //!   A member that knows of the leave and has no unacknowledged frames replies with a GROUP_COPY:
 //!   kind 7 with the number 0, then kind 7 for each answer that it lacks.
 //! - Kind 7 with the highest u64 reports that frames have waited long for a connection. Nodes before
-//!   version 0.3.0 drop it as a gap.
+//!   version 0.3.0 drop it as a gap. The next lower number announces a first message that is too long for a datagram, so
+//!   that the receiver reports a loss if the sender exits.
 //!
 //! Nodes that do not know these messages drop them, and get everything on the connection.
 
@@ -60,6 +61,8 @@ fn want(number: u64) -> GroupFrame {
 
 /// The number of the frame which reports that the sender cannot connect.
 const BLOCKAGE: u64 = u64::MAX;
+/// The number of the frame which announces messages that no datagram can carry.
+const ANNOUNCEMENT: u64 = u64::MAX - 1;
 
 impl Copies<'_> {
     pub(crate) fn reports_blockage(&self) -> bool {
@@ -77,10 +80,24 @@ impl Channel {
         }
     }
 
+    /// Returns whether a datagram announces messages that have not arrived.
+    pub(crate) fn is_announced(&self, copies: &Copies<'_>) -> bool {
+        copies.acknowledged == self.receiving.delivered()
+            && copies.frames.first().is_some_and(|frame| frame.number >= ANNOUNCEMENT)
+    }
+
     /// Sends the copies that are due, and sets the timer for the next ones.
     pub(crate) fn send_copies(&mut self, ctx: &mut Context, now: Time) {
         let delayed = first_copy(ctx, now, self.peer.member);
-        let frames = self.sending.due_copies(now, delayed, self.room_for_copies(ctx));
+        let is_due = self.sending.next_copy_of_queue().is_some_and(|at| at <= now);
+        let mut frames = self.sending.due_copies(now, delayed, self.room_for_copies(ctx));
+        if is_due
+            && frames.is_empty()
+            && self.sending.lacks_first_message()
+            && ctx.roles_of(self.peer.member).has_revision_3
+        {
+            frames.push(want(ANNOUNCEMENT));
+        }
         if !frames.is_empty() {
             self.send_copy(ctx, &frames);
         }

@@ -104,6 +104,8 @@ pub(crate) struct Sending {
     last_awaited: u64,
     /// Whether the member may expect the frame that follows the last message.
     pub(super) owes_end: bool,
+    /// The number of the first message.
+    first_message: Option<u64>,
 }
 
 impl Sending {
@@ -127,6 +129,7 @@ impl Sending {
             can_delay_acks: false,
             last_awaited: 0,
             owes_end: false,
+            first_message: None,
             permit: DelayPermit::NONE,
             stream: PostStream::NONE,
         }
@@ -234,7 +237,9 @@ impl Sending {
             self.resend = Some(resend);
         }
         self.cost += cost(payload.len());
-        self.owes_end |= kind.needs_end(&payload);
+        if !self.owes_end && kind.needs_end(&payload) {
+            (self.owes_end, self.first_message) = (true, Some(self.next_number()));
+        }
         self.calls += usize::from(ticket.is_some());
         let is_request = kind.is_request(&payload);
         if ticket.is_some() && !is_request {
@@ -400,8 +405,16 @@ impl Sending {
     pub(super) fn next_copy(&self) -> Option<Time> {
         let questions = self.asked.iter().take_while(|(number, _)| **number <= self.acknowledged);
         let questions = questions.map(|(_, question)| question.resend.deadline());
-        let first = self.resend.filter(|_| !self.queue.is_empty()).map(|resend| resend.deadline());
-        questions.chain(first).min()
+        questions.chain(self.next_copy_of_queue()).min()
+    }
+
+    pub(super) fn next_copy_of_queue(&self) -> Option<Time> {
+        self.resend.filter(|_| !self.queue.is_empty()).map(|resend| resend.deadline())
+    }
+
+    /// Whether the member has not acknowledged the first message.
+    pub(super) fn lacks_first_message(&self) -> bool {
+        self.first_message.is_some_and(|number| self.acknowledged < number)
     }
 
     /// Writes all unacknowledged messages again, to a new connection.

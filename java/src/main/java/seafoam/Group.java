@@ -256,9 +256,9 @@ public final class Group implements AutoCloseable {
    *
    * @throws SeafoamException {@code UNKNOWN_NODE} if the node is not a member of the group; {@code
    *     TIMEOUT} if the member has died or left; {@code TIMEOUT} if this node cannot reach the
-   *     member for 10 s, although it can still get the message; {@code NOT_AVAILABLE} if the member
-   *     only sends; {@code PAYLOAD_TOO_LARGE}; {@code BUSY} if the send queue for the member is
-   *     full (64 MiB).
+   *     member for 10 s and {@code defaults} is 0.3, although it can still get the message; {@code
+   *     NOT_AVAILABLE} if the member only sends; {@code PAYLOAD_TOO_LARGE}; {@code BUSY} if the
+   *     send queue for the member is full (64 MiB).
    */
   public void send(String node, byte[] bytes) throws InterruptedException {
     sending(node, bytes).to(node).get();
