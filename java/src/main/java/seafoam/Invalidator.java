@@ -14,7 +14,7 @@ public final class Invalidator implements AutoCloseable {
   private final String name;
   private final Consumer<String> evict;
   private final Runnable clear;
-  private final Log log;
+  private final Recovery recovery;
   private final Handle handle;
   private final Thread reader;
   private final AtomicLong version = new AtomicLong();
@@ -37,7 +37,7 @@ public final class Invalidator implements AutoCloseable {
     this.name = name;
     this.evict = Objects.requireNonNull(evict, "evict");
     this.clear = Objects.requireNonNull(clear, "clear");
-    log = cluster.log();
+    recovery = new Recovery(cluster.log(), cluster::close);
     handle =
         new Handle(C.flatCacheOpen(cluster.handle(), name), "the invalidator", C::flatCacheFree);
     reader = Threads.start(Threads.platform("seafoam-cache"), this::serve);
@@ -115,23 +115,38 @@ public final class Invalidator implements AutoCloseable {
 
   private void serve() {
     try {
+      var mayHaveMissed = false;
       while (true) {
-        var next = C.flatCacheTake(handle);
-        if (next.found()) {
-          apply(next.hasKey() ? new String(C.flatCacheKey(handle), StandardCharsets.UTF_8) : null);
-        } else {
-          Call.of(() -> C.flatCacheReadableAsync(handle), call -> C.callFinishBool(call))
-              .getUninterruptibly();
+        try {
+          if (mayHaveMissed) {
+            apply(null);
+            mayHaveMissed = false;
+          }
+          applyNext();
+        } catch (OutOfMemoryError full) {
+          mayHaveMissed = true;
+          Recovery.pause();
         }
       }
-    } catch (SeafoamException failure) {
-      if (failure.code() != ErrorCode.CLOSED) {
-        log.error("cache " + name + " gets no more invalidations", failure);
+    } catch (RuntimeException | Error thrown) {
+      if (!(thrown instanceof SeafoamException failure && failure.code() == ErrorCode.CLOSED)) {
+        recovery.close("cache " + name + " gets no more invalidations", thrown);
       }
     } finally {
       isClosed = true;
       handle.close();
       apply(null);
+    }
+  }
+
+  /** Applies one invalidation, or waits for one. */
+  private void applyNext() {
+    var next = C.flatCacheTake(handle);
+    if (next.found()) {
+      apply(next.hasKey() ? new String(C.flatCacheKey(handle), StandardCharsets.UTF_8) : null);
+    } else {
+      Call.of(() -> C.flatCacheReadableAsync(handle), call -> C.callFinishBool(call))
+          .getUninterruptibly();
     }
   }
 
@@ -143,8 +158,10 @@ public final class Invalidator implements AutoCloseable {
       } else {
         evict.accept(key);
       }
-    } catch (RuntimeException failure) {
-      log.error("cache " + name + ": an invalidation failed", failure);
+    } catch (OutOfMemoryError full) {
+      throw full; // the reader retries with a clear
+    } catch (Throwable failure) {
+      recovery.log().error("cache " + name + ": an invalidation failed", failure);
       if (key != null) {
         apply(null);
       }

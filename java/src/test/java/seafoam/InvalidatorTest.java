@@ -5,9 +5,31 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.List;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
 class InvalidatorTest extends Support {
+  @Test
+  void clearsAndContinuesAfterAnError() throws Exception {
+    var removed = new LinkedBlockingQueue<String>();
+    Consumer<String> evict =
+        key -> {
+          switch (key) {
+            case "heap" -> throw new OutOfMemoryError("intended");
+            case "stack" -> throw new StackOverflowError("intended");
+            default -> removed.add(key);
+          }
+        };
+    var cluster = start("a");
+    try (var reader = new Invalidator(cluster, "prices", evict, () -> removed.add("all"));
+        var writer = new Invalidator(cluster, "prices", key -> {}, () -> {})) {
+      List.of("heap", "stack", "tea").forEach(writer::invalidate);
+      for (var expected : List.of("all", "all", "tea")) {
+        assertEquals(expected, next(removed));
+      }
+    }
+  }
+
   @Test
   void removesKeysAndClearsWhenItCloses() throws Exception {
     var removed = new LinkedBlockingQueue<String>();

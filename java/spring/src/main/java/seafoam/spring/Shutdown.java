@@ -1,6 +1,7 @@
 package seafoam.spring;
 
 import org.apache.commons.logging.LogFactory;
+import org.springframework.cache.CacheManager;
 import org.springframework.context.ApplicationContext;
 import org.springframework.context.ApplicationListener;
 import org.springframework.context.SmartLifecycle;
@@ -39,6 +40,9 @@ final class Shutdown implements SmartLifecycle, ApplicationListener<ContextClose
     if (isClosing) {
       try {
         endLockedMethods();
+        if (context.getBeanNamesForType(CacheManager.class, false, false).length > 0) {
+          AwaitedTasks.finish(context);
+        }
       } catch (InterruptedException interrupted) {
         Thread.currentThread().interrupt();
       } finally {

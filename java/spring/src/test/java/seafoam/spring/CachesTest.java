@@ -15,6 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.autoconfigure.cache.CacheAutoConfiguration;
+import org.springframework.boot.autoconfigure.task.TaskExecutionAutoConfiguration;
 import org.springframework.cache.Cache;
 import org.springframework.cache.CacheManager;
 import org.springframework.cache.annotation.CacheEvict;
@@ -27,6 +28,7 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Import;
 import org.springframework.integration.transaction.PseudoTransactionManager;
+import org.springframework.scheduling.concurrent.ThreadPoolTaskExecutor;
 import org.springframework.transaction.support.TransactionTemplate;
 import seafoam.Cluster;
 import seafoam.SeafoamException;
@@ -129,6 +131,34 @@ class CachesTest extends Support {
           });
       pair.get(0).flushTo(pair.get(1));
     }
+  }
+
+  @ImportAutoConfiguration(TaskExecutionAutoConfiguration.class)
+  static class WithExecutor {}
+
+  @Test
+  void aTaskThatTheShutdownAwaitsCanEvict() throws Exception {
+    var awaits = "spring.task.execution.shutdown.await-termination";
+    var builder = application(Shop.class, WithExecutor.class);
+    var c = new Replica(run(builder.properties(awaits + "=true", awaits + "-period=60s")));
+    c.flushTo(b);
+    b.load("tea");
+    var closer = new Thread(c.context::close);
+    var isRunning = new CountDownLatch(1);
+    var task =
+        c.context
+            .getBean(ThreadPoolTaskExecutor.class)
+            .submit(
+                () -> {
+                  isRunning.countDown();
+                  eventually(() -> closer.getState() == Thread.State.TIMED_WAITING);
+                  c.prices.remove("tea");
+                });
+    isRunning.await();
+    closer.start();
+    task.get();
+    closer.join();
+    eventually(() -> !b.has("tea"));
   }
 
   @Test
