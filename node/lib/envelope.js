@@ -41,7 +41,11 @@ function detach(value, path, found, dates) {
   if (typeof value !== 'object' || value === null) return value
   if (typeof value.toJSON === 'function') {
     if (isDate(value) && value.toJSON() === new Date(+value).toJSON()) dates.push([[...path], +value])
-    return value
+    const [json, before] = [value.toJSON(String(path.at(-1))), found.length]
+    // As in JSON, the result's own `toJSON` does not count.
+    if (typeof json?.toJSON === 'function' && attachment(json) === null) return value
+    const bare = detach(json, path, found, [])
+    return found.length === before ? value : bare
   }
   let copy = value
   for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {

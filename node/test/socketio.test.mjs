@@ -311,3 +311,8 @@ test('messages keep their values, and cannot reach a prototype', () => {
     /not in the format/,
   )
 })
+
+test('binary data in the result of toJSON stays binary', () => {
+  const json = { bytes: Buffer.of(97) }
+  assert.deepEqual(decode(encode([{ toJSON: () => json }])), [json])
+})
