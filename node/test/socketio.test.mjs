@@ -205,7 +205,8 @@ test('a closed server sends until its cluster closes, and delays no request', as
   assert.equal((await open.io.fetchSockets()).length, 1)
 })
 
-describe('a job that emits', { concurrency: true }, () => {
+// In turn, because each process has only 1.5 s at its exit to deliver 4 MiB.
+describe('a job that emits', () => {
   const run = (way, node) => program('emits.mjs', [way, node.get('clusterName'), node.localNode().address])
 
   for (const way of ['shared', 'own', 'own and ready']) {

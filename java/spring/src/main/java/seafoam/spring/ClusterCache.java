@@ -1,7 +1,9 @@
 package seafoam.spring;
 
+import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.function.Supplier;
@@ -28,11 +30,15 @@ class ClusterCache implements Cache {
   private final AtomicLong clears;
   private final AtomicLongArray evictions;
 
+  /** The keys whose loaders are running under a lock of the local cache. */
+  private final Set<Object> loading;
+
   ClusterCache(Cache local, ClusterCacheManager manager) {
     this.local = local;
     this.manager = manager;
     clears = new AtomicLong();
     evictions = new AtomicLongArray(STRIPES);
+    loading = ConcurrentHashMap.newKeySet();
   }
 
   private ClusterCache(ClusterCache original) {
@@ -40,6 +46,11 @@ class ClusterCache implements Cache {
     manager = original.manager;
     clears = original.clears;
     evictions = original.evictions;
+    loading = original.loading;
+  }
+
+  final Cache local() {
+    return local;
   }
 
   /** Returns this cache for one call of a method with {@code @Cacheable}. */
@@ -121,9 +132,20 @@ class ClusterCache implements Cache {
   @Override
   public <T> T get(Object key, Callable<T> loader) {
     var seen = version(key);
-    var value = local.get(key, loader);
-    removeIfStale(key, seen);
-    return value;
+    try {
+      return local.get(key, () -> load(key, loader));
+    } finally {
+      removeIfStale(key, seen);
+    }
+  }
+
+  private <T> T load(Object key, Callable<T> loader) throws Exception {
+    loading.add(key);
+    try {
+      return loader.call();
+    } finally {
+      loading.remove(key);
+    }
   }
 
   @Override
@@ -201,7 +223,8 @@ class ClusterCache implements Cache {
       return local.invalidate();
     }
     evictions.incrementAndGet(stripe(key));
-    return local.evictIfPresent(key);
+    // The removal would wait for the loader, whose caller checks the version anyway.
+    return !loading.contains(key) && local.evictIfPresent(key);
   }
 
   final long version(Object key) {

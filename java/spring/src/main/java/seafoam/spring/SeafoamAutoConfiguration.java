@@ -1,5 +1,6 @@
 package seafoam.spring;
 
+import java.util.Objects;
 import net.javacrumbs.shedlock.core.LockProvider;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
@@ -7,6 +8,7 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnBooleanProp
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingBean;
 import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.util.LambdaSafe;
 import org.springframework.cache.CacheManager;
 import org.springframework.cache.interceptor.CacheAspectSupport;
 import org.springframework.context.ApplicationContext;
@@ -76,6 +78,50 @@ public final class SeafoamAutoConfiguration {
     @Bean
     ClusterMetrics seafoamMetrics(Cluster cluster) {
       return new ClusterMetrics(cluster);
+    }
+  }
+
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(
+      name = {
+        "org.springframework.boot.actuate.metrics.cache.CacheMeterBinderProvider",
+        "io.micrometer.core.instrument.binder.MeterBinder"
+      })
+  static final class CacheMetricsOfBoot3 {
+    /** Spring Boot chooses the meters of a cache by its class. */
+    @Bean
+    @SuppressWarnings("unchecked") // LambdaSafe skips the providers for other classes
+    org.springframework.boot.actuate.metrics.cache.CacheMeterBinderProvider<ClusterCache>
+        seafoamCacheMetersOfBoot3(ApplicationContext context) {
+      var type = org.springframework.boot.actuate.metrics.cache.CacheMeterBinderProvider.class;
+      return (cache, tags) ->
+          LambdaSafe.callbacks(type, context.getBeansOfType(type).values(), cache.local())
+              .invokeAnd(provider -> provider.getMeterBinder(cache.local(), tags))
+              .filter(Objects::nonNull)
+              .findFirst()
+              .orElse(null);
+    }
+  }
+
+  @Configuration(proxyBeanMethods = false)
+  @ConditionalOnClass(
+      name = {
+        "org.springframework.boot.cache.metrics.CacheMeterBinderProvider",
+        "io.micrometer.core.instrument.binder.MeterBinder"
+      })
+  static final class CacheMetricsOfBoot4 {
+    /** Spring Boot chooses the meters of a cache by its class. */
+    @Bean
+    @SuppressWarnings("unchecked") // LambdaSafe skips the providers for other classes
+    org.springframework.boot.cache.metrics.CacheMeterBinderProvider<ClusterCache>
+        seafoamCacheMetersOfBoot4(ApplicationContext context) {
+      var type = org.springframework.boot.cache.metrics.CacheMeterBinderProvider.class;
+      return (cache, tags) ->
+          LambdaSafe.callbacks(type, context.getBeansOfType(type).values(), cache.local())
+              .invokeAnd(provider -> provider.getMeterBinder(cache.local(), tags))
+              .filter(Objects::nonNull)
+              .findFirst()
+              .orElse(null);
     }
   }
 

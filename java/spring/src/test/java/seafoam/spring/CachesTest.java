@@ -3,6 +3,7 @@ package seafoam.spring;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.UUID;
@@ -13,6 +14,8 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.boot.actuate.metrics.cache.CacheMeterBinderProvider;
+import org.springframework.boot.actuate.metrics.cache.CacheMetricsRegistrar;
 import org.springframework.boot.autoconfigure.ImportAutoConfiguration;
 import org.springframework.boot.autoconfigure.cache.CacheAutoConfiguration;
 import org.springframework.boot.autoconfigure.task.TaskExecutionAutoConfiguration;
@@ -22,6 +25,7 @@ import org.springframework.cache.annotation.CacheEvict;
 import org.springframework.cache.annotation.CachePut;
 import org.springframework.cache.annotation.Cacheable;
 import org.springframework.cache.annotation.EnableCaching;
+import org.springframework.cache.concurrent.ConcurrentMapCache;
 import org.springframework.cache.concurrent.ConcurrentMapCacheManager;
 import org.springframework.cache.transaction.TransactionAwareCacheManagerProxy;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -284,6 +288,30 @@ class CachesTest extends Support {
     value.complete("old");
     assertThat(List.of(loaded.get(), loadedAsync.get())).containsOnly("old");
     assertThat(b.has("tea") || b.has("jam")).isFalse();
+  }
+
+  @Test
+  void aSynchronizedLoadDelaysNoInvalidation() {
+    b.cache.get(
+        "tea",
+        () -> {
+          a.prices.remove("tea");
+          a.flushTo(b);
+          return "old";
+        });
+    assertThat(b.has("tea")).isFalse();
+  }
+
+  @Test
+  void bootFindsTheMetersOfTheLocalCache() {
+    CacheMeterBinderProvider<ConcurrentMapCache> local =
+        (cache, tags) -> registry -> registry.counter("cache.gets", tags);
+    a.context.getBeanFactory().registerSingleton("localMeters", local);
+    CacheMeterBinderProvider<?> wrapper =
+        a.context.getBean("seafoamCacheMetersOfBoot3", CacheMeterBinderProvider.class);
+    var registry = new SimpleMeterRegistry();
+    new CacheMetricsRegistrar(registry, List.of(local, wrapper)).bindCacheToRegistry(a.cache);
+    assertThat(registry.find("cache.gets").tag("name", "prices").counter()).isNotNull();
   }
 
   @Test
