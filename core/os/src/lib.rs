@@ -400,6 +400,12 @@ pub fn path_mtu(socket: &UdpSocket) -> Option<u32> {
     system::path_mtu(socket)
 }
 
+/// Returns the number of segments that a TCP connection has retransmitted. Only Linux reports it.
+#[must_use]
+pub fn retransmissions(socket: &Socket) -> Option<u32> {
+    system::retransmissions(socket)
+}
+
 /// Prepares a UDP socket before it is bound.
 ///
 /// On Windows, this prevents other programs from binding the same port, and the system from

@@ -164,6 +164,24 @@ pub(crate) fn path_mtu(socket: &UdpSocket) -> Option<u32> {
     if failed == 0 { u32::try_from(mtu).ok() } else { None }
 }
 
+pub(crate) fn retransmissions(socket: &Socket) -> Option<u32> {
+    let mut length = libc::socklen_t::try_from(size_of::<libc::tcp_info>()).ok()?;
+    // SAFETY: a structure of numbers may be zero.
+    let mut info: libc::tcp_info = unsafe { std::mem::zeroed() };
+    // SAFETY: `socket` is open, and the pointers are to local variables of the described length.
+    let failed = unsafe {
+        let value = (&raw mut info).cast();
+        libc::getsockopt(
+            socket.as_raw_fd(),
+            libc::IPPROTO_TCP,
+            libc::TCP_INFO,
+            value,
+            &raw mut length,
+        )
+    };
+    (failed == 0).then_some(info.tcpi_total_retrans)
+}
+
 pub(crate) fn choose_port_at_connect(socket: &Socket) -> io::Result<()> {
     set_option(socket, libc::IPPROTO_IP, libc::IP_BIND_ADDRESS_NO_PORT, 1)
 }

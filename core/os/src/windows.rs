@@ -478,6 +478,10 @@ pub(crate) fn path_mtu(_: &UdpSocket) -> Option<u32> {
     None
 }
 
+pub(crate) const fn retransmissions(_socket: &Socket) -> Option<u32> {
+    None
+}
+
 pub use tokio::net::TcpStream as LocalStream;
 
 pub(crate) async fn connect_local(_: &Path) -> io::Result<LocalStream> {

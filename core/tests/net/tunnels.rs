@@ -110,6 +110,7 @@ fn pings_overtake_a_long_message() {
     let (nodes, _) = two(&tls_only());
     let groups = nodes.each_ref().map(|node| node.group("files").unwrap());
     groups[1].ready(2, LONG).wait().unwrap();
+    groups[1].publish_within(&[1; 5000], LONG).wait().unwrap(); // opens the connection
     let sent = groups[1].publish_within(&vec![1; 32 << 20], LONG);
     within(Duration::from_millis(150), || {
         let times = (0..200).map(|_| ping(&nodes[1], &address(&nodes[0])));

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::groups::{chat_at, chat_with, ids, open};
 use crate::support::{Bench, member};
 use seafoam_proto::GroupFrameKind::{Ack, Keys, Message, Want};
-use seafoam_proto::unstable::{EngineExt, SubjectCall, SubjectMessage};
+use seafoam_proto::unstable::{EngineExt, FramePath, SubjectCall, SubjectMessage};
 use seafoam_proto::wire::{self, FrameWriter, MAX_FRAME_BYTES};
 use seafoam_proto::{GroupAction, GroupFlow, GroupFrame, GroupFrameKind, Transmit, hash};
 
@@ -178,6 +178,16 @@ fn only_a_steady_stream_to_a_new_member_waits_long_for_acknowledgements() {
         assert_eq!(stream.new_permits(), permits);
         assert_eq!(stream.millis_until_copy(), Some(copy));
     }
+}
+
+#[test]
+fn posts_are_no_stream_after_a_lost_packet() {
+    let mut stream = Stream::to(REVISION_3);
+    let (now, token) = (stream.bench.now, stream.token);
+    FramePath::run(&mut stream.bench.engine, now, &mut |path| path.note_packet_loss(token));
+    (0..100).for_each(|_| stream.post());
+    assert_eq!(stream.new_permits(), [1]);
+    assert_eq!(stream.millis_until_copy(), Some(40));
 }
 
 #[test]

@@ -25,6 +25,8 @@ use crate::shared::connections::{Command, Mailbox};
 const LINGER: Duration = Duration::from_secs(1);
 /// Time without received bytes after which a stalled stream shows that the whole connection is dead.
 const SILENCE: Duration = Duration::from_secs(2);
+/// Minimum interval between two checks for lost packets.
+const LOSS_CHECK: Duration = Duration::from_secs(1);
 
 thread_local! {
     /// All connections of the thread share its memory.
@@ -42,6 +44,9 @@ pub(super) struct Connection<'a> {
     /// Exists only while something has a deadline.
     timer: Option<Pin<Box<Sleep>>>,
     received_at: Instant,
+    next_loss_check: Instant,
+    /// The segments that TCP had retransmitted at the last check.
+    retransmissions: u32,
     /// For how long the connection has had no stream.
     empty: Duration,
     /// Whether the process is short of file descriptors, so that the connection closes when it is idle.
@@ -82,6 +87,8 @@ impl<'a> Connection<'a> {
             slot,
             timer: None,
             received_at: Instant::now(),
+            next_loss_check: Instant::now(),
+            retransmissions: 0,
             empty: Duration::ZERO,
             is_surplus: shared.groups.are_many(),
         }
@@ -127,6 +134,19 @@ impl<'a> Connection<'a> {
         }
     }
 
+    /// Reports lost packets to the engine. A system that does not count them is assumed to lose some.
+    fn check_loss(&mut self) {
+        if self.received_at < self.next_loss_check {
+            return;
+        }
+        self.next_loss_check = self.received_at + LOSS_CHECK;
+        let count = self.socket.retransmissions();
+        if count != Some(self.retransmissions) {
+            self.retransmissions = count.unwrap_or_default();
+            self.streams.report_packet_loss();
+        }
+    }
+
     /// Writes and reads once. Returns the number of bytes, or is pending if there is nothing to do.
     pub(super) fn poll_step(&mut self, context: &mut Context<'_>) -> Poll<io::Result<usize>> {
         let mut batch = BATCH.take();
@@ -138,6 +158,7 @@ impl<'a> Connection<'a> {
         if read.is_ready() {
             self.received_at = Instant::now();
             self.streams.access.shared.batching.note_received();
+            self.check_loss();
         }
         self.streams.deliver(context);
         let read = read?;

@@ -109,6 +109,10 @@ impl Socket {
         await_response(&self.output.stream, Ok(())).await
     }
 
+    pub(super) fn retransmissions(&self) -> Option<u32> {
+        seafoam_os::retransmissions(&SockRef::from(&self.output.stream))
+    }
+
     /// Returns the next byte without removing it, or zero at the end of the connection.
     pub(super) async fn peek_byte(&mut self) -> io::Result<[u8; 1]> {
         let mut byte = [0];

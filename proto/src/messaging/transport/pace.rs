@@ -22,6 +22,8 @@ const STREAK: u8 = 8;
 const STREAM_POSTS: u8 = 32;
 /// Maximum time between the posts of a stream: TCP's shortest timeout.
 const STREAM_GAP: Duration = Duration::from_millis(200);
+/// Time after a lost packet in which posts are no stream, because copies repair frequent losses faster than TCP.
+const LOSSY_TIME: Duration = Duration::from_secs(60);
 
 /// For how long a receiver may delay acknowledgements.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -45,14 +47,23 @@ impl Delay {
 pub(super) struct PostStream {
     posts: u8,
     last: Time,
+    lossy_until: Time,
 }
 
 impl PostStream {
-    pub(super) const NONE: Self = Self { posts: 0, last: Time::ZERO };
+    pub(super) const NONE: Self = Self { posts: 0, last: Time::ZERO, lossy_until: Time::ZERO };
+
+    pub(super) const fn end(&mut self) {
+        self.posts = 0;
+    }
+
+    pub(super) fn note_packet_loss(&mut self, now: Time) {
+        self.lossy_until = now + LOSSY_TIME;
+    }
 
     pub(super) fn note_frame(&mut self, now: Time, is_post: bool) {
         let before = if now <= self.last + STREAM_GAP { self.posts } else { 0 };
-        self.posts = if is_post { before.saturating_add(1) } else { 0 };
+        self.posts = if is_post && self.lossy_until <= now { before.saturating_add(1) } else { 0 };
         self.last = now;
     }
 

@@ -220,6 +220,10 @@ impl Sending {
         self.after_ack_delay(usual)
     }
 
+    pub(crate) fn note_packet_loss(&mut self, now: Time) {
+        self.stream.note_packet_loss(now);
+    }
+
     fn after_ack_delay(&self, usual: Retransmit) -> Retransmit {
         let delay = if self.stream.is_steady() { STREAM_INTERVAL } else { Duration::ZERO };
         usual.starting_at(usual.deadline() + delay)
@@ -256,7 +260,7 @@ impl Sending {
     pub(super) fn paused(mut self) -> Self {
         (self.link, self.written) = (Link::Closed(Time::ZERO), 0);
         (self.resend, self.copies_at, self.full_since) = (None, None, None);
-        self.stream = PostStream::NONE;
+        self.stream.end();
         self.asked.clear();
         self.queue.iter_mut().for_each(|item| item.ticket = None);
         self.calls = 0;
@@ -380,7 +384,7 @@ impl Sending {
         };
         let delayed = self.after_ack_delay(delayed);
         if !self.queue.is_empty() && self.resend.get_or_insert(delayed).fire(now) {
-            self.stream = PostStream::NONE; // the connection does not keep up
+            self.stream.end(); // the connection does not keep up
             let numbered = self.queue.iter().zip(self.acknowledged + 1..);
             let copies = numbered.map(|(item, number)| {
                 let payload = Arc::clone(&item.payload);
