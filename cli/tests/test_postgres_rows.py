@@ -181,3 +181,26 @@ def test_expired_rows_are_removed_and_leave_their_token(server: Postgres) -> Non
         header = "SELECT token FROM seafoam_names WHERE kind = 'header'"
         assert postgres.ask(header) == str(max(tokens))
         assert north.try_lock("no recovery", timeout=2)
+
+
+@pytest.mark.slow
+def test_many_locks_hide_no_task_and_a_list_is_never_cut(postgres: Postgres) -> None:
+    copy = """INSERT INTO seafoam_names SELECT cluster, 'tasks-' || to_char(n % 32, 'FM00'),
+        decode(md5(n::text), 'hex'), kind, 'copy', holder, token, held_until, kept_until, value
+        FROM seafoam_names, generate_series({}, {}) n WHERE name = 'order'"""
+    url, names = postgres.url(), [f"task {number}" for number in range(10)]
+    assert "uses rows" in store(url, "rows")
+    with node(url, "north") as north:
+        assert north.try_lock("order", at_most=3600, timeout=60)
+        for name in names:
+            assert north.run_task(name, time.time(), lambda _: None)
+
+    def listed(what: str) -> str:
+        _, output, errors = run(what, "--json", "--cluster-name", CLUSTER, env=variables(url))
+        return output or errors
+
+    postgres.ask(copy.format(1, 4500))
+    assert len(json.loads(listed("locks"))) == 4501
+    postgres.ask(copy.format(4501, 21_000))
+    assert [task["name"] for task in json.loads(listed("tasks"))] == names
+    assert "more than 20000 locks" in listed("locks")

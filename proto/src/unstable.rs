@@ -38,7 +38,7 @@ pub mod rows {
         Conversion, Converted, EMPTY_RECORD, LegacyNode, record_names,
     };
     pub use crate::coordination::arbiter::rows::table::{
-        Exchange, Header, Integrity, NewRow, Premise, RowAccess, RowOutcome, RowRequest,
+        Exchange, Header, Integrity, NewRow, Page, Premise, RowAccess, RowOutcome, RowRequest,
         RowResponse, StoredRow,
     };
     pub use crate::wire::registers::Content;

@@ -44,7 +44,9 @@ pub(super) fn render(cluster: &Cluster, records: &Records) -> Result<String> {
     }
     put_work(&mut text, cluster)?;
     put_tasks(&mut text, &records.tasks);
-    put_locks(&mut text, &records.locks, now_millis());
+    if let Some(locks) = &records.locks {
+        put_locks(&mut text, locks, now_millis());
+    }
     if let Some(report) = cluster.voter_report()? {
         put_voters(&mut text, &report);
     }

@@ -97,14 +97,15 @@ pub(super) fn lock(lock: &LockRecord) -> Value {
 /// The tasks and locks in the metrics of one node.
 pub(super) struct Records {
     pub(super) tasks: Vec<TaskRecord>,
-    pub(super) locks: Vec<LockRecord>,
+    /// `None` if the list has failed.
+    pub(super) locks: Option<Vec<LockRecord>>,
 }
 
 /// Returns the records that this node stores. With an arbiter, only the leader has any, so that the load on
 /// the store does not grow with the number of nodes.
 pub(super) async fn for_metrics(cluster: &Cluster) -> Result<Records> {
     if cluster.all_settings()?.arbiter.is_none() || !cluster.is_leader() {
-        return Ok(Records { tasks: cluster.kept_tasks()?, locks: cluster.kept_locks()? });
+        return Ok(Records { tasks: cluster.kept_tasks()?, locks: Some(cluster.kept_locks()?) });
     }
     let deadline = Instant::now() + SCRAPE_TIME;
     // Both requests start here, and run concurrently. The gauge `arbiter_failing` reports a failure.
@@ -112,6 +113,6 @@ pub(super) async fn for_metrics(cluster: &Cluster) -> Result<Records> {
     let locks = timeout_at(deadline, cluster.locks());
     Ok(Records {
         tasks: tasks.await.ok().and_then(Result::ok).unwrap_or_default(),
-        locks: locks.await.ok().and_then(Result::ok).unwrap_or_default(),
+        locks: locks.await.ok().and_then(Result::ok),
     })
 }

@@ -234,7 +234,9 @@ impl Platform {
             true => config.arbiter("custom").leader_eligible(pod.role != Role::Command),
             false => config.lighthouses(entries(&pod.list)).job_leases(self.job_leases),
         };
-        self.world.configure(config);
+        // Jobs then change between permits and locks. The checks of tasks assume the short lease.
+        let has_new_defaults = has_arbiter && !self.drawn.has_tasks && node % 3 == 1;
+        self.world.configure(if has_new_defaults { config.defaults("0.3") } else { config });
         self.world.start_as(node, &pod.name, &[]);
         let is_sole_voter = voters_of(&self.world, node) == [pod.name.clone()];
         pod.predecessor = is_sole_voter.then(|| {

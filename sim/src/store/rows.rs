@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use seafoam_proto::unstable::Record;
 use seafoam_proto::unstable::rows::{
-    Content, Conversion, Exchange, Header, Integrity, MARKER, NewRow, RowAccess, RowOutcome,
+    Content, Conversion, Exchange, Header, Integrity, MARKER, NewRow, Page, RowAccess, RowOutcome,
     RowRequest, RowResponse, StoredRow,
 };
 
@@ -15,6 +15,7 @@ type Place = (Arc<str>, [u8; 16]);
 
 #[derive(Clone, Debug)]
 struct Row {
+    kind: &'static str,
     version: u64,
     token: u64,
     written_at: Duration,
@@ -64,6 +65,7 @@ impl Rows {
     ) -> RowResponse {
         self.sweep(clock);
         let (header, mut rows) = (self.header(clock), BTreeMap::new());
+        let mut last = None;
         match request {
             RowRequest::Exchange(exchange) => {
                 for access in &exchange.rows {
@@ -78,9 +80,9 @@ impl Rows {
             }
             RowRequest::Recover(new) if new.version == header.version => self.recover(&new, clock),
             RowRequest::Recover(_) => {}
-            RowRequest::List(records) => rows = self.list(&records, clock),
+            RowRequest::List(page) => (rows, last) = self.page(&page, clock),
         }
-        RowResponse { clock, header, rows, pipelines: true }
+        RowResponse { clock, header, rows, last, pipelines: true }
     }
 
     /// Moves a record to the other format, and returns its new value.
@@ -141,9 +143,29 @@ impl Rows {
     fn write(&mut self, place: Place, new: &NewRow, written_at: Duration) -> String {
         self.writes += 1;
         let token = self.rows.get(&place).map_or(0, |row| row.token).max(new.token);
-        let row = Row { version: self.writes, token, written_at, content: new.content.clone() };
+        let row = Row {
+            kind: new.kind,
+            version: self.writes,
+            token,
+            written_at,
+            content: new.content.clone(),
+        };
         self.rows.insert(place, row);
         format!("{}/{}", self.server, self.writes)
+    }
+
+    fn page(
+        &self,
+        page: &Page,
+        clock: Duration,
+    ) -> (BTreeMap<[u8; 16], RowOutcome>, Option<Place>) {
+        let mut examined =
+            self.rows.iter().filter(|(place, _)| **place > page.after).take(page.examined);
+        let kind = if page.has_locks { "lock" } else { "task" };
+        let mut occupied = self.list(&page.records, clock);
+        let chosen = examined.clone().filter(|(_, row)| row.kind == kind);
+        let rows = chosen.filter_map(|((_, key), _)| occupied.remove_entry(key)).collect();
+        (rows, examined.nth(page.examined - 1).map(|(place, _)| place.clone()))
     }
 
     fn list(&self, records: &[Arc<str>], clock: Duration) -> BTreeMap<[u8; 16], RowOutcome> {

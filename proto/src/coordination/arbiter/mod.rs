@@ -13,6 +13,7 @@ mod holder;
 pub(crate) mod identity;
 pub(crate) mod job_rules;
 pub(crate) mod jobs;
+mod listing;
 mod record;
 mod recovery;
 mod registers;

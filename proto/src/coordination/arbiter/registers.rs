@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use super::budget::{Budget, Delay, first_due};
 use super::contention::Contention;
+use super::listing::Listing;
 use super::rows::registers::RowRegisters;
-use super::rows::table::{RowOutcome, RowRequest};
+use super::rows::table::RowRequest;
 use super::rows::{MARKER, Moved};
 use super::shelf::{Outcome, SHELVES, Shelf, index_of, name_of};
 use super::store::{Access, Lane, ReadTime, RecordWrite, Snapshot, StoreResponse};
@@ -17,7 +18,7 @@ use super::{LEADER, recovery};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
 use crate::coordination::tasks::operation::Verdict;
-use crate::coordination::tasks::registers::{Finding, Inventory, Listed, Request, Response};
+use crate::coordination::tasks::registers::{Finding, Listed, Request, Response};
 use crate::ids::Ticket;
 use crate::support::invariant::Invariant;
 use crate::time::Time;
@@ -113,19 +114,8 @@ enum InFlight {
         knew_leader: bool,
     },
     Write(Vec<ShelfWrite>),
-    /// The last request of a listing, for the rows of the moved records.
+    /// A page of a listing, with rows of the moved records.
     List,
-}
-
-/// The reads of all records for the lists of tasks and locks.
-#[derive(Default)]
-struct Listing {
-    tickets: Vec<(Ticket, Listed)>,
-    next: u8,
-    /// When it has last had its turn.
-    read_at: Time,
-    inventory: Inventory,
-    moved: Vec<u8>,
 }
 
 #[derive(Default)]
@@ -269,7 +259,8 @@ impl StoreRegisters {
         if self.listings() > 0 {
             let (due, Listing { next, read_at, .. }) =
                 (self.budget.next_read().max(now), &self.listing);
-            // The index after the last record stands for the rows.
+            // The index after the last record stands for the rows. Records get their turns between its pages.
+            let due = if *next == SHELVES { due.max(*read_at + FIRST_PAUSE) } else { due };
             let indices = *next..SHELVES.max(next + 1);
             turns.extend(indices.map(|index| (due, !renewals_yield, *read_at, index)));
         }
@@ -290,8 +281,8 @@ impl StoreRegisters {
 
     fn read(&mut self, ctx: &mut Context, now: Time, indices: BTreeSet<u8>) {
         if indices.contains(&SHELVES) {
-            let records = self.listing.moved.iter().copied().map(name_of).collect();
-            return self.send(ctx, now, Access::Rows(RowRequest::List(records)), InFlight::List);
+            let page = self.listing.next_page();
+            return self.send(ctx, now, Access::Rows(RowRequest::List(page)), InFlight::List);
         }
         self.urgent_turns = self.urgent_turns.saturating_add(1);
         for index in &indices {
@@ -361,12 +352,7 @@ impl StoreRegisters {
                 let Some(StoreResponse::Rows(listed)) = parts.next() else {
                     return self.back_off(ctx, now, self.last_index);
                 };
-                for (key, outcome) in listed.rows {
-                    if let RowOutcome::Found(Some(row)) = outcome {
-                        self.listing.inventory.0.push((key, row.content));
-                    }
-                }
-                self.finish_listing(ctx);
+                self.findings.extend(self.listing.on_page(ctx, now, listed));
             }
             None => {}
         }
@@ -377,9 +363,7 @@ impl StoreRegisters {
         if let Some(failure) = self.lane.failure() {
             let error =
                 Error::new(ErrorCode::Timeout, format!("the arbiter has failed: {failure}"));
-            let tickets = std::mem::take(&mut self.listing).tickets;
-            self.findings
-                .extend(tickets.into_iter().map(|(ticket, _)| (ticket, Err(error.clone()))));
+            self.findings.extend(self.listing.fail(&error));
         }
         let Some(queue) = self.queues.get_mut(&index) else { return };
         queue.conflicts = queue.conflicts.saturating_add(self.lane.failure().is_none().into());
@@ -543,14 +527,7 @@ impl StoreRegisters {
         self.listing.read_at = now;
         self.listing.next += 1;
         if self.listing.next == SHELVES && self.listing.moved.is_empty() {
-            self.finish_listing(ctx);
-        }
-    }
-
-    fn finish_listing(&mut self, ctx: &Context) {
-        let Listing { tickets, inventory, .. } = std::mem::take(&mut self.listing);
-        for (ticket, listed) in tickets {
-            self.findings.push_back((ticket, Ok(inventory.finding(ctx, listed))));
+            self.findings.extend(self.listing.finish(ctx));
         }
     }
 }

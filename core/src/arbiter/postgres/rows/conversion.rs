@@ -167,7 +167,7 @@ impl<'a> Converter<'a> {
         let [value, is_stale, leader, is_leader_stale, moved, token] =
             locked.ok_or_else(|| io::Error::other(format!("the record {name} was deleted")))?;
         if value.starts_with(MARKER) != (self.target == StoreFormat::Rows) {
-            let (sql, _) = self.tables.statement(self.cluster, &RowRequest::List(Vec::new()));
+            let sql = self.tables.whole_record();
             let (listed, _) = decode(self.session.query(&[(&sql, &[self.cluster, name])]).await?)?;
             let mut header = listed.header;
             header.token = header.token.max(token.parse().unwrap_or(0));

@@ -23,6 +23,13 @@ use sweep::Sweeper;
 const PLANS: &str = "set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true), \
     set_config('jit', 'off', true), set_config('plan_cache_mode', 'force_generic_plan', true)";
 
+/// A request waits for the write of another node.
+const REQUEST_TIMEOUTS: &str = "set_config('lock_timeout', '500ms', true)";
+/// A sweep locks rows in any order, and must be the one that gives up in a deadlock. Renewals wait behind it, and a
+/// long transaction can leave any number of dead rows in its way.
+const SWEEP_TIMEOUTS: &str =
+    "set_config('lock_timeout', '50ms', true), set_config('statement_timeout', '400ms', true)";
+
 /// Returns the advisory lock that each transaction on the rows of a cluster shares, and a conversion takes alone.
 /// A statement therefore cannot see the marker of a record that has moved back before it commits.
 fn advisory_lock(cluster: &str) -> i64 {
@@ -44,7 +51,7 @@ impl Rows {
         let schema = records.schema()?;
         let tables = Tables::new(&schema);
         let (sql, values) = tables.statement(&records.cluster, request);
-        let rows = match run(records, &tables, "500ms", &sql, &values).await {
+        let rows = match run(records, &tables, REQUEST_TIMEOUTS, &sql, &values).await {
             Err(failure) if failure.has_code(UNDEFINED_TABLE) => {
                 return self.without_table(records, request).await?.ok_or(failure);
             }
@@ -91,8 +98,7 @@ impl Rows {
         let Ok(tables) = records.schema().map(|schema| Tables::new(&schema)) else { return };
         let ([record, key], lock) = (after, !advisory_lock(&records.cluster));
         let values = [records.cluster.clone(), record, key, count.to_string(), lock.to_string()];
-        // It locks rows in any order, and must be the one that gives up in a deadlock.
-        match run(records, &tables, "50ms", &tables.sweep(), &values).await {
+        match run(records, &tables, SWEEP_TIMEOUTS, &tables.sweep(), &values).await {
             Ok(last) => self.sweeper.lock().continue_after(columns(last)),
             Err(failure) if failure.has_code(super::pool::INSUFFICIENT_PRIVILEGE) => {
                 logged!(
@@ -105,23 +111,22 @@ impl Rows {
     }
 }
 
-/// Runs a statement that waits at most `row_wait` for the write of another node.
 async fn run(
     records: &Records,
     tables: &Tables,
-    row_wait: &str,
+    timeouts: &str,
     sql: &str,
     values: &[String],
 ) -> Result<Vec<Row>, Failure> {
     // The subquery locks both tables while the shorter timeout of the pool still applies.
     let begin = format!(
-        "SELECT {PLANS}, set_config('lock_timeout', $1::text, true), pg_advisory_xact_lock_shared($2::bigint), \
+        "SELECT {PLANS}, {timeouts}, pg_advisory_xact_lock_shared($1::bigint), \
          EXISTS (SELECT FROM {}, {} WHERE false)",
         tables.records, tables.names
     );
     let lock = advisory_lock(&records.cluster).to_string();
     let values = Vec::from_iter(values.iter().map(String::as_str));
-    records.pool.write_in_line(&[(&begin, &[row_wait, &lock]), (sql, &values)]).await
+    records.pool.write_in_line(&[(&begin, &[&*lock]), (sql, &values)]).await
 }
 
 fn count_moved_sql(schema: &str) -> String {

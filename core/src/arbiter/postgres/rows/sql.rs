@@ -8,8 +8,8 @@ use std::io;
 use std::time::Duration;
 
 use seafoam_proto::unstable::rows::{
-    Content, Header, Integrity, MARKER, NewRow, RowAccess, RowOutcome, RowRequest, RowResponse,
-    StoredRow,
+    Content, Header, Integrity, MARKER, NewRow, Page, RowAccess, RowOutcome, RowRequest,
+    RowResponse, StoredRow,
 };
 
 use crate::arbiter::postgres::connection::Row;
@@ -17,7 +17,7 @@ use crate::arbiter::postgres::migration::Table;
 use crate::arbiter::postgres::records::{SERVER, TRANSACTION};
 use crate::arbiter::postgres::table::VISIBLE_SCHEMA;
 
-/// Maximum number of rows in a list. No record can hold that many.
+/// Maximum number of rows that a conversion reads. No record can hold that many.
 const LISTED_ROWS: usize = 100_000;
 const COLUMNS: &str =
     "cluster, record, key, kind, name, holder, token, held_until, kept_until, value";
@@ -64,9 +64,11 @@ impl Tables {
                 values.push(recovery.as_micros().to_string());
                 self.recover()
             }
-            RowRequest::List(records) => {
-                values.push(records.join(","));
-                self.list()
+            RowRequest::List(Page { after: (record, key), examined, records, has_locks }) => {
+                let kind = if *has_locks { "lock" } else { "task" };
+                values.extend([record.to_string(), to_hex(key), examined.to_string()]);
+                values.extend([records.join(","), kind.to_owned()]);
+                self.page()
             }
         };
         (sql, values)
@@ -138,10 +140,26 @@ impl Tables {
         )
     }
 
-    fn list(&self) -> String {
+    fn page(&self) -> String {
+        format!(
+            "WITH {}, examined AS MATERIALIZED (SELECT *, xmin::text AS writer, true AS is_moved FROM {} \
+               WHERE cluster = $1 AND (record, key) > ($2::text, decode($3::text, 'hex')) \
+               ORDER BY record, key LIMIT $4::bigint), \
+             seen AS (SELECT * FROM examined WHERE kind = $6::text AND value <> '' \
+               AND record = ANY(string_to_array($5::text, ',')) \
+               AND CASE kind WHEN 'lock' THEN held_until ELSE kept_until END > now()) {} \
+             UNION ALL (SELECT 'last', encode(key, 'hex'), record, 0, 0, 0, '' FROM examined OFFSET $4::bigint - 1)",
+            self.header(),
+            self.names,
+            results()
+        )
+    }
+
+    /// Reads the rows of the record `$2` that are not vacant.
+    pub(super) fn whole_record(&self) -> String {
         format!(
             "WITH {}, seen AS (SELECT *, xmin::text AS writer, true AS is_moved FROM {} \
-               WHERE cluster = $1 AND record = ANY(string_to_array($2::text, ',')) AND value <> '' \
+               WHERE cluster = $1 AND record = $2 AND value <> '' \
                AND kept_until > now() LIMIT {LISTED_ROWS}) {}",
             self.header(),
             self.names,
@@ -231,9 +249,12 @@ fn encode(RowAccess { record, key, expected, write }: &RowAccess) -> String {
 }
 
 fn bytea(bytes: &[u8]) -> String {
+    format!(r#""\\x{}""#, to_hex(bytes))
+}
+
+fn to_hex(bytes: &[u8]) -> String {
     let halves = bytes.iter().flat_map(|byte| [byte >> 4, byte & 15]);
-    let digits: String = halves.filter_map(|half| char::from_digit(half.into(), 16)).collect();
-    format!(r#""\\x{digits}""#)
+    halves.filter_map(|half| char::from_digit(half.into(), 16)).collect()
 }
 
 fn from_hex(digits: &str) -> Option<Vec<u8>> {
@@ -265,6 +286,11 @@ fn decode_row(row: Row, response: &mut RowResponse, visible: &mut String) -> Opt
         let (token, recovery) = (token.parse().ok()?, span(number(&recovery)?));
         response.header = Header { version, integrity, token, recovery };
         (response.clock, *visible) = (span(number(&clock)?), schema);
+        return Some(());
+    }
+    if columns[0] == "last" {
+        let [_, key, record, ..] = columns;
+        response.last = Some((record.into(), from_hex(&key)?.try_into().ok()?));
         return Some(());
     }
     let [outcome, key, version, token, held, kept, value] = columns;

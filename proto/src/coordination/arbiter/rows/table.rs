@@ -19,8 +19,24 @@ pub enum RowRequest {
     Exchange(Exchange),
     /// Replaces the header if it still has this version, and makes it intact.
     Recover(Header),
-    /// Reads the rows of these records that are not vacant.
-    List(Vec<Arc<str>>),
+    /// Reads a part of the tasks or locks.
+    List(Page),
+}
+
+/// A record and a key, in the order of the table.
+pub type RowPosition = (Arc<str>, ClaimKey);
+
+/// A part of a list. It is small, because renewals wait behind it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Page {
+    /// The store examines the rows that follow this one.
+    pub after: RowPosition,
+    /// Maximum number of rows that it examines.
+    pub examined: usize,
+    /// It returns only rows of these records that are not vacant.
+    pub records: Vec<Arc<str>>,
+    /// Whether it returns held locks, or else tasks.
+    pub has_locks: bool,
 }
 
 /// Rows, and the conditions that their writes share.
@@ -149,7 +165,7 @@ pub enum RowOutcome {
     NotMoved,
 }
 
-/// The result of a request. A list has only `rows`, and a recovery has nothing.
+/// The result of a request. A list has only `rows` and `last`, and a recovery has nothing.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct RowResponse {
     /// The store's clock, as the time since the Unix epoch.
@@ -158,6 +174,8 @@ pub struct RowResponse {
     pub header: Header,
     /// A row is left out if a concurrent write has prevented its own.
     pub rows: BTreeMap<ClaimKey, RowOutcome>,
+    /// The last row that a list has examined, if more can follow.
+    pub last: Option<RowPosition>,
     /// Whether the connection can send a request before the previous one has its response.
     pub pipelines: bool,
 }

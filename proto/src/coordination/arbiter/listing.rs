@@ -1,0 +1,91 @@
+//! The lists of tasks and locks. They take the records, then the rows of tasks, and then those of locks, so that any
+//! number of locks leaves the list of tasks complete.
+
+use super::rows::table::{Page, RowOutcome, RowPosition, RowResponse};
+use super::shelf::name_of;
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::context::Context;
+use crate::coordination::tasks::registers::{Finding, Inventory, Listed};
+use crate::ids::Ticket;
+use crate::time::Time;
+
+/// Number of rows that one request examines.
+const PAGE_ROWS: usize = 2000;
+/// Maximum number of rows of one kind.
+const LISTED_ROWS: usize = 20_000;
+
+type Findings = Vec<(Ticket, Result<Finding>)>;
+
+#[derive(Default)]
+pub(super) struct Listing {
+    pub(super) tickets: Vec<(Ticket, Listed)>,
+    /// The next record to read.
+    pub(super) next: u8,
+    /// When it has last had its turn.
+    pub(super) read_at: Time,
+    pub(super) inventory: Inventory,
+    pub(super) moved: Vec<u8>,
+    has_all_tasks: bool,
+    /// The progress among the rows of the present kind.
+    position: Option<RowPosition>,
+    rows: usize,
+}
+
+impl Listing {
+    pub(super) fn next_page(&self) -> Page {
+        Page {
+            after: self.position.clone().unwrap_or_else(|| (name_of(0), [0; 16])),
+            examined: PAGE_ROWS,
+            records: self.moved.iter().copied().map(name_of).collect(),
+            has_locks: self.has_all_tasks,
+        }
+    }
+
+    /// Returns the results that this page completes.
+    pub(super) fn on_page(&mut self, ctx: &Context, now: Time, page: RowResponse) -> Findings {
+        (self.read_at, self.position) = (now, page.last);
+        self.rows += page.rows.len();
+        for (key, outcome) in page.rows {
+            if let RowOutcome::Found(Some(row)) = outcome {
+                self.inventory.0.push((key, row.content));
+            }
+        }
+        if self.position.is_none() && self.rows <= LISTED_ROWS {
+            if self.has_all_tasks {
+                return self.finish(ctx);
+            }
+            (self.has_all_tasks, self.rows) = (true, 0);
+        }
+        let has_all_tasks = self.has_all_tasks;
+        let complete = self
+            .tickets
+            .extract_if(.., |(_, listed)| has_all_tasks && matches!(listed, Listed::Tasks));
+        let mut findings = Vec::from_iter(
+            complete.map(|(ticket, listed)| (ticket, Ok(self.inventory.finding(ctx, listed)))),
+        );
+        if self.rows > LISTED_ROWS {
+            let kind = if has_all_tasks { "locks" } else { "tasks" };
+            let text = format!(
+                "there are more than {LISTED_ROWS} {kind}, which is the limit of a list: query the table \
+                 seafoam_names instead"
+            );
+            findings.extend(self.fail(&Error::new(ErrorCode::Busy, text)));
+        } else if self.tickets.is_empty() {
+            *self = Self::default();
+        }
+        findings
+    }
+
+    pub(super) fn finish(&mut self, ctx: &Context) -> Findings {
+        let Self { tickets, inventory, .. } = std::mem::take(self);
+        tickets
+            .into_iter()
+            .map(|(ticket, listed)| (ticket, Ok(inventory.finding(ctx, listed))))
+            .collect()
+    }
+
+    pub(super) fn fail(&mut self, error: &Error) -> Findings {
+        let tickets = std::mem::take(self).tickets;
+        tickets.into_iter().map(|(ticket, _)| (ticket, Err(error.clone()))).collect()
+    }
+}
