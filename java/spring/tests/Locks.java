@@ -68,6 +68,7 @@ public class Locks {
       case "lease" -> leased = cluster.tryLock("leased");
       case "borrow" -> borrowed.add(pool.getConnection());
       case "password" -> pool.unwrap(HikariDataSource.class).setPassword(words[1]);
+      case "url" -> pool.unwrap(HikariDataSource.class).setJdbcUrl(words[1]);
       case "close" -> cluster.close();
       case "has-threads" -> {
         var threads = Thread.getAllStackTraces().keySet().stream();

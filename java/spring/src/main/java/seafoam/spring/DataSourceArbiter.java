@@ -24,6 +24,8 @@ import seafoam.SqlRelay;
 record DataSourceArbiter(String url, JdbcSession.Source source, boolean isBorrowing) {
   private static final Log LOG = LogFactory.getLog("seafoam");
   private static final int HANGING_LOGINS = 2;
+  private static final String ROUTER =
+      "org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource";
 
   private record Bean(DataSource source, Optional<Pool> hikari) {}
 
@@ -39,6 +41,14 @@ record DataSourceArbiter(String url, JdbcSession.Source source, boolean isBorrow
           "The DataSource bean has another URL than spring.datasource.url. Seafoam uses the bean"
               + " with seafoam.defaults=0.3, and otherwise the property. If these are different"
               + " databases, stop all replicas before you change that setting.");
+    }
+    if (hasSameUrl && effective.schema() != null && !effective.schema().equals(declared.schema())) {
+      LOG.warn(
+          "Seafoam ignores the schema "
+              + effective.schema()
+              + " of the DataSource bean, so deployments that differ only in it share their locks."
+              + " Give each its own seafoam.cluster-name, or stop all replicas and set"
+              + " spring.datasource.hikari.schema.");
     }
     if (bean.isEmpty() || !followsBean) {
       if (bean.isPresent() && bean.get().hikari().isEmpty()) {
@@ -64,7 +74,9 @@ record DataSourceArbiter(String url, JdbcSession.Source source, boolean isBorrow
       throw new IllegalStateException("seafoam.arbiter=datasource needs org.postgresql:postgresql");
     }
     var logins = new Semaphore(HANGING_LOGINS);
-    return SqlRelay.start(config, isBorrowing, () -> new JdbcSession(source, isBorrowing, logins));
+    var watch = new DatabaseWatch(source);
+    return SqlRelay.start(
+        config, isBorrowing, () -> new JdbcSession(source, isBorrowing, logins, watch));
   }
 
   /** Returns the primary data source. Warns if there are some, but none can be used. */
@@ -74,6 +86,11 @@ record DataSourceArbiter(String url, JdbcSession.Source source, boolean isBorrow
     }
     try {
       var source = beans.getBean(DataSource.class);
+      if (hasRouter(beans)) {
+        LOG.warn(
+            "Seafoam uses one database for all targets of a routing DataSource. If each tenant must"
+                + " run a method, put the tenant into the name of its lock.");
+      }
       var hasHikari = isPresent("com.zaxxer.hikari.HikariDataSource");
       return Optional.of(new Bean(source, hasHikari ? Hikari.read(source) : Optional.empty()));
     } catch (SQLException | RuntimeException failure) {
@@ -84,6 +101,14 @@ record DataSourceArbiter(String url, JdbcSession.Source source, boolean isBorrow
               + "), and uses only properties. Put its TLS settings into spring.datasource.url.");
       return Optional.empty();
     }
+  }
+
+  private static boolean hasRouter(ListableBeanFactory beans) {
+    var loader = DataSourceArbiter.class.getClassLoader();
+    return isPresent(ROUTER)
+        && beans.getBeanNamesForType(ClassUtils.resolveClassName(ROUTER, loader), true, false)
+                .length
+            > 0;
   }
 
   private static boolean isPresent(String className) {

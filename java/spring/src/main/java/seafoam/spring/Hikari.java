@@ -19,6 +19,8 @@ final class Hikari {
   /** Ends a login to a server that has vanished. The engine gives up its statements sooner. */
   private static final Duration SOCKET_TIMEOUT = Duration.ofSeconds(30);
 
+  private record Login(String user, String password) {}
+
   private Hikari() {}
 
   /** Reads the settings without connecting. Returns nothing for another kind of data source. */
@@ -48,9 +50,9 @@ final class Hikari {
     var login = credentials(pool);
     var unpooled = unpooled(pool, login);
     var connection =
-        login.getUsername() == null
+        login.user() == null
             ? unpooled.getConnection()
-            : unpooled.getConnection(login.getUsername(), login.getPassword());
+            : unpooled.getConnection(login.user(), login.password());
     if (pool.getConnectionInitSql() != null) {
       try (var statement = connection.createStatement()) {
         statement.execute(pool.getConnectionInitSql());
@@ -62,7 +64,7 @@ final class Hikari {
     return connection;
   }
 
-  private static DataSource unpooled(HikariDataSource pool, Credentials login) {
+  private static DataSource unpooled(HikariDataSource pool, Login login) {
     if (pool.getDataSource() != null) {
       return pool.getDataSource();
     }
@@ -76,23 +78,25 @@ final class Hikari {
     properties.putAll(pool.getDataSourceProperties());
     properties.put("ApplicationName", "seafoam");
     return new DriverDataSource(
-        pool.getJdbcUrl(),
-        pool.getDriverClassName(),
-        properties,
-        login.getUsername(),
-        login.getPassword());
+        pool.getJdbcUrl(), pool.getDriverClassName(), properties, login.user(), login.password());
   }
 
-  private static Credentials credentials(HikariDataSource pool) {
+  private static Login credentials(HikariDataSource pool) {
     // HikariCP 7 has added providers.
     var getter = ReflectionUtils.findMethod(HikariDataSource.class, "getCredentialsProvider");
     var provider = getter == null ? null : ReflectionUtils.invokeMethod(getter, pool);
     if (provider != null) {
       var method = ReflectionUtils.findMethod(getter.getReturnType(), "getCredentials");
-      return (Credentials) ReflectionUtils.invokeMethod(method, provider);
+      return loginOf((Credentials) ReflectionUtils.invokeMethod(method, provider));
     }
-    return Boolean.getBoolean("com.zaxxer.hikari.legacy.supportUserPassDataSourceOverride")
-        ? Credentials.of(pool.getUsername(), pool.getPassword())
-        : pool.getCredentials();
+    // HikariCP 6 has added credentials.
+    return ReflectionUtils.findMethod(HikariDataSource.class, "getCredentials") == null
+            || Boolean.getBoolean("com.zaxxer.hikari.legacy.supportUserPassDataSourceOverride")
+        ? new Login(pool.getUsername(), pool.getPassword())
+        : loginOf(pool.getCredentials());
+  }
+
+  private static Login loginOf(Credentials credentials) {
+    return new Login(credentials.getUsername(), credentials.getPassword());
   }
 }

@@ -41,7 +41,7 @@ final class OpenLocks {
     holders.remove(lock);
   }
 
-  /** Releases a lock. A shutdown cannot close the cluster before that is recorded. */
+  /** Releases a lock. A shutdown waits until that is recorded, in an outage for 2 s. */
   void release(ClusterLock lock) {
     releases.incrementAndGet();
     try (lock) {

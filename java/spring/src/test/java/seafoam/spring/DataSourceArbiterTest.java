@@ -54,9 +54,10 @@ class DataSourceArbiterTest {
   }
 
   @Test
-  void theSchemaOfTheBeanDoesNotMoveTheTable() {
+  void theSchemaOfTheBeanDoesNotMoveTheTable(CapturedOutput log) {
     pool.setSchema("billing");
     assertThat(read("0.3")).isEqualTo(BY_JDBC);
+    assertThat(log).contains("ignores the schema billing");
   }
 
   @Test
