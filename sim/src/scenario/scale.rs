@@ -161,7 +161,7 @@ fn of_size(plan: &Plan, nodes: usize) -> Cost {
 /// Advances the time until all nodes know each other, and reports the progress once per virtual
 /// second.
 #[allow(clippy::cast_precision_loss)] // figures for people
-fn join(plan: &Plan, world: &mut World, nodes: usize) {
+pub(super) fn join(plan: &Plan, world: &mut World, nodes: usize) {
     let mut told = 0;
     while !world.run_until(FORGET, World::is_whole) && world.now.since(Time::ZERO) < PATIENCE {
         world.seen.clear();
@@ -199,7 +199,7 @@ pub(super) fn report_death(
 }
 
 /// Returns the processor time of this thread in nanoseconds, or 0 if the system does not report it.
-fn processor_nanos() -> u64 {
+pub(super) fn processor_nanos() -> u64 {
     let text = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
     text.split_whitespace().next().and_then(|word| word.parse().ok()).unwrap_or(0)
 }

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use seafoam_proto::Event;
 
-use super::{Plan, Report, Sample, cluster, config, two};
+use super::{Plan, Report, Sample, cluster, config, scale, two};
 use crate::parallel::each_seed;
 use crate::world::World;
 
@@ -18,21 +18,25 @@ const PATIENCE: Duration = Duration::from_secs(120);
 pub fn join(plan: &Plan) -> Report {
     let mut report = Report {
         title: "Seconds from the start of all until all see all ALIVE".into(),
-        columns: vec!["nodes", "runs", "p50", "max", "bytes a node p50"],
+        columns: vec!["nodes", "runs", "p50", "max", "bytes a node p50", "processor ms a node"],
         axes: ("seconds", "percent of runs"),
         ..Report::default()
     };
     for &nodes in &plan.nodes {
-        let (mut found, mut bytes) = (Vec::new(), Vec::new());
+        let (mut found, mut bytes, mut costs) = (Vec::new(), Vec::new(), Vec::new());
         #[allow(clippy::cast_precision_loss)] // figures for people
         let work = |seed| {
             let mut world = World::new(seed, config(plan.sealed));
+            world.keep_statuses_only();
+            let before = scale::processor_nanos();
             world.start_many(nodes);
-            world.run_until(PATIENCE, World::is_whole);
-            let sent = world.bytes + world.datagrams * 28 + world.stream_bytes;
-            (world.now.0 as f64 / 1e6, sent as f64 / nodes as f64)
+            scale::join(plan, &mut world, nodes);
+            let millis = scale::processor_nanos().saturating_sub(before) as f64 / 1e6;
+            let each = nodes as f64;
+            (world.now.0 as f64 / 1e6, scale::sent(&world) as f64 / each, millis / each)
         };
-        each_seed(plan.seeds.clone(), plan.jobs, work, |_, (seconds, sent)| {
+        each_seed(plan.seeds.clone(), plan.jobs, work, |_, (seconds, sent, millis)| {
+            costs.push(millis);
             found.push(seconds);
             bytes.push(sent);
         });
@@ -43,6 +47,7 @@ pub fn join(plan: &Plan) -> Report {
             two(found.at(50)),
             two(found.at(100)),
             format!("{:.0}", bytes.at(50)),
+            two(Sample::of(costs).at(50)),
         ]);
         report.lines.push((format!("{nodes} nodes"), found.shares()));
     }
