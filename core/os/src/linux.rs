@@ -164,10 +164,12 @@ pub(crate) fn path_mtu(socket: &UdpSocket) -> Option<u32> {
     if failed == 0 { u32::try_from(mtu).ok() } else { None }
 }
 
-pub(crate) fn retransmissions(socket: &Socket) -> Option<u32> {
-    let mut length = libc::socklen_t::try_from(size_of::<libc::tcp_info>()).ok()?;
-    // SAFETY: a structure of numbers may be zero.
-    let mut info: libc::tcp_info = unsafe { std::mem::zeroed() };
+pub(crate) fn lost_segments(socket: &Socket) -> Option<u32> {
+    // Positions in `struct tcp_info` of linux/tcp.h. Older kernels do not write the second field.
+    const TOTAL_RETRANS: usize = 25;
+    const DSACK_DUPS: usize = 54;
+    let mut info = [0_u32; DSACK_DUPS + 1];
+    let mut length = libc::socklen_t::try_from(size_of_val(&info)).ok()?;
     // SAFETY: `socket` is open, and the pointers are to local variables of the described length.
     let failed = unsafe {
         let value = (&raw mut info).cast();
@@ -179,7 +181,7 @@ pub(crate) fn retransmissions(socket: &Socket) -> Option<u32> {
             &raw mut length,
         )
     };
-    (failed == 0).then_some(info.tcpi_total_retrans)
+    (failed == 0).then_some(info[TOTAL_RETRANS].saturating_sub(info[DSACK_DUPS]))
 }
 
 pub(crate) fn choose_port_at_connect(socket: &Socket) -> io::Result<()> {

@@ -478,7 +478,7 @@ pub(crate) fn path_mtu(_: &UdpSocket) -> Option<u32> {
     None
 }
 
-pub(crate) const fn retransmissions(_socket: &Socket) -> Option<u32> {
+pub(crate) const fn lost_segments(_socket: &Socket) -> Option<u32> {
     None
 }
 

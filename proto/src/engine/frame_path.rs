@@ -79,7 +79,7 @@ impl FramePath<'_> {
         Some((group, batch.decode(sender, frame).next()?))
     }
 
-    /// Reports that TCP has retransmitted a packet of a connection.
+    /// Reports that a connection has lost a packet.
     pub fn note_packet_loss(&mut self, token: u64) {
         self.engine.groups.note_packet_loss(self.now, ConnectionId(token));
     }

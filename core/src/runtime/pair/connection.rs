@@ -45,8 +45,9 @@ pub(super) struct Connection<'a> {
     timer: Option<Pin<Box<Sleep>>>,
     received_at: Instant,
     next_loss_check: Instant,
-    /// The segments that TCP had retransmitted at the last check.
-    retransmissions: u32,
+    /// The segments that TCP regarded as lost at the last check.
+    lost_segments: u32,
+    reported_losses: u32,
     /// For how long the connection has had no stream.
     empty: Duration,
     /// Whether the process is short of file descriptors, so that the connection closes when it is idle.
@@ -88,7 +89,8 @@ impl<'a> Connection<'a> {
             timer: None,
             received_at: Instant::now(),
             next_loss_check: Instant::now(),
-            retransmissions: 0,
+            lost_segments: 0,
+            reported_losses: 0,
             empty: Duration::ZERO,
             is_surplus: shared.groups.are_many(),
         }
@@ -140,9 +142,13 @@ impl<'a> Connection<'a> {
             return;
         }
         self.next_loss_check = self.received_at + LOSS_CHECK;
-        let count = self.socket.retransmissions();
-        if count != Some(self.retransmissions) {
-            self.retransmissions = count.unwrap_or_default();
+        let Some(count) = self.socket.lost_segments() else {
+            return self.streams.report_packet_loss();
+        };
+        // A needless retransmission counts for a round trip, so two checks must agree.
+        let confirmed = count.min(std::mem::replace(&mut self.lost_segments, count));
+        if confirmed > self.reported_losses {
+            self.reported_losses = confirmed;
             self.streams.report_packet_loss();
         }
     }

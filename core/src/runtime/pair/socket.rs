@@ -109,8 +109,8 @@ impl Socket {
         await_response(&self.output.stream, Ok(())).await
     }
 
-    pub(super) fn retransmissions(&self) -> Option<u32> {
-        seafoam_os::retransmissions(&SockRef::from(&self.output.stream))
+    pub(super) fn lost_segments(&self) -> Option<u32> {
+        seafoam_os::lost_segments(&SockRef::from(&self.output.stream))
     }
 
     /// Returns the next byte without removing it, or zero at the end of the connection.
