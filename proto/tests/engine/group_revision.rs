@@ -7,7 +7,7 @@ use crate::support::{Bench, member};
 use seafoam_proto::GroupFrameKind::{Ack, Keys, Message, Want};
 use seafoam_proto::unstable::{EngineExt, FramePath, SubjectCall, SubjectMessage};
 use seafoam_proto::wire::{self, FrameWriter, MAX_FRAME_BYTES};
-use seafoam_proto::{GroupAction, GroupFlow, GroupFrame, GroupFrameKind, Transmit, hash};
+use seafoam_proto::{Config, GroupAction, GroupFlow, GroupFrame, GroupFrameKind, Transmit, hash};
 
 const REVISION_3: &str = "chat & ; ~";
 const CURRENT: &str = "chat & ~";
@@ -133,6 +133,8 @@ impl Stream {
 
     fn to(roles: &str) -> Self {
         let (mut bench, group) = chat_at("127.0.0.2:2000", roles);
+        let config = Config::new().without_env().defaults("0.3");
+        bench.engine.apply_later_settings(&config.resolve_all().unwrap());
         bench.engine.post_to_group(bench.now, group, &[[].into()]).unwrap();
         let token = accept(&mut bench);
         for _ in 1..50 {
@@ -159,12 +161,17 @@ impl Stream {
     fn millis_until_copy(&mut self) -> Option<u64> {
         (1..1000).find(|_| {
             wait(&mut self.bench, 1);
-            std::iter::from_fn(|| self.bench.engine.poll_transmit()).any(|transmit| {
-                let Transmit::Datagram { bytes, .. } = transmit else { return false };
-                bytes.windows(Self::PAYLOAD.len()).any(|part| part == Self::PAYLOAD)
-            })
+            has_sent(&mut self.bench, Self::PAYLOAD)
         })
     }
+}
+
+/// Returns whether a waiting datagram contains these bytes.
+fn has_sent(bench: &mut Bench, wanted: &[u8]) -> bool {
+    std::iter::from_fn(|| bench.engine.poll_transmit()).any(|transmit| {
+        let Transmit::Datagram { bytes, .. } = transmit else { return false };
+        bytes.windows(wanted.len()).any(|part| part == wanted)
+    })
 }
 
 #[test]
@@ -188,6 +195,16 @@ fn posts_are_no_stream_after_a_lost_packet() {
     (0..100).for_each(|_| stream.post());
     assert_eq!(stream.new_permits(), [1]);
     assert_eq!(stream.millis_until_copy(), Some(40));
+}
+
+#[test]
+fn a_sender_asks_for_the_acknowledgement_of_posts_that_fit_no_datagram() {
+    let Stream { mut bench, group, .. } = Stream::to(REVISION_3);
+    bench.engine.post_to_group(bench.now, group, &[[7; 5000].into()]).unwrap();
+    bench.engine.send_to_group(bench.now, (group, None), &[[].into()], 1).unwrap();
+    wait(&mut bench, 40);
+    let duplicate = [&b"chat"[..], &frame(Message, 0, b"").head()].concat();
+    assert!(has_sent(&mut bench, &duplicate));
 }
 
 #[test]

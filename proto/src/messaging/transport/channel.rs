@@ -157,7 +157,8 @@ impl Channel {
     ) {
         let Some((last, others)) = payloads.split_last() else { return };
         let member = ctx.members.get(self.peer.member);
-        let may_stream = member.is_some_and(|member| member.tags.groups().has_revision_3);
+        let may_stream = ctx.has_defaults_0_3
+            && member.is_some_and(|member| member.tags.groups().has_revision_3);
         let is_post = may_stream && ticket.is_none() && kind.is_message(last);
         let sending = &mut self.sending;
         let resend = sending.follow_stream(now, is_post, first_copy(ctx, now, self.peer.member));

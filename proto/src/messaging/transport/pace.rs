@@ -13,7 +13,7 @@ const INTERVAL: Duration = Duration::from_millis(20);
 /// The same for a sender on this host, which retransmits after 400 ms.
 const LOCAL_INTERVAL: Duration = Duration::from_millis(100);
 /// The interval during a [`PostStream`]. Far enough below the 3 s after which a connection has stalled.
-pub(super) const STREAM_INTERVAL: Duration = Duration::from_millis(500);
+const STREAM_INTERVAL: Duration = Duration::from_millis(500);
 /// Cost of received frames from which they are acknowledged immediately, so that the sender frees them.
 const BYTES: usize = 256 << 10;
 /// Number of consecutive frames without a waiting call after which delays are allowed.
@@ -65,6 +65,11 @@ impl PostStream {
         let before = if now <= self.last + STREAM_GAP { self.posts } else { 0 };
         self.posts = if is_post && self.lossy_until <= now { before.saturating_add(1) } else { 0 };
         self.last = now;
+    }
+
+    /// Returns for how much longer the receiver may delay the acknowledgement of the last post.
+    pub(super) fn ack_delay(&self, now: Time) -> Duration {
+        if self.is_steady() { (self.last + STREAM_INTERVAL).since(now) } else { Duration::ZERO }
     }
 
     pub(super) const fn is_steady(&self) -> bool {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::ids::{ConnectionId, Ticket};
 use crate::limits;
 use crate::messaging::transport::frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
-use crate::messaging::transport::pace::{DelayPermit, PostStream, STREAM_INTERVAL};
+use crate::messaging::transport::pace::{DelayPermit, PostStream};
 use crate::support::retransmit::Retransmit;
 use crate::time::Time;
 
@@ -100,6 +100,8 @@ pub(crate) struct Sending {
     pub(super) can_delay_acks: bool,
     permit: DelayPermit,
     stream: PostStream,
+    /// The number of the last post of a steady stream.
+    last_streamed: u64,
     /// The number of the last message for whose acknowledgement a call waits.
     last_awaited: u64,
     /// Whether the member may expect the frame that follows the last message.
@@ -132,6 +134,7 @@ impl Sending {
             first_message: None,
             permit: DelayPermit::NONE,
             stream: PostStream::NONE,
+            last_streamed: 0,
         }
     }
 
@@ -214,19 +217,22 @@ impl Sending {
     ) -> Retransmit {
         let was_steady = self.stream.is_steady();
         self.stream.note_frame(now, is_post && self.is_connected());
-        if was_steady && !self.stream.is_steady() {
-            self.resend = Some(usual);
+        let resend = self.after_ack_delay(now, usual);
+        if self.stream.is_steady() {
+            self.last_streamed = self.next_number();
+            self.resend.get_or_insert(resend);
+        } else if was_steady {
+            self.resend = Some(resend);
         }
-        self.after_ack_delay(usual)
+        resend
     }
 
     pub(crate) fn note_packet_loss(&mut self, now: Time) {
         self.stream.note_packet_loss(now);
     }
 
-    fn after_ack_delay(&self, usual: Retransmit) -> Retransmit {
-        let delay = if self.stream.is_steady() { STREAM_INTERVAL } else { Duration::ZERO };
-        usual.starting_at(usual.deadline() + delay)
+    fn after_ack_delay(&self, now: Time, usual: Retransmit) -> Retransmit {
+        usual.starting_at(usual.deadline() + self.stream.ack_delay(now))
     }
 
     /// Queues a message. `resend` says when it is sent as a datagram if nothing is queued before it.
@@ -382,7 +388,7 @@ impl Sending {
             room = rest.unwrap_or(room);
             rest.is_some()
         };
-        let delayed = self.after_ack_delay(delayed);
+        let delayed = self.after_ack_delay(now, delayed);
         if !self.queue.is_empty() && self.resend.get_or_insert(delayed).fire(now) {
             self.stream.end(); // the connection does not keep up
             let numbered = self.queue.iter().zip(self.acknowledged + 1..);
@@ -391,6 +397,13 @@ impl Sending {
                 GroupFrame { kind: item.kind, number, payload }
             });
             frames.extend(copies.take_while(&mut fits));
+            // Long posts may have arrived already, and must not keep later frames from being copied. The number 0
+            // is always a duplicate, which the receiver only acknowledges.
+            if frames.is_empty() && self.acknowledged < self.last_streamed {
+                let kind = GroupFrameKind::Message;
+                let duplicate = GroupFrame { kind, number: 0, payload: Arc::default() };
+                frames.extend(Some(duplicate).filter(&mut fits));
+            }
         }
         let acknowledged = self.acknowledged;
         let asked = self.asked.iter_mut().take_while(|(number, _)| **number <= acknowledged);
