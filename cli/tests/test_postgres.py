@@ -85,7 +85,7 @@ def test_status_and_doctor_show_an_outage_and_its_end(postgres: Postgres, made: 
     variables = settings(postgres.url(), SEAFOAM_LEADER_LEASE_MILLIS="1000")
     made.start("north", **variables)
     until("it leads", lambda: made.ask("status")[0] == 0)
-    assert "no failure of the arbiter" in made.ask("doctor")[1]
+    until("the store responds", lambda: "no failure of the arbiter" in made.ask("doctor")[1])
     postgres.stop()
     try:
         until("the outage shows", lambda: "Connection refused" in made.ask("status")[1])
