@@ -229,6 +229,14 @@ fn messages_arrive_or_are_reported_in_a_few_deployments() {
 }
 
 #[test]
+fn a_process_that_has_lost_its_name_sends_no_message() {
+    let mut options = Options::default();
+    options.has_messages = true;
+    let violations = deployments::run(530, &options).violations;
+    assert!(violations.is_empty(), "{}", violations[0]);
+}
+
+#[test]
 #[ignore = "long"]
 fn messages_arrive_or_are_reported_in_five_thousand_deployments() {
     assert!(assert_no_silent_loss(0..860) >= 5000);

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::api::error::Result;
+use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::node::Node;
 use crate::engine::Engine;
 use crate::engine::merge::UpdateSource;
@@ -234,6 +234,11 @@ impl Engine {
         self.discovery.has_sent_to_group = true;
         if self.groups.is_sealed(group) {
             return Err(left());
+        }
+        // The members have replaced this process, and would drop its messages without a report.
+        if self.name_taken && self.established {
+            let text = "this node is closing, because another process has its name";
+            return Err(Error::new(ErrorCode::Closed, text));
         }
         self.with_group(now, group, send).unwrap_or_else(|| Err(left()))
     }
