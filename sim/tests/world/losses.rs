@@ -153,7 +153,7 @@ fn a_late_join_is_reported_if_a_sender_has_exited_meanwhile() {
             let node = world.start(&[]);
             join(&mut world, node);
             world.command(node, |engine, now| {
-                engine.set_unreached_seeds(now, has_seeds.then(|| "silent".into()))
+                engine.set_unreached_seeds(now, has_seeds.then(|| "silent".into()));
             });
             if !is_before_the_start {
                 run_script(&mut world);
