@@ -130,7 +130,7 @@ jobs:
   # The registries accept the identity of these jobs, so there are no passwords. Each registry names
   # this file and the environment `release`, in which a person can be asked to approve.
   pypi:
-    needs: attest
+    needs: [test, try, attest]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: release
@@ -150,7 +150,7 @@ jobs:
       - uses: pypa/gh-action-pypi-publish@dc37677b2e1c63e2034f94d8a5b11f265b73ba33 # v1.14.2
 
   npm:
-    needs: attest
+    needs: [test, try, attest]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     environment: release
@@ -176,7 +176,7 @@ jobs:
           npm publish --access public "./$main"
 
   crates:
-    needs: attest
+    needs: [test, try, attest]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     environment: release
