@@ -18,7 +18,7 @@ DEMO_READY := $(if $(wildcard $(VENV)/.ready),,$(DEMO)/.ready)
 PYTHON_READY := $(VENV)/.ready
 NODE_READY := $(if $(wildcard node/package.json),node/node_modules/.ready)
 
-.PHONY: help setup system build test unit nightly nightly-table model fuzz demo from-source lab rig soak gate bench bench-bindings bench-frameworks bench-locks bench-peers bench-rivals sim seeds traces docs lint deny compat fmt header bless key names packages wheels install uninstall clean
+.PHONY: help setup system build test unit nightly release-check nightly-table model fuzz demo from-source lab rig soak gate bench bench-bindings bench-frameworks bench-locks bench-peers bench-rivals sim seeds traces docs lint deny compat fmt header bless key names packages wheels install uninstall clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -62,6 +62,9 @@ unit: ## Run the unit tests of proto/ without optimisation, the quickest check o
 
 nightly: ## Run the slow checks in parts of up to 25 minutes (docs/internals/testing.md); PART='go lab' chooses; ARGS=--list
 	@MAKEFLAGS= env -u ARGS -u CHANGED -u PART $(RUN) --nightly $(if $(PART),--part $(PART)) $(CHOICE)
+
+release-check: ## Build and try the packages of the platforms that `make nightly` leaves out (hours); ARGS=--list
+	@MAKEFLAGS= env -u ARGS -u CHANGED $(RUN) --release $(CHOICE)
 
 nightly-table: ## Write the last pass of each part into docs/internals/testing.md; FROM='DIRECTORY ...' adds records from elsewhere
 	@$(RUN) --table $(FROM)

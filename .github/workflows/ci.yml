@@ -34,6 +34,23 @@ jobs:
           name: test-logs
           path: build/test-logs
 
+  # Steps of `make nightly` that a change breaks easily. They run beside `make test`, which has no time for them.
+  more:
+    strategy:
+      fail-fast: false
+      matrix:
+        step: [bindings/spring starter, builds/engine without runtime]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/linux
+      - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" python3 tools/run_tests.py --nightly --only "$STEP"
+        env:
+          STEP: ${{ matrix.step }}
+
   # Most of `make test` needs Linux. These are the tests that need no more than cargo, Python and Node.
   others:
     strategy:

@@ -26,8 +26,29 @@ jobs:
           parts=$(python3 tools/run_tests.py --nightly --list | cut -d: -f1 | uniq | jq -Rcn '[inputs]')
           echo "parts=$parts" >>"$GITHUB_OUTPUT"
 
+  # The parts share this build, as they share `target` on one machine.
+  build:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/linux
+      - name: Build the bindings and the command
+        run: |
+          PROFILE=release python3 tools/bindings.py
+          python3 tools/run_tests.py --only 'builds/program seafoam'
+          tar --create --zstd --format=posix --exclude=incremental --file target.tar.zst target
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
+        with:
+          name: target
+          path: target.tar.zst
+          compression-level: 0
+          retention-days: 1
+
   part:
-    needs: list
+    needs: [list, build]
     strategy:
       fail-fast: false
       matrix:
@@ -43,6 +64,14 @@ jobs:
         id: machine
         with:
           slow: true
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with:
+          name: target
+          path: build
+      - name: Unpack the build, and make the sources older, because cargo compares modification times
+        run: |
+          tar --extract --file build/target.tar.zst && rm build/target.tar.zst
+          git ls-tree -rtz --name-only HEAD | xargs -0 touch --no-dereference --date=2000-01-01
       - name: Install the standard library for the ciphers on arm64
         if: matrix.part == 'ciphers'
         run: rustup target add aarch64-unknown-linux-musl
@@ -108,26 +137,3 @@ jobs:
         with:
           name: fuzz
           path: build/fuzz
-
-  # The parts build one platform each. Only this job fills the jar and the Go module with all of them.
-  packages:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 300
-    steps:
-      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-        with:
-          fetch-depth: 0 # the tags say whether this is a release
-          persist-credentials: false
-      - uses: ./.github/actions/linux
-        id: machine
-        with:
-          slow: true
-      - name: Build and try all packages
-        run: python3 tools/version.py --write && make packages TRY=all
-        env:
-          DEBIAN_MIRROR: ${{ steps.machine.outputs.debian-mirror }}
-      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
-        with:
-          name: packages
-          path: dist
-          retention-days: 14

@@ -39,10 +39,13 @@ def parser() -> argparse.ArgumentParser:
     )
     made.add_argument("--nightly", action="store_true", help="run the slow steps, part by part")
     made.add_argument(
+        "--release", action="store_true", help="run the parts that only a release needs"
+    )
+    made.add_argument(
         "--part",
         metavar="NAME",
         nargs="+",
-        help="only these parts of --nightly, and the builds for them",
+        help="only these parts of --nightly or --release, and the builds for them",
     )
     made.add_argument("--list", action="store_true", help="name the steps and stop")
     made.add_argument(
@@ -72,7 +75,9 @@ def chosen(steps: Sequence[Step], options: argparse.Namespace, tree: Path) -> di
         steps = choice.affected(steps, files)
     if options.only:
         steps = choice.named(steps, options.only)
-    parts = options.part or (known if options.nightly else [EACH_PUSH])
+    slow = [step for step in steps if (options.release if step.for_releases else options.nightly)]
+    is_slow = options.nightly or options.release
+    parts = options.part or (choice.parts(slow) if is_slow else [EACH_PUSH])
     found = {part: [step for step in steps if step.part == part] for part in parts}
     if options.only and parts == [EACH_PUSH] and not found[EACH_PUSH]:
         found = {EACH_PUSH: list(steps)}  # a pattern that only nightly steps match

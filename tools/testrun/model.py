@@ -105,6 +105,8 @@ class Step:
     """A build shares the processor with all other lanes, so it can take most of a run."""
     part: str = EACH_PUSH
     """The part of `make nightly` that runs the step, with SLOW_TESTS=1."""
+    for_releases: bool = False
+    """Whether its part belongs to `make release-check` instead."""
 
     @property
     def nightly(self) -> bool:

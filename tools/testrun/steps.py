@@ -371,6 +371,12 @@ _QUICK = (
 
 _PROGRAM = ("program seafoam",)
 _RELEASES = ("8c08920", "4a7dfba", "e02a003", "ea68ba8")
+# The number of seeds for each scenario of the simulator.
+SEEDS = {
+    **dict.fromkeys(("swarm", "programs", "leaders", "workers", "claims", "members"), 200),
+    **dict.fromkeys(("deployments", "arbiter", "tasks", "jobs", "messages"), 100),
+    "matrix": 5,
+}
 _PLATFORMS = (
     *("linux-x64", "linux-arm64", "linux-x64-musl", "linux-arm64-musl"),
     *("macos-arm64", "macos-x64", "windows-x64"),
@@ -416,6 +422,11 @@ def _target(name: str, words: str, covers: tuple[str, ...], *needs: Need) -> Ste
     return Step(name, "long", _make(".", words), None, covers, _SETUP, needs=needs)
 
 
+def _seeds(scenario: str, count: int) -> Step:
+    words = f"seeds SEEDS=0..{count} ARGS='--scenario {scenario}'"
+    return replace(_target(f"seeds of {scenario}", words, _SIMULATOR), after=())
+
+
 def _as_user(name: str, line: str, after: tuple[str, ...], *needs: Need) -> Step:
     reads = pytest if line.startswith("pytest") else plain
     return Step(name, "users", line, reads, (*_PACKAGES, "testing/compat/*"), after, needs=needs)
@@ -455,7 +466,8 @@ def _released(commit: str) -> list[Step]:
 
 def _packages(platform: str) -> list[Step]:
     words = f"packages PLATFORMS={platform} TRY=all"
-    return _part(f"packages-{platform}", _target(f"packages for {platform}", words, _PACKAGES))
+    step = _target(f"packages for {platform}", words, _PACKAGES)
+    return _part(f"packages-{platform}", replace(step, for_releases=platform != "linux-x64"))
 
 
 _NIGHTLY = (
@@ -481,6 +493,7 @@ _NIGHTLY = (
             after=(),
         ),
     ),
+    *_part("seeds", *(_seeds(scenario, count) for scenario, count in SEEDS.items())),
     *_part(
         "coverage",
         Step(

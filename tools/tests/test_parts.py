@@ -47,6 +47,13 @@ def test_a_part_runs_only_its_steps_and_their_builds(tree: Path) -> None:
     assert run(tree, steps, "--list", "--nightly")[1] == f"{one}two: unit/other\n"
 
 
+def test_a_part_for_releases_does_not_run_each_night(tree: Path) -> None:
+    steps = [GOOD, Step("foreign", "unit", "true", part="two", for_releases=True)]
+    assert run(tree, steps, "--list", "--nightly")[1] == "one: unit/good\n"
+    for options in (["--release"], ["--nightly", "--part", "two"]):
+        assert run(tree, steps, "--list", *options)[1] == "two: unit/foreign\n"
+
+
 def test_a_wrong_name_lists_the_parts(tree: Path) -> None:
     said = "'tow' is not a part; the parts are: one two\n"
     assert run(tree, [GOOD, OTHER], "--part", "one", "tow") == (cli.USAGE_ERROR, said)

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import yaml
+from testrun.steps import SEEDS, STEPS
 
 TREE = Path(__file__).resolve().parents[2]
 GITHUB = TREE / ".github"
@@ -37,3 +38,10 @@ def test_every_scenario_with_checkers_runs_each_night() -> None:
     arms = re.findall(r'^ +(".+") => (?:Ok\()?\w+::run\(asked\)', source, re.MULTILINE)
     scenarios = set(re.findall(r"\w+", " ".join(arms))) - {"traces"}
     assert set(jobs("nightly.yml")["simulator"]["strategy"]["matrix"]["scenario"]) == scenarios
+    assert set(SEEDS) == scenarios
+
+
+def test_each_push_checks_the_starter_and_the_build_without_runtime() -> None:
+    labels = jobs("ci.yml")["more"]["strategy"]["matrix"]["step"]
+    assert set(labels) <= {step.label for step in STEPS}
+    assert {"bindings/spring starter", "builds/engine without runtime"} <= set(labels)
