@@ -119,9 +119,10 @@ impl Platform {
         let replaces = replaces && (self.list.len() > 1 || self.drawn.service_is_seed);
         let (added, removed) = if replaces { (1, 1) } else { (2, 0) };
         let stall = self.random.span(Duration::from_secs(5), Duration::from_secs(15));
-        // Voters with new disks need the term from a majority. Without one, the manual asks for a repair.
-        self.outnumbers_voters = added >= self.list.len() - removed;
-        self.may_stall = self.drawn.mode == Mode::Disks && self.outnumbers_voters;
+        // Voters with disks survive any addition. After a replacement, the manual asks for a repair.
+        let has_disks = self.drawn.mode == Mode::Disks;
+        self.outnumbers_voters = added >= self.list.len() - removed && (replaces || !has_disks);
+        self.may_stall = has_disks && self.outnumbers_voters;
         self.reconfigure(added, removed, stall);
         self.outnumbers_voters = false;
     }

@@ -2,6 +2,7 @@
 //! with and without faults.
 
 mod conflicts;
+mod doubling;
 mod names;
 mod terms;
 

@@ -6,7 +6,8 @@
 //! | voter | sources |
 //! | --- | --- |
 //! | It has no disk, or its file is damaged | Enough voters with intact claims that every majority includes one: both others of three, three of five. Or a majority, itself included, that has no memory at the same moment, as at the first start. |
-//! | Its disk is empty, or the list has changed | A majority of the present list, itself included. |
+//! | Its disk is empty, and it has the defaults of version 0.3 or has seen a conflicting list | Enough voters with intact claims, as above, or all voters. An absent one may be the only voter of an earlier list. |
+//! | Its disk is empty otherwise, or the list has changed | A majority of the present list, itself included. |
 //!
 //! Voters with another list are copied too, but do not count toward these numbers. While a changed
 //! configuration is rolled out to voters without disks, they are the only ones with the claims.
@@ -27,10 +28,16 @@ use crate::timers::Timer;
 /// Time for which a voter waits for the next page of a healthy voter that it does not need.
 const PATIENCE: Duration = Duration::from_secs(2);
 
+const INCOMPLETE_COPY: &str = "this voter has no stored claims, and votes although some voters have \
+    not responded: a claim, task or lock that only they store can be granted again. With \
+    defaults = \"0.3\", it waits for them";
+
 #[derive(Default)]
 pub(super) struct CatchUp {
     /// Whether claims may exist. Otherwise this voter does not start to copy.
     is_needed: bool,
+    /// Whether this voter has an empty disk, and does not take that for the first start of the cluster.
+    expects_earlier_claims: bool,
     /// The voters whose rows were copied.
     copied: SortedMap<Arc<str>, CompleteCopy>,
     /// Short ids of the voters that formed a blank majority with this one.
@@ -73,6 +80,11 @@ impl CatchUp {
 
     /// Checks whether this voter may vote, and otherwise starts the copies that it needs.
     pub(super) fn advance(&mut self, io: &mut Io<'_>, kept: &mut KeptRows, pulls: &mut Pulls) {
+        let is_wary = io.ctx.has_defaults_0_3 || io.ctx.list_conflict.is_some();
+        if is_wary && kept.table.memory() == Memory::New && !self.expects_earlier_claims {
+            self.expects_earlier_claims = true;
+            self.is_needed = true; // by the time of the first claim, a voter may be down
+        }
         if !self.is_needed || !kept.must_copy(io.voters) {
             return;
         }
@@ -152,18 +164,20 @@ impl CatchUp {
             copied.iter().filter(|copy| copy.blank).map(|copy| copy.short_id).collect();
         // A blank majority is a first start, a new list, or has lost more than any rule can bring back.
         let founds = kept.is_blank() && blank.len() + 1 >= majority;
+        // Every majority that this voter was part of has one of these.
+        let has_all_claims = copied.len() - blank.len() > voters - majority
+            || copied.len() + 1 == voters
+            || copied.iter().any(|copy| copy.founder);
         let is_enough = match kept.table.memory() {
-            // Every majority that this voter was part of has one of these.
-            Memory::Lost => {
-                copied.len() - blank.len() > voters - majority
-                    || copied.len() + 1 == voters
-                    || founds
-                    || copied.iter().any(|copy| copy.founder)
-            }
+            Memory::Lost => has_all_claims || founds,
+            Memory::New if self.expects_earlier_claims => has_all_claims,
             // Every majority of the previous list has one of these, or this voter.
             Memory::New | Memory::Complete(_) => copied.len() + 1 >= majority,
         };
         if is_enough {
+            if kept.table.memory() == Memory::New && !has_all_claims {
+                io.ctx.log(LogLevel::Warn, INCOMPLETE_COPY.to_owned());
+            }
             self.founders = if founds { blank } else { Vec::new() };
             kept.table.set_memory(Memory::Complete(io.voters.digest));
             let text = format!("votes on claims, with {} rows in its table", kept.table.len());

@@ -97,7 +97,7 @@ impl Participant {
                 voter.on_term_query(io, sender, ballot, self.list_store.is_written);
             }
             (ElectionMessage::TermTell { place, ballot, floor }, Some(voter)) => {
-                voter.on_term_reply(io, place, ballot, floor);
+                voter.on_term_reply(io, place, ballot, floor, attached);
             }
             (ElectionMessage::ListAsk(ballot), Some(voter)) => {
                 self.list_store.on_list_query(io, voter, sender, ballot);

@@ -3,6 +3,9 @@
 //! It asks only after its silence, because a term that a candidate uses in the meantime would
 //! otherwise be used twice. It does not vote before it has a file again. So every voter of a
 //! majority that voted has a file, and at most a minority ever has to ask.
+//!
+//! The exception is a configured list that has at least doubled. The earlier voters recognize that by their
+//! files, and report it. A new voter then needs the responses of all voters, which include the whole earlier list.
 
 use std::time::Duration;
 
@@ -29,6 +32,9 @@ const QUERIES_PER_WARNING: u32 = 60;
 /// Number of queries without enough responses after which this node reports that its term is lost.
 const QUERIES_UNTIL_LOST: u32 = 4;
 
+/// Attached to a response by a voter whose term is from a list that has since doubled.
+pub(super) const LIST_HAS_DOUBLED: u8 = 1;
+
 /// A query for the highest term, and its responses.
 pub(super) struct Recovery {
     /// Number of voters in the list.
@@ -40,6 +46,8 @@ pub(super) struct Recovery {
     /// The response of each voter, by its index in the list. The inner value is `None` if that
     /// voter has no file either.
     answers: [Option<Option<HighestTerm>>; 16],
+    /// Whether a response had [`LIST_HAS_DOUBLED`].
+    has_list_doubled: bool,
     /// Number of the last query. Answers to earlier ones do not count.
     query: u32,
     resends_left: u8,
@@ -56,6 +64,7 @@ impl Recovery {
             list_changed: false,
             own: None,
             answers: [None; 16],
+            has_list_doubled: false,
             query: 0,
             resends_left: RESENDS,
             resend: Retransmit::every(QUERY_INTERVAL).starting_at(Time::ZERO),
@@ -106,6 +115,9 @@ impl Recovery {
             return is_enough.then_some(highest);
         }
         if reports().count() >= majority(self.voters).min(others).max(1) {
+            return Some(highest);
+        }
+        if self.has_list_doubled && answered >= others {
             return Some(highest);
         }
         // If no voter has a file, this is the first start of the cluster.
@@ -173,12 +185,14 @@ impl Recovery {
         index: u8,
         ballot: Ballot,
         highest: Option<HighestTerm>,
+        attached: &[u8],
     ) -> Option<HighestTerm> {
         // A response to an earlier query or process may lack a term that was granted since.
         if ballot.owner != own_owner(io.ctx) || ballot.counter != self.query {
             return None;
         }
         *self.answers.get_mut(usize::from(index))? = Some(highest);
+        self.has_list_doubled |= attached.first() == Some(&LIST_HAS_DOUBLED);
         self.due_write(io.now)
     }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::io::{Io, LocalState};
 use super::owners::member_of;
-use super::recovery::Recovery;
+use super::recovery::{LIST_HAS_DOUBLED, Recovery};
 use super::rules::{Accept, AcceptOutcome, Acceptor, Ballot, Flaws, HighestTerm, Prepare, Timing};
 use super::succession::Legacy;
 use super::term_file::{StoredTerm, TermFile};
@@ -54,6 +54,8 @@ pub(crate) struct Voter {
     reserved: Option<Reservation>,
     /// Set while this voter does not know the highest term. It does not vote then.
     pub(super) recovery: Option<Recovery>,
+    /// Whether the stored term is from a list whose voters are no majority of the present one.
+    has_list_doubled: bool,
     legacy: Legacy,
     /// The silence in the file, if it is longer than that of the present lease.
     longer_silence: Duration,
@@ -73,6 +75,7 @@ impl Voter {
             write_failed: false,
             reserved: None,
             recovery: None,
+            has_list_doubled: false,
             legacy: Legacy::default(),
             longer_silence: Duration::ZERO,
         }
@@ -115,6 +118,7 @@ impl Voter {
                     let own = voters.is_previous(file.configuration).then_some(file.floor);
                     self.recovery = Some(Recovery::after_change(voters.len(), own));
                 }
+                self.has_list_doubled = voters.is_of_minority(ctx, &file);
                 // A lease of the other configuration may not have expired yet.
                 if file.silence > timing.silence {
                     timing.silence = file.silence;
@@ -266,6 +270,7 @@ impl Voter {
         if !written {
             return false;
         }
+        self.has_list_doubled = false;
         // With the file of an earlier list, a restart would begin the recovery again.
         if io.voters.configuration == file.configuration
             && self.recovery.take_if(|recovery| recovery.on_written(io.ctx, file.floor)).is_some()
@@ -374,13 +379,22 @@ impl Voter {
         if !is_list_stored {
             return;
         }
+        // The new voters can elect a leader without this one, so the leases of the earlier list must expire first.
+        if self.has_list_doubled && self.acceptor.is_silent(io.now) {
+            return;
+        }
         // A voter that lost its file may know less than it once granted. One without a disk
         // knows what it granted since its start; earlier terms are covered by the wall clock alone.
         let lost = self.recovery.as_ref().is_some_and(|recovery| recovery.own().is_none());
         let highest = Some(self.acceptor.highest_term()).filter(|_| !lost);
         let floor = highest.filter(|highest| self.has_disk || highest.term > 0);
         let place = self.index;
-        io.send(sender, ElectionMessage::TermTell { place, ballot, floor });
+        let attached = self.has_list_doubled.then_some(LIST_HAS_DOUBLED);
+        io.send_with(
+            sender,
+            ElectionMessage::TermTell { place, ballot, floor },
+            attached.as_slice(),
+        );
     }
 
     pub(super) fn on_term_reply(
@@ -389,11 +403,12 @@ impl Voter {
         index: u8,
         ballot: Ballot,
         highest: Option<HighestTerm>,
+        attached: &[u8],
     ) {
         if index != self.index
             && !self.acceptor.is_silent(io.now)
             && let Some(recovery) = &mut self.recovery
-            && let Some(highest) = recovery.on_response(io, index, ballot, highest)
+            && let Some(highest) = recovery.on_response(io, index, ballot, highest, attached)
         {
             self.persist_term(io, highest);
         }

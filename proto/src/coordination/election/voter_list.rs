@@ -90,13 +90,32 @@ impl VoterList {
 
     /// Returns whether a file was written under the present list, perhaps with other leases.
     pub(super) fn is_of_present_list(&self, ctx: &Context, file: &TermFile) -> bool {
+        self.is_of_list(ctx, file, &self.names)
+    }
+
+    /// Returns whether a file was written under a configured list whose voters are all in the present one,
+    /// but are no majority of it.
+    pub(super) fn is_of_minority(&self, ctx: &Context, file: &TermFile) -> bool {
+        if self.version > 0 || self.is_of_present_list(ctx, file) {
+            return false;
+        }
+        // The file has only a digest of its list, which included this voter.
+        let own = self.index_of(&ctx.me().identity.name).map_or(0, bit);
+        let is_candidate =
+            |set: &u16| set & own != 0 && (set.count_ones() as usize) < self.quorum();
+        (1..self.all())
+            .filter(is_candidate)
+            .any(|set| self.is_of_list(ctx, file, &self.select(set)))
+    }
+
+    fn is_of_list(&self, ctx: &Context, file: &TermFile, names: &[Arc<str>]) -> bool {
         // The file does not have its lease, but the silence that follows from it.
         let stored = Timing::lease_millis_of(file.silence);
         let lengths = [ctx.settings.leader_lease_millis, stored, stored.saturating_add(1)];
         let leases =
             lengths.map(|millis| [false, true].map(|for_jobs| Leases { millis, for_jobs }));
         leases.into_iter().flatten().any(|leases| {
-            configuration(&ctx.settings, leases, self.scope, &self.names, self.version)
+            configuration(&ctx.settings, leases, self.scope, names, self.version)
                 == file.configuration
         })
     }
@@ -164,8 +183,12 @@ impl VoterList {
 
     /// Returns the names of a set of voters.
     pub(super) fn names_of(&self, voters: u16) -> String {
+        self.select(voters).join(", ")
+    }
+
+    fn select(&self, voters: u16) -> Vec<Arc<str>> {
         let all = self.names.iter().enumerate().filter(|(index, _)| voters >> index & 1 != 0);
-        all.map(|(_, name)| name.to_string()).collect::<Vec<_>>().join(", ")
+        all.map(|(_, name)| Arc::clone(name)).collect()
     }
 }
 
