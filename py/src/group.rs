@@ -105,7 +105,7 @@ impl NativeGroup {
     }
 
     fn events_blocking(&self, py: Python<'_>, timeout: Option<f64>) -> PyResult<BlockingEvents> {
-        Ok(BlockingEvents::new(self.group.any_events(), limit(py, timeout)?))
+        Ok(BlockingEvents::of_group(&self.group, limit(py, timeout)?))
     }
 
     fn events_in_background(&self) -> BlockingEvents {

@@ -119,6 +119,8 @@ pub(crate) struct BlockingEvents {
     timeout: Option<Duration>,
     /// Maximum time between two checks for signals.
     slice: Duration,
+    /// The group of these events. The node would leave it if the application has no other reference.
+    _group: Option<seafoam::Group>,
 }
 
 fn locked(bells: &Mutex<Vec<Arc<Bell>>>) -> MutexGuard<'_, Vec<Arc<Bell>>> {
@@ -154,7 +156,12 @@ impl BlockingEvents {
             bells: Arc::default(),
             timeout,
             slice: SLICE,
+            _group: None,
         }
+    }
+
+    pub(crate) fn of_group(group: &seafoam::Group, timeout: Option<Duration>) -> Self {
+        Self { _group: Some(group.clone()), ..Self::new(group.any_events(), timeout) }
     }
 
     /// Creates a subscription for one thread of the package, which need not wake up for signals.

@@ -228,3 +228,31 @@ def test_a_message_handler_can_wait_for_a_request_to_its_own_node() -> None:
         sender.post(b"key")
         owner.serve(message=on_message, request=lambda _sender, data: data + b"!")
         assert responses == [b"key!"]
+
+
+def test_a_reader_keeps_its_group_until_it_is_dropped() -> None:
+    async def main() -> None:
+        async with joined(2) as (reader, sender):
+            events = aiter(reader.group("chat"))
+            chat = sender.group("chat")
+            await chat.ready(2, timeout=SECONDS)
+            chat.post("hello")
+            while not isinstance(await anext(events), seafoam.MessageEvent):
+                pass
+            unread = reader.group("other").events()
+            del unread
+            reader.group("other")  # fails with `conflict` while the node is in the group
+
+    run(main())
+
+
+def test_a_blocking_reader_keeps_its_group_until_it_is_dropped() -> None:
+    with ExitStack() as stack:
+        reader, sender = joined_blocking(stack, 2)
+        events = iter(reader.group("chat"))
+        chat = sender.group("chat")
+        chat.ready(2, timeout=SECONDS)
+        chat.post("hello")
+        assert any(isinstance(event, seafoam.MessageEvent) for event in events)
+        del events
+        reader.group("chat")

@@ -34,6 +34,7 @@ class Reader:
         "_since",
         "_token",
         "ended",
+        "group",
         "iterates",
         "ready",
         "subscription",
@@ -42,6 +43,8 @@ class Reader:
 
     def __init__(self, subscription: Subscription) -> None:
         self.subscription = subscription
+        self.group: NativeGroup | None = None
+        """Keeps the node in the group of these events, if the application has no reference."""
         self.ready: Iterator[Event] = iter(())
         self.ended = False
         self.task: weakref.ref[asyncio.Task[Any]] | None = None

@@ -235,6 +235,7 @@ class Group(GroupCalls):
         """Create a group. Programs call `Cluster.group` instead."""
         super().__init__(name, native, work)
         self._events = Events(native.events())
+        self._events._reader.group = native
         self._server: Server | None = None
 
     def _skip_if_idle(self) -> None:
