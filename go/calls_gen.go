@@ -68,9 +68,8 @@ func (c *Cluster) RemoveNode(node string) (*Node, error) {
 
 // Forget removes a member that is dead or has left from all tables, and returns it.
 //
-// Members that are cut off remove it when they return, within 24 hours. Members of version 0.1.0
-// keep it. Gossip does not bring the member back, but if its process still runs or starts again, it
-// joins as usual.
+// Members that are cut off remove it when they return, within 24 hours. Gossip does not bring the
+// member back, but if its process still runs or starts again, it joins as usual.
 //
 // The argument node is a name or an address.
 //
@@ -123,8 +122,8 @@ func (c *Cluster) TouchNode(node string) error {
 // majority of the voters has confirmed the resignation, so that another node can be elected
 // immediately.
 //
-// The lead moves when the leader's work has stopped. That work has a third of a lease, or a fifth
-// with an arbiter. With the defaults of version 0.3, it has work_timeout_millis.
+// The lead moves when the leader's work has stopped. That work has 1 s with the default lease, or
+// 2 s on Kubernetes. With the defaults of version 0.3, it has work_timeout_millis.
 //
 // Errors: ErrNotLeader, ErrClosed, the context's error.
 func (c *Cluster) Resign(ctx context.Context) error {
@@ -191,7 +190,7 @@ func (c *Cluster) RemoveTag(name string) error {
 //
 // Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value. Metadata
 // takes 6 more than its length, and a third more if it is not UTF-8, so the longest leaves 127
-// bytes for tags. Nodes of version 0.1.0 pass metadata on, and show it as a tag with the name "=".
+// bytes for tags.
 //
 // Errors: ErrPayloadTooLarge, ErrClosed. On failure, the metadata is unchanged.
 func (c *Cluster) SetMeta(payload []byte) error {

@@ -34,8 +34,8 @@ func RememberFor(span time.Duration) ClaimOption {
 // Note: [RememberFor] sets another time. Without a deadline in ctx, Claim waits for up to 30 s.
 //
 // Errors: ErrTimeout; ErrInvalidConfig for a name or a time that is not accepted; ErrBusy if too
-// many claims are remembered or undecided; ErrClosed, the context's error. In these cases the call
-// has not won, and can be retried.
+// many claims are remembered or undecided; ErrNotValid if a container needs arbiter; ErrClosed, the
+// context's error. In these cases the call has not won, and can be retried.
 func (c *Cluster) Claim(ctx context.Context, name string, options ...ClaimOption) (bool, error) {
 	var chosen claimOptions
 	for _, option := range options {

@@ -228,7 +228,7 @@ var configKeys = []ConfigKey{
 	{"leader_priority", "SEAFOAM_LEADER_PRIORITY", "0", "a whole number from 0 to 255", true, true, false, "Candidates with a higher priority campaign first."},
 	{"prefer_datacenters", "SEAFOAM_PREFER_DATACENTERS", "", "a comma list of whole numbers from 0 to 254", false, true, false, "Datacenters in which the leader should run, in order of preference. Does not affect safety."},
 	{"leader_lease_millis", "SEAFOAM_LEADER_LEASE_MILLIS", "3000", "a whole number from 500 to 600000", false, true, false, "Duration of a leader's lease without renewal, in milliseconds."},
-	{"job_leases", "SEAFOAM_JOB_LEASES", "false", "true or false", false, true, false, "With voters, give each job a lease of its own, so that it moves one lease after a crash instead of two or three. Its holder then loses it after a pause of four fifths of a lease. All nodes need the same value."},
+	{"job_leases", "SEAFOAM_JOB_LEASES", "false", "true or false", false, true, false, "With voters, give each job a lease of its own, so that it moves 3 s after a crash instead of 7 to 10 s. Its holder then loses it after a pause of 2.4 s. These times grow with the lease. All nodes need the same value."},
 	{"last_will", "SEAFOAM_LAST_WILL", "true", "true or false", false, true, false, "Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately, and do the same for others. Linux only."},
 	{"last_will_awaits_children", "SEAFOAM_LAST_WILL_AWAITS_CHILDREN", "false", "true or false", false, true, false, "Report the exit of this process only when its child processes have exited too. They inherit a file descriptor for this."},
 	{"wait_for_name", "SEAFOAM_WAIT_FOR_NAME", "false", "true or false", false, true, false, "If a running member has this node's name at the start, wait until it has exited instead of closing with `conflict`. Until then, this node is not a member and does not vote, lead or decide claims."},
@@ -450,7 +450,7 @@ func WithLeaderLeaseMillis(value int) Option {
 	return With("leader_lease_millis", strconv.Itoa(value))
 }
 
-// WithJobLeases sets job_leases. With voters, give each job a lease of its own, so that it moves one lease after a crash instead of two or three. Its holder then loses it after a pause of four fifths of a lease. All nodes need the same value.
+// WithJobLeases sets job_leases. With voters, give each job a lease of its own, so that it moves 3 s after a crash instead of 7 to 10 s. Its holder then loses it after a pause of 2.4 s. These times grow with the lease. All nodes need the same value.
 //
 // Takes true or false; false by default.
 func WithJobLeases(value bool) Option {

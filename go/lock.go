@@ -89,8 +89,8 @@ func (l *Lock) unlock() error {
 //
 // Errors: ErrNotLeader if the lock was lost before the block ended; ErrTimeout if the lock was not
 // acquired in time; ErrInvalidConfig for an argument that is not accepted; ErrBusy if there are too
-// many open calls; ErrNotValid if the members that store the lock have version 0.1.0; the context's
-// error.
+// many open calls; ErrNotValid if the members that store the lock are too old, or a container needs
+// arbiter; the context's error.
 func (c *Cluster) Lock(ctx context.Context, name string, options LockOptions, function func(context.Context, *Lock) error) error {
 	lock, err := c.acquire(ctx, "lock", seafoamClusterLockAsync, name, options, -1)
 	if err != nil {
@@ -119,8 +119,8 @@ func (c *Cluster) Lock(ctx context.Context, name string, options LockOptions, fu
 //
 // Errors: ErrTimeout if nothing could be decided in time, by default 5 s; ErrInvalidConfig for an
 // argument that is not accepted; ErrBusy if there are too many locks or open calls; ErrNotValid if
-// the members that store the lock have version 0.1.0; ErrClosed, the context's error. In these
-// cases the lock was not acquired.
+// the members that store the lock are too old, or a container needs arbiter; ErrClosed, the
+// context's error. In these cases the lock was not acquired.
 func (c *Cluster) TryLock(ctx context.Context, name string, options LockOptions) (*Lock, error) {
 	return c.acquire(ctx, "try_lock", seafoamClusterTryLockWithLeaseAsync, name, options, lockTimeout)
 }

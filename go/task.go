@@ -68,7 +68,8 @@ func notNegative(name string, span time.Duration) error {
 //
 // Errors: ErrTimeout if nothing could be decided within the grace period; ErrInvalidConfig for an
 // argument that is not accepted; ErrBusy if there are too many tasks or open calls; ErrNotValid if
-// the members that store the task have version 0.1.0; ErrClosed, the context's error.
+// the members that store the task are too old, or a container needs arbiter; ErrClosed, the
+// context's error.
 func (c *Cluster) RunTask(ctx context.Context, name string, scheduled time.Time, options TaskOptions, function func(context.Context, *Run) error) (bool, error) {
 	overlap, err := terminated("Overlap", string(options.Overlap))
 	if err = errors.Join(err, notNegative("Grace", options.Grace), notNegative("Lease", options.Lease)); err != nil {
@@ -106,8 +107,8 @@ func (c *Cluster) RunTask(ctx context.Context, name string, scheduled time.Time,
 // that.
 //
 // With a progress timeout, the function must report progress at least that often. Otherwise it is
-// told to stop, and the node gives up the lead a third of a lease later, even if the function
-// hangs.
+// told to stop, and the node gives up the lead even if the function hangs: 1 to 3.3 s later with
+// the default leases.
 //
 // Note: It returns nil when ctx is done or the cluster is closed. The context of the
 // function ends with the tenure.

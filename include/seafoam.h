@@ -539,7 +539,7 @@ enum {
 #define SEAFOAM_DEFAULT_LEADER_LEASE_MILLIS "3000"
 
 /**
- * With voters, give each job a lease of its own, so that it moves one lease after a crash instead of two or three. Its holder then loses it after a pause of four fifths of a lease. All nodes need the same value.
+ * With voters, give each job a lease of its own, so that it moves 3 s after a crash instead of 7 to 10 s. Its holder then loses it after a pause of 2.4 s. These times grow with the lease. All nodes need the same value.
  * Takes true or false; fixed at start.
  */
 #define SEAFOAM_KEY_JOB_LEASES "job_leases"
@@ -1637,8 +1637,8 @@ seafoam_code seafoam_cluster_lease(const seafoam_cluster *cluster,
  * majority of the voters has confirmed the resignation, so that another node can be elected
  * immediately.
  *
- * The lead moves when the leader's work has stopped. That work has a third of a lease, or a fifth
- * with an arbiter. With the defaults of version 0.3, it has `work_timeout_millis`.
+ * The lead moves when the leader's work has stopped. That work has 1 s with the default lease, or
+ * 2 s on Kubernetes. With the defaults of version 0.3, it has `work_timeout_millis`.
  *
  * Threads: any.
  *
@@ -1855,9 +1855,8 @@ seafoam_code seafoam_cluster_remove_node(const seafoam_cluster *cluster,
 /**
  * Removes a member that is dead or has left from all tables, and returns it.
  *
- * Members that are cut off remove it when they return, within 24 hours. Members of version 0.1.0
- * keep it. Gossip does not bring the member back, but if its process still runs or starts again,
- * it joins as usual.
+ * Members that are cut off remove it when they return, within 24 hours. Gossip does not bring the
+ * member back, but if its process still runs or starts again, it joins as usual.
  *
  * The argument `node` is a name or an address.
  *
@@ -2069,7 +2068,7 @@ seafoam_code seafoam_cluster_remove_tag(const seafoam_cluster *cluster,
  *
  * Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value. Metadata
  * takes 6 more than its length, and a third more if it is not UTF-8, so the longest leaves 127
- * bytes for tags. Nodes of version 0.1.0 pass metadata on, and show it as a tag with the name `=`.
+ * bytes for tags.
  *
  * Ownership: the bytes are copied.
  * Threads: any.
@@ -4103,8 +4102,9 @@ void seafoam_callback_remove(seafoam_callback *callback);
  * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
  *
  * Errors: `SEAFOAM_TIMEOUT`; `SEAFOAM_INVALID_CONFIG` for a name or a time that is not accepted;
- * `SEAFOAM_BUSY` if too many claims are remembered or undecided; `SEAFOAM_CLOSED`,
- * `SEAFOAM_FORKED`. In these cases the call has not won, and can be retried.
+ * `SEAFOAM_BUSY` if too many claims are remembered or undecided; `SEAFOAM_NOT_VALID` if a
+ * container needs `arbiter`; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the call has not
+ * won, and can be retried.
  */
 seafoam_code seafoam_cluster_claim(const seafoam_cluster *cluster,
                                    const char *name,
@@ -4301,7 +4301,8 @@ seafoam_code seafoam_cluster_job_lease(const seafoam_cluster *cluster,
  * Errors: `SEAFOAM_NOT_LEADER` if the lock was lost before the block ended; `SEAFOAM_TIMEOUT` if
  * the lock was not acquired in time; `SEAFOAM_INVALID_CONFIG` for an argument that is not
  * accepted; `SEAFOAM_BUSY` if there are too many open calls; `SEAFOAM_NOT_VALID` if the members
- * that store the lock have version 0.1.0; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * that store the lock are too old, or a container needs `arbiter`; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_lock(const seafoam_cluster *cluster,
                                   const char *name,
@@ -4331,8 +4332,9 @@ seafoam_code seafoam_cluster_lock(const seafoam_cluster *cluster,
  *
  * Errors: `SEAFOAM_TIMEOUT` if nothing could be decided in time, by default 5 s;
  * `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if there are too
- * many locks or open calls; `SEAFOAM_NOT_VALID` if the members that store the lock have version
- * 0.1.0; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the lock was not acquired.
+ * many locks or open calls; `SEAFOAM_NOT_VALID` if the members that store the lock are too old, or
+ * a container needs `arbiter`; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the lock was not
+ * acquired.
  */
 seafoam_code seafoam_cluster_try_lock(const seafoam_cluster *cluster,
                                       const char *name,
@@ -4416,8 +4418,8 @@ seafoam_code seafoam_run_holder(const seafoam_run *run, char **holder, seafoam_e
  *
  * Errors: `SEAFOAM_TIMEOUT` if nothing could be decided within the grace period;
  * `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if there are too
- * many tasks or open calls; `SEAFOAM_NOT_VALID` if the members that store the task have version
- * 0.1.0; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ * many tasks or open calls; `SEAFOAM_NOT_VALID` if the members that store the task are too old, or
+ * a container needs `arbiter`; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
  */
 seafoam_code seafoam_cluster_run_task(const seafoam_cluster *cluster,
                                       const char *name,
@@ -4456,8 +4458,8 @@ seafoam_code seafoam_cluster_run_task_with_lease(const seafoam_cluster *cluster,
  * waits for that.
  *
  * With a progress timeout, the function must report progress at least that often. Otherwise it is
- * told to stop, and the node gives up the lead a third of a lease later, even if the function
- * hangs.
+ * told to stop, and the node gives up the lead even if the function hangs: 1 to 3.3 s later with
+ * the default leases.
  *
  * Note: The function returns immediately, and `seafoam_run_next` waits for each tenure. `job` is NULL or empty for
  * the lead of the cluster. A `progress_timeout_millis` of 0 stands for none.

@@ -32,21 +32,21 @@ def test_an_empty_arbiter_warns_or_is_rejected(made: Agents, tmp_path: Path, pla
         assert (code, "The setting arbiter is empty" in out) == (1, True), out
 
 
-@pytest.mark.parametrize(
-    ("options", "exit_code", "is_reported"),
-    [([], 0, True), ([NEW], 1, True), ([NEW, "--arbiter=none"], 0, False)],
-)
+IN_CONTAINER = "arbiter is set inside a container"
+
+
+@pytest.mark.parametrize(("options", "is_reported"), [([], True), ([NEW, "--arbiter=none"], False)])
 def test_the_kernel_lock_in_a_container_is_reported(
-    made: Agents, options: list[str], exit_code: int, *, is_reported: bool
+    made: Agents, options: list[str], *, is_reported: bool
 ) -> None:
     words = ("lead", f"--cluster-name={uuid.uuid4().hex}", "--listen-port=0", *options)
-    env, text = made.environment("north", container="podman"), "lock decides inside a container"
+    env = made.environment("north", container="podman")
     with running(*words, "--", "sleep", "600", log=made.folder / "north", env=env):
         until("the lead", lambda: "starts sleep" in made.log("north"))
-        assert (text in made.log("north")) == is_reported
+        assert made.log("north").count(IN_CONTAINER) == is_reported
         for command in ("status", "doctor"):
             code, out, _ = made.ask(command)
-            assert (code, text in out) == (exit_code, is_reported), out
+            assert (code, IN_CONTAINER in out) == (0, is_reported), out
 
 
 def test_nodes_switch_one_by_one_and_the_doctor_lists_the_rest(made: Agents) -> None:

@@ -38,8 +38,8 @@ impl Cluster {
     ///
     /// # Errors
     /// `timeout`; `invalid_config` for a name or a time that is not accepted; `busy` if too many
-    /// claims are remembered or undecided; `closed`, `forked`. In these cases the call has not won,
-    /// and can be retried.
+    /// claims are remembered or undecided; `not_valid` if a container needs `arbiter`; `closed`,
+    /// `forked`. In these cases the call has not won, and can be retried.
     pub fn claim(&self, name: &str) -> Pending<bool> {
         self.claim_with(name, None, None)
     }
@@ -56,7 +56,7 @@ impl Cluster {
         timeout: Option<Duration>,
     ) -> Pending<bool> {
         let shared = &self.shared;
-        if let Err(error) = shared.check() {
+        if let Err(error) = shared.check().and_then(|()| shared.check_container()) {
             return Pending::ready(Err(error));
         }
         let remember = remember.unwrap_or(limits::CLAIM_REMEMBER);

@@ -273,9 +273,8 @@ impl Cluster {
 
     /// Removes a member that is dead or has left from all tables, and returns it.
     ///
-    /// Members that are cut off remove it when they return, within 24 hours. Members of version
-    /// 0.1.0 keep it. Gossip does not bring the member back, but if its process still runs or
-    /// starts again, it joins as usual.
+    /// Members that are cut off remove it when they return, within 24 hours. Gossip does not bring
+    /// the member back, but if its process still runs or starts again, it joins as usual.
     ///
     /// The argument `node` is a name or an address.
     ///
@@ -636,8 +635,7 @@ impl Cluster {
     ///
     /// Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value.
     /// Metadata takes 6 more than its length, and a third more if it is not UTF-8, so the longest
-    /// leaves 127 bytes for tags. Nodes of version 0.1.0 pass metadata on, and show it as a tag
-    /// with the name `=`.
+    /// leaves 127 bytes for tags.
     ///
     /// # Errors
     /// `payload_too_large`, `closed`, `forked`. On failure, the metadata is unchanged.

@@ -513,6 +513,7 @@ impl Group {
         weight: u8,
     ) -> Result<()> {
         let keys = keys.into_iter().map(|key| key.as_ref().into()).collect();
+        self.shared.check_container()?;
         self.shared
             .with_engine(|engine, now| engine.share_work_exclusively(now, self.id, keys, weight))
     }

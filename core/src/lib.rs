@@ -109,6 +109,8 @@ mod clock;
 #[cfg(feature = "runtime")]
 mod cluster;
 #[cfg(feature = "runtime")]
+mod container;
+#[cfg(feature = "runtime")]
 mod early;
 #[cfg(feature = "runtime")]
 mod events;

@@ -25,8 +25,9 @@ use crate::error::{seafoam_code, seafoam_error};
 /// Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
 ///
 /// Errors: `SEAFOAM_TIMEOUT`; `SEAFOAM_INVALID_CONFIG` for a name or a time that is not accepted;
-/// `SEAFOAM_BUSY` if too many claims are remembered or undecided; `SEAFOAM_CLOSED`,
-/// `SEAFOAM_FORKED`. In these cases the call has not won, and can be retried.
+/// `SEAFOAM_BUSY` if too many claims are remembered or undecided; `SEAFOAM_NOT_VALID` if a
+/// container needs `arbiter`; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the call has not
+/// won, and can be retried.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_claim(
     cluster: *const seafoam_cluster,

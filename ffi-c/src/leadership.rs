@@ -111,8 +111,8 @@ pub unsafe extern "C" fn seafoam_cluster_lease(
 /// majority of the voters has confirmed the resignation, so that another node can be elected
 /// immediately.
 ///
-/// The lead moves when the leader's work has stopped. That work has a third of a lease, or a fifth
-/// with an arbiter. With the defaults of version 0.3, it has `work_timeout_millis`.
+/// The lead moves when the leader's work has stopped. That work has 1 s with the default lease, or
+/// 2 s on Kubernetes. With the defaults of version 0.3, it has `work_timeout_millis`.
 ///
 /// Threads: any.
 ///

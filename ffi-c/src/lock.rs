@@ -67,7 +67,8 @@ pub(crate) fn lock_options(
 /// Errors: `SEAFOAM_NOT_LEADER` if the lock was lost before the block ended; `SEAFOAM_TIMEOUT` if
 /// the lock was not acquired in time; `SEAFOAM_INVALID_CONFIG` for an argument that is not
 /// accepted; `SEAFOAM_BUSY` if there are too many open calls; `SEAFOAM_NOT_VALID` if the members
-/// that store the lock have version 0.1.0; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// that store the lock are too old, or a container needs `arbiter`; `SEAFOAM_CLOSED`,
+/// `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_lock(
     cluster: *const seafoam_cluster,
@@ -108,8 +109,9 @@ pub unsafe extern "C" fn seafoam_cluster_lock(
 ///
 /// Errors: `SEAFOAM_TIMEOUT` if nothing could be decided in time, by default 5 s;
 /// `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if there are too
-/// many locks or open calls; `SEAFOAM_NOT_VALID` if the members that store the lock have version
-/// 0.1.0; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the lock was not acquired.
+/// many locks or open calls; `SEAFOAM_NOT_VALID` if the members that store the lock are too old, or
+/// a container needs `arbiter`; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`. In these cases the lock was not
+/// acquired.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_try_lock(
     cluster: *const seafoam_cluster,

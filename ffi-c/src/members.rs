@@ -160,9 +160,8 @@ pub unsafe extern "C" fn seafoam_cluster_remove_node(
 
 /// Removes a member that is dead or has left from all tables, and returns it.
 ///
-/// Members that are cut off remove it when they return, within 24 hours. Members of version 0.1.0
-/// keep it. Gossip does not bring the member back, but if its process still runs or starts again,
-/// it joins as usual.
+/// Members that are cut off remove it when they return, within 24 hours. Gossip does not bring the
+/// member back, but if its process still runs or starts again, it joins as usual.
 ///
 /// The argument `node` is a name or an address.
 ///

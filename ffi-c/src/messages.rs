@@ -177,7 +177,7 @@ pub unsafe extern "C" fn seafoam_cluster_remove_tag(
 ///
 /// Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value. Metadata
 /// takes 6 more than its length, and a third more if it is not UTF-8, so the longest leaves 127
-/// bytes for tags. Nodes of version 0.1.0 pass metadata on, and show it as a tag with the name `=`.
+/// bytes for tags.
 ///
 /// Ownership: the bytes are copied.
 /// Threads: any.

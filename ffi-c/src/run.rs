@@ -111,8 +111,8 @@ impl<T: Send + 'static> Operation for Next<T> {
 ///
 /// Errors: `SEAFOAM_TIMEOUT` if nothing could be decided within the grace period;
 /// `SEAFOAM_INVALID_CONFIG` for an argument that is not accepted; `SEAFOAM_BUSY` if there are too
-/// many tasks or open calls; `SEAFOAM_NOT_VALID` if the members that store the task have version
-/// 0.1.0; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+/// many tasks or open calls; `SEAFOAM_NOT_VALID` if the members that store the task are too old, or
+/// a container needs `arbiter`; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seafoam_cluster_run_task(
     cluster: *const seafoam_cluster,
@@ -186,8 +186,8 @@ pub unsafe extern "C" fn seafoam_cluster_run_task_with_lease(
 /// waits for that.
 ///
 /// With a progress timeout, the function must report progress at least that often. Otherwise it is
-/// told to stop, and the node gives up the lead a third of a lease later, even if the function
-/// hangs.
+/// told to stop, and the node gives up the lead even if the function hangs: 1 to 3.3 s later with
+/// the default leases.
 ///
 /// Note: The function returns immediately, and `seafoam_run_next` waits for each tenure. `job` is NULL or empty for
 /// the lead of the cluster. A `progress_timeout_millis` of 0 stands for none.

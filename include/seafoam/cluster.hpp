@@ -199,9 +199,8 @@ public:
 
   /// Removes a member that is dead or has left from all tables, and returns it.
   ///
-  /// Members that are cut off remove it when they return, within 24 hours. Members of version 0.1.0
-  /// keep it. Gossip does not bring the member back, but if its process still runs or starts again,
-  /// it joins as usual.
+  /// Members that are cut off remove it when they return, within 24 hours. Gossip does not bring
+  /// the member back, but if its process still runs or starts again, it joins as usual.
   ///
   /// The argument `node` is a name, an address or a `Node`.
   ///
@@ -240,8 +239,8 @@ public:
   /// majority of the voters has confirmed the resignation, so that another node can be elected
   /// immediately.
   ///
-  /// The lead moves when the leader's work has stopped. That work has a third of a lease, or a
-  /// fifth with an arbiter. With the defaults of version 0.3, it has `work_timeout_millis`.
+  /// The lead moves when the leader's work has stopped. That work has 1 s with the default lease,
+  /// or 2 s on Kubernetes. With the defaults of version 0.3, it has `work_timeout_millis`.
   ///
   /// Throws `not_leader`.
   void resign() const {
@@ -289,8 +288,7 @@ public:
   ///
   /// Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value.
   /// Metadata takes 6 more than its length, and a third more if it is not UTF-8, so the longest
-  /// leaves 127 bytes for tags. Nodes of version 0.1.0 pass metadata on, and show it as a tag with
-  /// the name `=`.
+  /// leaves 127 bytes for tags.
   ///
   /// Throws `payload_too_large`. On failure, the metadata is unchanged.
   void set_meta(std::string_view bytes) const {
@@ -509,8 +507,8 @@ public:
   /// no caller gets true.
   ///
   /// Throws `timeout`; `invalid_config` for a name or a time that is not accepted; `busy` if too
-  /// many claims are remembered or undecided. In these cases the call has not won, and can be
-  /// retried.
+  /// many claims are remembered or undecided; `not_valid` if a container needs `arbiter`. In these
+  /// cases the call has not won, and can be retried.
   bool claim(std::string_view name, std::optional<Millis> remember = std::nullopt,
              Millis timeout = Millis(30000)) const {
     const detail::Text text("name", name);
@@ -712,7 +710,7 @@ public:
   ///
   /// Throws `timeout` if nothing could be decided within the grace period; `invalid_config` for an
   /// argument that is not accepted; `busy` if there are too many tasks or open calls; `not_valid`
-  /// if the members that store the task have version 0.1.0.
+  /// if the members that store the task are too old, or a container needs `arbiter`.
   bool run_task(std::string_view name,
                 std::optional<std::chrono::system_clock::time_point> scheduled,
                 const RunFunction& function, const TaskOptions& options = {}) const {
@@ -751,8 +749,8 @@ public:
   ///
   /// Throws `timeout` if nothing could be decided in time, by default 5 s; `invalid_config` for an
   /// argument that is not accepted; `busy` if there are too many locks or open calls; `not_valid`
-  /// if the members that store the lock have version 0.1.0. In these cases the lock was not
-  /// acquired.
+  /// if the members that store the lock are too old, or a container needs `arbiter`. In these cases
+  /// the lock was not acquired.
   Lock try_lock(std::string_view name, const LockOptions& options = {}) const {
     return detail::acquire(seafoam_cluster_try_lock_with_lease, raw(), name, options,
                            detail::millis(options.timeout));
@@ -791,8 +789,8 @@ public:
   /// that.
   ///
   /// With a progress timeout, the function must report progress at least that often. Otherwise it
-  /// is told to stop, and the node gives up the lead a third of a lease later, even if the function
-  /// hangs.
+  /// is told to stop, and the node gives up the lead even if the function hangs: 1 to 3.3 s later
+  /// with the default leases.
   ///
   /// Note: It blocks until the cluster closes. `function`
   /// fails by throwing a `std::exception`. An empty `job` stands for the lead of the cluster.

@@ -201,8 +201,8 @@ public:
     return self().set("leader_lease_millis", std::to_string(value));
   }
 
-  /// With voters, give each job a lease of its own, so that it moves one lease after a crash
-  /// instead of two or three. Its holder then loses it after a pause of four fifths of a lease. All
+  /// With voters, give each job a lease of its own, so that it moves 3 s after a crash instead of 7
+  /// to 10 s. Its holder then loses it after a pause of 2.4 s. These times grow with the lease. All
   /// nodes need the same value.
   /// Takes true or false; default `false`; fixed at start.
   Self& job_leases(detail::Flag value) {

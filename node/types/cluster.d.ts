@@ -263,9 +263,8 @@ export declare class Cluster {
   /**
    * Removes a member that is dead or has left from all tables, and returns it.
    *
-   * Members that are cut off remove it when they return, within 24 hours. Members of version 0.1.0
-   * keep it. Gossip does not bring the member back, but if its process still runs or starts again,
-   * it joins as usual.
+   * Members that are cut off remove it when they return, within 24 hours. Gossip does not bring the
+   * member back, but if its process still runs or starts again, it joins as usual.
    *
    * The argument `node` is a name, an address or a `Node`.
    *
@@ -301,8 +300,8 @@ export declare class Cluster {
    * majority of the voters has confirmed the resignation, so that another node can be elected
    * immediately.
    *
-   * The lead moves when the leader's work has stopped. That work has a third of a lease, or a fifth
-   * with an arbiter. With the defaults of version 0.3, it has `workTimeoutMillis`.
+   * The lead moves when the leader's work has stopped. That work has 1 s with the default lease, or
+   * 2 s on Kubernetes. With the defaults of version 0.3, it has `workTimeoutMillis`.
    *
    * @throws {SeafoamError} `not_leader`.
    */
@@ -347,8 +346,7 @@ export declare class Cluster {
    *
    * Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value.
    * Metadata takes 6 more than its length, and a third more if it is not UTF-8, so the longest
-   * leaves 127 bytes for tags. Nodes of version 0.1.0 pass metadata on, and show it as a tag with
-   * the name `=`.
+   * leaves 127 bytes for tags.
    *
    * @throws {SeafoamError} `payload_too_large`. On failure, the metadata is unchanged.
    */
@@ -527,7 +525,8 @@ export declare class Cluster {
    *
    * @throws {SeafoamError} `timeout` if nothing could be decided within the grace period;
    * `invalid_config` for an argument that is not accepted; `busy` if there are too many tasks or
-   * open calls; `not_valid` if the members that store the task have version 0.1.0.
+   * open calls; `not_valid` if the members that store the task are too old, or a container needs
+   * `arbiter`.
    */
   runTask(
     name: string,
@@ -549,8 +548,8 @@ export declare class Cluster {
    *
    * @throws {SeafoamError} `timeout` if nothing could be decided in time, by default 5 s;
    * `invalid_config` for an argument that is not accepted; `busy` if there are too many locks or
-   * open calls; `not_valid` if the members that store the lock have version 0.1.0. In these cases
-   * the lock was not acquired.
+   * open calls; `not_valid` if the members that store the lock are too old, or a container needs
+   * `arbiter`. In these cases the lock was not acquired.
    */
   tryLock(name: string, options?: LockOptions): Promise<Lock>
   /**
@@ -566,8 +565,8 @@ export declare class Cluster {
    *
    * @throws {SeafoamError} `not_leader` if the lock was lost before the block ended; `timeout` if
    * the lock was not acquired in time; `invalid_config` for an argument that is not accepted;
-   * `busy` if there are too many open calls; `not_valid` if the members that store the lock have
-   * version 0.1.0.
+   * `busy` if there are too many open calls; `not_valid` if the members that store the lock are too
+   * old, or a container needs `arbiter`.
    */
   lock<T>(name: string, work: (lock: HeldLock) => T | PromiseLike<T>, options?: LockOptions): Promise<T>
   /**
@@ -587,8 +586,8 @@ export declare class Cluster {
    * that.
    *
    * With a progress timeout, the function must report progress at least that often. Otherwise it is
-   * told to stop, and the node gives up the lead a third of a lease later, even if the function
-   * hangs.
+   * told to stop, and the node gives up the lead even if the function hangs: 1 to 3.3 s later with
+   * the default leases.
    *
    * Note: Errors of the configuration are thrown immediately. The promise resolves when the signal is
    * aborted or the cluster closes.
@@ -612,8 +611,8 @@ export declare class Cluster {
    * no caller gets true.
    *
    * @throws {SeafoamError} `timeout`; `invalid_config` for a name or a time that is not accepted;
-   * `busy` if too many claims are remembered or undecided. In these cases the call has not won, and
-   * can be retried.
+   * `busy` if too many claims are remembered or undecided; `not_valid` if a container needs
+   * `arbiter`. In these cases the call has not won, and can be retried.
    */
   claim(name: string, options?: ClaimOptions): Promise<boolean>
 

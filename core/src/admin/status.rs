@@ -1,5 +1,7 @@
 //! The verdicts of a node: its health for the command and the live page, and its readiness for probes.
 
+use std::sync::atomic::Ordering;
+
 use seafoam_proto::unstable::VoteState;
 
 use super::health::{Headline, HealthState, Observation, ObservedMember};
@@ -8,7 +10,7 @@ use super::source::Member;
 use super::value::{Value, list, object};
 use crate::api::error::Result;
 use crate::cluster::Cluster;
-use crate::runtime::{LOCK_IN_CONTAINER, lock_may_miss_replicas};
+use crate::container::CONTAINER_ADVICE;
 
 /// Returns the response to `GET /status`.
 pub(super) fn health(member: &dyn Member) -> Result<Value> {
@@ -53,9 +55,9 @@ fn of_fallback(cluster: &Cluster) -> Result<Option<Headline>> {
     }
     // A single container is right, and its health check may depend on the exit code of the command.
     let state = if settings.has_defaults_0_3() { HealthState::Warning } else { HealthState::Ok };
-    let title = "The kernel lock decides inside a container";
-    let headline = || Headline::new("fallback", state, title, LOCK_IN_CONTAINER);
-    Ok(lock_may_miss_replicas(&cluster.shared).then(headline))
+    let title = "No arbiter is set inside a container";
+    let headline = || Headline::new("fallback", state, title, CONTAINER_ADVICE);
+    Ok(cluster.shared.machine.is_container_reported.load(Ordering::Relaxed).then(headline))
 }
 
 /// The conditions of a readiness probe. No other finding fails it: a finding that all replicas share,

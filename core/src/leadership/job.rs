@@ -85,6 +85,7 @@ impl Job {
     ) -> Result<LeadershipHandle> {
         let shared = &self.cluster.shared;
         shared.can_lead()?;
+        shared.check_container()?;
         shared.leadership_callbacks.add(shared, self.key(), Box::new(elected), Box::new(lost))
     }
 

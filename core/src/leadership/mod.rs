@@ -78,6 +78,7 @@ impl Cluster {
         lost: impl FnMut(u64) + Send + 'static,
     ) -> Result<LeadershipHandle> {
         self.shared.can_lead()?;
+        self.shared.check_container()?;
         let callbacks = &self.shared.leadership_callbacks;
         callbacks.add(&self.shared, HoldKey::Lead, Box::new(elected), Box::new(lost))
     }
@@ -123,8 +124,8 @@ impl Cluster {
     /// a majority of the voters has confirmed the resignation, so that another node can be elected
     /// immediately.
     ///
-    /// The lead moves when the leader's work has stopped. That work has a third of a lease, or a
-    /// fifth with an arbiter. With the defaults of version 0.3, it has `work_timeout_millis`.
+    /// The lead moves when the leader's work has stopped. That work has 1 s with the default lease,
+    /// or 2 s on Kubernetes. With the defaults of version 0.3, it has `work_timeout_millis`.
     ///
     /// # Errors
     /// `not_leader`, `closed`, `forked`.

@@ -36,7 +36,8 @@ impl Shared {
 
     pub(crate) fn elected(self: &Arc<Self>, key: &HoldKey, after: u64) -> Pending<Lease> {
         // The engine explains why it cannot get a job.
-        if let Err(error) = if *key == HoldKey::Lead { self.can_lead() } else { self.check() } {
+        let checked = if *key == HoldKey::Lead { self.can_lead() } else { self.check() };
+        if let Err(error) = checked.and_then(|()| self.check_container()) {
             return Pending::ready(Err(error));
         }
         let pending = self.await_hold(key, |promise| Waiter::Elected { after, promise });

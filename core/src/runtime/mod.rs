@@ -47,7 +47,6 @@ pub(crate) use inputs::{Origins, prepare_settings};
 pub use inputs::{preview_defaults, setup_warnings};
 pub(crate) use keys::{generate_key, read as read_keys, read_secret};
 pub(crate) use launch::Launch;
-pub(crate) use machine::{LOCK_IN_CONTAINER, lock_may_miss_replicas};
 pub(crate) use predecessor::look_for_predecessor;
 pub(crate) use stand_in::StandIns;
 pub use store_route::choose_family;

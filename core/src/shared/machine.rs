@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Weak};
 
 use seafoam_os::{InheritableSocket, NamedSocket};
@@ -12,6 +13,10 @@ use crate::sync::Mutex;
 /// The state that the task shares with the rest of the cluster.
 #[derive(Default)]
 pub(crate) struct MachineSockets {
+    /// Whether the node runs in a container, and `arbiter = none` does not confirm that it is the only one.
+    pub(crate) may_miss_replicas: AtomicBool,
+    /// Whether the application of such a node has asked for something exclusive.
+    pub(crate) is_container_reported: AtomicBool,
     /// Notified when the plan of the engine has changed.
     pub(crate) wake: Notify,
     /// The slot outlives the task, because exclusive work may still run.

@@ -118,8 +118,8 @@ impl Cluster {
     /// # Errors
     /// `not_leader` if the lock was lost before the block ended; `timeout` if the lock was not
     /// acquired in time; `invalid_config` for an argument that is not accepted; `busy` if there are
-    /// too many open calls; `not_valid` if the members that store the lock have version 0.1.0;
-    /// `closed`, `forked`.
+    /// too many open calls; `not_valid` if the members that store the lock are too old, or a
+    /// container needs `arbiter`; `closed`, `forked`.
     pub async fn lock<T, E: From<Error>>(
         &self,
         name: &str,
@@ -152,8 +152,8 @@ impl Cluster {
     /// # Errors
     /// `timeout` if nothing could be decided in time, by default 5 s; `invalid_config` for an
     /// argument that is not accepted; `busy` if there are too many locks or open calls; `not_valid`
-    /// if the members that store the lock have version 0.1.0; `closed`, `forked`. In these cases
-    /// the lock was not acquired.
+    /// if the members that store the lock are too old, or a container needs `arbiter`; `closed`,
+    /// `forked`. In these cases the lock was not acquired.
     pub fn try_lock(&self, name: &str, options: LockOptions) -> Pending<TryLock> {
         let runner = match self.lock_runner(name, options) {
             Ok(runner) => runner,
@@ -172,6 +172,7 @@ impl Cluster {
         timeout: Option<Duration>,
         options: LockOptions,
     ) -> Result<Runner> {
+        self.shared.check_container()?;
         let id = self
             .shared
             .with_engine(|engine, now| engine.begin_waiting_lock(now, name, options, timeout))?;
@@ -181,6 +182,7 @@ impl Cluster {
     /// Begins [`try_lock`](Self::try_lock) for a binding.
     #[doc(hidden)]
     pub fn lock_runner(&self, name: &str, options: LockOptions) -> Result<Runner> {
+        self.shared.check_container()?;
         let id = self.shared.with_engine(|engine, now| engine.begin_lock(now, name, options))?;
         Ok(Runner::of_lock(self, id, name))
     }

@@ -116,8 +116,8 @@ impl Cluster {
     /// [`leave`](Self::leave) waits for that.
     ///
     /// With a progress timeout, the function must report progress at least that often. Otherwise it
-    /// is told to stop, and the node gives up the lead a third of a lease later, even if the
-    /// function hangs.
+    /// is told to stop, and the node gives up the lead even if the function hangs: 1 to 3.3 s later
+    /// with the default leases.
     ///
     /// Note: The future completes when the cluster closes. When a tenure ends, the future
     /// of `function` is dropped at its current `await`.
@@ -148,6 +148,7 @@ impl Cluster {
         scheduled_millis: Option<u64>,
         options: TaskOptions,
     ) -> Result<Runner> {
+        self.shared.check_container()?;
         let id = self
             .shared
             .with_engine(|it, now| it.begin_task(now, name, scheduled_millis, options))?;
@@ -167,6 +168,7 @@ impl Cluster {
             return Err(Error::new(ErrorCode::InvalidConfig, text));
         }
         self.shared.can_lead()?;
+        self.shared.check_container()?;
         let role = key_of(job);
         let progress_timeout = progress_timeout.map(|timeout| timeout.min(crate::limits::WAIT));
         let supervisor = Supervisor::new(Arc::clone(&self.shared), role, progress_timeout);

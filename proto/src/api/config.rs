@@ -306,7 +306,7 @@ config_table! {
     leader_lease_millis: u32 = "3000", "SEAFOAM_LEADER_LEASE_MILLIS", Accepts::Range(500, 600_000), start, stands,
         "Duration of a leader's lease without renewal, in milliseconds.";
     #[later] job_leases: bool = "false", "SEAFOAM_JOB_LEASES", Accepts::Bool, start, stands,
-        "With voters, give each job a lease of its own, so that it moves one lease after a crash instead of two or three. Its holder then loses it after a pause of four fifths of a lease. All nodes need the same value.";
+        "With voters, give each job a lease of its own, so that it moves 3 s after a crash instead of 7 to 10 s. Its holder then loses it after a pause of 2.4 s. These times grow with the lease. All nodes need the same value.";
     last_will: bool = "true", "SEAFOAM_LAST_WILL", Accepts::Bool, start, stands,
         "Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately, and do the same for others. Linux only.";
     last_will_awaits_children: bool = "false", "SEAFOAM_LAST_WILL_AWAITS_CHILDREN", Accepts::Bool, start, stands,

@@ -156,7 +156,13 @@ const CHANGES: &[Change] = &[
             settings.listen_ip.is_loopback() && !has_decider
         },
         effect: Effect::Behaviour,
-        text: "`seafoam status` is not ok while the kernel lock decides inside a container",
+        text: "inside a container, leaders, claims, tasks and locks fail with `not_valid` unless \
+               arbiter is set, if only to none",
+    },
+    Change {
+        applies: |settings| settings.state_dir.is_some() && !settings.lighthouses.is_empty(),
+        effect: Effect::Behaviour,
+        text: "a voter with an empty state_dir decides no claims while absent voters may store some",
     },
     Change {
         applies: |settings| {

@@ -594,9 +594,8 @@ class ClusterBase:
     def forget(self, node: Node | str) -> Node:
         """Remove a member that is dead or has left from all tables, and return it.
 
-        Members that are cut off remove it when they return, within 24 hours. Members of version
-        0.1.0 keep it. Gossip does not bring the member back, but if its process still runs or
-        starts again, it joins as usual.
+        Members that are cut off remove it when they return, within 24 hours. Gossip does not bring
+        the member back, but if its process still runs or starts again, it joins as usual.
 
         The argument `node` is a name, an address or a Node.
 
@@ -644,8 +643,7 @@ class ClusterBase:
 
         Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value.
         Metadata takes 6 more than its length, and a third more if it is not UTF-8, so the longest
-        leaves 127 bytes for tags. Nodes of version 0.1.0 pass metadata on, and show it as a tag
-        with the name `=`.
+        leaves 127 bytes for tags.
 
         Raises `payload_too_large`. On failure, the metadata is unchanged.
         """

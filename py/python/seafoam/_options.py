@@ -182,8 +182,8 @@ class Options(TypedDict, total=False):
     Environment: SEAFOAM_LEADER_LEASE_MILLIS. Default: 3000.
     """
     job_leases: bool | str | None
-    """With voters, give each job a lease of its own, so that it moves one lease after a crash
-    instead of two or three. Its holder then loses it after a pause of four fifths of a lease.
+    """With voters, give each job a lease of its own, so that it moves 3 s after a crash instead of
+    7 to 10 s. Its holder then loses it after a pause of 2.4 s. These times grow with the lease.
     All nodes need the same value.
 
     Environment: SEAFOAM_JOB_LEASES. Default: false.

@@ -292,8 +292,8 @@ class Cluster(OwnLogger, LiveSetters):
         a majority of the voters has confirmed the resignation, so that another node can be elected
         immediately.
 
-        The lead moves when the leader's work has stopped. That work has a third of a lease, or a
-        fifth with an arbiter. With the defaults of version 0.3, it has `work_timeout_millis`.
+        The lead moves when the leader's work has stopped. That work has 1 s with the default lease,
+        or 2 s on Kubernetes. With the defaults of version 0.3, it has `work_timeout_millis`.
 
         Raises `not_leader`.
         """
@@ -449,8 +449,8 @@ class Cluster(OwnLogger, LiveSetters):
         `timeout` is in seconds; None waits without a limit.
 
         Raises `timeout`; `invalid_config` for a name or a time that is not accepted; `busy` if too
-        many claims are remembered or undecided. In these cases the call has not won, and can be
-        retried.
+        many claims are remembered or undecided; `not_valid` if a container needs `arbiter`. In
+        these cases the call has not won, and can be retried.
         """
         remember = to_seconds("remember", remember)
         timeout = to_seconds("timeout", timeout)
@@ -488,7 +488,7 @@ class Cluster(OwnLogger, LiveSetters):
 
         Raises `timeout` if nothing could be decided within the grace period; `invalid_config` for
         an argument that is not accepted; `busy` if there are too many tasks or open calls;
-        `not_valid` if the members that store the task have version 0.1.0.
+        `not_valid` if the members that store the task are too old, or a container needs `arbiter`.
         """
         options = (to_seconds("grace", grace), retries, overlap, to_seconds("lease", lease))
         _runs_blocking.plain(function)
@@ -525,7 +525,8 @@ class Cluster(OwnLogger, LiveSetters):
 
         Raises `not_leader` if the lock was lost before the block ended; `timeout` if the lock was
         not acquired in time; `invalid_config` for an argument that is not accepted; `busy` if there
-        are too many open calls; `not_valid` if the members that store the lock have version 0.1.0.
+        are too many open calls; `not_valid` if the members that store the lock are too old, or a
+        container needs `arbiter`.
         """
         times = HoldTimes(
             to_seconds("at_least", at_least),
@@ -559,8 +560,8 @@ class Cluster(OwnLogger, LiveSetters):
 
         Raises `timeout` if nothing could be decided in time, by default 5 s; `invalid_config` for
         an argument that is not accepted; `busy` if there are too many locks or open calls;
-        `not_valid` if the members that store the lock have version 0.1.0. In these cases the lock
-        was not acquired.
+        `not_valid` if the members that store the lock are too old, or a container needs `arbiter`.
+        In these cases the lock was not acquired.
         """
         times = HoldTimes(
             to_seconds("at_least", at_least),
@@ -584,8 +585,8 @@ class Cluster(OwnLogger, LiveSetters):
         `leave` waits for that.
 
         With a progress timeout, the function must report progress at least that often. Otherwise it
-        is told to stop, and the node gives up the lead a third of a lease later, even if the
-        function hangs.
+        is told to stop, and the node gives up the lead even if the function hangs: 1 to 3.3 s later
+        with the default leases.
 
         Note: The call returns immediately, and `function(run)` runs on a thread, which learns
         from `run` that the tenure ends. `progress_timeout` is in seconds.

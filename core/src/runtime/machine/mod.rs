@@ -6,6 +6,7 @@ mod seeds;
 use std::future::{Future, poll_fn};
 use std::io;
 use std::pin::pin;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::task::Poll;
 use std::time::Duration;
@@ -28,21 +29,13 @@ const RETRY: Duration = Duration::from_millis(20);
 /// misbehaves therefore cannot keep the engine's thread busy.
 const BURST: u32 = 32;
 
-/// The consequence of [`lock_may_miss_replicas`], and its fix.
-pub(crate) const LOCK_IN_CONTAINER: &str = "Replicas in other containers would lead too. Set arbiter \
-    (SEAFOAM_ARBITER) to their store, or to none if this is the only container.";
-
-/// Returns whether the lock decides inside a container, and `arbiter = none` does not confirm that.
-pub(crate) fn lock_may_miss_replicas(shared: &Shared) -> bool {
-    let is_confirmed = shared.settings.read().is_given("arbiter");
-    let has_slot = shared.machine.slot.lock().is_some();
-    has_slot && !is_confirmed && container::is_inside() && shared.engine.lock().has_machine_lock()
-}
-
 /// Lets the node use the lock, if the configuration allows it.
 pub(super) fn start(shared: &Arc<Shared>, state: Option<&Arc<StateDir>>) {
     if !shared.engine.lock().use_machine_lock() {
         return;
+    }
+    if container::is_inside() && !shared.settings.read().is_given("arbiter") {
+        shared.machine.may_miss_replicas.store(true, Ordering::Relaxed);
     }
     let host = Host::new(shared, state);
     let seeds = shared.settings.read().initial_hosts.clone();
@@ -127,10 +120,6 @@ async fn run(host: Host, mut sockets: Option<Sockets>) {
         }
         tokio::time::sleep(RETRY * 10).await;
     };
-    if lock_may_miss_replicas(shared) {
-        let name = shared.local_name();
-        logged!(Warn, "{name}: the kernel lock decides inside a container. {LOCK_IN_CONTAINER}");
-    }
     loop {
         let began = tokio::time::Instant::now();
         for _ in 0..BURST {

@@ -57,9 +57,8 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
   /**
    * Removes a member that is dead or has left from all tables, and returns it.
    *
-   * <p>Members that are cut off remove it when they return, within 24 hours. Members of version
-   * 0.1.0 keep it. Gossip does not bring the member back, but if its process still runs or starts
-   * again, it joins as usual.
+   * <p>Members that are cut off remove it when they return, within 24 hours. Gossip does not bring
+   * the member back, but if its process still runs or starts again, it joins as usual.
    *
    * <p>The argument {@code node} is a name or an address.
    *
@@ -113,8 +112,8 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
    * a majority of the voters has confirmed the resignation, so that another node can be elected
    * immediately.
    *
-   * <p>The lead moves when the leader's work has stopped. That work has a third of a lease, or a
-   * fifth with an arbiter. With the defaults of version 0.3, it has {@code work_timeout_millis}.
+   * <p>The lead moves when the leader's work has stopped. That work has 1 s with the default lease,
+   * or 2 s on Kubernetes. With the defaults of version 0.3, it has {@code work_timeout_millis}.
    *
    * @throws SeafoamException {@code NOT_LEADER}.
    */
@@ -188,8 +187,7 @@ abstract sealed class ClusterCalls extends LiveKeys permits TaskCalls {
    *
    * <p>Metadata and tags share 816 bytes. Each tag takes 4 bytes more than its name and value.
    * Metadata takes 6 more than its length, and a third more if it is not UTF-8, so the longest
-   * leaves 127 bytes for tags. Nodes of version 0.1.0 pass metadata on, and show it as a tag with
-   * the name {@code =}.
+   * leaves 127 bytes for tags.
    *
    * @throws SeafoamException {@code PAYLOAD_TOO_LARGE}. On failure, the metadata is unchanged.
    */

@@ -282,9 +282,9 @@ abstract sealed class ConfigKeys permits Config {
   }
 
   /**
-   * With voters, give each job a lease of its own, so that it moves one lease after a crash instead
-   * of two or three. Its holder then loses it after a pause of four fifths of a lease. All nodes
-   * need the same value. Takes true or false. Default: <code>false</code>. Variable:
+   * With voters, give each job a lease of its own, so that it moves 3 s after a crash instead of 7
+   * to 10 s. Its holder then loses it after a pause of 2.4 s. These times grow with the lease. All
+   * nodes need the same value. Takes true or false. Default: <code>false</code>. Variable:
    * <code>SEAFOAM_JOB_LEASES</code>.
    */
   public Config jobLeases(boolean value) {

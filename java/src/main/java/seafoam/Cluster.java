@@ -710,8 +710,9 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    * although no caller gets true.
    *
    * @throws SeafoamException {@code TIMEOUT}; {@code INVALID_CONFIG} for a name or a time that is
-   *     not accepted; {@code BUSY} if too many claims are remembered or undecided. In these cases
-   *     the call has not won, and can be retried.
+   *     not accepted; {@code BUSY} if too many claims are remembered or undecided; {@code
+   *     NOT_VALID} if a container needs {@code arbiter}. In these cases the call has not won, and
+   *     can be retried.
    */
   public boolean claim(String name, Duration timeout) throws InterruptedException {
     return claiming(name, () -> 0, timeout).get();

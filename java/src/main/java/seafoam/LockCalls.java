@@ -24,7 +24,7 @@ abstract sealed class LockCalls extends TaskCalls permits Cluster {
    * @throws SeafoamException {@code NOT_LEADER} if the lock was lost before the block ended; {@code
    *     TIMEOUT} if the lock was not acquired in time; {@code INVALID_CONFIG} for an argument that
    *     is not accepted; {@code BUSY} if there are too many open calls; {@code NOT_VALID} if the
-   *     members that store the lock have version 0.1.0.
+   *     members that store the lock are too old, or a container needs {@code arbiter}.
    */
   public <E extends Exception> void lock(
       String name, Duration timeout, LockOptions options, ClusterLock.Block<E> block)
@@ -79,8 +79,8 @@ abstract sealed class LockCalls extends TaskCalls permits Cluster {
    *
    * @throws SeafoamException {@code TIMEOUT} if nothing could be decided in time, by default 5 s;
    *     {@code INVALID_CONFIG} for an argument that is not accepted; {@code BUSY} if there are too
-   *     many locks or open calls; {@code NOT_VALID} if the members that store the lock have version
-   *     0.1.0. In these cases the lock was not acquired.
+   *     many locks or open calls; {@code NOT_VALID} if the members that store the lock are too old,
+   *     or a container needs {@code arbiter}. In these cases the lock was not acquired.
    */
   public ClusterLock tryLock(String name, Duration atLeast, Duration atMost) {
     return trying(name, () -> LockOptions.of(atLeast, atMost)).getUninterruptibly();

@@ -39,8 +39,8 @@ abstract sealed class TaskCalls extends ClusterCalls permits LockCalls {
    *
    * @throws SeafoamException {@code TIMEOUT} if nothing could be decided within the grace period;
    *     {@code INVALID_CONFIG} for an argument that is not accepted; {@code BUSY} if there are too
-   *     many tasks or open calls; {@code NOT_VALID} if the members that store the task have version
-   *     0.1.0.
+   *     many tasks or open calls; {@code NOT_VALID} if the members that store the task are too old,
+   *     or a container needs {@code arbiter}.
    */
   public boolean runTask(String name, Instant scheduled, TaskOptions options, Handler<Run> function)
       throws InterruptedException, ExecutionException {
@@ -100,8 +100,8 @@ abstract sealed class TaskCalls extends ClusterCalls permits LockCalls {
    * Cluster#leave} waits for that.
    *
    * <p>With a progress timeout, the function must report progress at least that often. Otherwise it
-   * is told to stop, and the node gives up the lead a third of a lease later, even if the function
-   * hangs.
+   * is told to stop, and the node gives up the lead even if the function hangs: 1 to 3.3 s later
+   * with the default leases.
    *
    * <p>Note: {@code job} and {@code progressTimeout} can be null. The function runs on a thread of
    * its own, which is interrupted when the tenure ends. Closing the registration stops it, and

@@ -1,0 +1,33 @@
+//! A node on loopback inside a container. It cannot know whether other containers run replicas, which would
+//! all get the same lead, claim or lock.
+
+use std::sync::atomic::Ordering;
+
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::log::logged;
+use crate::shared::Shared;
+
+/// The consequence for the application, and its fix.
+pub(crate) const CONTAINER_ADVICE: &str = "Replicas in other containers would get the same leads, \
+    claims, tasks and locks. Set arbiter (SEAFOAM_ARBITER) to their store, or to none if this is the \
+    only container.";
+
+impl Shared {
+    /// Precedes each call for something exclusive. Warns once, or fails with `not_valid` under the defaults of
+    /// version 0.3.
+    pub(crate) fn check_container(&self) -> Result<()> {
+        if !self.machine.may_miss_replicas.load(Ordering::Relaxed) {
+            return Ok(());
+        }
+        self.check()?;
+        let text = || format!("no arbiter is set inside a container. {CONTAINER_ADVICE}");
+        let was_reported = self.machine.is_container_reported.swap(true, Ordering::Relaxed);
+        if self.settings.read().has_defaults_0_3() {
+            return Err(Error::new(ErrorCode::NotValid, text()));
+        }
+        if !was_reported {
+            logged!(Warn, "{}: {}", self.local_name(), text());
+        }
+        Ok(())
+    }
+}

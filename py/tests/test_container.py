@@ -1,0 +1,54 @@
+"""A node on loopback inside a container, which cannot see its replicas."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import AbstractContextManager
+
+import pytest
+from seafoam import ErrorCode, SeafoamError, blocking
+from support import own, until
+
+MESSAGE = "no arbiter is set inside a container"
+
+
+def hold(block: AbstractContextManager[object]) -> None:
+    with block:
+        pass
+
+
+CALLS: dict[str, Callable[[blocking.Cluster], object]] = {
+    "claim": lambda cluster: cluster.claim("invoice"),
+    "try_lock": lambda cluster: hold(cluster.try_lock("report")),
+    "lock": lambda cluster: hold(cluster.lock("report")),
+    "task": lambda cluster: cluster.run_task("report", None, print),
+    "lead": lambda cluster: hold(cluster.leadership()),
+    "job": lambda cluster: hold(cluster.leadership(job="mailer")),
+    "keys": lambda cluster: cluster.group("feeds").share_exclusively(["news"]),
+}
+
+
+@pytest.fixture(autouse=True)
+def in_container(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("container", "podman")
+
+
+@pytest.mark.parametrize("call", CALLS)
+def test_the_new_defaults_reject_each_exclusive_call(call: str) -> None:
+    with (
+        blocking.Cluster(**own(defaults="0.3")) as cluster,
+        pytest.raises(SeafoamError, match=MESSAGE) as caught,
+    ):
+        CALLS[call](cluster)
+    assert caught.value.code == ErrorCode.NOT_VALID
+
+
+def test_a_single_container_can_be_confirmed() -> None:
+    with blocking.Cluster(**own(defaults="0.3", arbiter="none")) as cluster:
+        assert cluster.claim("invoice")
+
+
+def test_the_earlier_defaults_warn(caplog: pytest.LogCaptureFixture) -> None:
+    with blocking.Cluster(**own(log_level="warn")) as cluster:
+        assert cluster.claim("invoice")
+        assert until(lambda: MESSAGE in caplog.text)
