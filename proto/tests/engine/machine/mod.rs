@@ -274,3 +274,21 @@ fn a_punctual_timer_renews_a_lease_that_is_not_divisible_by_three() {
         .collect();
     assert!(leases.len() >= 9 && leases.iter().all(Option::is_some), "{leases:?}");
 }
+
+#[test]
+fn jobs_continue_beside_a_paused_leader_although_all_other_processes_stall_briefly() {
+    let world = World::new(1, Workers::Itself, None);
+    world.lease_millis.set(Some(2000));
+    let leader = start(&world, spec(&[LEAD]));
+    let others = ["mailer", "beat", "reports"].map(|job| start(&world, spec(&[job])));
+    let term = others[0].term(&world, "mailer").expect("a job");
+    leader.paused_until.set(u64::MAX);
+    for _ in 0..60 {
+        for other in &others {
+            other.paused_until.set(world.now.get() + world.below(400));
+        }
+        world.run(500);
+        assert_eq!(others[0].term(&world, "mailer"), Some(term));
+    }
+    assert_clean(&world, "stalls");
+}

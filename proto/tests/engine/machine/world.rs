@@ -71,6 +71,8 @@ pub struct World {
     pub keys: RefCell<[KeyList; 2]>,
     /// The term in each `state_dir`.
     pub disks: RefCell<BTreeMap<usize, u64>>,
+    /// `None` for the default.
+    pub lease_millis: Cell<Option<u32>>,
     pub is_disk_broken: Cell<bool>,
     pub clock_set_back: Cell<u64>,
     /// One of this many system calls is interrupted, or none if this is 0.
@@ -148,6 +150,8 @@ impl World {
         let config = config.last_will(self.workers != Workers::ChildrenWithoutWill);
         let config = config.last_will_awaits_children(self.workers == Workers::AwaitedChildren);
         let mut settings = config.resolve().unwrap();
+        settings.leader_lease_millis =
+            self.lease_millis.get().unwrap_or(settings.leader_lease_millis);
         settings.keys = self.keys.borrow()[spec.cluster].clone();
         let id = self.processes.borrow().len();
         self.note(format!("p{id} starts: {spec:?}"));
