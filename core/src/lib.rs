@@ -133,6 +133,8 @@ mod links;
 #[cfg(feature = "runtime")]
 mod log;
 #[cfg(feature = "runtime")]
+mod map;
+#[cfg(feature = "runtime")]
 mod operator;
 #[cfg(feature = "runtime")]
 mod pending;
@@ -187,6 +189,8 @@ pub use api::label::Label;
 #[doc(inline)]
 pub use api::level::LogLevel;
 #[doc(inline)]
+pub use api::map::{MapChanges, MapCounter, MapEntry, MapEvent, MapEventKind, MapInfo, MapOptions};
+#[doc(inline)]
 pub use api::node::{DATACENTER_NONE, Node, NodeRank, NodeStatus, PING_NO_DATA, PING_TIMED_OUT};
 #[doc(inline)]
 pub use api::receipt::Receipt;
@@ -239,6 +243,8 @@ pub use log::{
     ClusterLogger, LogLine, LogLines, LogRecord, Logger, flush_log, log, log_level, set_log_level,
     set_logger,
 };
+#[cfg(feature = "runtime")]
+pub use map::{Map, MapWatch};
 #[cfg(feature = "runtime")]
 pub use pending::{Pending, WakeOnce};
 #[cfg(feature = "runtime")]

@@ -17,6 +17,7 @@ pub mod engine;
 pub mod hash;
 mod ids;
 pub mod limits;
+mod maps;
 mod membership;
 mod messaging;
 pub mod output;

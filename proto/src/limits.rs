@@ -396,3 +396,40 @@ pub(crate) mod pair {
     /// Maximum total size of the datagrams that wait for one tunnel, in bytes. Further ones are dropped.
     pub const TUNNEL_QUEUE_BYTES: usize = 128 << 10;
 }
+
+/// The limits of shared maps.
+pub(crate) mod map {
+    use std::ops::RangeInclusive;
+    use std::time::Duration;
+
+    /// Maximum number of maps that a node opens.
+    pub(crate) const MAPS: usize = 64;
+    pub(crate) const KEY_BYTES: usize = 1024;
+    pub(crate) const VALUE_BYTES: usize = 1 << 20;
+    /// Approximate memory of an entry besides its key and value.
+    pub(crate) const ENTRY_BYTES: usize = 112;
+    pub(crate) const DEFAULT_BYTES: u64 = 64 << 20;
+    pub(crate) const BYTES: RangeInclusive<u64> = 4 << 10..=16 << 30;
+    /// Four fifths of it outlast an outage of 60 s.
+    pub(crate) const DEFAULT_LEASE: Duration = Duration::from_secs(90);
+    pub(crate) const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
+    pub(crate) const TIMEOUT: RangeInclusive<Duration> =
+        Duration::from_millis(1)..=Duration::from_secs(60);
+    pub(crate) const TTL: RangeInclusive<Duration> =
+        Duration::from_millis(1)..=Duration::from_secs(3650 * 86_400);
+    /// Maximum number of backups.
+    pub(crate) const BACKUPS: usize = 2;
+    /// Maximum number of a node's open calls in one map, and their total size.
+    pub(crate) const CALLS: usize = 65_536;
+    pub(crate) const CALLS_BYTES: usize = 64 << 20;
+    /// Maximum number of waiting watches and calls of `ready` in one map.
+    pub(crate) const WAITERS: usize = 1024;
+    /// Size from which a session sends nothing more until the other side has confirmed some of it.
+    pub(crate) const WINDOW_BYTES: usize = 1 << 20;
+    /// Size of the uncommitted changes from which the primary executes no further call.
+    pub(crate) const UNCOMMITTED_BYTES: usize = 2 << 20;
+    /// Maximum size of the committed changes that a copy keeps for members and watches that are behind.
+    pub(crate) const BACKLOG_BYTES: usize = 8 << 20;
+    /// Number of entries, changes or calls that one step handles. The engine does nothing else meanwhile.
+    pub(crate) const SLICE: usize = 1024;
+}

@@ -132,6 +132,8 @@ pub(crate) enum Timer {
     JobNominations,
     /// Ends a lease that has expired, or a wait for the application's work.
     Holds,
+    /// Makes the driver advance the shared maps.
+    Maps,
 }
 
 #[derive(Default)]

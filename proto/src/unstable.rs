@@ -9,6 +9,7 @@ use std::time::Duration;
 
 pub use crate::api::arbiter::{ArbiterAddress, ArbiterKind};
 pub use crate::api::defaults::{objections, pending_changes};
+use crate::api::map::{MapEntry, MapInfo, MapOptions};
 use crate::api::task::{LockOptions, LockRecord, TaskOptions, TaskRecord};
 pub use crate::coordination::arbiter::store::{
     Access, Record, RecordWrite, Snapshot, StoreRequest, StoreResponse,
@@ -23,6 +24,7 @@ pub use crate::coordination::tasks::{Grant, RunId, RunStatus};
 pub use crate::engine::exit_marks::ExitMark;
 pub use crate::engine::frame_path::FramePath;
 pub use crate::engine::routes::{LocalEnd, Route};
+pub use crate::maps::{MapCall, MapId, MapOperation, MapPage, MapReply};
 pub use crate::membership::links::LinkFault;
 pub use crate::membership::owners::owner_indexes;
 pub use crate::membership::seed_evidence::SeedEvidence;
@@ -123,6 +125,9 @@ engine_ext! {
         fn arbiter_trouble() -> Option<ArbiterTrouble>;
         fn kept_locks(now: Time) -> Vec<LockRecord>;
         fn kept_tasks(now: Time) -> Vec<TaskRecord>;
+        fn peek_map(now: Time, map: MapId, key: &str) -> Result<Option<MapEntry>>;
+        fn list_map(now: Time, map: MapId, prefix: &str, after: &str) -> Result<MapPage>;
+        fn map_infos(now: Time) -> Vec<MapInfo>;
     }
     &mut self {
         fn apply_later_settings(settings: &AllSettings);
@@ -185,5 +190,9 @@ engine_ext! {
         fn remove_task(now: Time, name: &str, ticket: u64) -> Result<()>;
         fn inspect_claim(now: Time, name: &str, releases: bool, ticket: u64) -> Result<()>;
         fn poll_finding() -> Option<(u64, Result<Finding>)>;
+        fn open_map(now: Time, name: &str, options: MapOptions, machine: u64) -> Result<MapId>;
+        fn map_call(now: Time, map: MapId, ticket: u64, call: MapCall<'_>) -> Result<()>;
+        fn advance_maps(now: Time);
+        fn poll_map_result() -> Option<(u64, Result<MapReply>)>;
     }
 }

@@ -335,6 +335,9 @@ impl World {
 
     /// Processes all outputs of an engine.
     pub(crate) fn settle(&mut self, node: usize) {
+        if let Some(Host { engine: Some(engine), clock, .. }) = self.hosts.get_mut(node) {
+            engine.advance_maps(clock.at(self.now));
+        }
         self.advance_holds(node);
         self.update_will(node);
         let Some(Host { engine: Some(engine), .. }) = self.hosts.get_mut(node) else { return };

@@ -19,7 +19,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 from checks.imports import MOST_FILES, Crate, Name, code_of, cycles, read  # by the path above
 
 SOURCE = Path(__file__).resolve().parents[2] / "proto" / "src"
-_FEATURES = ("membership", "messaging", "coordination", "engine")
+_FEATURES = ("membership", "messaging", "coordination", "maps", "engine")
 # Each directory, and those that it must not use. engine/ uses all, and the rules of SWIM in it are
 # mutually recursive.
 LAYERS: dict[str, tuple[str, ...]] = {
@@ -27,11 +27,12 @@ LAYERS: dict[str, tuple[str, ...]] = {
     "api": (*_FEATURES, "context"),
     "wire": (*_FEATURES, "context", "secure"),
     "secure": (*_FEATURES, "context"),
-    "membership": ("messaging", "coordination", "engine"),
-    "messaging": ("coordination", "engine"),
+    "membership": ("messaging", "coordination", "maps", "engine"),
+    "messaging": ("coordination", "maps", "engine"),
     "messaging/transport": ("messaging/groups", "messaging/subjects"),
     "messaging/subjects": ("messaging/groups", "messaging/transport"),
-    "coordination": ("messaging", "engine"),
+    "maps": ("messaging", "engine"),
+    "coordination": ("messaging", "maps", "engine"),
     "coordination/election": ("coordination/claims", "coordination/arbiter", "coordination/tasks"),
     "coordination/claims": ("coordination/election", "coordination/arbiter", "coordination/work"),
 }

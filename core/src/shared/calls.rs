@@ -12,6 +12,7 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::event::GroupEvent;
 use crate::api::keys::MemberKeys;
 use crate::api::label::Label;
+use crate::api::map::{MapChanges, MapCounter, MapEntry};
 use crate::api::receipt::Receipt;
 use crate::api::task::{LockRecord, TaskRecord};
 use crate::api::work::WorkReport;
@@ -22,7 +23,7 @@ use crate::presence::PresenceEntry;
 use crate::queue::Queue;
 use crate::sync::Mutex;
 use seafoam_proto::Ordered;
-use seafoam_proto::unstable::Finding;
+use seafoam_proto::unstable::{Finding, MapReply};
 
 /// A waiting call, with the destination of its result.
 pub(crate) enum Call {
@@ -39,7 +40,7 @@ pub(crate) enum Call {
     RequestEvent(Promise<GroupEvent>),
     /// A request whose answers arrive as events.
     Ask(Arc<Queue<GroupEvent>>),
-    /// A new subscription or presence entry.
+    /// A new subscription or presence entry, or the wait for a map.
     Change(Promise<()>),
     /// A list of presence entries, with those that have arrived.
     Presence(Promise<Vec<PresenceEntry>>, RefCell<Vec<PresenceEntry>>),
@@ -54,6 +55,10 @@ pub(crate) enum Call {
     Work(Promise<WorkReport>),
     /// A resignation, or a transfer of the lead.
     Resign(Promise<()>),
+    MapEntry(Promise<Option<MapEntry>>),
+    MapVersion(Promise<Option<u64>>),
+    MapCounter(Promise<MapCounter>),
+    MapChanges(Promise<MapChanges>),
 }
 
 /// The outcome that the engine reports for a ticket.
@@ -71,6 +76,7 @@ pub(crate) enum Reply {
     },
     Claimed(Result<bool>),
     Found(Finding),
+    Map(MapReply),
     Keys(Result<Vec<MemberKeys>>),
     Work(Box<WorkReport>),
     Resigned {
@@ -143,12 +149,20 @@ impl Call {
             (Self::Resign(promise), Reply::Resigned { done }) => {
                 promise.deliver(done.then_some(()).ok_or_else(no_successor));
             }
+            (call, Reply::Map(reply)) => call.complete_for_map(reply),
             (call, Reply::Failed(error)) => call.fail(Some(error)),
-            (call, _) => {
-                let text =
-                    "a defect in seafoam: the call received the reply to another kind of call";
-                call.fail(Some(Error::new(ErrorCode::Internal, text)));
-            }
+            (call, _) => call.fail(Some(wrong_reply())),
+        }
+    }
+
+    fn complete_for_map(self, reply: MapReply) {
+        match (self, reply) {
+            (Self::Change(promise), MapReply::Ready) => promise.deliver(Ok(())),
+            (Self::MapEntry(promise), MapReply::Entry(entry)) => promise.deliver(Ok(entry)),
+            (Self::MapVersion(promise), MapReply::Version(version)) => promise.deliver(Ok(version)),
+            (Self::MapCounter(promise), MapReply::Counter(counter)) => promise.deliver(Ok(counter)),
+            (Self::MapChanges(promise), MapReply::Changes(changes)) => promise.deliver(Ok(changes)),
+            (call, _) => call.fail(Some(wrong_reply())),
         }
     }
 
@@ -174,6 +188,10 @@ impl Call {
             Self::Tasks(promise) => promise.deliver(Err(error())),
             Self::Keys(promise) => promise.deliver(Err(error())),
             Self::Work(promise) => promise.deliver(Err(error())),
+            Self::MapEntry(promise) => promise.deliver(Err(error())),
+            Self::MapVersion(promise) => promise.deliver(Err(error())),
+            Self::MapCounter(promise) => promise.deliver(Err(error())),
+            Self::MapChanges(promise) => promise.deliver(Err(error())),
             Self::Ask(queue) => {
                 queue.push([Arc::new(GroupEvent::Closed { error: reason.map(Arc::new) })]);
             }
@@ -305,6 +323,13 @@ fn deliver_receipts(promises: Vec<Promise<Receipt>>, last: Receipt) {
         let label = last.label.parts().map_or_else(|| last.label.clone(), own);
         Receipt { label, confirmed: last.confirmed.clone(), missing: last.missing.clone() }
     });
+}
+
+fn wrong_reply() -> Error {
+    Error::new(
+        ErrorCode::Internal,
+        "a defect in seafoam: the call received the reply to another kind of call",
+    )
 }
 
 fn no_pong(to: &str) -> Error {

@@ -258,6 +258,15 @@ impl Shared {
         self.feed(command).unwrap_or_else(|| Err(defect()))
     }
 
+    /// Reads the engine, which then has no outputs to poll. Fails if the cluster is closed.
+    pub(crate) fn read_engine<T>(
+        &self,
+        read: impl FnOnce(&Engine, Time) -> Result<T>,
+    ) -> Result<T> {
+        self.check()?;
+        read(&self.engine.lock(), self.now())
+    }
+
     /// Passes an input to the engine, publishes its effects, and wakes the driver if it has something
     /// to do. When this function returns, the caller sees the effects of the input.
     ///

@@ -56,6 +56,7 @@ impl Shared {
         now: Time,
         reply: Option<(u64, Reply)>,
     ) -> EngineOutput {
+        engine.advance_maps(now);
         let holds = self.holds.lock().settle(engine, now);
         let mut output = EngineOutput { now, holds, ..self.publish(engine) };
         output.replies.extend(reply);
@@ -67,6 +68,9 @@ impl Shared {
         }
         while let Some((ticket, result)) = engine.poll_finding() {
             output.replies.push((ticket, result.map_or_else(Reply::Failed, Reply::Found)));
+        }
+        while let Some((ticket, result)) = engine.poll_map_result() {
+            output.replies.push((ticket, result.map_or_else(Reply::Failed, Reply::Map)));
         }
         if engine.has_claim_write() {
             self.claims_changed.notify_one();

@@ -1,7 +1,8 @@
-//! Queries of the system about this machine's addresses and routes.
+//! Queries of the system about this machine: its identity, addresses and routes.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use if_addrs::{Interface, get_if_addrs};
 use seafoam_os::prefer_public_source;
@@ -13,6 +14,17 @@ use super::address::{Host, Local, Reach};
 /// for documentation (RFC 5737, RFC 3849), and no packet is sent to them.
 const BEYOND: (Ipv4Addr, Ipv6Addr) =
     (Ipv4Addr::new(192, 0, 2, 1), Ipv6Addr::new(0x2001, 0xdb8, 0, 0, 0, 0, 0, 1));
+
+/// Returns a number that all containers on this Linux kernel share, or 0.
+pub(crate) fn machine_id() -> u64 {
+    static KNOWN: AtomicU64 = AtomicU64::new(0);
+    if KNOWN.load(Ordering::Relaxed) == 0
+        && let Ok(boot_id) = std::fs::read("/proc/sys/kernel/random/boot_id")
+    {
+        KNOWN.store(seafoam_proto::hash::checksum(&boot_id), Ordering::Relaxed);
+    }
+    KNOWN.load(Ordering::Relaxed)
+}
 
 /// Returns the addresses of all interfaces.
 ///

@@ -22,6 +22,7 @@ pub mod keys;
 pub mod label;
 pub mod level;
 pub mod lighthouses;
+pub mod map;
 pub mod node;
 pub mod receipt;
 #[doc(hidden)]

@@ -7,6 +7,7 @@ pub mod election;
 pub(crate) mod holds;
 pub(crate) mod job_leases;
 pub(crate) mod machine;
+pub(crate) mod map_record;
 pub(crate) mod quorum;
 pub(crate) mod register;
 pub(crate) mod tasks;

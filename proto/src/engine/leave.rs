@@ -50,6 +50,7 @@ impl Leaving {
 
 impl Engine {
     pub(super) fn leave_now(&mut self, now: Time) {
+        self.end_maps(now);
         self.with_tasks(now, Tasks::leave);
         self.with_claims(now, |claims, ctx| claims.end_handover(ctx, now));
         if let Some(arbiter) = &mut self.arbiter {

@@ -10,6 +10,7 @@ use super::Engine;
 use crate::coordination::tasks::Tasks;
 use crate::ids::GroupId;
 use crate::limits;
+use crate::maps::LeaveStage;
 use crate::membership::members::MemberId;
 use crate::messaging::groups::Group;
 use crate::time::Time;
@@ -121,7 +122,7 @@ impl Engine {
         if is_urgent {
             for group in self.group_ids(|group| !group.is_leaving()) {
                 // Work that stops can still send to the other groups. Its own group lasts until it confirms.
-                if !awaits_work || self.work.is_stopping(group) {
+                if (!awaits_work || self.work.is_stopping(group)) && !self.is_group_of_maps(group) {
                     self.begin_leaving_group(now, group);
                 }
             }
@@ -143,7 +144,11 @@ impl Engine {
             self.groups.iter().any(Group::is_leaving) || is_giving_back || awaits_work || ends_runs;
         // The application can make claims until its groups are done, or until time is running out.
         let is_late = self.leaves_cluster_at.is_some_and(|until| until <= now + CLAIMS_RESERVED);
-        let may_hand_over = is_urgent && !is_over && !awaits_work && (!is_waiting || is_late);
+        let is_winding_up = is_urgent && !is_over && !awaits_work;
+        // So can it use its maps, whose handover needs the registers that this node keeps.
+        let stage = if is_waiting && !is_late { LeaveStage::Retiring } else { LeaveStage::Closing };
+        let is_waiting = (is_winding_up && self.hands_over_maps(now, stage)) || is_waiting;
+        let may_hand_over = is_winding_up && (!is_waiting || is_late);
         let is_handing_over = may_hand_over && self.hands_over_claims(now);
         if is_waiting || is_handing_over {
             self.ctx.timers.arm(now + CHECK_INTERVAL, Timer::LeaveGroups);

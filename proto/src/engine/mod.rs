@@ -67,6 +67,7 @@ use crate::coordination::will::Wills;
 use crate::coordination::work::{KeyWork, Work};
 use crate::coordination::work_report::WorkReports;
 use crate::hash;
+use crate::maps::Maps;
 use crate::membership::descriptions::Descriptions;
 use crate::membership::key_rotation::KeyRotation;
 use crate::membership::links::LinkMonitor;
@@ -135,6 +136,8 @@ pub struct Engine {
     tasks: Tasks,
     holds: Holds,
     groups: Groups,
+    /// `None` until the application opens a map.
+    maps: Option<Box<Maps>>,
     work: Work,
     job_lease_requests: JobLeaseRequests,
     syncs: Syncs,
@@ -228,6 +231,7 @@ impl Engine {
             tasks: Tasks::default(),
             holds: Holds::default(),
             groups: Groups::default(),
+            maps: None,
             work: Work::default(),
             job_lease_requests: JobLeaseRequests::default(),
             syncs: Syncs::new(now),
@@ -371,6 +375,7 @@ impl Engine {
                 }
                 Timer::StoreRegisters => self.with_tasks(now, |_, _| ()),
                 Timer::Holds => self.holds.mark_all_due(),
+                Timer::Maps => {} // `advance_maps` follows each input
                 Timer::JobLeases => self.job_lease_timer(now),
                 Timer::JobNominations => self.nominate_for_jobs(now),
             }

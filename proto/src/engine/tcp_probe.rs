@@ -75,6 +75,9 @@ impl Engine {
             self.tcp_probe_accepted(now, token); // the driver did not say so before
         }
         let Some(sequence) = self.tcp_probes.under_way.remove(&token) else {
+            if let Some(maps) = self.maps.as_mut().filter(|_| answer == TcpProbeResult::Refused) {
+                maps.on_refused_probe(&mut self.ctx, now, token);
+            }
             return;
         };
         if answer == TcpProbeResult::Refused {

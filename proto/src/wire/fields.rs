@@ -74,6 +74,13 @@ impl<'a> Reader<'a> {
         Err(DecodeError::BadField("varint"))
     }
 
+    /// Reads a varint that is too low to overflow by counting on.
+    pub fn counter(&mut self) -> Result<u64, DecodeError> {
+        Some(self.varint()?)
+            .filter(|value| *value < 1 << 62)
+            .ok_or(DecodeError::BadField("counter"))
+    }
+
     pub fn varint_u32(&mut self) -> Result<u32, DecodeError> {
         u32::try_from(self.varint()?).map_err(|_| DecodeError::BadField("varint"))
     }

@@ -384,6 +384,7 @@ impl Call {
             | Verdict::Verified
             | Verdict::Revoked
             | Verdict::Inspected(_)
+            | Verdict::Map(_)
             | Verdict::Removed => self.status = RunStatus::Over(Ok(None)),
         }
     }

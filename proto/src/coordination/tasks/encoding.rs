@@ -30,6 +30,7 @@ use crate::wire::fields::{Reader, Sink};
 
 const LOCK: u8 = 1;
 const TASK: u8 = 2;
+pub(crate) const MAP: u8 = 3;
 
 /// Returns the call that holds a task or lock, or held it last.
 pub(crate) fn holder_of(value: &[u8]) -> Option<u64> {
@@ -174,7 +175,7 @@ impl TaskEntry {
     }
 }
 
-fn head(kind: u8, holder: u64, token: u64) -> Vec<u8> {
+pub(crate) fn head(kind: u8, holder: u64, token: u64) -> Vec<u8> {
     let mut out = vec![kind];
     out.put(&holder.to_le_bytes());
     out.put_varint(token);
@@ -182,7 +183,10 @@ fn head(kind: u8, holder: u64, token: u64) -> Vec<u8> {
 }
 
 /// Returns the holder, the token and the other fields, or `None` for the empty value.
-fn take_head(kind: u8, value: &[u8]) -> Result<Option<(u64, u64, Reader<'_>)>, DecodeError> {
+pub(crate) fn take_head(
+    kind: u8,
+    value: &[u8],
+) -> Result<Option<(u64, u64, Reader<'_>)>, DecodeError> {
     let Some((found, rest)) = value.split_first() else { return Ok(None) };
     if *found != kind {
         return Err(DecodeError::UnknownKind(*found));
@@ -191,7 +195,10 @@ fn take_head(kind: u8, value: &[u8]) -> Result<Option<(u64, u64, Reader<'_>)>, D
     Ok(Some((fields.u64()?, fields.varint()?, fields)))
 }
 
-fn take_text(fields: &mut Reader<'_>, most_bytes: usize) -> Result<Arc<str>, DecodeError> {
+pub(crate) fn take_text(
+    fields: &mut Reader<'_>,
+    most_bytes: usize,
+) -> Result<Arc<str>, DecodeError> {
     let text = std::str::from_utf8(fields.prefixed()?).ok().filter(|it| it.len() <= most_bytes);
     text.map(Arc::from).ok_or(DecodeError::BadField("text"))
 }

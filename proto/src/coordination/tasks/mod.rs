@@ -16,7 +16,7 @@ pub(crate) mod summary;
 mod task_rules;
 pub(crate) mod undecided;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -27,6 +27,7 @@ use crate::api::config::AllSettings;
 use crate::api::defaults::has_arbiter_or_voters;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::task::{LockOptions, TaskOptions};
+use crate::coordination::map_record::MapRequest;
 use crate::hash;
 use crate::ids::Ticket;
 use crate::limits;
@@ -37,8 +38,8 @@ pub(crate) use call::Io;
 use call::{Call, Place, Subject};
 use entry::Attempt;
 use lock_rules::{JobRequest, LockRequest};
-use operation::Action;
-use registers::Finding;
+use operation::{Action, Operation};
+use registers::{Finding, Request, Response};
 use repairs::Repairs;
 use search::{PATIENCE, Search};
 use task_rules::TaskRequest;
@@ -80,6 +81,9 @@ pub(crate) struct Tasks {
     /// Time by which the default lease of a task exceeds that of the leader.
     extra_lease: Duration,
     repairs: Repairs,
+    /// The open requests of shared maps, and their results, with the number of each map.
+    map_requests: BTreeMap<RunId, u64>,
+    map_responses: VecDeque<(u64, Response)>,
 }
 
 impl Tasks {
@@ -206,6 +210,25 @@ impl Tasks {
         self.repairs.findings.pop_front()
     }
 
+    /// Passes on the request of a shared map, because all results of the registers arrive here.
+    pub(crate) fn submit_for_map(
+        &mut self,
+        io: &mut Io<'_>,
+        map: u64,
+        key: ClaimKey,
+        request: Box<MapRequest>,
+        has_written: bool,
+    ) {
+        let id = self.next_id(io);
+        self.map_requests.insert(id, map);
+        let operation = Operation { caller: id.0, action: Action::Map(request), submitted: io.now };
+        io.registers.submit(io.ctx, io.now, key, Request { operation, has_written });
+    }
+
+    pub(crate) fn poll_map_response(&mut self) -> Option<(u64, Response)> {
+        self.map_responses.pop_front()
+    }
+
     fn next_id(&mut self, io: &Io<'_>) -> RunId {
         loop {
             self.count = self.count.wrapping_add(1);
@@ -296,7 +319,9 @@ impl Tasks {
     pub(crate) fn take_responses(&mut self, io: &mut Io<'_>) {
         while let Some(response) = io.registers.poll_response(io.ctx, io.now) {
             let id = RunId(response.caller);
-            if self.repairs.contains(id) {
+            if let Some(map) = self.map_requests.remove(&id) {
+                self.map_responses.push_back((map, response));
+            } else if self.repairs.contains(id) {
                 self.repairs.on_result(io, id, response.result);
             } else {
                 self.update(io, id, |call, io| call.on_response(io, response));

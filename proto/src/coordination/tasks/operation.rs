@@ -12,6 +12,7 @@ use super::task_rules::{self, TaskRequest};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::task::{LockRecord, RunOutcome};
 use crate::context::Context;
+use crate::coordination::map_record::{Intent, MapReading, MapRequest, StoredMap};
 use crate::coordination::register::Content;
 use crate::membership::members::Member;
 use crate::time::Time;
@@ -77,6 +78,7 @@ pub(crate) enum Action {
     },
     /// An operator removes the record of a task.
     Remove,
+    Map(Box<MapRequest>),
 }
 
 #[derive(Clone, Debug)]
@@ -91,13 +93,20 @@ pub(crate) struct Operation {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Verdict {
     /// The caller is the holder for the time `held`.
-    Held { grant: Grant, held: Duration },
+    Held {
+        grant: Grant,
+        held: Duration,
+    },
     /// The caller is still the holder, for the time that it knows.
     Verified,
     /// An operator has revoked the caller's hold.
     Revoked,
     /// The caller waits for the hold with this token, and for `ahead` other waiters.
-    Queued { holder: Arc<str>, token: u64, ahead: u32 },
+    Queued {
+        holder: Arc<str>,
+        token: u64,
+        ahead: u32,
+    },
     /// Nothing is granted for this time, because the store may have lost a hold.
     Recovering(Duration),
     /// Another call has reserved an attempt, and is about to confirm or withdraw it.
@@ -114,6 +123,7 @@ pub(crate) enum Verdict {
     Inspected(Box<LockRecord>),
     /// The record of the task is removed.
     Removed,
+    Map(Box<MapReading>),
 }
 
 /// The content of a register, as an operation finds it.
@@ -145,7 +155,7 @@ impl<'a> Found<'a> {
         }
     }
 
-    pub(super) fn token_after(self, token: u64) -> u64 {
+    pub(crate) fn token_after(self, token: u64) -> u64 {
         token.saturating_add(1).max(self.least_token)
     }
 
@@ -191,13 +201,14 @@ impl Operation {
     const fn step(&self) -> Option<&Step> {
         match &self.action {
             Action::Lock(_, step) | Action::Task(_, step) => Some(step),
-            Action::Revoke { .. } | Action::Remove => None,
+            Action::Revoke { .. } | Action::Remove | Action::Map(_) => None,
         }
     }
 
     /// Returns whether a delay could end the caller's lease, or keep others waiting.
-    pub(crate) const fn is_urgent(&self) -> bool {
-        matches!(self.step(), Some(Step::Renew(_) | Step::Yield(..) | Step::End(..)))
+    pub(crate) fn is_urgent(&self) -> bool {
+        matches!(&self.action, Action::Map(request) if request.intent != Intent::Read && request.known.serial != 0)
+            || matches!(self.step(), Some(Step::Renew(_) | Step::Yield(..) | Step::End(..)))
     }
 
     pub(crate) const fn is_renewal(&self) -> bool {
@@ -213,8 +224,9 @@ impl Operation {
         matches!(self.action, Action::Lock(LockRequest { job: Some(_), .. }, _))
     }
 
+    /// Includes maps, which are as few and as lasting as tasks.
     pub(crate) const fn is_for_task(&self) -> bool {
-        matches!(self.action, Action::Task(..) | Action::Remove)
+        matches!(self.action, Action::Task(..) | Action::Remove | Action::Map(_))
     }
 
     /// # Errors
@@ -232,6 +244,11 @@ impl Operation {
             Action::Task(request, step) => request.apply(ctx, found, step, task()?),
             Action::Revoke { key, token } => lock_rules::revoke(ctx, found, *key, *token, lock()?),
             Action::Remove => task_rules::remove(ctx, found, self.caller, task()?),
+            Action::Map(request) => {
+                let stored = StoredMap::decode(&found.content.value).map_err(unreadable)?;
+                let (change, reading) = request.apply(ctx, found, stored);
+                (change, Verdict::Map(Box::new(reading)))
+            }
         };
         if let Some(content) = &mut change {
             // A keeper that misses this change must not keep an older value for longer.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::entry::{LockEntry, LockState, TaskEntry};
+use crate::coordination::map_record::StoredMap;
 
 #[derive(Default)]
 pub(crate) struct Summary {
@@ -26,6 +27,8 @@ impl Summary {
             let has_lease = task.has_lease();
             let member = task.record.last_run.map(|run| run.member).unwrap_or_default();
             Self { kind: "task", name: task.record.name, member, has_lease }
+        } else if let Ok(map) = StoredMap::decode(value) {
+            Self { kind: "map", name: map.name, member: map.member, has_lease: false }
         } else {
             Self::default()
         }

@@ -52,7 +52,9 @@ impl Engine {
     /// Returns whether the driver should keep its idle connection to the store.
     #[must_use]
     pub(crate) fn keeps_store_connection(&self) -> bool {
-        self.arbiter.as_deref().is_some_and(Arbiter::keeps_connection) || self.tasks.holds_any()
+        self.arbiter.as_deref().is_some_and(Arbiter::keeps_connection)
+            || self.tasks.holds_any()
+            || self.maps.as_ref().is_some_and(|maps| maps.has_primary())
     }
 
     #[must_use]

@@ -15,6 +15,7 @@ mod job_leases;
 mod key_rotation;
 mod links;
 mod machine;
+mod maps;
 mod quorum;
 mod subjects;
 mod tasks;

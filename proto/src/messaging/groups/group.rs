@@ -14,6 +14,7 @@ use crate::messaging::groups::calls::Calls;
 use crate::messaging::groups::exchange::Exchange;
 use crate::messaging::groups::leaving::Leaving;
 use crate::messaging::groups::losses::Losses;
+use crate::messaging::groups::map_frames::MapInbox;
 use crate::messaging::groups::peer::Peer;
 use crate::messaging::groups::questions::Questions;
 use crate::messaging::groups::routing::Routing;
@@ -42,12 +43,13 @@ pub(super) struct Shared {
     pub(super) transport: Transport,
     pub(super) calls: Calls,
     pub(super) questions: Questions,
+    pub(super) map_inbox: Option<MapInbox>,
 }
 
 impl Shared {
     pub(super) const fn io<'a>(&'a mut self, Env { ctx, now, work }: Env<'a>) -> Io<'a> {
-        let Self { transport, calls, questions } = self;
-        Io { ctx, now, work, transport, calls, questions }
+        let Self { transport, calls, questions, map_inbox } = self;
+        Io { ctx, now, work, transport, calls, questions, map_inbox }
     }
 }
 
@@ -59,6 +61,7 @@ pub(crate) struct Io<'a> {
     pub(super) transport: &'a mut Transport,
     pub(super) calls: &'a mut Calls,
     pub(super) questions: &'a mut Questions,
+    pub(super) map_inbox: &'a mut Option<MapInbox>,
 }
 
 /// How an application takes part in a group.

@@ -13,6 +13,7 @@ mod last_state;
 mod leaving;
 mod local_requests;
 pub(crate) mod losses;
+pub(crate) mod map_frames;
 mod membership;
 mod peer;
 mod questions;
@@ -82,7 +83,7 @@ pub(crate) struct GroupSizes {
 
 impl Groups {
     pub(crate) fn sizes(&self) -> GroupSizes {
-        let Shared { transport, calls, questions } = &self.shared;
+        let Shared { transport, calls, questions, .. } = &self.shared;
         GroupSizes {
             groups: self.joined.len(),
             connections: transport.connections.len(),
@@ -244,6 +245,7 @@ impl Groups {
     /// Applies a change of a member to all groups.
     pub(crate) fn update_member(&mut self, env: Env<'_>, id: MemberId) {
         if !self.joined.is_empty() && id != SELF {
+            self.shared.map_inbox.iter_mut().for_each(|inbox| inbox.has_member_change = true);
             let news = MemberNews::of(env.ctx, id);
             self.each(env, |group, io| group.update_member(io, &news));
         }

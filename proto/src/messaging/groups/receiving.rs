@@ -147,7 +147,7 @@ impl Group {
             .is_request(&bytes)
             .then(|| io.questions.add(io.ctx, io.now, at, Purpose::Answer(number)));
         if kind.is_extension(&bytes) {
-            return self.deliver_extension(io, member, id, Extension::decode(&bytes)?);
+            return self.deliver_extension(io, member, id, &bytes);
         }
         if kind == GroupFrameKind::Keys {
             let keys = io.work.key_list(self.id);
@@ -186,9 +186,16 @@ impl Group {
         io: &mut Io<'_>,
         member: MemberId,
         id: Option<u64>,
-        frame: Extension<'_>,
+        payload: &Arc<[u8]>,
     ) -> Option<()> {
-        let (subject, bytes) = match frame {
+        let (subject, bytes) = match Extension::decode(payload)? {
+            Extension::Map(_) => {
+                let sender = io.ctx.members.get(member)?.short_id;
+                io.map_inbox
+                    .iter_mut()
+                    .for_each(|inbox| inbox.frames.push_back((sender, Arc::clone(payload))));
+                return Some(());
+            }
             Extension::Update(update) => return self.router().on_update(io, member, update),
             Extension::Start { age } => {
                 losses::on_start(self, io, age);

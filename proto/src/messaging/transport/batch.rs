@@ -34,7 +34,8 @@ fn message(kind: GroupFrameKind, payload: &[u8]) -> Option<(Option<&str>, &[u8])
         Extension::Request { .. }
         | Extension::Update(_)
         | Extension::Start { .. }
-        | Extension::End => None,
+        | Extension::End
+        | Extension::Map(_) => None,
     }
 }
 

@@ -10,6 +10,7 @@
 //! | 3 | update of subscriptions and presence | see `subjects/update.rs` |
 //! | 4 | start: the sender has published before it met the receiver | age of its last such message in microseconds, u64 |
 //! | 5 | end: the sender leaves, and all its messages precede this frame | |
+//! | 6 | packet of a shared map | see `maps/packet.rs` |
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,6 +23,7 @@ const REQUEST: u8 = 2;
 const UPDATE: u8 = 3;
 const START: u8 = 4;
 const END: u8 = 5;
+const MAP: u8 = 6;
 
 /// A decoded payload.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -31,6 +33,7 @@ pub(crate) enum Extension<'a> {
     Update(&'a [u8]),
     Start { age: Duration },
     End,
+    Map(&'a [u8]),
 }
 
 impl<'a> Extension<'a> {
@@ -55,6 +58,7 @@ impl<'a> Extension<'a> {
                 age: Duration::from_micros(u64::from_le_bytes(*age.first_chunk()?)),
             }),
             [END, ..] => Some(Self::End),
+            [MAP, packet @ ..] => Some(Self::Map(packet)),
             _ => None,
         }
     }
@@ -73,6 +77,7 @@ impl<'a> Extension<'a> {
                 join(&[&[START], &u64::try_from(age.as_micros()).unwrap_or(u64::MAX).to_le_bytes()])
             }
             Self::End => join(&[&[END]]),
+            Self::Map(packet) => join(&[&[MAP], packet]),
         }
     }
 }

@@ -1,0 +1,253 @@
+//! [`Map`]: entries that all members share, with expiry and atomic operations.
+
+use std::collections::VecDeque;
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::api::error::Result;
+use crate::api::map::{MapChanges, MapCounter, MapEntry, MapEvent, MapInfo, MapOptions};
+use crate::cluster::Cluster;
+use crate::handle::Handle;
+use crate::pending::{Pending, Promise};
+use crate::shared::calls::Call;
+use crate::system::host::machine_id;
+use seafoam_proto::unstable::{EngineExt, MapCall, MapId, MapOperation};
+
+/// A map from text to bytes in the memory of the members, for logins, rate limits and one-time tokens.
+///
+/// Calls that wait are linearizable. The map stays open until the cluster closes, even without a handle.
+///
+/// ```no_run
+/// # use std::time::Duration;
+/// # fn main() -> seafoam::Result<()> {
+/// # let cluster = seafoam::Cluster::start(seafoam::Config::new()).wait()?;
+/// let requests = cluster.map("requests")?;
+/// let count = requests.add("203.0.113.7", 1, Some(Duration::from_secs(60))).wait()?;
+/// println!("allowed: {}", count.value <= 100);
+/// # Ok(())
+/// # }
+/// ```
+#[derive(Clone)]
+pub struct Map {
+    shared: Arc<Handle>,
+    id: MapId,
+    name: Arc<str>,
+    timeout: Duration,
+}
+
+/// **Shared maps**
+impl Cluster {
+    /// Opens a map that all members share.
+    ///
+    /// The name has 1 to 64 letters, digits and `._:/@-`. A node can open 64 maps, and each of them repeatedly.
+    ///
+    /// # Errors
+    /// `invalid_config` for a name or option that is not accepted; `conflict` if this node has opened the map with other
+    /// options, apart from the timeout; `not_valid` if the cluster can span hosts but has no arbiter or voters;
+    /// `not_available` without peers; `busy` if too many maps are open; `closed`, `forked`.
+    pub fn map(&self, name: &str) -> Result<Map> {
+        self.map_with(name, MapOptions::default())
+    }
+
+    /// Opens a map, as [`map`](Self::map) does, with these options.
+    ///
+    /// # Errors
+    /// Those of [`map`](Self::map).
+    pub fn map_with(&self, name: &str, options: MapOptions) -> Result<Map> {
+        self.shared.check_peers("a map")?;
+        let machine = machine_id();
+        let id =
+            self.shared.with_engine(|engine, now| engine.open_map(now, name, options, machine))?;
+        Ok(Map {
+            shared: Arc::clone(&self.shared),
+            id,
+            name: name.into(),
+            timeout: options.timeout,
+        })
+    }
+
+    /// Returns the maps that this node has opened, sorted by name.
+    ///
+    /// # Errors
+    /// `closed`, `forked`.
+    pub fn maps(&self) -> Result<Vec<MapInfo>> {
+        self.shared.read_engine(|engine, now| Ok(engine.map_infos(now)))
+    }
+}
+
+impl Map {
+    /// Returns the name of the map.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// Waits until the map accepts calls, and this process has its copy.
+    ///
+    /// A replica should not report that it is ready before that, because its predecessor may have the only copy.
+    ///
+    /// # Errors
+    /// `timeout`, with the reason; `closed`, `forked`.
+    pub fn ready(&self, timeout: Duration) -> Pending<()> {
+        self.call(Call::Change, MapCall::Ready { timeout })
+    }
+
+    /// Returns the entry of a key, or `None` if there is none.
+    ///
+    /// # Errors
+    /// `invalid_config` unless the key has 1 to 1024 bytes; `timeout`; `not_available`, immediately, if the map has been
+    /// unavailable for longer than the timeout; `busy` if too many calls wait; `closed`, `forked`.
+    pub fn get(&self, key: &str) -> Pending<Option<MapEntry>> {
+        self.operate(Call::MapEntry, key, MapOperation::Get)
+    }
+
+    /// Writes an entry of up to 1 MiB, and returns its version.
+    ///
+    /// The entry expires after `ttl`. With `if_version`, the call writes only if the entry has that version, where 0
+    /// stands for no entry. It returns `None` otherwise.
+    ///
+    /// # Errors
+    /// Those of [`get`](Self::get); `payload_too_large`; `invalid_config` unless `ttl` is 1 ms to 3650 days; `busy` if the map is
+    /// full. After `timeout`, `closed` or a cancellation, the write may have happened.
+    pub fn set(
+        &self,
+        key: &str,
+        value: &[u8],
+        ttl: Option<Duration>,
+        if_version: Option<u64>,
+    ) -> Pending<Option<u64>> {
+        self.operate(Call::MapVersion, key, MapOperation::Set { value, ttl, if_version })
+    }
+
+    /// Removes an entry and returns it, to one caller only.
+    ///
+    /// With `if_version`, the call removes the entry only if it has that version. It returns `None` if it removes nothing.
+    ///
+    /// # Errors
+    /// Those of [`get`](Self::get). After `timeout`, `closed` or a cancellation, the entry may have been removed.
+    pub fn delete(&self, key: &str, if_version: Option<u64>) -> Pending<Option<MapEntry>> {
+        self.operate(Call::MapEntry, key, MapOperation::Delete { if_version })
+    }
+
+    /// Adds to a counter, and returns the sum.
+    ///
+    /// The value of a counter is a signed 64-bit integer in decimal digits. A missing one starts at 0, and only then does `ttl` apply.
+    ///
+    /// # Errors
+    /// Those of [`set`](Self::set); `conflict` if the value or the sum is no such integer.
+    pub fn add(&self, key: &str, amount: i64, ttl: Option<Duration>) -> Pending<MapCounter> {
+        self.operate(Call::MapCounter, key, MapOperation::Add { amount, ttl })
+    }
+
+    /// Returns the entry of a key from this process's copy, or `None` if there is none.
+    ///
+    /// The copy is usually some milliseconds behind the writes of other processes, and for as long as this one is cut off.
+    ///
+    /// # Errors
+    /// `invalid_config` for the key; `not_available` if this process has no copy, or has not loaded it yet; `closed`, `forked`.
+    pub fn peek(&self, key: &str) -> Result<Option<MapEntry>> {
+        self.shared.read_engine(|engine, now| engine.peek_map(now, self.id, key))
+    }
+
+    /// Returns the entries of this process's copy whose keys begin with a prefix, sorted by key.
+    ///
+    /// A long list is no snapshot: it can include writes that happen during the call.
+    ///
+    /// # Errors
+    /// Those of [`peek`](Self::peek).
+    pub fn entries(&self, prefix: &str) -> Result<Vec<MapEntry>> {
+        let (mut entries, mut after) = (Vec::new(), Some(String::new()));
+        while let Some(key) = after {
+            let page = self
+                .shared
+                .read_engine(|engine, now| engine.list_map(now, self.id, prefix, &key))?;
+            after = page.continues_after.clone();
+            entries.extend(page.into_entries()); // without the engine's lock
+        }
+        Ok(entries)
+    }
+
+    /// Watches the keys that begin with a prefix: the existing entries, and then each change, in order.
+    #[must_use]
+    pub fn watch(&self, prefix: &str) -> MapWatch {
+        MapWatch {
+            map: self.clone(),
+            prefix: prefix.into(),
+            cursor: Vec::new(),
+            events: VecDeque::new(),
+        }
+    }
+
+    /// Waits for the events of a watch that follow a cursor. The empty cursor is the start.
+    ///
+    /// A cancelled call loses nothing, because it can be retried with the same cursor.
+    ///
+    /// # Errors
+    /// `invalid_config` for the prefix or the cursor; `not_available` if this process keeps no copy; `busy` if too many
+    /// watches wait; `closed`, `forked`.
+    pub fn changes(&self, prefix: &str, cursor: &[u8]) -> Pending<MapChanges> {
+        self.call(Call::MapChanges, MapCall::Changes { prefix, cursor })
+    }
+
+    fn operate<T>(
+        &self,
+        kind: fn(Promise<T>) -> Call,
+        key: &str,
+        operation: MapOperation<'_>,
+    ) -> Pending<T> {
+        self.call(kind, MapCall::Operate { key, operation, timeout: self.timeout })
+    }
+
+    fn call<T>(&self, kind: fn(Promise<T>) -> Call, call: MapCall<'_>) -> Pending<T> {
+        self.shared.call(kind, |engine, now, ticket| engine.map_call(now, self.id, ticket, call))
+    }
+}
+
+impl fmt::Debug for Map {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Map").field("name", &self.name).finish_non_exhaustive()
+    }
+}
+
+/// The events of [`Map::watch`]. A watch that is not read takes no further memory.
+#[derive(Debug)]
+pub struct MapWatch {
+    map: Map,
+    prefix: String,
+    cursor: Vec<u8>,
+    events: VecDeque<MapEvent>,
+}
+
+impl MapWatch {
+    /// Waits for the next event. The future is cancel safe.
+    ///
+    /// # Errors
+    /// Those of [`Map::changes`].
+    pub async fn recv(&mut self) -> Result<MapEvent> {
+        loop {
+            if let Some(event) = self.events.pop_front() {
+                return Ok(event);
+            }
+            let changes = self.map.changes(&self.prefix, &self.cursor).await?;
+            self.store(changes);
+        }
+    }
+
+    /// Blocks this thread until the next event. Returns `None` after the timeout.
+    ///
+    /// # Errors
+    /// Those of [`Map::changes`].
+    pub fn next_timeout(&mut self, timeout: Duration) -> Result<Option<MapEvent>> {
+        if self.events.is_empty()
+            && let Some(changes) = self.map.changes(&self.prefix, &self.cursor).wait_for(timeout)
+        {
+            self.store(changes?);
+        }
+        Ok(self.events.pop_front())
+    }
+
+    fn store(&mut self, changes: MapChanges) {
+        (self.events, self.cursor) = (changes.events.into(), changes.cursor);
+    }
+}

@@ -1,0 +1,66 @@
+//! The members that a primary wants as its backups.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::feed::{Feed, PATIENCE};
+use super::io::{Io, is_healthy, member};
+use super::peers::Peers;
+use crate::coordination::map_record::ListedCopy;
+use crate::limits::map::BACKUPS;
+use crate::time::Time;
+
+/// Time for which a backup that has delayed all calls is chosen only if there is no other.
+const PROBATION: Duration = Duration::from_secs(10);
+
+#[derive(Default)]
+pub(super) struct Backups {
+    pub(super) wanted: Vec<ListedCopy>,
+    probation_until: BTreeMap<u32, Time>,
+}
+
+pub(super) fn responds(io: &Io<'_>, id: u32, feed: &Feed) -> bool {
+    io.now < feed.progress_at + PATIENCE && is_healthy(io.ctx, id)
+}
+
+impl Backups {
+    pub(super) fn includes(&self, id: u32) -> bool {
+        self.wanted.iter().any(|copy| copy.id == id)
+    }
+
+    /// Prefers other machines, then other IP addresses, and then the youngest processes, which a deployment stops last.
+    pub(super) fn choose_among(&mut self, io: &Io<'_>, feeds: &BTreeMap<u32, Feed>, peers: &Peers) {
+        self.probation_until.retain(|_, until| io.now < *until);
+        let mut candidates = Vec::new();
+        for (&id, feed) in feeds {
+            if !responds(io, id, feed) {
+                if self.includes(id) {
+                    self.probation_until.insert(id, io.now + PROBATION);
+                }
+            } else if !feed.report.is_leaving && (feed.has_copy() || !feed.has_session()) {
+                candidates.extend(member(io.ctx, id));
+            }
+        }
+        let (mut machines, mut ips) =
+            (vec![Some(peers.own_machine)], vec![ListedCopy::local(io.ctx).address.ip()]);
+        self.wanted.clear();
+        while self.wanted.len() < BACKUPS {
+            let is_trusted = |id| !self.probation_until.contains_key(&id);
+            candidates.retain(|member| self.wanted.is_empty() || is_trusted(member.short_id));
+            candidates.sort_by_key(|member| {
+                let has_own_machine = !machines.contains(&peers.machine_of(member.short_id));
+                let has_own_ip = !ips.contains(&member.address().ip());
+                (
+                    is_trusted(member.short_id),
+                    has_own_machine,
+                    has_own_ip,
+                    member.identity.generation,
+                )
+            });
+            let Some(best) = candidates.pop() else { return };
+            machines.push(peers.machine_of(best.short_id));
+            ips.push(best.address().ip());
+            self.wanted.push(ListedCopy { id: best.short_id, address: best.address() });
+        }
+    }
+}

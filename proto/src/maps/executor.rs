@@ -1,0 +1,176 @@
+//! Turns calls, expiry and eviction into changes. It sees the map as it will be when the whole log is committed.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::change::{CallHead, Change, Effect, MapOperation, Outcome, WriteResult};
+use super::replica::Replica;
+use super::row::Row;
+use crate::api::map::MapOptions;
+use crate::limits::map::{ENTRY_BYTES, SLICE, UNCOMMITTED_BYTES};
+use crate::time::Time;
+
+/// What the uncommitted changes of this primary do to the table.
+#[derive(Default)]
+pub(super) struct Uncommitted {
+    /// The last effect on each key.
+    effects: BTreeMap<Row, Effect>,
+    /// The cost of all entries after these effects, if there are any.
+    total_cost: Option<u64>,
+    /// All rows that are evicted before this one have an effect.
+    next_victim: Option<Row>,
+}
+
+impl Uncommitted {
+    pub(super) fn on_commit(&mut self, version: u64) {
+        self.effects.retain(|_, effect| effect.row.version() > version);
+        self.next_victim = None;
+    }
+}
+
+/// One step of the primary. The changes of earlier epochs must be committed.
+pub(super) struct Executor<'a> {
+    pub(super) replica: &'a mut Replica,
+    pub(super) uncommitted: &'a mut Uncommitted,
+    pub(super) options: &'a MapOptions,
+    pub(super) epoch: u64,
+    pub(super) clock: Time,
+    /// Number of calls and removals so far.
+    pub(super) work: usize,
+}
+
+impl Executor<'_> {
+    pub(super) const fn can_continue(&self) -> bool {
+        self.work < SLICE && self.replica.uncommitted_bytes() < UNCOMMITTED_BYTES
+    }
+
+    /// Returns `None` if the call must wait for a later step, which evicts more.
+    pub(super) fn execute(
+        &mut self,
+        call: CallHead,
+        key: &[u8],
+        operation: MapOperation<'_>,
+    ) -> Option<Outcome> {
+        self.work += 1;
+        if let Some(result) = self.replica.results.get(&(call.caller, call.number)) {
+            return Some(result.outcome.clone());
+        }
+        let (clock, stored) = (self.clock, self.stored(key).cloned());
+        let replaced = stored.as_ref().map_or(0, Row::cost);
+        let present = stored.filter(|row| clock < row.expires());
+        let version = present.as_ref().map_or(0, Row::version);
+        let expiry = |ttl: Option<Duration>| ttl.map_or(Time::NEVER, |ttl| clock + ttl);
+        let (effect, outcome) = match operation {
+            MapOperation::Get => return Some(present.map_or(Outcome::Nothing, Outcome::Entry)),
+            MapOperation::Set { if_version: Some(expected), .. }
+            | MapOperation::Delete { if_version: Some(expected) }
+                if expected != version =>
+            {
+                (None, Outcome::Nothing)
+            }
+            MapOperation::Delete { .. } => present.map_or((None, Outcome::Nothing), |row| {
+                (Some(self.removal(key)), Outcome::Entry(row))
+            }),
+            MapOperation::Set { value, ttl, .. } => {
+                self.write(key, value, expiry(ttl), replaced, |row| Outcome::Written {
+                    version: row.version(),
+                })?
+            }
+            MapOperation::Add { amount, ttl } => {
+                let count = present.as_ref().map_or(Some(0), Row::count);
+                let expires = present.as_ref().map_or(expiry(ttl), Row::expires);
+                match count.and_then(|count| count.checked_add(amount)) {
+                    Some(sum) => self.write(
+                        key,
+                        sum.to_string().as_bytes(),
+                        expires,
+                        replaced,
+                        Outcome::Entry,
+                    )?,
+                    None => (None, Outcome::NotCounter),
+                }
+            }
+        };
+        // A rejection is stored too, or a retry could succeed after the caller has seen it.
+        self.append(effect, replaced, Some(WriteResult { call, outcome: outcome.clone() }));
+        Some(outcome)
+    }
+
+    /// Removes expired entries. Returns whether more may remain.
+    pub(super) fn remove_expired(&mut self) -> bool {
+        while self.can_continue() {
+            match self.victim(&[]).filter(|row| row.expires() <= self.clock) {
+                Some(row) => self.evict(&row),
+                None => return false,
+            }
+        }
+        true
+    }
+
+    fn stored(&self, key: &[u8]) -> Option<&Row> {
+        match self.uncommitted.effects.get(key) {
+            Some(effect) => (!effect.is_removal).then_some(&effect.row),
+            None => self.replica.table.get(key),
+        }
+    }
+
+    fn total_cost(&self) -> u64 {
+        self.uncommitted.total_cost.unwrap_or(self.replica.table.total_cost())
+    }
+
+    /// Frees the capacity for an entry that replaces one of the cost `replaced`, and returns its effect and outcome.
+    fn write(
+        &mut self,
+        key: &[u8],
+        value: &[u8],
+        expires: Time,
+        replaced: usize,
+        outcome: fn(Row) -> Outcome,
+    ) -> Option<(Option<Effect>, Outcome)> {
+        let cost = key.len() + value.len() + ENTRY_BYTES;
+        if cost as u64 > self.options.max_bytes {
+            return Some((None, Outcome::TooLarge));
+        }
+        while cost > replaced
+            && self.total_cost() + (cost - replaced) as u64 > self.options.max_bytes
+        {
+            match self.victim(key).filter(|row| self.options.evict || row.expires() <= self.clock) {
+                Some(row) if self.can_continue() => self.evict(&row),
+                None if !self.options.evict => return Some((None, Outcome::Full)),
+                Some(_) | None => return None,
+            }
+        }
+        let row = Row::new(key, value, self.replica.last_version() + 1, expires);
+        Some((Some(Effect { row: row.clone(), is_removal: false }), outcome(row)))
+    }
+
+    /// Returns the committed row that is evicted next, other than that of `spared`.
+    fn victim(&mut self, spared: &[u8]) -> Option<Row> {
+        let Uncommitted { effects, next_victim, .. } = &mut *self.uncommitted;
+        let rows = self.replica.table.by_expiry(next_victim.clone());
+        let mut unchanged = rows.filter(|row| !effects.contains_key(row.key())).peekable();
+        *next_victim = Some(Row::clone(unchanged.peek()?));
+        unchanged.find(|row| row.key() != spared).cloned()
+    }
+
+    fn evict(&mut self, row: &Row) {
+        self.work += 1;
+        self.append(Some(self.removal(row.key())), row.cost(), None);
+    }
+
+    fn removal(&self, key: &[u8]) -> Effect {
+        Effect {
+            row: Row::new(key, &[], self.replica.last_version() + 1, Time::NEVER),
+            is_removal: true,
+        }
+    }
+
+    fn append(&mut self, effect: Option<Effect>, replaced: usize, result: Option<WriteResult>) {
+        if let Some(effect) = &effect {
+            let added = if effect.is_removal { 0 } else { effect.row.cost() };
+            self.uncommitted.total_cost = Some(self.total_cost() + added as u64 - replaced as u64);
+            self.uncommitted.effects.insert(effect.row.clone(), effect.clone());
+        }
+        self.replica.append_change(Change { epoch: self.epoch, effect, result });
+    }
+}

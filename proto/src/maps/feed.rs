@@ -1,0 +1,218 @@
+//! The primary's side of a session: it sends one member the log, a snapshot if necessary, and its responses.
+
+use std::collections::VecDeque;
+use std::ops::Bound;
+use std::time::Duration;
+
+use super::change::Outcome;
+use super::io::Io;
+use super::packet::{FromPrimary, Packet, Standing, ToPrimary, item};
+use super::replica::Replica;
+use crate::limits::map::WINDOW_BYTES;
+use crate::time::Time;
+use crate::wire::fields::Sink;
+
+/// Length at which a packet takes no further item.
+const PACKET_BYTES: usize = 64 << 10;
+/// Time without a new acknowledgement after which a member is silent.
+pub(super) const PATIENCE: Duration = Duration::from_secs(1);
+
+/// The outcome of a call, which is certain when this version is committed and this round confirmed.
+pub(super) struct Response {
+    pub(super) version: u64,
+    pub(super) round: u64,
+    pub(super) number: u64,
+    pub(super) outcome: Outcome,
+}
+
+/// The last part of a snapshot that was sent.
+enum Snapshot {
+    Row(Vec<u8>),
+    Result((u32, u64)),
+}
+
+/// Why the primary sends to its members.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Occasion {
+    /// Only what a call waits for.
+    Calls,
+    Changes,
+    Heartbeat,
+}
+
+/// The default is the feed of a backup that has no session yet.
+#[derive(Default)]
+pub(super) struct Feed {
+    /// The member's last packet.
+    pub(super) report: ToPrimary,
+    /// When it has last acknowledged something new.
+    pub(super) progress_at: Time,
+    pub(super) responses: VecDeque<Response>,
+    sent_version: u64,
+    sent_commit: u64,
+    sent_bytes: u64,
+    sent_standing: Standing,
+    /// The round and `sent_bytes` when the member was last asked for an acknowledgement.
+    asked_round: u64,
+    asked_bytes: u64,
+    snapshot: Option<Snapshot>,
+    /// Whether the window has held something back.
+    is_behind: bool,
+}
+
+impl Feed {
+    /// `report` is the first packet of a session.
+    pub(super) fn starting_with(report: ToPrimary, progress_at: Time) -> Self {
+        Self {
+            report,
+            progress_at,
+            sent_version: report.matched,
+            is_behind: true,
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn note_report(&mut self, now: Time, report: ToPrimary) {
+        if report.round > self.report.round || report.received_bytes > self.report.received_bytes {
+            self.progress_at = now;
+        }
+        self.report = report;
+    }
+
+    pub(super) const fn has_session(&self) -> bool {
+        self.report.session != 0
+    }
+
+    pub(super) const fn has_copy(&self) -> bool {
+        self.report.matched != 0 && self.snapshot.is_none()
+    }
+
+    /// Sends what is due. `head` has the fields that are equal for all packets.
+    pub(super) fn send_due(
+        &mut self,
+        io: &mut Io<'_>,
+        to: u32,
+        replica: &Replica,
+        head: FromPrimary,
+        due: Due,
+    ) {
+        let mut wants_ack = due.occasion == Occasion::Heartbeat
+            || (due.is_required && self.asked_round < head.round);
+        let mut must_send = wants_ack || head.standing != self.sent_standing;
+        let is_certain = |response: &Response| {
+            response.version <= replica.committed() && response.round <= due.confirmed_round
+        };
+        let is_awaited = self.responses.front().is_some_and(is_certain);
+        if !self.has_session()
+            || !(must_send || is_awaited || self.is_behind || due.occasion == Occasion::Changes)
+        {
+            return;
+        }
+        loop {
+            let mut items = Vec::new();
+            self.is_behind = self.sent_bytes >= self.report.received_bytes + WINDOW_BYTES as u64;
+            if !self.is_behind {
+                wants_ack |= self.put_changes(&mut items, replica) && due.is_required;
+                // A response follows its change, so that the caller finds that in its copy.
+                let known = if self.report.wants_copy { self.sent_commit } else { u64::MAX };
+                self.put_responses(&mut items, |response| {
+                    is_certain(response) && response.version <= known
+                });
+                wants_ack |= self.put_snapshot(&mut items, replica);
+            }
+            if items.is_empty() && !must_send {
+                return;
+            }
+            let offset = self.sent_bytes;
+            self.sent_bytes += items.len() as u64;
+            wants_ack |= self.sent_bytes >= self.asked_bytes + PACKET_BYTES as u64;
+            if wants_ack {
+                (self.asked_round, self.asked_bytes) = (head.round, self.sent_bytes);
+            }
+            let head = FromPrimary { session: self.report.session, offset, wants_ack, ..head };
+            io.send_packet(to, &Packet::FromPrimary(head, &items));
+            (self.sent_standing, wants_ack, must_send) = (head.standing, false, false);
+        }
+    }
+
+    /// Returns whether it has added a change.
+    fn put_changes(&mut self, items: &mut Vec<u8>, replica: &Replica) -> bool {
+        if !self.report.wants_copy {
+            return false;
+        }
+        if replica.has_gap_after(self.sent_version) || self.sent_version > replica.last_version() {
+            (self.snapshot, self.sent_version) =
+                (Some(Snapshot::Row(Vec::new())), replica.committed());
+            items.push(item::SNAPSHOT);
+            items.put_varint(self.sent_version);
+        }
+        let before = self.sent_version;
+        while items.len() < PACKET_BYTES
+            && let Some(change) = replica.change_at(self.sent_version + 1)
+        {
+            items.push(item::CHANGE);
+            change.encode(items);
+            self.sent_version += 1;
+        }
+        let commit = replica.committed().min(self.sent_version);
+        if std::mem::replace(&mut self.sent_commit, commit) < commit {
+            items.push(item::COMMIT);
+            items.put_varint(commit);
+        }
+        self.sent_version > before
+    }
+
+    /// Responses have their own share of a packet, so that the writes of others cannot starve them.
+    fn put_responses(&mut self, items: &mut Vec<u8>, is_due: impl Fn(&Response) -> bool) {
+        let end = items.len() + PACKET_BYTES;
+        while let Some(response) =
+            self.responses.front().filter(|response| items.len() < end && is_due(response))
+        {
+            items.push(item::RESPONSE);
+            items.put_varint(response.number);
+            response.outcome.encode(items);
+            self.responses.pop_front();
+        }
+    }
+
+    /// Adds the next part of the snapshot, as the table has it now. The member must have the whole log, so that no
+    /// older change follows. Returns whether the snapshot has ended.
+    fn put_snapshot(&mut self, items: &mut Vec<u8>, replica: &Replica) -> bool {
+        if self.sent_version < replica.last_version() {
+            return false;
+        }
+        let end = items.len() + PACKET_BYTES;
+        if let Some(Snapshot::Row(after)) = &mut self.snapshot {
+            for row in replica.table.scan(&[], after) {
+                items.push(item::SNAPSHOT_ROW);
+                row.encode(items);
+                if items.len() >= end {
+                    *after = row.key().to_vec();
+                    return false;
+                }
+            }
+            self.snapshot = Some(Snapshot::Result((0, 0)));
+        }
+        let Some(Snapshot::Result(after)) = &mut self.snapshot else { return false };
+        for (call, result) in replica.results.range((Bound::Excluded(*after), Bound::Unbounded)) {
+            items.push(item::SNAPSHOT_RESULT);
+            result.encode(items);
+            if items.len() >= end {
+                *after = *call;
+                return false;
+            }
+        }
+        items.push(item::SNAPSHOT_END);
+        self.snapshot = None;
+        true
+    }
+}
+
+/// What decides whether a member gets a packet.
+#[derive(Clone, Copy)]
+pub(super) struct Due {
+    pub(super) occasion: Occasion,
+    /// Whether calls wait for the member's acknowledgements.
+    pub(super) is_required: bool,
+    pub(super) confirmed_round: u64,
+}

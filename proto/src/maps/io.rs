@@ -1,0 +1,106 @@
+//! What the parts of a map use, and their outputs.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use super::packet::Packet;
+use super::table::Table;
+use crate::api::error::Result;
+use crate::api::map::{MapChanges, MapCounter, MapEntry};
+use crate::context::Context;
+use crate::coordination::map_record::MapRequest;
+use crate::membership::members::Member;
+use crate::time::Time;
+use crate::wire::ClaimKey;
+
+/// Interval of heartbeats, and of everything that checks for silence.
+pub(super) const TICK: Duration = Duration::from_millis(250);
+/// Pause between two slices of long work, in which the engine handles other inputs.
+const SLICE_PAUSE: Duration = Duration::from_micros(200);
+
+/// Identifies a map. It is the checksum of its name.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct MapId(pub(crate) u64);
+
+/// The result of a call.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum MapReply {
+    /// Of `ready`.
+    Ready,
+    /// Of `get` and `delete`.
+    Entry(Option<MapEntry>),
+    /// Of `set`.
+    Version(Option<u64>),
+    /// Of `add`.
+    Counter(MapCounter),
+    /// Of `changes`.
+    Changes(MapChanges),
+}
+
+pub(crate) enum RegisterAccess {
+    Submit {
+        request: Box<MapRequest>,
+        has_written: bool,
+    },
+    /// Asks why the open request has no result.
+    Explain,
+}
+
+#[derive(Default)]
+pub(crate) struct Outputs {
+    /// With the short id of the receiver.
+    pub(crate) packets: VecDeque<(u32, Vec<u8>)>,
+    pub(crate) accesses: VecDeque<(MapId, ClaimKey, RegisterAccess)>,
+    /// With the ticket of the call.
+    pub(crate) results: VecDeque<(u64, Result<MapReply>)>,
+    /// The packets of a primary's session with itself.
+    pub(super) local_packets: VecDeque<Vec<u8>>,
+    /// Outdated tables, which are freed in slices.
+    pub(super) discarded: Vec<Table>,
+    /// When all maps advance next.
+    pub(super) wake_at: Time,
+}
+
+impl Outputs {
+    pub(super) fn continue_soon(&mut self, now: Time) {
+        self.wake_at = self.wake_at.min(now + SLICE_PAUSE);
+    }
+}
+
+pub(super) struct Io<'a> {
+    pub(super) ctx: &'a mut Context,
+    pub(super) now: Time,
+    pub(super) map: MapId,
+    pub(super) out: &'a mut Outputs,
+}
+
+impl Io<'_> {
+    pub(super) fn send_packet(&mut self, to: u32, packet: &Packet<'_>) {
+        let bytes = packet.encode(self.map.0);
+        if to == self.ctx.short_id() {
+            self.out.local_packets.push_back(bytes);
+        } else {
+            self.out.packets.push_back((to, bytes));
+        }
+    }
+
+    pub(super) fn complete_call(&mut self, ticket: u64, result: Result<MapReply>) {
+        self.out.results.push_back((ticket, result));
+    }
+
+    /// Returns whether a time has come. Otherwise the map advances again then.
+    pub(super) fn has_come(&mut self, time: Time) -> bool {
+        if self.now < time {
+            self.out.wake_at = self.out.wake_at.min(time);
+        }
+        time <= self.now
+    }
+}
+
+pub(super) fn member(ctx: &Context, id: u32) -> Option<&Member> {
+    ctx.members.get(ctx.members.by_short_id(id)?)
+}
+
+pub(super) fn is_healthy(ctx: &Context, id: u32) -> bool {
+    member(ctx, id).is_some_and(Member::is_healthy)
+}

@@ -1,0 +1,409 @@
+//! One map on this node: its inputs, and the role that follows from its record.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::arguments::{MapCall, check_key, check_operation, check_prefix};
+use super::io::{Io, MapReply, TICK, is_healthy};
+use super::packet::Packet;
+use super::peers::Peers;
+use super::primary::Primary;
+use super::register::MapRegister;
+use super::replica::Replica;
+use super::session::Session;
+use super::succession::{SILENCE, Succession};
+use super::watches::Watches;
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::level::LogLevel;
+use crate::api::map::MapOptions;
+use crate::coordination::map_record::{Intent, MapRecord};
+use crate::coordination::tasks::registers::Response;
+use crate::limits::map::WAITERS;
+use crate::time::Time;
+use crate::wire::DecodeError;
+
+/// Longer than a failover. After that, the node warns, and calls with a shorter timeout fail immediately.
+const OUTAGE: Duration = Duration::from_secs(5);
+
+/// Who keeps the register.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum MapDecider {
+    #[default]
+    ArbiterOrVoters,
+    /// The members on one machine. A node has found them if the holder of the machine's lock is a member.
+    Members { are_found: bool },
+}
+
+/// The steps of a leave.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+pub(crate) enum LeaveStage {
+    #[default]
+    Staying,
+    /// The node hands its place in the record over, and still accepts calls.
+    Retiring,
+    /// It only finishes its open calls.
+    Closing,
+}
+
+#[derive(Default)]
+pub(super) struct OpenMap {
+    pub(super) options: MapOptions,
+    pub(super) decider: MapDecider,
+    pub(super) register: MapRegister,
+    pub(super) session: Session,
+    pub(super) succession: Succession,
+    /// Set while this node is the primary. The session then has a replica.
+    primary: Option<Primary>,
+    peers: Peers,
+    watches: Watches,
+    /// The deadlines of the calls of `ready`, by ticket.
+    ready_calls: BTreeMap<u64, Time>,
+    stage: LeaveStage,
+    next_tick: Time,
+    /// When the map last worked, was opened, or this process resumed.
+    worked_at: Time,
+    has_warned: bool,
+    /// The end of a pause in which the members may have changed the register without this node's part of it.
+    pub(super) doubtful_since: Option<Time>,
+    pub(super) resets: u64,
+    /// Whether an input has arrived since the last step.
+    pub(super) is_due: bool,
+}
+
+impl OpenMap {
+    pub(super) fn opened_at(now: Time, name: &str, options: MapOptions, machine: u64) -> Self {
+        let (register, peers) =
+            (MapRegister::named(name, options.lease), Peers::on_machine(machine));
+        Self { options, register, peers, next_tick: now, worked_at: now, ..Self::default() }
+    }
+
+    pub(super) const fn is_primary(&self) -> bool {
+        self.primary.is_some()
+    }
+
+    pub(super) fn begin_call(
+        &mut self,
+        io: &mut Io<'_>,
+        ticket: u64,
+        call: MapCall<'_>,
+    ) -> Result<()> {
+        self.check_for_pause(io);
+        match call {
+            _ if self.stage == LeaveStage::Closing => Err(has_left()),
+            MapCall::Operate { key, operation, timeout } => {
+                check_key(key).and_then(|()| check_operation(operation))?;
+                // Otherwise each request of the application would occupy a worker for the whole timeout.
+                if io.now > self.worked_at + timeout.max(OUTAGE) {
+                    let text =
+                        format!("{}; nothing was changed", self.describe(io, "is not available"));
+                    return Err(Error::new(ErrorCode::NotAvailable, text));
+                }
+                self.session.calls.add_call(ticket, io.now + timeout, key, operation)
+            }
+            _ if self.watches.len() + self.ready_calls.len() >= WAITERS => {
+                let text = format!(
+                    "{WAITERS} watches and calls of ready wait for this map, which is the limit"
+                );
+                Err(Error::new(ErrorCode::Busy, text))
+            }
+            MapCall::Ready { timeout } => {
+                self.ready_calls.insert(ticket, io.now + timeout);
+                Ok(())
+            }
+            MapCall::Changes { prefix, cursor } => {
+                check_prefix(prefix).and_then(|()| self.check_keeps_copy())?;
+                self.watches.add_watch(ticket, prefix, cursor)
+            }
+        }
+    }
+
+    pub(super) fn cancel_wait(&mut self, ticket: u64) {
+        self.watches.remove(ticket);
+        self.ready_calls.remove(&ticket);
+    }
+
+    /// Handles a change of the members. Those in `met` may not know that this node has opened the map.
+    pub(super) fn review_members(&mut self, io: &mut Io<'_>, met: &[u32]) {
+        met.iter().for_each(|id| self.peers.send_status(io, *id, &self.register.record, true));
+        self.peers.forget_departed(io);
+        self.primary.iter_mut().for_each(|primary| primary.needs_review = true);
+    }
+
+    pub(super) fn on_map_packet(
+        &mut self,
+        io: &mut Io<'_>,
+        from: u32,
+        packet: Packet<'_>,
+    ) -> Result<(), DecodeError> {
+        let (epoch, is_of_primary) =
+            (self.register.record.epoch, self.register.record.primary() == Some(from));
+        match packet {
+            Packet::Status { is_request, machine, record } => {
+                self.peers.note_status(io.now, from, machine);
+                self.adopt(io, record);
+                if is_request {
+                    self.peers.send_status(io, from, &self.register.record, false);
+                }
+                if is_of_primary && !self.session.is_confirmed() {
+                    self.session.probe_primary();
+                }
+            }
+            Packet::ToPrimary(report, calls) => match self
+                .primary
+                .as_mut()
+                .zip(self.session.replica.as_ref())
+            {
+                Some((primary, replica)) if report.epoch == epoch => {
+                    // The member may have missed the record that lists it.
+                    if report.index == 0 && !is_of_primary {
+                        self.peers.send_status(
+                            io,
+                            from,
+                            &self.register.record,
+                            self.peers.machine_of(from).is_none(),
+                        );
+                    }
+                    primary.on_report(io, from, report, calls, replica)?;
+                }
+                Some(_) | None if from == io.ctx.short_id() => {}
+                Some(_) | None => {
+                    self.peers.send_status(io, from, &self.register.record, report.epoch > epoch)
+                }
+            },
+            Packet::FromPrimary(head, items) if is_of_primary => {
+                self.session.on_items(io, head, items)?;
+                if head.standing.is_serving {
+                    self.worked_at = io.now;
+                }
+            }
+            Packet::UnknownSession(session) if is_of_primary => {
+                self.session.on_unknown_session(io, session)
+            }
+            Packet::FromPrimary(..) | Packet::UnknownSession(_) => {}
+        }
+        Ok(())
+    }
+
+    pub(super) fn on_register_response(&mut self, io: &mut Io<'_>, response: Response) {
+        self.check_for_pause(io);
+        let basis = response.basis;
+        let Some((reading, began)) = self.register.take_reading(io.now, response) else { return };
+        self.adopt(io, reading.record.clone());
+        let (record, me) = (&self.register.record, io.ctx.short_id());
+        if reading.record.serial != record.serial {
+            return;
+        }
+        self.succession.note_reading(io.now, &reading, io.now.since(self.session.silent_since));
+        if let Some(primary) = self.primary.as_mut().filter(|_| reading.is_written) {
+            primary.on_renewal(io, basis);
+        }
+        let has_witness =
+            record.copies.iter().any(|copy| copy.id != me && is_healthy(io.ctx, copy.id));
+        self.doubtful_since.take_if(|since| *since <= began && has_witness);
+    }
+
+    fn adopt(&mut self, io: &mut Io<'_>, record: MapRecord) {
+        if record.serial <= self.register.record.serial {
+            return;
+        }
+        let before = std::mem::replace(&mut self.register.record, record);
+        let MapRegister { record, name, .. } = &self.register;
+        self.succession = Succession::default();
+        self.peers.end_poll();
+        if record.generation != before.generation && before.generation != 0 {
+            let text = format!(
+                "the map {name:?} has started empty, because all of its listed copies were lost or have left"
+            );
+            self.session.calls.fail_sent_writes(io, &text);
+            self.session.forget_generation(io);
+            self.resets += 1;
+            io.ctx.log(LogLevel::Warn, text);
+        }
+        let leads = record.primary() == Some(io.ctx.short_id());
+        if leads || self.primary.is_some() {
+            self.peers.send_status_to_all(io, record, false);
+        }
+        if record.epoch != before.epoch {
+            let clock = self.session.map_clock(io.now).unwrap_or(Time::ZERO);
+            self.primary = leads.then(|| {
+                io.ctx.log(
+                    LogLevel::Info,
+                    format!("{} is the primary of the map {name:?}", io.ctx.label()),
+                );
+                let replica = self
+                    .session
+                    .replica
+                    .get_or_insert_with(|| Replica::empty_at(record.generation));
+                Primary::promote(io.now, clock, record, self.options, replica)
+            });
+            self.session.follow_primary(
+                io,
+                record.primary(),
+                record.epoch,
+                self.options.copy && !leads,
+            );
+        }
+        self.review_members(io, &[]);
+    }
+
+    /// Does everything that is due.
+    pub(super) fn step(&mut self, io: &mut Io<'_>) {
+        self.check_for_pause(io);
+        while io.has_come(self.next_tick) {
+            self.tick(io);
+        }
+        while io.has_come(self.session.calls.next_timeout) {
+            let why = self.describe(io, "has not responded in time");
+            self.session.calls.fail_overdue(io, &why);
+        }
+        self.session.send_report(io);
+        if let Some((primary, replica)) = self.primary.as_mut().zip(self.session.replica.as_mut()) {
+            primary.serve_calls(
+                io,
+                replica,
+                &self.register,
+                &self.peers,
+                self.stage != LeaveStage::Staying,
+            );
+        }
+        if self.register.accepts_request(io)
+            && let Some(intent) = self.intent(io)
+        {
+            self.register.propose(
+                io,
+                intent,
+                self.session.replica.as_ref().map_or(0, Replica::last_version),
+            );
+        }
+        if let Some((replica, clock)) =
+            self.session.replica.as_ref().zip(self.session.map_clock(io.now))
+        {
+            self.watches.report_changes(io, replica, self.register.record.generation, clock);
+        }
+        if !self.ready_calls.is_empty() {
+            self.complete_ready_calls(io);
+        }
+    }
+
+    fn complete_ready_calls(&mut self, io: &mut Io<'_>) {
+        let is_ready = self.works(io.now)
+            && self.session.latest.standing.is_ready
+            && !self.session.is_loading();
+        for (ticket, deadline) in std::mem::take(&mut self.ready_calls) {
+            if is_ready {
+                io.complete_call(ticket, Ok(MapReply::Ready));
+            } else if io.has_come(deadline) {
+                io.complete_call(
+                    ticket,
+                    Err(Error::new(ErrorCode::Timeout, self.describe(io, "is not ready"))),
+                );
+            } else {
+                self.ready_calls.insert(ticket, deadline);
+            }
+        }
+    }
+
+    fn check_for_pause(&mut self, io: &Io<'_>) {
+        if io.now <= self.next_tick + TICK {
+            return;
+        }
+        if self.decider != MapDecider::ArbiterOrVoters
+            && io.now + TICK >= self.next_tick + io.ctx.settings.hung_patience() / 2
+        {
+            (self.doubtful_since, self.succession.next_read) = (Some(io.now), io.now);
+        }
+        (self.next_tick, self.worked_at, self.session.silent_since) = (io.now, io.now, io.now);
+        self.primary.iter_mut().for_each(|primary| primary.excuse_silence(io.now));
+        self.peers.end_poll();
+    }
+
+    fn tick(&mut self, io: &mut Io<'_>) {
+        // All maps of a node tick together, which saves wake-ups and packets.
+        self.next_tick = Time((io.now.0 + 1).next_multiple_of(TICK.as_micros() as u64));
+        self.peers.forget_departed(io);
+        self.register.check_open_request(io);
+        self.primary.iter_mut().for_each(|primary| primary.begin_heartbeat(io.now, &self.register));
+        if let Some((clock, replica)) =
+            self.session.map_clock(io.now).zip(self.session.replica.as_mut())
+        {
+            replica.expire_results(clock);
+        }
+        if !self.session.is_confirmed() || io.now >= self.session.silent_since + 2 * TICK {
+            self.session.probe_primary();
+        }
+        if self.works(io.now) && std::mem::take(&mut self.has_warned) {
+            io.ctx.log(LogLevel::Info, format!("the map {:?} is available", self.register.name));
+        } else if io.now > self.worked_at + OUTAGE && !std::mem::replace(&mut self.has_warned, true)
+        {
+            io.ctx.log(LogLevel::Warn, self.describe(io, "is not available"));
+        }
+    }
+
+    fn intent(&mut self, io: &mut Io<'_>) -> Option<Intent> {
+        let (record, is_idle) = (&self.register.record, self.session.calls.len() == 0);
+        let is_listed = record.lists(io.ctx.short_id());
+        // Nobody can succeed the only listed copy.
+        self.doubtful_since.take_if(|_| !is_listed || record.copies.len() == 1);
+        if let Some(replica) =
+            self.session.replica.as_ref().filter(|_| is_listed && self.doubtful_since.is_none())
+        {
+            let may_release = self.stage == LeaveStage::Closing && is_idle;
+            return match &mut self.primary {
+                Some(primary) => primary.next_intent(
+                    io,
+                    record,
+                    &mut self.peers,
+                    replica.committed(),
+                    may_release,
+                ),
+                None => self.succession.takeover(io, record, &self.session, &mut self.peers),
+            };
+        }
+        let has_primary = io.now < self.session.silent_since + SILENCE
+            && record.primary().is_some_and(|id| is_healthy(io.ctx, id));
+        let needs_map = !is_idle
+            || !self.ready_calls.is_empty()
+            || (self.options.copy && self.stage == LeaveStage::Staying);
+        if !is_listed && (has_primary || !needs_map) {
+            return None;
+        }
+        let may_restart =
+            self.options.copy && self.decider != MapDecider::Members { are_found: false };
+        let restart = may_restart.then(|| {
+            self.succession.restart(io, record, self.decider != MapDecider::ArbiterOrVoters)
+        });
+        restart.flatten().or_else(|| io.has_come(self.succession.next_read).then_some(Intent::Read))
+    }
+
+    /// Returns whether the leave must still wait for this map.
+    pub(super) fn advance_leave(&mut self, io: &Io<'_>, stage: LeaveStage) -> bool {
+        if self.stage < stage {
+            self.stage = stage;
+            self.session.announce_leave();
+        }
+        self.register.record.lists(io.ctx.short_id()) || self.session.calls.len() > 0
+    }
+
+    /// Fails all calls, because the node has left.
+    pub(super) fn end_map(mut self, io: &mut Io<'_>) {
+        if self.register.record.copies.len() == 1
+            && self.primary.is_some_and(|primary| primary.expects_successor(io, &self.peers))
+        {
+            let text = format!(
+                "this node has left with the only listed copy of the map {:?}. Let new replicas wait for the map's ready, or \
+                 give leave a longer timeout",
+                self.register.name
+            );
+            io.ctx.log(LogLevel::Warn, text);
+        }
+        self.session.calls.fail_all(io, &has_left());
+        self.session.forget_generation(io);
+        for ticket in self.watches.into_tickets().chain(self.ready_calls.into_keys()) {
+            io.complete_call(ticket, Err(has_left()));
+        }
+    }
+}
+
+pub(crate) fn has_left() -> Error {
+    Error::new(ErrorCode::Closed, "this node has left the cluster and its maps")
+}

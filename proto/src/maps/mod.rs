@@ -1,0 +1,257 @@
+//! Shared maps. `docs/internals/maps.md` describes the protocol.
+//!
+//! Inputs only change state. [`Maps::advance_all`] then sends what follows from all of them together.
+
+mod arguments;
+mod backups;
+mod calls;
+mod change;
+mod executor;
+mod feed;
+mod io;
+mod map;
+mod packet;
+mod peers;
+mod primary;
+mod reads;
+mod register;
+mod replica;
+mod row;
+mod session;
+mod succession;
+mod table;
+mod watches;
+
+use std::collections::BTreeMap;
+
+use crate::api::error::{Error, ErrorCode, Result};
+use crate::api::map::{MapEntry, MapInfo, MapOptions};
+use crate::context::Context;
+use crate::coordination::tasks::registers::Response;
+use crate::hash;
+use crate::ids::GroupId;
+use crate::limits::map::MAPS;
+use crate::time::Time;
+use crate::timers::Timer;
+use io::{Io, Outputs};
+use map::OpenMap;
+use packet::Packet;
+
+pub use arguments::MapCall;
+pub(crate) use arguments::check_options;
+pub use change::MapOperation;
+pub(crate) use io::RegisterAccess;
+pub use io::{MapId, MapReply};
+pub(crate) use map::{LeaveStage, MapDecider, has_left};
+pub use reads::MapPage;
+
+/// The group that carries the packets of all maps.
+pub(crate) const GROUP: &str = "seafoam.maps";
+/// Number of times that one step passes packets between a primary and its own session.
+const LOCAL_TURNS: usize = 4;
+
+/// The maps that this node has opened.
+pub(crate) struct Maps {
+    pub(crate) group: GroupId,
+    pub(crate) out: Outputs,
+    open: BTreeMap<MapId, OpenMap>,
+    /// The short ids of the other members of the group, sorted.
+    members: Vec<u32>,
+    /// The time of [`Timer::Maps`].
+    armed: Time,
+}
+
+impl Maps {
+    pub(crate) fn in_group(group: GroupId) -> Self {
+        Self {
+            group,
+            out: Outputs::default(),
+            open: BTreeMap::new(),
+            members: Vec::new(),
+            armed: Time::NEVER,
+        }
+    }
+
+    fn with_map<R>(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        id: MapId,
+        input: impl FnOnce(&mut OpenMap, &mut Io<'_>) -> R,
+    ) -> Option<R> {
+        let map = self.open.get_mut(&id)?;
+        map.is_due = true;
+        Some(input(map, &mut Io { ctx, now, map: id, out: &mut self.out }))
+    }
+
+    fn with_each(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        mut input: impl FnMut(&mut OpenMap, &mut Io<'_>),
+    ) {
+        for (id, map) in &mut self.open {
+            map.is_due = true;
+            input(map, &mut Io { ctx, now, map: *id, out: &mut self.out });
+        }
+    }
+
+    /// The name and the options must have passed [`check_options`].
+    pub(crate) fn add_map(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        name: &str,
+        options: MapOptions,
+        machine: u64,
+    ) -> Result<MapId> {
+        let id = MapId(hash::checksum(name.as_bytes()));
+        if let Some(map) = self.open.get(&id) {
+            if map.options.timeout(options.timeout) == options {
+                return Ok(id);
+            }
+            let MapOptions { max_bytes, evict, copy, lease, .. } = map.options;
+            let text = format!(
+                "this node has opened the map {name:?} with other options: max_bytes {max_bytes}, evict {evict}, copy {copy}, lease {lease:?}"
+            );
+            return Err(Error::new(ErrorCode::Conflict, text));
+        }
+        if self.open.len() >= MAPS {
+            let text = format!(
+                "this node has {MAPS} maps, which is the limit, and cannot open {name:?}; use prefixes in one map"
+            );
+            return Err(Error::new(ErrorCode::Busy, text));
+        }
+        self.open.insert(id, OpenMap::opened_at(now, name, options, machine));
+        let members = self.members.clone();
+        self.with_map(ctx, now, id, |map, io| map.review_members(io, &members));
+        Ok(id)
+    }
+
+    pub(crate) fn call_map(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        id: MapId,
+        ticket: u64,
+        call: MapCall<'_>,
+    ) -> Result<()> {
+        self.with_map(ctx, now, id, |map, io| map.begin_call(io, ticket, call))
+            .ok_or_else(has_left)?
+    }
+
+    pub(crate) fn cancel_waits(&mut self, ticket: u64) {
+        self.open.values_mut().for_each(|map| map.cancel_wait(ticket));
+    }
+
+    pub(crate) fn local_entry(&self, now: Time, id: MapId, key: &str) -> Result<Option<MapEntry>> {
+        self.open.get(&id).ok_or_else(has_left)?.peek_entry(now, key)
+    }
+
+    pub(crate) fn local_page(
+        &self,
+        now: Time,
+        id: MapId,
+        prefix: &str,
+        after: &str,
+    ) -> Result<MapPage> {
+        self.open.get(&id).ok_or_else(has_left)?.page_after(now, prefix, after)
+    }
+
+    pub(crate) fn infos(&self, ctx: &Context, now: Time) -> Vec<MapInfo> {
+        let mut infos: Vec<_> = self.open.values().map(|map| map.map_info(ctx, now)).collect();
+        infos.sort_by(|one, other| one.name.cmp(&other.name));
+        infos
+    }
+
+    pub(crate) fn has_primary(&self) -> bool {
+        self.open.values().any(OpenMap::is_primary)
+    }
+
+    /// Call this after any change of a member, with the short ids of those in the group.
+    pub(crate) fn set_members(&mut self, ctx: &mut Context, now: Time, mut members: Vec<u32>) {
+        members.sort_unstable();
+        let met: Vec<_> =
+            members.iter().copied().filter(|id| self.members.binary_search(id).is_err()).collect();
+        self.members = members;
+        self.with_each(ctx, now, |map, io| map.review_members(io, &met));
+    }
+
+    pub(crate) fn receive_packet(&mut self, ctx: &mut Context, now: Time, from: u32, bytes: &[u8]) {
+        let handled = Packet::decode(bytes).and_then(|(id, packet)| {
+            self.with_map(ctx, now, MapId(id), |map, io| map.on_map_packet(io, from, packet))
+                .unwrap_or(Ok(()))
+        });
+        ctx.stats.dropped_malformed += u64::from(handled.is_err());
+    }
+
+    pub(crate) fn receive_response(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        id: MapId,
+        response: Response,
+    ) {
+        self.with_map(ctx, now, id, |map, io| map.on_register_response(io, response));
+    }
+
+    /// Takes the result of [`RegisterAccess::Explain`].
+    pub(crate) fn set_trouble(&mut self, id: MapId, trouble: String) {
+        if let Some(map) = self.open.get_mut(&id) {
+            map.register.trouble = Some(trouble);
+        }
+    }
+
+    pub(crate) fn on_refused_probe(&mut self, ctx: &mut Context, now: Time, token: u64) {
+        self.with_each(ctx, now, |map, _| map.succession.note_refusal(token));
+    }
+
+    pub(crate) fn advance_all(&mut self, ctx: &mut Context, now: Time, decider: MapDecider) {
+        if self.out.wake_at <= now {
+            self.out.wake_at = Time::NEVER;
+            self.with_each(ctx, now, |_, _| ());
+            if let Some(mut table) = self.out.discarded.pop() {
+                table.free_slice();
+                self.out.discarded.extend((table.len() > 0).then_some(table));
+                self.out.continue_soon(now);
+            }
+        }
+        for turn in 1..=LOCAL_TURNS {
+            while let Some(packet) = self.out.local_packets.pop_front() {
+                self.receive_packet(ctx, now, ctx.short_id(), &packet);
+            }
+            for (id, map) in
+                self.open.iter_mut().filter(|(_, map)| map.is_due || map.decider != decider)
+            {
+                (map.is_due, map.decider) = (false, decider);
+                map.step(&mut Io { ctx, now, map: *id, out: &mut self.out });
+            }
+            if self.out.local_packets.is_empty() {
+                break;
+            } else if turn == LOCAL_TURNS {
+                self.out.continue_soon(now);
+            }
+        }
+        if std::mem::replace(&mut self.armed, self.out.wake_at) != self.armed {
+            ctx.timers.arm(self.armed, Timer::Maps);
+        }
+    }
+
+    /// Returns whether the leave must still wait for a handover or a call.
+    pub(crate) fn continue_leave(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        stage: LeaveStage,
+    ) -> bool {
+        let mut waits = false;
+        self.with_each(ctx, now, |map, io| waits |= map.advance_leave(io, stage));
+        waits
+    }
+
+    pub(crate) fn end_all(&mut self, ctx: &mut Context, now: Time) {
+        for (id, map) in std::mem::take(&mut self.open) {
+            map.end_map(&mut Io { ctx, now, map: id, out: &mut self.out });
+        }
+    }
+}

@@ -1,0 +1,196 @@
+//! The packets of a map. Each is a [frame of type 6](crate::messaging::transport::Extension): the checksum of the map's
+//! name as u64, a kind u8, and the fields below. Numbers without a type are varints.
+//!
+//! | kind | packet | fields |
+//! | --- | --- | --- |
+//! | 1 | status | 1 as u8 to ask for the receiver's, machine u64, [record](crate::coordination::map_record) |
+//! | 2 | to the primary | session, epoch, index of the packet, received bytes, round, matched version, flags u8; calls |
+//! | 3 | from the primary | session, offset in bytes, clock, round, entries, bytes, capacity, flags u8; items |
+//! | 4 | unknown session | session |
+//!
+//! | part | fields |
+//! | --- | --- |
+//! | call | head, and with a length: kind u8, key with a length, TTL in microseconds, expected version plus 1, value or amount i64 |
+//! | head | caller u32, number, number of the oldest open call, deadline |
+//! | item | a kind u8 of [`item`], and its fields |
+//! | change | epoch u64; 0, or 1 and a written [row](super::row), or 2 and a removed one; 0, or 1 and a result |
+//! | result | head, outcome |
+//! | outcome | kind u8, and a row or a version for the kinds that have one |
+
+use crate::coordination::map_record::MapRecord;
+use crate::time::Time;
+use crate::wire::DecodeError;
+use crate::wire::fields::{Reader, Sink};
+
+/// The kinds of items in a packet from the primary.
+pub(super) mod item {
+    /// The change with the next version.
+    pub(crate) const CHANGE: u8 = 1;
+    /// The version up to which the changes are committed.
+    pub(crate) const COMMIT: u8 = 2;
+    /// The number of a call, and its outcome.
+    pub(crate) const RESPONSE: u8 = 3;
+    /// The version at which a snapshot begins. Later changes arrive between its parts.
+    pub(crate) const SNAPSHOT: u8 = 4;
+    pub(crate) const SNAPSHOT_ROW: u8 = 5;
+    pub(crate) const SNAPSHOT_RESULT: u8 = 6;
+    pub(crate) const SNAPSHOT_END: u8 = 7;
+}
+
+#[derive(Clone, Copy, Default)]
+pub(super) struct ToPrimary {
+    pub(super) session: u64,
+    pub(super) epoch: u64,
+    pub(super) index: u64,
+    pub(super) received_bytes: u64,
+    pub(super) round: u64,
+    /// The version up to which the member's log equals the primary's, or 0 without a complete copy.
+    pub(super) matched: u64,
+    pub(super) wants_copy: bool,
+    pub(super) is_leaving: bool,
+}
+
+/// What the primary reports about itself and the receiver.
+#[derive(Clone, Copy, PartialEq, Eq, Default)]
+pub(super) struct Standing {
+    pub(super) is_serving: bool,
+    /// Whether the receiver has its copy, and is listed if it is to be.
+    pub(super) is_ready: bool,
+    /// Whether a backup should take over.
+    pub(super) wants_successor: bool,
+}
+
+#[derive(Clone, Copy, Default)]
+pub(super) struct FromPrimary {
+    pub(super) session: u64,
+    /// The total length of the items in earlier packets.
+    pub(super) offset: u64,
+    pub(super) clock: Time,
+    pub(super) round: u64,
+    pub(super) entries: u64,
+    pub(super) bytes: u64,
+    pub(super) max_bytes: u64,
+    pub(super) wants_ack: bool,
+    pub(super) standing: Standing,
+}
+
+pub(super) enum Packet<'a> {
+    Status { is_request: bool, machine: u64, record: MapRecord },
+    ToPrimary(ToPrimary, &'a [u8]),
+    FromPrimary(FromPrimary, &'a [u8]),
+    UnknownSession(u64),
+}
+
+fn put_fields(out: &mut Vec<u8>, kind: u8, numbers: &[u64], flags: &[bool]) {
+    out.push(kind);
+    numbers.iter().for_each(|number| out.put_varint(*number));
+    out.push(flags.iter().rfold(0, |bits, flag| bits << 1 | u8::from(*flag)));
+}
+
+fn take_numbers<const N: usize>(fields: &mut Reader<'_>) -> Result<[u64; N], DecodeError> {
+    let mut numbers = [0; N];
+    for number in &mut numbers {
+        *number = fields.counter()?;
+    }
+    Ok(numbers)
+}
+
+fn take_flags<const N: usize>(fields: &mut Reader<'_>) -> Result<[bool; N], DecodeError> {
+    let bits = fields.u8()?;
+    Ok(std::array::from_fn(|place| bits >> place & 1 == 1))
+}
+
+impl<'a> Packet<'a> {
+    pub(super) fn encode(&self, map: u64) -> Vec<u8> {
+        let mut out = Vec::with_capacity(256);
+        out.put(&map.to_le_bytes());
+        match self {
+            Self::Status { is_request, machine, record } => {
+                out.put(&[1, (*is_request).into()]);
+                out.put(&machine.to_le_bytes());
+                record.encode(&mut out);
+            }
+            Self::ToPrimary(head, calls) => {
+                let numbers = [
+                    head.session,
+                    head.epoch,
+                    head.index,
+                    head.received_bytes,
+                    head.round,
+                    head.matched,
+                ];
+                put_fields(&mut out, 2, &numbers, &[head.wants_copy, head.is_leaving]);
+                out.put(calls);
+            }
+            Self::FromPrimary(head, items) => {
+                let FromPrimary {
+                    session, offset, clock, round, entries, bytes, max_bytes, ..
+                } = *head;
+                let Standing { is_serving, is_ready, wants_successor } = head.standing;
+                let numbers = [session, offset, clock.0, round, entries, bytes, max_bytes];
+                put_fields(
+                    &mut out,
+                    3,
+                    &numbers,
+                    &[head.wants_ack, is_serving, is_ready, wants_successor],
+                );
+                out.put(items);
+            }
+            Self::UnknownSession(session) => {
+                out.push(4);
+                out.put_varint(*session);
+            }
+        }
+        out
+    }
+
+    /// Returns the checksum of the map's name, and the packet.
+    pub(super) fn decode(bytes: &'a [u8]) -> Result<(u64, Self), DecodeError> {
+        let fields = &mut Reader::new(bytes);
+        let map = fields.u64()?;
+        let packet = match fields.u8()? {
+            1 => Self::Status {
+                is_request: fields.u8()? == 1,
+                machine: fields.u64()?,
+                record: MapRecord::decode(fields)?,
+            },
+            2 => {
+                let [session, epoch, index, received_bytes, round, matched] = take_numbers(fields)?;
+                let [wants_copy, is_leaving] = take_flags(fields)?;
+                let head = ToPrimary {
+                    session,
+                    epoch,
+                    index,
+                    received_bytes,
+                    round,
+                    matched,
+                    wants_copy,
+                    is_leaving,
+                };
+                Self::ToPrimary(head, fields.rest())
+            }
+            3 => {
+                let [session, offset, clock, round, entries, bytes, max_bytes] =
+                    take_numbers(fields)?;
+                let [wants_ack, is_serving, is_ready, wants_successor] = take_flags(fields)?;
+                let (clock, standing) =
+                    (Time(clock), Standing { is_serving, is_ready, wants_successor });
+                let head = FromPrimary {
+                    session,
+                    offset,
+                    clock,
+                    round,
+                    entries,
+                    bytes,
+                    max_bytes,
+                    wants_ack,
+                    standing,
+                };
+                Self::FromPrimary(head, fields.rest())
+            }
+            4 => Self::UnknownSession(fields.varint()?),
+            kind => return Err(DecodeError::UnknownKind(kind)),
+        };
+        Ok((map, packet))
+    }
+}

@@ -1,0 +1,93 @@
+//! The other members that have opened a map, and whether this node is on the larger side of a partition.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::io::{Io, is_healthy, member};
+use super::packet::Packet;
+use crate::coordination::map_record::MapRecord;
+use crate::time::Time;
+use crate::wire::Status;
+
+/// Time for which the smaller side lets the larger one change the record first.
+const HEAD_START: Duration = Duration::from_secs(2);
+/// Time for which a DEAD member still counts, because it may be on the other side.
+const DEAD_COUNTS: Duration = Duration::from_secs(5);
+
+#[derive(Default)]
+struct Peer {
+    machine: u64,
+    /// When it was last found healthy.
+    healthy_at: Time,
+    has_responded: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Peers {
+    /// Equal for the processes of one kernel, or 0 if that is unknown.
+    pub(super) own_machine: u64,
+    peers: BTreeMap<u32, Peer>,
+    /// When this node began to ask who responds.
+    polled_at: Option<Time>,
+}
+
+impl Peers {
+    pub(super) fn on_machine(own_machine: u64) -> Self {
+        Self { own_machine, ..Self::default() }
+    }
+
+    pub(super) fn peer_ids(&self) -> impl Iterator<Item = u32> {
+        self.peers.keys().copied()
+    }
+
+    pub(super) fn machine_of(&self, id: u32) -> Option<u64> {
+        self.peers.get(&id).map(|peer| peer.machine)
+    }
+
+    pub(super) fn note_status(&mut self, now: Time, id: u32, machine: u64) {
+        self.peers.insert(id, Peer { machine, healthy_at: now, has_responded: true });
+    }
+
+    pub(super) fn send_status(
+        &self,
+        io: &mut Io<'_>,
+        to: u32,
+        record: &MapRecord,
+        is_request: bool,
+    ) {
+        io.send_packet(
+            to,
+            &Packet::Status { is_request, machine: self.own_machine, record: record.clone() },
+        );
+    }
+
+    pub(super) fn send_status_to_all(&self, io: &mut Io<'_>, record: &MapRecord, is_request: bool) {
+        self.peer_ids().for_each(|id| self.send_status(io, id, record, is_request));
+    }
+
+    pub(super) fn forget_departed(&mut self, io: &Io<'_>) {
+        self.peers.retain(|id, peer| {
+            if is_healthy(io.ctx, *id) {
+                peer.healthy_at = io.now;
+            }
+            let may_run = member(io.ctx, *id).is_some_and(|member| member.status != Status::Left);
+            may_run && io.now < peer.healthy_at + DEAD_COUNTS
+        });
+    }
+
+    /// Returns whether this node may remove a silent copy from the record now. Safety does not depend on it, but a
+    /// node that is cut off from all others would otherwise take the map with it.
+    pub(super) fn permit_exclusion(&mut self, io: &mut Io<'_>, record: &MapRecord) -> bool {
+        if self.polled_at.is_none() {
+            self.peers.values_mut().for_each(|peer| peer.has_responded = false);
+            self.send_status_to_all(io, record, true);
+        }
+        let polled_at = *self.polled_at.get_or_insert(io.now);
+        let this_side = 1 + self.peers.values().filter(|peer| peer.has_responded).count();
+        2 * this_side > self.peers.len() || io.has_come(polled_at + HEAD_START)
+    }
+
+    pub(super) const fn end_poll(&mut self) {
+        self.polled_at = None;
+    }
+}

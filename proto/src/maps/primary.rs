@@ -1,0 +1,329 @@
+//! The member that orders the calls of a map during one epoch.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use super::backups::{Backups, responds};
+use super::change::{CallHead, Change, MapOperation};
+use super::executor::{Executor, Uncommitted};
+use super::feed::{Due, Feed, Occasion, PATIENCE, Response};
+use super::io::{Io, is_healthy};
+use super::packet::{FromPrimary, Packet, Standing, ToPrimary};
+use super::peers::Peers;
+use super::register::MapRegister;
+use super::replica::Replica;
+use crate::api::map::MapOptions;
+use crate::coordination::map_record::{Intent, ListedCopy, MapRecord};
+use crate::limits::map::{CALLS, SLICE};
+use crate::time::Time;
+use crate::wire::DecodeError;
+use crate::wire::fields::Reader;
+
+/// Delay of the changes and commits for which no call waits.
+const FLUSH_DELAY: Duration = Duration::from_millis(5);
+/// Number of unconfirmed rounds from which further calls wait, and then share one.
+const OPEN_ROUNDS: u64 = 8;
+/// Time after which the session of a silent member ends.
+const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time without a response of the register after which a backup may do better.
+const REGISTER_PATIENCE: Duration = Duration::from_secs(5);
+
+struct QueuedCall {
+    head: CallHead,
+    operation: Box<[u8]>,
+}
+
+#[derive(Default)]
+pub(super) struct Primary {
+    options: MapOptions,
+    epoch: u64,
+    since: Time,
+    /// The map's clock at `since`.
+    first_clock: Time,
+    /// The version of this epoch's first change.
+    first_version: u64,
+    /// No call is executed before this version is committed, because it may be the retry of an uncommitted one.
+    barrier: u64,
+    lease_until: Time,
+    renew_at: Time,
+    has_released: bool,
+    feeds: BTreeMap<u32, Feed>,
+    backups: Backups,
+    /// Whether the choice of the backups may be outdated.
+    pub(super) needs_review: bool,
+    /// Whether all required members responded at the last review.
+    has_all_backups: bool,
+    queue: VecDeque<QueuedCall>,
+    uncommitted: Uncommitted,
+    round: u64,
+    confirmed_round: u64,
+    may_have_expired: bool,
+    owes_heartbeat: bool,
+    flush_at: Option<Time>,
+}
+
+impl Primary {
+    pub(super) fn promote(
+        now: Time,
+        clock: Time,
+        record: &MapRecord,
+        options: MapOptions,
+        replica: &mut Replica,
+    ) -> Self {
+        replica.append_change(Change { epoch: record.epoch, effect: None, result: None });
+        Self {
+            options,
+            epoch: record.epoch,
+            since: now,
+            first_clock: clock,
+            first_version: replica.last_version(),
+            barrier: replica.last_version(),
+            feeds: record
+                .backups()
+                .map(|id| (id, Feed::starting_with(ToPrimary::default(), now)))
+                .collect(),
+            needs_review: true,
+            round: 1,
+            ..Self::default()
+        }
+    }
+
+    fn clock(&self, now: Time) -> Time {
+        self.first_clock + now.since(self.since)
+    }
+
+    /// The register holds the record for at least the lease from `basis` on.
+    pub(super) fn on_renewal(&mut self, io: &Io<'_>, basis: Time) {
+        self.lease_until = basis + self.options.lease * 4 / 5;
+        // A store that has lost the record must get it back within a lease of the leader.
+        self.renew_at =
+            basis + (self.options.lease / 4).min(io.ctx.settings.leader_lease() * 2 / 5);
+    }
+
+    fn has_lease(&self, now: Time) -> bool {
+        now < self.lease_until && !self.has_released
+    }
+
+    /// What this process has not read during its own pause is no silence of the members.
+    pub(super) fn excuse_silence(&mut self, now: Time) {
+        self.feeds.values_mut().for_each(|feed| feed.progress_at = now);
+    }
+
+    pub(super) fn begin_heartbeat(&mut self, now: Time, register: &MapRegister) {
+        let clock = self.clock(now);
+        self.queue.retain(|call| clock < call.head.deadline);
+        self.feeds
+            .retain(|id, feed| now < feed.progress_at + SESSION_TIMEOUT || register.may_list(*id));
+        self.round += 1;
+        (self.owes_heartbeat, self.may_have_expired, self.needs_review) = (true, true, true);
+    }
+
+    pub(super) fn on_report(
+        &mut self,
+        io: &mut Io<'_>,
+        from: u32,
+        report: ToPrimary,
+        calls: &[u8],
+        replica: &Replica,
+    ) -> Result<(), DecodeError> {
+        match self.feeds.get_mut(&from) {
+            Some(feed) if report.session < feed.report.session => return Ok(()),
+            // A member that times out without reading its responses would let them accumulate.
+            Some(feed)
+                if report.session == feed.report.session
+                    && report.index == feed.report.index + 1
+                    && feed.responses.len() <= CALLS =>
+            {
+                let before = (feed.has_copy(), feed.report.is_leaving);
+                feed.note_report(io.now, report);
+                self.needs_review |= before != (feed.has_copy(), report.is_leaving);
+            }
+            feed if report.index == 0 => {
+                let progress_at = feed.map_or(io.now, |feed| feed.progress_at);
+                let matched =
+                    if replica.has_gap_after(report.matched) { 0 } else { report.matched };
+                self.feeds.insert(
+                    from,
+                    Feed::starting_with(ToPrimary { matched, ..report }, progress_at),
+                );
+                self.queue.retain(|call| call.head.caller != from);
+                (self.barrier, self.needs_review) = (replica.last_version(), true);
+            }
+            Some(_) | None => {
+                io.send_packet(from, &Packet::UnknownSession(report.session));
+                return Ok(());
+            }
+        }
+        let (mut fields, clock) = (Reader::new(calls), self.clock(io.now));
+        while !fields.rest().is_empty() {
+            let (head, operation) = (CallHead::decode(&mut fields)?, fields.prefixed()?);
+            if clock < head.deadline && self.queue.len() < CALLS * self.feeds.len() {
+                self.queue.push_back(QueuedCall { head, operation: operation.into() });
+            }
+        }
+        Ok(())
+    }
+
+    /// Executes, commits and sends as much as possible.
+    pub(super) fn serve_calls(
+        &mut self,
+        io: &mut Io<'_>,
+        replica: &mut Replica,
+        register: &MapRegister,
+        peers: &Peers,
+        is_leaving: bool,
+    ) {
+        if std::mem::take(&mut self.needs_review) {
+            let before = self.backups.wanted.clone();
+            self.backups.choose_among(io, &self.feeds, peers);
+            self.round += u64::from(self.backups.wanted != before);
+            self.has_all_backups = self
+                .feeds
+                .iter()
+                .all(|(id, feed)| !self.requires(register, *id) || responds(io, *id, feed));
+        }
+        self.commit(io.now, replica, register);
+        if self.execute_queue(io, replica) {
+            self.round += 1;
+            self.commit(io.now, replica, register);
+        }
+        let occasion = match self.flush_at.take_if(|time| io.has_come(*time)) {
+            _ if std::mem::take(&mut self.owes_heartbeat) => Occasion::Heartbeat,
+            Some(_) => Occasion::Changes,
+            None => Occasion::Calls,
+        };
+        let head = FromPrimary {
+            clock: self.clock(io.now),
+            round: self.round,
+            entries: replica.table.len() as u64,
+            bytes: replica.table.total_cost(),
+            max_bytes: self.options.max_bytes,
+            ..FromPrimary::default()
+        };
+        let is_serving = self.has_lease(io.now) && self.has_all_backups;
+        let is_cut_off = register
+            .open_since()
+            .is_some_and(|since| io.now >= since + REGISTER_PATIENCE.min(self.options.lease / 4));
+        let mut feeds = std::mem::take(&mut self.feeds);
+        for (&id, feed) in &mut feeds {
+            let is_placed =
+                feed.has_copy() && (register.record.lists(id) || !self.backups.includes(id));
+            let standing = Standing {
+                is_serving,
+                is_ready: is_serving && (is_placed || !feed.report.wants_copy),
+                wants_successor: (is_leaving || is_cut_off) && self.backups.includes(id),
+            };
+            let due = Due {
+                occasion,
+                is_required: self.requires(register, id),
+                confirmed_round: self.confirmed_round,
+            };
+            feed.send_due(io, id, replica, FromPrimary { standing, ..head }, due);
+        }
+        self.feeds = feeds;
+    }
+
+    /// Returns whether a commit needs the acknowledgement of a member. Each such member has a feed.
+    fn requires(&self, register: &MapRegister, id: u32) -> bool {
+        register.record.primary() != Some(id)
+            && (register.may_list(id) || self.backups.includes(id))
+    }
+
+    fn commit(&mut self, now: Time, replica: &mut Replica, register: &MapRegister) {
+        let (mut version, mut round) = (replica.last_version(), self.round);
+        for (_, feed) in self.feeds.iter().filter(|(id, _)| self.requires(register, **id)) {
+            (version, round) = (version.min(feed.report.matched), round.min(feed.report.round));
+        }
+        self.confirmed_round = self.confirmed_round.max(round);
+        if version > replica.committed() {
+            replica.commit_up_to(version);
+            self.uncommitted.on_commit(version);
+            if self.feeds.len() > 1 {
+                self.flush_at.get_or_insert(now + FLUSH_DELAY);
+            }
+        }
+    }
+
+    /// Returns whether it has done anything that the backups must confirm.
+    fn execute_queue(&mut self, io: &mut Io<'_>, replica: &mut Replica) -> bool {
+        if !self.has_lease(io.now)
+            || replica.committed() < self.barrier
+            || self.round >= self.confirmed_round + OPEN_ROUNDS
+        {
+            return false;
+        }
+        let (clock, before, waiting) =
+            (self.clock(io.now), replica.last_version(), self.queue.len());
+        let Self { uncommitted, options, .. } = self;
+        let mut executor =
+            Executor { replica, uncommitted, options, epoch: self.epoch, clock, work: 0 };
+        while let Some(call) = self.queue.front().filter(|_| executor.can_continue()) {
+            if clock < call.head.deadline
+                && let Some(feed) = self.feeds.get_mut(&call.head.caller)
+                && let Ok((key, operation)) = MapOperation::decode(&call.operation)
+            {
+                let Some(outcome) = executor.execute(call.head, key, operation) else { break };
+                let (version, round) = (executor.replica.last_version(), self.round + 1);
+                feed.responses.push_back(Response {
+                    version,
+                    round,
+                    number: call.head.number,
+                    outcome,
+                });
+            }
+            self.queue.pop_front();
+        }
+        // Calls wait behind removals, so only one slice of them is uncommitted at a time.
+        if self.may_have_expired && before < executor.replica.committed() + SLICE as u64 / 2 {
+            self.may_have_expired = executor.remove_expired();
+        }
+        let has_progressed = self.queue.len() < waiting || replica.last_version() > before;
+        if has_progressed && (self.may_have_expired || !self.queue.is_empty()) {
+            io.out.continue_soon(io.now);
+        }
+        has_progressed
+    }
+
+    /// Returns the request to the register that is due. With `may_release`, this node has no more calls.
+    pub(super) fn next_intent(
+        &mut self,
+        io: &mut Io<'_>,
+        record: &MapRecord,
+        peers: &mut Peers,
+        committed: u64,
+        may_release: bool,
+    ) -> Option<Intent> {
+        if self.has_released
+            || (may_release && record.copies.len() == 1 && !self.expects_successor(io, peers))
+        {
+            self.has_released = true;
+            return Some(Intent::Change(Vec::new()));
+        }
+        let wanted = &self.backups.wanted;
+        let is_listed = |copy: &ListedCopy| record.copies.contains(copy);
+        // An earlier primary can still commit what precedes the first version.
+        let is_complete = |copy: &ListedCopy| {
+            self.feeds
+                .get(&copy.id)
+                .is_some_and(|feed| feed.report.matched >= committed.max(self.first_version))
+        };
+        if self.has_all_backups {
+            peers.end_poll();
+        }
+        if (record.copies.len() != 1 + wanted.len() || !wanted.iter().all(is_listed))
+            && (self.has_all_backups || peers.permit_exclusion(io, record))
+            && wanted.iter().all(|copy| is_listed(copy) || is_complete(copy))
+        {
+            return Some(Intent::Change([&[ListedCopy::local(io.ctx)], &wanted[..]].concat()));
+        }
+        io.has_come(self.renew_at).then_some(Intent::Renew)
+    }
+
+    /// Returns whether a member that stays has a copy, or may be about to load one.
+    pub(super) fn expects_successor(&self, io: &Io<'_>, peers: &Peers) -> bool {
+        peers.peer_ids().filter(|id| is_healthy(io.ctx, *id)).any(|id| match self.feeds.get(&id) {
+            Some(feed) if feed.has_session() => feed.report.wants_copy && !feed.report.is_leaving,
+            Some(_) | None => io.now < self.since + PATIENCE,
+        })
+    }
+}

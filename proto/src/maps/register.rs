@@ -1,0 +1,105 @@
+//! This node's requests to the register of a map, one at a time, and the newest record that it knows.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::io::{Io, RegisterAccess, TICK};
+use crate::coordination::map_record::{Intent, MapReading, MapRecord, MapRequest};
+use crate::coordination::tasks::operation::Verdict;
+use crate::coordination::tasks::registers::Response;
+use crate::hash;
+use crate::time::Time;
+
+/// Pause after a request that has failed.
+const RETRY: Duration = Duration::from_secs(1);
+
+struct OpenRequest {
+    request: MapRequest,
+    since: Time,
+    /// Whether it has failed after a write that may still take effect. Only its retry settles that.
+    needs_retry: bool,
+}
+
+#[derive(Default)]
+pub(super) struct MapRegister {
+    pub(super) name: Arc<str>,
+    pub(super) record: MapRecord,
+    lease: Duration,
+    open: Option<OpenRequest>,
+    not_before: Time,
+    /// Why the last request has failed or takes long.
+    pub(super) trouble: Option<String>,
+}
+
+impl MapRegister {
+    pub(super) fn named(name: &str, lease: Duration) -> Self {
+        Self { name: name.into(), lease, ..Self::default() }
+    }
+
+    pub(super) fn open_since(&self) -> Option<Time> {
+        self.open.as_ref().map(|open| open.since)
+    }
+
+    /// Returns whether the register can list a member, by the known record or by an undecided change.
+    pub(super) fn may_list(&self, id: u32) -> bool {
+        let intent = self.open.as_ref().map(|open| &open.request.intent);
+        self.record.lists(id)
+            || matches!(intent, Some(Intent::Change(copies)) if copies.iter().any(|copy| copy.id == id))
+    }
+
+    pub(super) fn accepts_request(&self, io: &mut Io<'_>) -> bool {
+        self.open.is_none() && io.has_come(self.not_before)
+    }
+
+    pub(super) fn propose(&mut self, io: &mut Io<'_>, intent: Intent, last_version: u64) {
+        let (name, known) = (Arc::clone(&self.name), self.record.clone());
+        let request = MapRequest { name, known, intent, lease: self.lease, last_version };
+        self.access(
+            io,
+            RegisterAccess::Submit { request: Box::new(request.clone()), has_written: false },
+        );
+        self.open = Some(OpenRequest { request, since: io.now, needs_retry: false });
+    }
+
+    pub(super) fn check_open_request(&mut self, io: &mut Io<'_>) {
+        let Some(open) =
+            self.open.as_mut().filter(|open| io.now >= self.not_before.max(open.since + TICK))
+        else {
+            return;
+        };
+        let access = match std::mem::take(&mut open.needs_retry) {
+            true => RegisterAccess::Submit {
+                request: Box::new(open.request.clone()),
+                has_written: true,
+            },
+            false => RegisterAccess::Explain,
+        };
+        self.access(io, access);
+    }
+
+    fn access(&self, io: &mut Io<'_>, access: RegisterAccess) {
+        io.out.accesses.push_back((io.map, hash::claim(&format!("map {}", self.name)), access));
+    }
+
+    /// Returns what the register has now, and when the request began.
+    pub(super) fn take_reading(
+        &mut self,
+        now: Time,
+        response: Response,
+    ) -> Option<(MapReading, Time)> {
+        let open = self.open.take()?;
+        self.trouble = response.result.as_ref().err().map(|error| error.message().to_owned());
+        let Ok(Verdict::Map(reading)) = response.result else {
+            self.not_before = now + RETRY;
+            self.open = response.has_written.then_some(OpenRequest { needs_retry: true, ..open });
+            return None;
+        };
+        let is_change = matches!(open.request.intent, Intent::Change(_) | Intent::Restart { .. });
+        if is_change && reading.record.serial == open.request.known.serial {
+            self.not_before = now + TICK;
+            self.trouble =
+                Some("the store may have lost writes, and changes nothing for a lease".into());
+        }
+        Some((*reading, open.since))
+    }
+}

@@ -1,0 +1,109 @@
+//! One copy of a map: the committed entries and results, and the end of the log.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use super::change::{Change, Effect, WriteResult};
+use super::table::Table;
+use crate::limits::map::BACKLOG_BYTES;
+use crate::time::Time;
+
+/// Time for which a result outlives the deadline of its call. A retry estimates that deadline anew.
+const RESULT_MARGIN: Duration = Duration::from_secs(60);
+
+#[derive(Default)]
+pub(super) struct Replica {
+    pub(super) table: Table,
+    /// By caller and number.
+    pub(super) results: BTreeMap<(u32, u64), WriteResult>,
+    /// The backlog, and then the uncommitted changes.
+    log: VecDeque<Change>,
+    /// The version before the first change of the log.
+    forgotten: u64,
+    committed: u64,
+    backlog_bytes: usize,
+    uncommitted_bytes: usize,
+}
+
+impl Replica {
+    pub(super) fn empty_at(version: u64) -> Self {
+        Self { forgotten: version, committed: version, ..Self::default() }
+    }
+
+    pub(super) const fn committed(&self) -> u64 {
+        self.committed
+    }
+
+    pub(super) fn last_version(&self) -> u64 {
+        self.forgotten + self.log.len() as u64
+    }
+
+    pub(super) const fn uncommitted_bytes(&self) -> usize {
+        self.uncommitted_bytes
+    }
+
+    /// Returns whether the log lacks a change after this version.
+    pub(super) const fn has_gap_after(&self, version: u64) -> bool {
+        version < self.forgotten
+    }
+
+    pub(super) fn change_at(&self, version: u64) -> Option<&Change> {
+        self.log.get(usize::try_from(version.checked_sub(self.forgotten + 1)?).ok()?)
+    }
+
+    pub(super) fn append_change(&mut self, change: Change) {
+        self.uncommitted_bytes += change.cost();
+        self.log.push_back(change);
+    }
+
+    /// Stores a change of the primary, whose log equals this one before that version. An equal change must not
+    /// truncate the log, because an earlier primary may have committed those that follow.
+    pub(super) fn merge_change(&mut self, version: u64, change: Change) {
+        debug_assert!(self.committed < version && version <= self.last_version() + 1);
+        if self.change_at(version).is_some_and(|known| known.epoch == change.epoch) {
+            return;
+        }
+        while self.last_version() >= version
+            && let Some(outdated) = self.log.pop_back()
+        {
+            self.uncommitted_bytes -= outdated.cost();
+        }
+        self.append_change(change);
+    }
+
+    pub(super) fn commit_up_to(&mut self, version: u64) {
+        while self.committed < version
+            && let Some(change) = self.change_at(self.committed + 1).cloned()
+        {
+            self.committed += 1;
+            self.uncommitted_bytes -= change.cost();
+            self.backlog_bytes += change.cost();
+            match change.effect {
+                Some(Effect { row, is_removal: true }) => self.table.remove(row.key()),
+                Some(Effect { row, is_removal: false }) => self.table.put_row(row),
+                None => {}
+            }
+            change.result.into_iter().for_each(|result| self.store_result(result));
+        }
+        while self.backlog_bytes > BACKLOG_BYTES
+            && let Some(oldest) = self.log.pop_front()
+        {
+            self.backlog_bytes -= oldest.cost();
+            self.forgotten += 1;
+        }
+    }
+
+    pub(super) fn store_result(&mut self, result: WriteResult) {
+        let call = result.call;
+        while let Some((&ended, _)) =
+            self.results.range((call.caller, 0)..(call.caller, call.oldest_open)).next()
+        {
+            self.results.remove(&ended);
+        }
+        self.results.insert((call.caller, call.number), result);
+    }
+
+    pub(super) fn expire_results(&mut self, clock: Time) {
+        self.results.retain(|_, result| clock < result.call.deadline + RESULT_MARGIN);
+    }
+}

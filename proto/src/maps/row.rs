@@ -1,0 +1,116 @@
+//! An entry in one allocation, which the table, the log and the results of calls share.
+
+use std::borrow::Borrow;
+use std::cmp::Ordering;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::api::map::MapEntry;
+use crate::limits::map::{ENTRY_BYTES, KEY_BYTES, VALUE_BYTES};
+use crate::time::Time;
+use crate::wire::DecodeError;
+use crate::wire::fields::{Reader, Sink};
+
+const HEAD_BYTES: usize = 18;
+
+/// Version u64, time of expiry u64, length of the key u16, key and value. Rows compare by their keys.
+#[derive(Clone, Debug)]
+pub(super) struct Row(Arc<[u8]>);
+
+impl Row {
+    pub(super) fn new(key: &[u8], value: &[u8], version: u64, expires: Time) -> Self {
+        let length = (key.len() as u16).to_le_bytes();
+        Self(
+            [&version.to_le_bytes()[..], &expires.0.to_le_bytes(), &length, key, value]
+                .concat()
+                .into(),
+        )
+    }
+
+    pub(super) fn encode(&self, out: &mut Vec<u8>) {
+        out.put_prefixed(&self.0);
+    }
+
+    pub(super) fn decode(fields: &mut Reader<'_>) -> Result<Self, DecodeError> {
+        let row = Self(fields.shared(HEAD_BYTES + KEY_BYTES + VALUE_BYTES)?);
+        let is_valid = (1..=KEY_BYTES).contains(&row.key().len());
+        is_valid.then_some(row).ok_or(DecodeError::BadField("key"))
+    }
+
+    fn field<const N: usize>(&self, offset: usize) -> [u8; N] {
+        self.0.get(offset..).and_then(<[u8]>::first_chunk).copied().unwrap_or([0; N])
+    }
+
+    fn key_end(&self) -> usize {
+        HEAD_BYTES + usize::from(u16::from_le_bytes(self.field(16)))
+    }
+
+    pub(super) fn version(&self) -> u64 {
+        u64::from_le_bytes(self.field(0))
+    }
+
+    /// By the map's clock.
+    pub(super) fn expires(&self) -> Time {
+        Time(u64::from_le_bytes(self.field(8)))
+    }
+
+    pub(super) fn key(&self) -> &[u8] {
+        self.0.get(HEAD_BYTES..self.key_end()).unwrap_or_default()
+    }
+
+    pub(super) fn value(&self) -> &[u8] {
+        self.0.get(self.key_end()..).unwrap_or_default()
+    }
+
+    /// Returns `None` unless the value is a counter.
+    pub(super) fn count(&self) -> Option<i64> {
+        str::from_utf8(self.value()).ok()?.parse().ok()
+    }
+
+    /// What the entry counts against the capacity.
+    pub(super) fn cost(&self) -> usize {
+        self.0.len() - HEAD_BYTES + ENTRY_BYTES
+    }
+
+    /// Returns whole milliseconds, and never zero, so that `set` accepts the result.
+    pub(super) fn ttl(&self, clock: Time) -> Option<Duration> {
+        let millis = self.expires().since(clock).as_millis() as u64;
+        (self.expires() != Time::NEVER).then(|| Duration::from_millis(millis.max(1)))
+    }
+
+    pub(super) fn to_entry(&self, clock: Time) -> MapEntry {
+        let key = String::from_utf8_lossy(self.key()).into_owned();
+        MapEntry {
+            key,
+            value: self.value().to_vec(),
+            version: self.version(),
+            ttl: self.ttl(clock),
+        }
+    }
+}
+
+impl Borrow<[u8]> for Row {
+    fn borrow(&self) -> &[u8] {
+        self.key()
+    }
+}
+
+impl Ord for Row {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.key().cmp(other.key())
+    }
+}
+
+impl PartialOrd for Row {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl PartialEq for Row {
+    fn eq(&self, other: &Self) -> bool {
+        self.key() == other.key()
+    }
+}
+
+impl Eq for Row {}

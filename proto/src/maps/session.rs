@@ -1,0 +1,191 @@
+//! A member's side of its session with the primary: it sends calls and acknowledgements, and keeps the copy.
+
+use super::calls::OpenCalls;
+use super::change::{Change, Outcome, WriteResult};
+use super::io::Io;
+use super::packet::{FromPrimary, Packet, Standing, ToPrimary, item};
+use super::replica::Replica;
+use super::row::Row;
+use crate::limits::map::BACKLOG_BYTES;
+use crate::time::Time;
+use crate::wire::DecodeError;
+use crate::wire::fields::Reader;
+
+/// The map's clock at a local time.
+#[derive(Clone, Copy)]
+struct ClockSample {
+    clock: Time,
+    at: Time,
+}
+
+#[derive(Default)]
+pub(super) struct Session {
+    /// A complete copy. The primary writes to its own directly.
+    pub(super) replica: Option<Replica>,
+    /// The copy that a snapshot is building.
+    loading: Option<Replica>,
+    pub(super) calls: OpenCalls,
+    primary: Option<u32>,
+    /// The next packet.
+    report: ToPrimary,
+    owes_report: bool,
+    /// The version of the last change that this session has brought.
+    position: u64,
+    /// The last packet of the primary.
+    pub(super) latest: FromPrimary,
+    /// Since when this node has waited for the next packet.
+    pub(super) silent_since: Time,
+    sample: Option<ClockSample>,
+}
+
+impl Session {
+    /// Returns a lower bound of the map's clock, or `None` before the first packet of this generation.
+    pub(super) fn map_clock(&self, now: Time) -> Option<Time> {
+        let ClockSample { clock, at } = self.sample?;
+        let elapsed = now.0.saturating_sub(at.0);
+        Some(Time(clock.0 + elapsed - elapsed / 1000)) // the local clock may be faster than the primary's
+    }
+
+    pub(super) const fn is_loading(&self) -> bool {
+        self.loading.is_some()
+    }
+
+    pub(super) const fn is_confirmed(&self) -> bool {
+        self.latest.session == self.report.session
+    }
+
+    /// Discards everything of a generation that has ended.
+    pub(super) fn forget_generation(&mut self, io: &mut Io<'_>) {
+        discard(io, self.replica.take());
+        (self.sample, self.latest) = (None, FromPrimary::default());
+    }
+
+    /// Ends the session for good, and begins one with the primary of another epoch.
+    pub(super) fn follow_primary(
+        &mut self,
+        io: &mut Io<'_>,
+        primary: Option<u32>,
+        epoch: u64,
+        wants_copy: bool,
+    ) {
+        (self.primary, self.silent_since) = (primary, io.now);
+        (self.report.epoch, self.report.wants_copy) = (epoch, wants_copy);
+        self.begin_anew(io);
+    }
+
+    fn begin_anew(&mut self, io: &mut Io<'_>) {
+        discard(io, self.loading.take());
+        let session = self.report.session + 1;
+        self.report = ToPrimary { session, index: 0, received_bytes: 0, round: 0, ..self.report };
+        self.position =
+            self.replica.as_ref().filter(|_| self.report.wants_copy).map_or(0, Replica::committed);
+        (self.owes_report, self.latest.standing) = (true, Standing::default());
+        self.calls.send_all_again();
+    }
+
+    pub(super) fn on_unknown_session(&mut self, io: &mut Io<'_>, session: u64) {
+        if session == self.report.session {
+            self.begin_anew(io);
+        }
+    }
+
+    /// Sends a packet even without news, which shows the primary whether earlier ones were lost.
+    pub(super) const fn probe_primary(&mut self) {
+        self.owes_report = true;
+    }
+
+    pub(super) const fn announce_leave(&mut self) {
+        (self.report.is_leaving, self.owes_report) = (true, true);
+    }
+
+    pub(super) fn send_report(&mut self, io: &mut Io<'_>) {
+        let Some(primary) = self.primary else { return };
+        let calls = self
+            .map_clock(io.now)
+            .map(|clock| self.calls.take_unsent(io, clock))
+            .unwrap_or_default();
+        if std::mem::take(&mut self.owes_report) || !calls.is_empty() {
+            self.report.matched = if self.is_loading() { 0 } else { self.position };
+            io.send_packet(primary, &Packet::ToPrimary(self.report, &calls));
+            self.report.index += 1;
+        }
+    }
+
+    pub(super) fn on_items(
+        &mut self,
+        io: &mut Io<'_>,
+        head: FromPrimary,
+        items: &[u8],
+    ) -> Result<(), DecodeError> {
+        if head.session != self.report.session {
+            return Ok(());
+        }
+        if head.offset != self.report.received_bytes {
+            self.begin_anew(io);
+            return Ok(());
+        }
+        if self.map_clock(io.now).is_none_or(|estimate| estimate < head.clock) {
+            self.sample = Some(ClockSample { clock: head.clock, at: io.now });
+        }
+        (self.latest, self.silent_since) = (head, io.now);
+        let mut fields = Reader::new(items);
+        while let Ok(kind) = fields.u8() {
+            self.apply_item(io, kind, &mut fields).inspect_err(|_| self.begin_anew(io))?;
+        }
+        self.report.received_bytes += items.len() as u64;
+        self.report.round = head.round;
+        self.owes_report |= head.wants_ack;
+        Ok(())
+    }
+
+    fn apply_item(
+        &mut self,
+        io: &mut Io<'_>,
+        kind: u8,
+        fields: &mut Reader<'_>,
+    ) -> Result<(), DecodeError> {
+        let is_loading = self.is_loading();
+        match (kind, self.loading.as_mut().or(self.replica.as_mut())) {
+            (item::RESPONSE, _) => {
+                let (number, outcome) = (fields.varint()?, Outcome::decode(fields)?);
+                self.calls.on_outcome(
+                    io,
+                    number,
+                    outcome,
+                    self.latest.clock,
+                    self.latest.max_bytes,
+                );
+            }
+            _ if !self.report.wants_copy => return Err(DecodeError::UnknownKind(kind)),
+            (item::CHANGE, Some(replica)) if replica.uncommitted_bytes() < 2 * BACKLOG_BYTES => {
+                replica.merge_change(self.position + 1, Change::decode(fields)?);
+                self.position += 1;
+            }
+            (item::COMMIT, Some(replica)) => {
+                replica.commit_up_to(fields.varint()?.min(self.position))
+            }
+            (item::SNAPSHOT, _) => {
+                self.position = fields.counter()?;
+                discard(io, self.loading.replace(Replica::empty_at(self.position)));
+            }
+            (item::SNAPSHOT_ROW, Some(replica)) if is_loading => {
+                replica.table.put_row(Row::decode(fields)?)
+            }
+            (item::SNAPSHOT_RESULT, Some(replica)) if is_loading => {
+                replica.store_result(WriteResult::decode(fields)?)
+            }
+            (item::SNAPSHOT_END, _) if is_loading => {
+                discard(io, std::mem::replace(&mut self.replica, self.loading.take()))
+            }
+            _ => return Err(DecodeError::UnknownKind(kind)),
+        }
+        Ok(())
+    }
+}
+
+fn discard(io: &mut Io<'_>, replica: Option<Replica>) {
+    if let Some(replica) = replica {
+        io.out.discarded.push(replica.table);
+        io.out.continue_soon(io.now);
+    }
+}

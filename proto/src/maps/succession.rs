@@ -1,0 +1,147 @@
+//! What a member other than the primary asks of the register: when it takes over, and when it starts the map empty.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::io::{Io, is_healthy, member};
+use super::peers::Peers;
+use super::session::Session;
+use crate::context::Context;
+use crate::coordination::map_record::{Intent, ListedCopy, MapReading, MapRecord};
+use crate::output::Transmit;
+use crate::time::Time;
+use crate::wire::Status;
+
+/// Time without a packet after which the primary counts as failed. The primary is less patient, so that it stays if
+/// only the link between the two is broken.
+pub(super) const SILENCE: Duration = Duration::from_millis(1500);
+/// Time for which the second backup leaves the takeover to the first.
+const TURN: Duration = Duration::from_millis(500);
+const READ_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The evidence about one record.
+#[derive(Default)]
+pub(super) struct Succession {
+    /// Since when a takeover has been due.
+    due_since: Option<Time>,
+    pub(super) next_read: Time,
+    /// The rest of the lease at the last read.
+    pub(super) held: Option<Duration>,
+    /// For how long the register has responded with an expired lease, and when it last did.
+    expired_for: Duration,
+    expired_at: Option<Time>,
+    /// The last TCP probe of each copy.
+    probes: BTreeMap<u32, u64>,
+    /// The copies whose ports have refused a connection.
+    refused: Vec<u32>,
+}
+
+impl Succession {
+    /// `silence` is the time since the last packet of the primary.
+    pub(super) fn note_reading(&mut self, now: Time, reading: &MapReading, silence: Duration) {
+        let held = reading.held.unwrap_or(reading.record.lease.saturating_sub(silence));
+        let gap = self
+            .expired_at
+            .map(|at| now.since(at))
+            .filter(|gap| held.is_zero() && *gap < 3 * READ_INTERVAL);
+        self.expired_for = gap.map_or(Duration::ZERO, |gap| self.expired_for + gap);
+        (self.held, self.expired_at) = (Some(held), held.is_zero().then_some(now));
+        self.next_read = now + READ_INTERVAL;
+    }
+
+    pub(super) fn note_refusal(&mut self, token: u64) {
+        self.refused
+            .extend(self.probes.iter().filter(|(_, probe)| **probe == token).map(|(id, _)| *id));
+    }
+
+    /// Returns the takeover of a backup if it is due.
+    pub(super) fn takeover(
+        &mut self,
+        io: &mut Io<'_>,
+        record: &MapRecord,
+        session: &Session,
+        peers: &mut Peers,
+    ) -> Option<Intent> {
+        let (me, primary) = (io.ctx.short_id(), record.primary()?);
+        let has_failed =
+            !is_healthy(io.ctx, primary) || io.has_come(session.silent_since + SILENCE);
+        if !has_failed {
+            peers.end_poll();
+            if !session.latest.standing.wants_successor {
+                self.due_since = None;
+                return None;
+            }
+        }
+        let ahead =
+            record.backups().take_while(|id| *id != me).filter(|id| is_healthy(io.ctx, *id));
+        let turn = *self.due_since.get_or_insert(io.now) + TURN * ahead.count() as u32;
+        if (has_failed && !peers.permit_exclusion(io, record)) || !io.has_come(turn) {
+            return None;
+        }
+        let stays = |copy: &&ListedCopy| {
+            copy.id != me && is_healthy(io.ctx, copy.id) && !(has_failed && copy.id == primary)
+        };
+        let backups = record.copies.iter().filter(stays).copied();
+        Some(Intent::Change(std::iter::once(ListedCopy::local(io.ctx)).chain(backups).collect()))
+    }
+
+    /// Returns the request that starts the map empty, if no other listed copy can serve any more.
+    pub(super) fn restart(
+        &mut self,
+        io: &mut Io<'_>,
+        record: &MapRecord,
+        is_one_machine: bool,
+    ) -> Option<Intent> {
+        self.probe_copies(io, record);
+        let (ctx, lease) = (&*io.ctx, io.ctx.settings.leader_lease());
+        let others = || record.copies.iter().filter(|copy| copy.id != ctx.short_id());
+        let have_exited = others().all(|copy| {
+            has_left(ctx, copy) || is_replaced(ctx, copy) || self.refused.contains(&copy.id)
+        });
+        let most_held =
+            if others().all(|copy| has_left(ctx, copy)) || (have_exited && is_one_machine) {
+                return Some(Intent::Restart { most_held: Duration::MAX });
+            } else if have_exited {
+                record.lease.saturating_sub(lease)
+            } else {
+                // After an outage, the copies need time to reconnect, and a new node needs time to find them.
+                let reprieve = if ctx.follows_outage { 3 * lease } else { lease };
+                let are_silent = !others().any(|copy| is_healthy(ctx, copy.id));
+                (are_silent && self.expired_for >= reprieve).then_some(Duration::ZERO)?
+            };
+        (self.held? <= most_held).then_some(Intent::Restart { most_held })
+    }
+
+    /// Connects to the silent copies on this node's IP address, once for each read.
+    fn probe_copies(&mut self, io: &mut Io<'_>, record: &MapRecord) {
+        let ip = ListedCopy::local(io.ctx).address.ip();
+        for copy in &record.copies {
+            let is_local =
+                copy.address.ip() == ip || (copy.address.ip().is_loopback() && ip.is_loopback());
+            let is_due = io.now >= self.next_read || !self.probes.contains_key(&copy.id);
+            if is_local
+                && is_due
+                && !is_healthy(io.ctx, copy.id)
+                && !self.refused.contains(&copy.id)
+            {
+                let token = io.ctx.next_token();
+                self.probes.insert(copy.id, token);
+                io.ctx.transmits.push_back(Transmit::TcpProbe {
+                    to: copy.address,
+                    token,
+                    timeout: READ_INTERVAL,
+                });
+            }
+        }
+    }
+}
+
+fn has_left(ctx: &Context, copy: &ListedCopy) -> bool {
+    member(ctx, copy.id).is_some_and(|member| member.status == Status::Left)
+}
+
+/// Returns whether another process has the address of a copy.
+fn is_replaced(ctx: &Context, copy: &ListedCopy) -> bool {
+    let mut alive = ctx.members.iter().filter(|(_, member)| member.status == Status::Alive);
+    !is_healthy(ctx, copy.id) && alive.any(|(_, member)| member.address() == copy.address)
+}

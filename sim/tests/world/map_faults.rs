@@ -1,0 +1,152 @@
+//! A shared map through deployments, crashes, partitions and outages.
+// Safety tests: never retried.
+
+use seafoam_proto::ErrorCode;
+use seafoam_proto::api::map::{MapEventKind, MapOptions};
+use seafoam_sim::World;
+
+use crate::map_calls::{INCREMENT, Shared};
+use crate::support::{millis, seconds};
+use crate::task_calls::{store, voters};
+
+/// Returns a map whose counter is 1.
+fn counting(count: usize) -> Shared {
+    let mut map = Shared::new(store(), count, MapOptions::default());
+    assert_eq!(map.count(0), Ok(1));
+    map
+}
+
+#[test]
+fn a_deployment_fails_no_call() {
+    for replicas in [1, 3, 5] {
+        let map = &mut counting(replicas);
+        let mut tickets = Vec::new();
+        for old in 0..2 * replicas {
+            let new = map.start();
+            map.ready(new).unwrap();
+            tickets.extend([old, new, old, new].map(|node| map.begin(node, "count", INCREMENT)));
+            map.leave(old);
+        }
+        assert!(tickets.iter().all(|ticket| map.result(*ticket).is_ok()));
+        assert_eq!(map.count(2 * replicas), Ok(2 + tickets.len() as i64));
+    }
+}
+
+#[test]
+fn ready_replicas_survive_the_kill_of_all_their_predecessors() {
+    let map = &mut counting(3);
+    let new = map.start();
+    map.ready(new).unwrap();
+    (0..3).for_each(|node| map.world.crash(node));
+    assert_eq!(map.count(new), Ok(2));
+}
+
+#[test]
+fn an_addition_counts_once_whenever_the_primary_fails() {
+    let faults: [(fn(&mut World, usize), _); 2] = [(World::crash, 500), (World::vanish, 3000)];
+    for (fail, most_millis) in faults {
+        for delay in 0..6 {
+            let map = &mut Shared::new(
+                if delay % 2 == 0 { store() } else { voters() },
+                4,
+                MapOptions::default(),
+            );
+            let tickets = [1, 2, 3].map(|node| map.begin(node, "count", INCREMENT));
+            map.world.run(millis(delay) / 3);
+            fail(&mut map.world, 0);
+            let began = map.world.now;
+            assert!(tickets.iter().all(|ticket| map.result(*ticket).is_ok()));
+            assert_eq!(map.count(1), Ok(4));
+            assert!(
+                map.world.now.since(began) < millis(most_millis),
+                "{:?}",
+                map.world.now.since(began)
+            );
+        }
+    }
+}
+
+#[test]
+fn an_isolated_copy_harms_only_itself_and_its_write_never_arrives_late() {
+    for isolated in 0..3 {
+        let map = &mut counting(3);
+        let others = [(isolated + 1) % 3, (isolated + 2) % 3];
+        map.world.network.partition(&[isolated], &others);
+        let late = map.begin(isolated, "count", INCREMENT);
+        assert_eq!(others.map(|node| map.count(node)), [Ok(2), Ok(3)]);
+        assert_eq!(map.result(late).unwrap_err().code(), ErrorCode::Timeout);
+        map.world.run(seconds(2));
+        assert_eq!(map.count(isolated).unwrap_err().code(), ErrorCode::NotAvailable);
+        map.world.network.heal();
+        map.ready(isolated).unwrap();
+        assert_eq!(map.count(isolated), Ok(4));
+    }
+}
+
+#[test]
+fn the_map_serves_through_an_outage_of_a_minute_and_keeps_its_entries_through_a_longer_one() {
+    let map = &mut counting(4);
+    map.world.store().unreachable_from.extend(0..4);
+    map.world.run(seconds(65));
+    assert_eq!(map.count(3), Ok(2));
+    map.world.run(seconds(100));
+    assert_eq!(map.count(3).unwrap_err().code(), ErrorCode::NotAvailable);
+    map.world.store().unreachable_from.clear();
+    map.ready(3).unwrap();
+    assert_eq!(map.count(3), Ok(3));
+}
+
+#[test]
+fn a_primary_that_loses_the_store_hands_over() {
+    let map = &mut counting(2);
+    map.world.store().unreachable_from.insert(0);
+    map.world.run(seconds(100));
+    assert_eq!((map.count(0), map.copies(0)), (Ok(2), vec![1, 0]));
+}
+
+#[test]
+fn the_map_survives_the_loss_of_its_record() {
+    for has_rows in [false, true] {
+        let map = &mut counting(2);
+        map.world.convert_store(has_rows, 1000).unwrap();
+        map.world.run(seconds(10));
+        map.world.store().delete_all();
+        map.world.run(seconds(20));
+        map.world.crash(0);
+        assert_eq!(map.count(1), Ok(2));
+    }
+}
+
+#[test]
+fn a_copy_that_is_not_listed_starts_empty_after_the_lease_and_says_so() {
+    let map = &mut counting(4);
+    let listed = map.copies(0);
+    let other = (0..4).find(|node| !listed.contains(node)).unwrap();
+    let (version, cursor) =
+        (map.get(other, "count").unwrap().version, map.changes(other, "", &[]).unwrap().cursor);
+    map.world.network.partition(&listed, &[other]);
+    map.world.store().unreachable_from.extend(listed);
+    map.world.run(seconds(2));
+    map.ready(other).unwrap();
+    assert_eq!(map.count(0).unwrap_err().code(), ErrorCode::NotAvailable);
+    assert_eq!((map.count(other), map.info(other).resets), (Ok(1), 1));
+    assert!(map.get(other, "count").unwrap().version > version);
+    assert_eq!(map.changes(other, "", &cursor).unwrap().events[0].kind, MapEventKind::Reset);
+    map.world.network.heal();
+    map.world.store().unreachable_from.clear();
+    map.ready(0).unwrap();
+    assert_eq!((map.count(0), map.info(0).resets), (Ok(2), 1));
+}
+
+#[test]
+fn a_successor_does_not_wait_for_the_lease_of_a_process_that_has_provably_exited() {
+    let map = &mut counting(1);
+    map.world.crash(0);
+    map.world.restart(0, &[]);
+    map.open(0, map.options).unwrap();
+    assert!(map.ready(0).unwrap() < seconds(7));
+    map.leave(0);
+    let node = map.start();
+    assert!(map.ready(node).unwrap() < seconds(1));
+    assert_eq!(map.count(node), Ok(1));
+}

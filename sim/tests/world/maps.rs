@@ -1,0 +1,152 @@
+//! The calls of a shared map, its limits and its watches.
+// Safety tests: never retried.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use seafoam_proto::ErrorCode;
+use seafoam_proto::api::map::{MapEventKind, MapOptions};
+use seafoam_proto::unstable::{EngineExt, MapOperation, MapReply};
+
+use crate::map_calls::{INCREMENT, Shared, expiring, set};
+use crate::support::{millis, plain, seconds};
+use crate::task_calls::{kubernetes, running, store, voters};
+
+const DELETE: MapOperation<'_> = MapOperation::Delete { if_version: None };
+
+#[test]
+fn one_of_concurrent_callers_creates_and_one_deletes() {
+    for config in [store(), kubernetes(), voters()] {
+        let map = &mut Shared::new(config, 4, MapOptions::default());
+        let create = MapOperation::Set { value: b"a", ttl: None, if_version: Some(0) };
+        for (operation, lost) in
+            [(create, MapReply::Version(None)), (DELETE, MapReply::Entry(None))]
+        {
+            let tickets = [0, 1, 2, 3].map(|node| map.begin(node, "token", operation));
+            assert_eq!(
+                tickets.iter().filter(|ticket| map.result(**ticket).unwrap() != lost).count(),
+                1
+            );
+        }
+        assert_eq!(map.copies(3).len(), 3);
+    }
+}
+
+#[test]
+fn entries_expire_and_a_counter_keeps_its_first_expiry() {
+    let map = &mut Shared::new(store(), 2, MapOptions::default());
+    map.fill(1, 3000, expiring(b"x", seconds(3)));
+    map.call(1, "count", MapOperation::Add { amount: -5, ttl: Some(seconds(3)) }).unwrap();
+    map.world.set_wall(0, 3_600_000);
+    map.world.run(seconds(2));
+    assert_eq!((map.count(1), map.info(1).entries), (Ok(-4), 3001));
+    map.world.run(seconds(1));
+    assert_eq!(map.get(1, "count"), None);
+    map.world.run(millis(400));
+    assert_eq!((map.info(1).entries, map.info(1).bytes), (0, 0));
+}
+
+#[test]
+fn wrong_input_changes_nothing() {
+    let map = &mut Shared::new(store(), 2, MapOptions::default().max_bytes(4096));
+    map.call(1, "text", set(&[b'x'; 3500])).unwrap();
+    map.call(1, "most", MapOperation::Add { amount: i64::MAX, ttl: None }).unwrap();
+    let before = map.local(1, "").unwrap();
+    for (key, operation, code) in [
+        ("", set(b""), ErrorCode::InvalidConfig),
+        ("a\0", set(b""), ErrorCode::InvalidConfig),
+        (&"k".repeat(1025), set(b""), ErrorCode::InvalidConfig),
+        ("a", expiring(b"", Duration::ZERO), ErrorCode::InvalidConfig),
+        ("a", set(&vec![0; (1 << 20) + 1]), ErrorCode::PayloadTooLarge),
+        ("a", set(&[0; 4096]), ErrorCode::PayloadTooLarge),
+        ("a", set(&[0; 500]), ErrorCode::Busy),
+        ("text", INCREMENT, ErrorCode::Conflict),
+        ("most", INCREMENT, ErrorCode::Conflict),
+    ] {
+        assert_eq!(map.call(1, key, operation).unwrap_err().code(), code, "{key}");
+    }
+    assert_eq!((before.len(), map.local(1, "")), (2, Ok(before)));
+    assert_eq!(map.open(1, MapOptions::default()).unwrap_err().code(), ErrorCode::Conflict);
+    map.open(1, map.options.timeout(millis(5))).unwrap();
+}
+
+#[test]
+fn no_map_opens_where_nobody_decides() {
+    let opened = running(plain(), 1)
+        .command(0, |engine, now| engine.open_map(now, "a", MapOptions::default(), 0));
+    assert!(opened.unwrap().unwrap_err().message().contains("SEAFOAM_ARBITER"));
+}
+
+#[test]
+fn eviction_takes_what_expires_first_and_then_the_oldest() {
+    for count in [1, 2] {
+        let map =
+            &mut Shared::new(store(), count, MapOptions::default().max_bytes(300_000).evict(true));
+        map.call(0, "lasting", set(b"x")).unwrap();
+        map.fill(count - 1, 2000, expiring(b"x", seconds(600)));
+        map.call(0, "large", set(&vec![0; 299_600])).unwrap();
+        assert_eq!(
+            Vec::from_iter(map.local(0, "").unwrap().keys()),
+            ["k01999", "large", "lasting"]
+        );
+        map.fill(count - 1, 20, set(&vec![0; 100_000]));
+        assert_eq!(Vec::from_iter(map.local(0, "").unwrap().keys()), ["k00018", "k00019"]);
+    }
+}
+
+#[test]
+fn a_node_without_a_copy_is_never_listed() {
+    let map = &mut Shared::new(store(), 1, MapOptions::default());
+    map.options.copy = false;
+    let client = map.start();
+    assert_eq!((map.count(client), map.copies(client)), (Ok(1), vec![0]));
+    assert_eq!(map.local(client, "").unwrap_err().code(), ErrorCode::NotAvailable);
+    assert_eq!(map.changes(client, "", &[]).unwrap_err().code(), ErrorCode::NotAvailable);
+    map.leave(0);
+    assert!(map.count(client).unwrap_err().message().contains("no process that keeps a copy"));
+}
+
+#[test]
+fn a_snapshot_includes_the_changes_that_happen_meanwhile() {
+    let map = &mut Shared::new(store(), 1, MapOptions::default());
+    map.fill(0, 3000, set(&[7; 4000]));
+    let node = map.start();
+    for number in (0..3000).step_by(13).cycle().take(600) {
+        let key = format!("k{number:05}");
+        map.begin(0, &key, if number % 2 == 0 { DELETE } else { set(b"new") });
+        map.world.run(millis(1) / 4);
+    }
+    map.ready(node).unwrap();
+    map.count(node).unwrap();
+    assert_eq!(map.local(node, ""), map.local(0, ""));
+}
+
+#[test]
+fn a_watch_reproduces_the_entries_even_if_it_falls_behind() {
+    let map = &mut Shared::new(store(), 2, MapOptions::default());
+    map.fill(1, 2500, set(b"x"));
+    let (mut seen, mut cursor, mut marks) = (BTreeMap::new(), Vec::new(), Vec::new());
+    for turn in 0..8 {
+        map.call(1, &format!("k{:05}", turn * 300), DELETE).unwrap();
+        map.call(1, &format!("k{:05}", 2499 - turn), set(b"y")).unwrap();
+        for _ in 0..if turn == 4 { 9 } else { 0 } {
+            map.call(1, "other", set(&vec![0; 1 << 20])).unwrap();
+        }
+        let changes = map.changes(1, "k", &cursor).unwrap();
+        cursor = changes.cursor;
+        for event in changes.events {
+            match (event.kind, event.entry) {
+                (MapEventKind::Set, Some(entry)) => {
+                    assert!(seen.insert(entry.key, entry.version) < Some(entry.version))
+                }
+                (_, Some(entry)) => assert!(seen.remove(&entry.key).is_some()),
+                (kind, None) => marks.push(kind),
+            }
+            if event.kind == MapEventKind::Reload {
+                seen.clear();
+            }
+        }
+    }
+    assert_eq!(marks, [MapEventKind::Synced, MapEventKind::Reload, MapEventKind::Synced]);
+    assert_eq!(map.local(1, "k"), Ok(seen));
+}
