@@ -30,6 +30,7 @@ export const {
   LeaderScope,
   Hint,
   JoinReason,
+  MapEventKind,
 } = seafoam
 
 export default seafoam

@@ -17,6 +17,7 @@ const { KeptTenures, roleOf, tenures } = require('./leadership.js')
 const runs = require('./runs.js')
 const { LogReader, receiver } = require('./log.js')
 const { loop, rest, settle } = require('./loop.js')
+const { SharedMap } = require('./map.js')
 const { OpenLoops } = require('./open-loops.js')
 const { passAll } = require('./outbox.js')
 const { camel, clusterKinds, configKeys, statNames, words } = require('./tables.js')
@@ -359,6 +360,14 @@ class Cluster {
     this.#log = null
     before?.close() // the old logger receives the earlier lines
     this.#log = reading(this.#native, logger, this.setLogger)
+  }
+
+  map(name, options) {
+    return this.#run(this.map, (handle) => new SharedMap(handle, name, options))
+  }
+
+  maps() {
+    return this.#run(this.maps, (handle) => handle.maps())
   }
 
   keyring() {

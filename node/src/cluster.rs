@@ -14,6 +14,7 @@ use crate::group::NativeGroup;
 use crate::job::NativeJob;
 use crate::keyring::NativeKeyring;
 use crate::log::NativeClusterLogLines;
+use crate::map::{MapArguments, NativeMap, NativeMapInfo};
 use crate::pack::nodes;
 use crate::parse;
 use crate::pending::NativePending;
@@ -430,6 +431,16 @@ impl NativeCluster {
             std::iter::once(group).chain(names.iter().map(ToString::to_string)).collect()
         };
         guard(|| Ok(self.cluster.groups()?.into_iter().map(row).collect()))
+    }
+
+    #[napi]
+    pub fn map(&self, name: String, arguments: MapArguments) -> Result<NativeMap, Failure> {
+        guard(|| NativeMap::open(&self.cluster, &name, &arguments, &self.bell))
+    }
+
+    #[napi]
+    pub fn maps(&self) -> Result<Vec<NativeMapInfo>, Failure> {
+        guard(|| Ok(self.cluster.maps()?.into_iter().map(From::from).collect()))
     }
 
     #[napi]

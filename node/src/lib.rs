@@ -20,6 +20,7 @@ mod group;
 mod job;
 mod keyring;
 mod log;
+mod map;
 mod pack;
 mod parse;
 mod pending;

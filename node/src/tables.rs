@@ -119,6 +119,7 @@ vocabularies!(
     LeaderScope: LeaderScope,
     Hint: Hint,
     JoinReason: JoinReason,
+    MapEventKind: MapEventKind,
 );
 
 /// Everything that `lib/tables.js` needs to know.

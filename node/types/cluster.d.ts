@@ -15,6 +15,7 @@ import type {
 import type { Group, GroupOptions } from './group.js'
 import type { Keyring } from './keyring.js'
 import type { JobOptions, LeadershipOptions, Tenure } from './leadership.js'
+import type { MapInfo, MapOptions, SharedMap } from './map.js'
 import type { HeldLock, LeaderOptions, Lock, LockOptions, Run, TaskOptions, TaskRecord } from './runs.js'
 import type { Joined, Lease, Node, NodeArgument, Receipt, Validity, Why } from './snapshots.js'
 import type { Stats } from './stats.js'
@@ -642,6 +643,12 @@ export declare class Cluster {
    * option `logger` to `Cluster.start`.
    */
   setLogger(logger: ClusterLogger | null): void
+
+  /** Opens a map that all members share. */
+  map(name: string, options?: MapOptions): SharedMap
+
+  /** Returns the maps that this node has opened, sorted by name. */
+  maps(): MapInfo[]
 
   /** Returns the keys that encrypt the traffic of this cluster. */
   keyring(): Keyring

@@ -64,6 +64,9 @@ export type HintWord = 'none' | 'silent' | 'hung' | 'gone'
 /** Reason why no member answered at an address. {@link JoinReason} describes the values. */
 export type JoinReasonWord = 'refused' | 'foreign' | 'unresolved' | 'silent' | 'busy'
 
+/** Kind of an event of a map. {@link MapEventKind} describes the values. */
+export type MapEventKindWord = 'set' | 'removed' | 'synced' | 'reload' | 'reset'
+
 /** Status of a node, with the numbers that other languages use. JavaScript uses the words. */
 export declare const NodeStatus: {
   /** Added by the program, has not answered yet. */
@@ -296,4 +299,18 @@ export declare const JoinReason: {
   readonly SILENT: 4
   /** A node listens there, but had no capacity for another connection before the timeout. */
   readonly BUSY: 5
+}
+
+/** Kind of an event of a map, with the numbers that other languages use. JavaScript uses the words. */
+export declare const MapEventKind: {
+  /** The entry exists, or was written. */
+  readonly SET: 0
+  /** The entry was deleted or evicted, or has expired. Its value is empty. */
+  readonly REMOVED: 1
+  /** All existing entries have been reported. */
+  readonly SYNCED: 2
+  /** The watch has fallen behind. Discard what it has reported: the existing entries follow. */
+  readonly RELOAD: 3
+  /** All copies were lost, and the map has started empty. The existing entries follow. */
+  readonly RESET: 4
 }

@@ -18,6 +18,7 @@ use crate::group::{NativeGroup, check_role};
 use crate::job::NativeJob;
 use crate::keyring::NativeKeyring;
 use crate::log::{FirstSend, LogReader};
+use crate::map::MapInfo;
 use crate::node::{Joined, Lease, Node, Receipt, Validity, Why, name_of};
 use crate::pending::{Pending, seconds, span};
 use crate::process;
@@ -620,6 +621,11 @@ impl ClusterBase {
     /// use the leader's `lease` and its term for that.
     fn is_valid(&self) -> bool {
         self.running.get().is_some_and(Cluster::is_valid)
+    }
+
+    /// Return the maps that this node has opened, sorted by name.
+    fn maps(&self, py: Python<'_>) -> PyResult<Vec<MapInfo>> {
+        Ok(self.call(py, Cluster::maps)?.into_iter().map(MapInfo).collect())
     }
 
     /// Return the counters and gauges of this node.

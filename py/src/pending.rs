@@ -136,11 +136,13 @@ impl Pending {
     }
 
     /// Returns `(value,)` if the result arrives within `timeout` seconds, and None otherwise.
-    /// Without a timeout, waits without a limit.
+    /// Without a timeout, waits without a limit. Without `gives_up`, the operation outlasts the timeout.
+    #[pyo3(signature = (timeout, gives_up = true))]
     fn wait_for<'py>(
         &self,
         py: Python<'py>,
         timeout: Option<f64>,
+        gives_up: bool,
     ) -> PyResult<Option<Bound<'py, PyTuple>>> {
         let limit = seconds(py, timeout)?;
         let deadline = Instant::now() + limit;
@@ -151,7 +153,9 @@ impl Pending {
                 return PyTuple::new(py, [result?]).map(Some);
             }
             if rest <= SLICE {
-                self.give_up();
+                if gives_up {
+                    self.give_up();
+                }
                 return Ok(None);
             }
             self.answer_signals(py)?;

@@ -9,8 +9,8 @@ use pyo3::sync::PyOnceLock;
 use pyo3::types::{PyDict, PyList, PyString};
 use seafoam::{
     AnyEventKind, Error, ErrorCode, EventKind, EventKinds, Hint, JoinReason, LeaderScope,
-    LinkDirection, LogLevel, NodeRank, NodeStatus, Profile, TermQuality, ValidityBasis,
-    ValidityState,
+    LinkDirection, LogLevel, MapEventKind, NodeRank, NodeStatus, Profile, TermQuality,
+    ValidityBasis, ValidityState,
 };
 
 use crate::error::raise;
@@ -75,6 +75,7 @@ vocabularies! {
     10 Profile: Profile,
     11 Hint: Hint,
     12 JoinReason: JoinReason,
+    13 MapEventKind: MapEventKind,
 }
 
 /// Python objects that [`install`] received.

@@ -29,6 +29,10 @@ from seafoam._native import (
     Joined,
     JoinFailure,
     Lease,
+    MapCounter,
+    MapEntry,
+    MapEvent,
+    MapInfo,
     Node,
     PresenceEntry,
     Receipt,
@@ -49,6 +53,7 @@ from seafoam._words import (
     LeaderScope,
     LinkDirection,
     LogLevel,
+    MapEventKind,
     NodeRank,
     NodeStatus,
     Profile,
@@ -71,6 +76,7 @@ if TYPE_CHECKING:
     from seafoam._leadership import Leadership, Tenure
     from seafoam._locks_asyncio import Lock, Locking
     from seafoam._log import log, set_logger
+    from seafoam._map_asyncio import Map, MapWatch
     from seafoam._options import Options
     from seafoam._runs_asyncio import Run, Worker
     from seafoam._shared import shared
@@ -100,6 +106,8 @@ _LATER = {
     "Tenure": "seafoam._leadership",
     "Lock": "seafoam._locks_asyncio",
     "Locking": "seafoam._locks_asyncio",
+    "Map": "seafoam._map_asyncio",
+    "MapWatch": "seafoam._map_asyncio",
     "RunRecord": "seafoam._task_records",
     "TaskRecord": "seafoam._task_records",
     "Run": "seafoam._runs_asyncio",
@@ -138,6 +146,13 @@ __all__ = [
     "LockLost",
     "Locking",
     "LogLevel",
+    "Map",
+    "MapCounter",
+    "MapEntry",
+    "MapEvent",
+    "MapEventKind",
+    "MapInfo",
+    "MapWatch",
     "MemberKeys",
     "Node",
     "NodeRank",

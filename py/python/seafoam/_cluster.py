@@ -25,7 +25,8 @@ from seafoam._locks import HoldTimes
 from seafoam._locks_asyncio import Lock, Locking, acquire
 from seafoam._log import OwnLogger, records
 from seafoam._loop import LoopHub, result, running_hub
-from seafoam._native import Joined, NativeRunner, Node, Receipt, Subscription, list_tasks
+from seafoam._map_asyncio import Map
+from seafoam._native import Joined, NativeMap, NativeRunner, Node, Receipt, Subscription, list_tasks
 from seafoam._options import LiveSetters
 from seafoam._runs import Overlap, timestamp
 from seafoam._runs_asyncio import Worker
@@ -377,6 +378,20 @@ class Cluster(OwnLogger, LiveSetters):
         in the group; `busy` if this node is in too many groups.
         """
         return Group(name, self._group(name, shares_state, reads), self._work)
+
+    def map(
+        self,
+        name: str,
+        *,
+        max_bytes: int | None = None,
+        evict: bool = False,
+        copy: bool = True,
+        lease: Duration | None = None,
+        timeout: Duration | None = None,
+    ) -> Map:
+        """Open a map that all members share."""
+        lease, timeout = to_seconds("lease", lease), to_seconds("timeout", timeout)
+        return Map(NativeMap(self, name, max_bytes, evict, copy, lease, timeout))
 
     def keyring(self) -> Keyring:
         """Return the keys that encrypt the traffic of this cluster."""

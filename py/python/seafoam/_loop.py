@@ -160,7 +160,7 @@ async def result(pending: Pending) -> Any:  # noqa: ANN401 - depends on the oper
         pending.give_up()
 
 
-async def arrival_within(pending: Pending, seconds: float) -> tuple[Any] | None:
+async def arrival_within(pending: Pending, seconds: float | None) -> tuple[Any] | None:
     """Return `(value,)` if the result arrives in time. Otherwise the caller can take it later."""
     await _arrival(pending, seconds)
     return pending.take()

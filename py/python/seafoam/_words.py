@@ -225,3 +225,18 @@ class JoinReason(Word):
     """No response arrived before the timeout."""
     BUSY = 5
     """A node listens there, but had no capacity for another connection before the timeout."""
+
+
+class MapEventKind(Word):
+    """The kind of an event of a map."""
+
+    SET = 0
+    """The entry exists, or was written."""
+    REMOVED = 1
+    """The entry was deleted or evicted, or has expired. Its value is empty."""
+    SYNCED = 2
+    """All existing entries have been reported."""
+    RELOAD = 3
+    """The watch has fallen behind. Discard what it has reported: the existing entries follow."""
+    RESET = 4
+    """All copies were lost, and the map has started empty. The existing entries follow."""

@@ -24,10 +24,12 @@ from seafoam._keyring import BlockingKeyring as Keyring
 from seafoam._locks import HoldTimes
 from seafoam._locks_blocking import Lock, Locking, acquire
 from seafoam._log import OwnLogger, records
+from seafoam._map_blocking import Map, MapWatch
 from seafoam._native import (
     ClusterBase,
     Events,
     Joined,
+    NativeMap,
     NativeRunner,
     Node,
     Receipt,
@@ -58,6 +60,8 @@ __all__ = [
     "Leadership",
     "Lock",
     "Locking",
+    "Map",
+    "MapWatch",
     "Run",
     "Tenure",
     "Worker",
@@ -399,6 +403,20 @@ class Cluster(OwnLogger, LiveSetters):
         in the group; `busy` if this node is in too many groups.
         """
         return Group(name, self._group(name, shares_state, reads), self._work)
+
+    def map(
+        self,
+        name: str,
+        *,
+        max_bytes: int | None = None,
+        evict: bool = False,
+        copy: bool = True,
+        lease: Duration | None = None,
+        timeout: Duration | None = None,
+    ) -> Map:
+        """Open a map that all members share."""
+        lease, timeout = to_seconds("lease", lease), to_seconds("timeout", timeout)
+        return Map(NativeMap(self, name, max_bytes, evict, copy, lease, timeout))
 
     def keyring(self) -> Keyring:
         """Return the keys that encrypt the traffic of this cluster."""
