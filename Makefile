@@ -18,7 +18,7 @@ DEMO_READY := $(if $(wildcard $(VENV)/.ready),,$(DEMO)/.ready)
 PYTHON_READY := $(VENV)/.ready
 NODE_READY := $(if $(wildcard node/package.json),node/node_modules/.ready)
 
-.PHONY: help setup system build test unit nightly release-check nightly-table model fuzz demo from-source lab rig soak gate bench bench-bindings bench-frameworks bench-locks bench-peers bench-rivals sim seeds traces docs lint deny compat fmt header bless key names packages wheels install uninstall clean
+.PHONY: help setup system build test unit nightly release-check nightly-table model fuzz demo from-source lab rig soak gate bench bench-bindings bench-frameworks bench-locks bench-maps bench-peers bench-rivals sim seeds traces docs lint deny compat fmt header bless key names packages wheels install uninstall clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -148,6 +148,10 @@ bench-frameworks: setup ## Measure Channels and python-socketio on seafoam besid
 bench-locks: setup ## Measure locks in PostgreSQL beside one plain row each (docs/postgres-rows.md; root; five minutes)
 	@PROFILE=release $(PYTHON) tools/bindings.py
 	@PYTHONPATH=testing/lab:py/python $(VENV)/bin/python testing/bench/locks/run.py $(ARGS)
+
+bench-maps: setup ## Measure a shared map beside Redis (needs redis-server; two minutes)
+	@PROFILE=release $(PYTHON) tools/bindings.py
+	@PYTHONPATH=testing/bench/rivals:py/python $(VENV)/bin/python testing/bench/maps/run.py $(ARGS)
 
 bench-peers: setup ## Measure seafoam beside its peers, in turns (docs/internals/benchmarks.md; root; hours; QUICK=1 PEERS= NODES= RUNS= ...)
 	@$(PYTHON) tools/bench_peers.py $(if $(PEERS),--peers $(PEERS)) $(if $(NODES),--nodes $(NODES)) $(if $(RUNS),--runs $(RUNS)) \

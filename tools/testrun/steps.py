@@ -214,6 +214,7 @@ _LINT = (
     _types("examples/fenced/run_job.py", "examples/fenced/run_crawler.py"),
     replace(_types(f"{_PAGE}/test"), env={"MYPYPATH": f"{_PAGE}/test"}),
     _types("testing/bench/locks"),
+    replace(_types("testing/bench/maps"), env={"MYPYPATH": _RIVALS}),
     replace(_types("testing/deployment"), env={"MYPYPATH": "testing/deployment"}),
     _types("testing/bench/delivery"),
     replace(_types(_RIVALS), env={"MYPYPATH": _RIVALS}),
