@@ -4,6 +4,7 @@ const args = require('./args.js')
 const { SeafoamError, refused, run, translate } = require('./errors.js')
 const { onAbort, settle } = require('./loop.js')
 
+const MAP_OPTIONS = ['maxBytes', 'evict', 'copy', 'leaseMillis', 'timeoutMillis']
 const READY_MILLIS = 30_000
 
 /** A stack trace costs as much as the rest of a call, so `outcome` captures one only after a failure. */
@@ -15,7 +16,7 @@ class SharedMap {
 
   /** Only for `cluster.map()`. */
   constructor(cluster, name, options) {
-    const given = args.options(options, ['maxBytes', 'evict', 'copy', 'leaseMillis', 'timeoutMillis'])
+    const given = args.options(options, MAP_OPTIONS)
     this.#native = cluster.map(args.text('name', name), {
       maxBytes: optionalNumber('maxBytes', given.maxBytes),
       evict: args.flag('evict', given.evict ?? false),
@@ -132,4 +133,4 @@ function exactNumber(sum) {
   )
 }
 
-module.exports = { SharedMap }
+module.exports = { MAP_OPTIONS, SharedMap }

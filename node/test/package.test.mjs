@@ -47,8 +47,9 @@ slow('a project with both packages: import, require, types', async (t) => {
   await t.test('the packages have what they should, and nothing else', () => {
     const main = join(consumer, 'node_modules', 'seafoam')
     assert.deepEqual(contents(main), [
-      ...['LICENSE', 'README.md', 'bin', 'caches.d.ts', 'caches.js', 'index.d.mts', 'index.d.ts', 'index.js'],
-      ...['index.mjs', 'lib', 'native.js', 'package.json', 'socket.io.d.ts', 'socket.io.js', 'types'],
+      ...['LICENSE', 'README.md', 'bin', 'caches.d.ts', 'caches.js', 'express-rate-limit.d.ts'],
+      ...['express-rate-limit.js', 'index.d.mts', 'index.d.ts', 'index.js', 'index.mjs', 'keyv.d.ts'],
+      ...['keyv.js', 'lib', 'native.js', 'package.json', 'socket.io.d.ts', 'socket.io.js', 'types'],
     ])
     const binary = join(consumer, 'node_modules', '@seafoam', here)
     assert.deepEqual(contents(binary), ['LICENSE', 'README.md', 'package.json', 'seafoam', addon])

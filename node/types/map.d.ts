@@ -2,7 +2,7 @@
 
 // Shared maps.
 
-import type { WaitOptions } from './cluster.js'
+import type { Cluster, WaitOptions } from './cluster.js'
 
 /** Options of `Cluster.map`. */
 export interface MapOptions {
@@ -16,6 +16,14 @@ export interface MapOptions {
   leaseMillis?: number | undefined
   /** Timeout of each call through this object: 1 ms to 60 s. Default: 10 s. */
   timeoutMillis?: number | undefined
+}
+
+/** Options of the stores for Keyv and express-rate-limit. */
+export interface MapAdapterOptions extends MapOptions {
+  /** The name of the map. */
+  name?: string | undefined
+  /** The cluster of the processes. Default: `shared()`. */
+  cluster?: Cluster | PromiseLike<Cluster> | undefined
 }
 
 /** Options of the calls that create an entry. */

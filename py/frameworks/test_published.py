@@ -46,9 +46,35 @@ SOCKETIO = Suite(
     "adapt_socketio",
 )
 
+DJANGO = Suite("Django", ("tests/cache/tests.py::SeafoamCacheTests",), "adapt_django")
+
+LIMITS = Suite(
+    "limits",
+    (
+        "tests/test_storage.py::TestConcreteStorages",
+        "tests/aio/test_storage.py::TestConcreteStorages",
+        "tests/test_strategy.py",
+        "tests/aio/test_strategy.py",
+        "tests/integration/test_concurrency.py",
+    ),
+    "adapt_limits",
+    left_out={
+        f"tests/{prefix}{test}": "fails if a busy machine delays it by 30 to 100 ms"
+        for prefix in ("test_strategy.py::Test", "aio/test_strategy.py::TestAsync")
+        for test in (
+            "MovingWindow::test_moving_window_multiple_cost",
+            "SlidingWindow::test_sliding_window_counter_previous_window",
+        )
+    },
+    # Its fixtures start the servers of the other storages.
+    arguments=("--noconftest", "--disable-warnings"),
+)
+
 
 @pytest.mark.parametrize(
-    ("suite", "count"), [(CHANNELS_REDIS, 34), (SOCKETIO, 100)], ids=["channels_redis", "socketio"]
+    ("suite", "count"),
+    [(CHANNELS_REDIS, 34), (SOCKETIO, 100), (DJANGO, 51), (LIMITS, 57)],
+    ids=["channels_redis", "socketio", "django", "limits"],
 )
 def test_suite(suite: Suite, count: int) -> None:
     assert run(suite) == count

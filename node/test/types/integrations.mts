@@ -2,6 +2,8 @@
 
 import { type PresenceEntry, shared } from 'seafoam'
 import { Invalidator } from 'seafoam/caches'
+import { RateLimitStore } from 'seafoam/express-rate-limit'
+import { KeyvStore } from 'seafoam/keyv'
 import { createAdapter, createEmitter } from 'seafoam/socket.io'
 import { Server } from 'socket.io'
 
@@ -23,3 +25,9 @@ await using prices = new Invalidator('prices', {
 await prices.invalidate('apple')
 // @ts-expect-error: a cache must be able to forget everything
 new Invalidator('stock', { evict() {} })
+
+await new KeyvStore({ cluster: shared(), evict: true }).ready()
+await new RateLimitStore({ prefix: 'login:' }).ready({ timeoutMillis: 1000 })
+const counts = (await shared()).map('counts')
+const sums: [number, bigint] = [(await counts.add('a')).value, (await counts.add('a', 1n)).value]
+for await (const { kind, entry } of counts.watch()) if (kind === 'set') sums[0] = entry.version

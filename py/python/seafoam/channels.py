@@ -23,7 +23,8 @@ from msgpack import packb, unpackb
 from seafoam import _shared
 from seafoam._channel_router import Router, token_in
 from seafoam._duration import Duration
-from seafoam._errors import SeafoamError, SeafoamValueError
+from seafoam._errors import SeafoamValueError
+from seafoam._lifespan import run_lifespan
 from seafoam._log import records
 from seafoam._rooms import checked_route_by_room
 from seafoam._words import ErrorCode
@@ -197,18 +198,13 @@ async def lifespan(
     Use it as `ProtocolTypeRouter({"lifespan": lifespan, ...})`. Without it, uvicorn ends without
     leaving, and the other processes report this one as dead.
     """
-    await receive()
-    try:
-        for alias in channel_layers.configs:
-            if isinstance(layer := channel_layers[alias], ChannelLayer):
-                (await layer._ready()).become_server()
-    except (SeafoamError, ValueError) as error:
-        await send({"type": "lifespan.startup.failed", "message": f"seafoam: {error}"})
-        return
-    await send({"type": "lifespan.startup.complete"})
-    await receive()
-    await asyncio.to_thread(_shared.leave)
-    await send({"type": "lifespan.shutdown.complete"})
+    await run_lifespan(_start_layers, receive, send)
+
+
+async def _start_layers() -> None:
+    for alias in channel_layers.configs:
+        if isinstance(layer := channel_layers[alias], ChannelLayer):
+            (await layer._ready()).become_server()
 
 
 def _encode(message: object) -> bytes:

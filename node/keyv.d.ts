@@ -1,0 +1,36 @@
+/// <reference types="node" />
+
+// A storage adapter for Keyv on a shared map.
+
+import { EventEmitter } from 'node:events'
+
+import type { MapAdapterOptions, SharedMap } from './types/map.js'
+
+/**
+ * Stores the entries of Keyv 5 in a map, by default in `keyv`. Each call rejects if the map is unavailable.
+ * Keyv passes that error on only with its option `throwOnErrors`. Give each Keyv its own store.
+ */
+export declare class KeyvStore extends EventEmitter {
+  /** Opens the map in the background. */
+  constructor(options?: MapAdapterOptions)
+  /** For Keyv. */
+  opts: { dialect: string }
+  /** The namespace, which Keyv sets. */
+  namespace?: string | undefined
+  /** Waits until this process has a copy. Await it before the server listens. */
+  ready: SharedMap['ready']
+  /** Returns the serialized value. */
+  get<Value = string>(key: string): Promise<Value | undefined>
+  /** Returns the serialized value of each key. */
+  getMany<Value = string>(keys: string[]): Promise<(Value | undefined)[]>
+  /** Stores a serialized value, optionally for `ttl` milliseconds. */
+  set(key: string, value: string, ttl?: number): Promise<void>
+  /** Removes an entry. Only one of concurrent callers gets true. */
+  delete(key: string): Promise<boolean>
+  /** Removes entries, and returns whether all of them existed. */
+  deleteMany(keys: string[]): Promise<boolean>
+  /** Removes the entries of the namespace. */
+  clear(): Promise<void>
+  /** Yields the keys and the serialized values of a namespace. */
+  iterator(namespace?: string): AsyncGenerator<[string, string], void>
+}

@@ -1,0 +1,113 @@
+"""Django's cache and the storages of `limits`, beyond the tests of those projects."""
+
+from __future__ import annotations
+
+import asyncio
+import pickle
+from collections.abc import Iterator
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+import seafoam
+from limits import RateLimitItemPerYear, aio, strategies
+from limits.errors import StorageError
+from limits.storage import storage_from_string
+from seafoam import blocking
+from seafoam.django import Cache
+from seafoam.limits import AsyncStorage, Storage
+from support import SECONDS, python
+
+pytestmark = pytest.mark.usefixtures("seed")
+
+
+@pytest.fixture(autouse=True)
+def settings(monkeypatch: pytest.MonkeyPatch) -> SimpleNamespace:
+    secrets = SimpleNamespace(SECRET_KEY="first", SECRET_KEY_FALLBACKS=[])
+    monkeypatch.setattr("seafoam.django.settings", secrets)
+    return secrets
+
+
+@pytest.fixture
+def cache() -> Iterator[Cache]:
+    backend = Cache("", {"OPTIONS": {"timeout": SECONDS}})
+    yield backend
+    backend.clear()
+
+
+# Safety test: never retried.
+def test_only_a_value_that_is_signed_for_its_key_is_unpickled(
+    cache: Cache, seed: blocking.Cluster, settings: SimpleNamespace
+) -> None:
+    raw = seed.map("django", evict=True, timeout=SECONDS)
+    cache.set("a", ["signed"])
+    signed = raw.get(":1:a")
+    assert signed is not None
+    unsigned = pickle.dumps("unsigned")
+    for value in (signed.value, unsigned, signed.value[:33] + unsigned, b""):
+        raw.set(":1:b", value)
+        assert cache.get_many(["a", "b"]) == {"a": ["signed"]}
+    settings.SECRET_KEY = "second"
+    assert cache.get("a") is None
+    settings.SECRET_KEY_FALLBACKS = ["first"]
+    assert cache.get("a") == ["signed"]
+
+
+@pytest.mark.filterwarnings("ignore:Cache key")
+def test_the_cache_takes_any_key_integer_and_timeout(cache: Cache) -> None:
+    values = {"x" * 2000: True, "x" * 2001: 2**63, "\ud800": -(2**63), "none": None}
+    cache.set_many(values, timeout=1e12)
+    assert repr(cache.get_many(values)) == repr(values)
+    cache.clear()
+    assert cache.get_many(values) == {}
+
+
+async def test_concurrent_increments_all_count_and_keep_the_expiry(
+    cache: Cache, seed: blocking.Cluster
+) -> None:
+    cache.set("count", 0, timeout=None)
+    sums = await asyncio.gather(*(cache.aincr("count") for _ in range(10)))
+    assert sorted(sums) == list(range(1, 11))
+    entry = seed.map("django", evict=True, timeout=SECONDS).get(":1:count")
+    assert entry is not None
+    assert (entry.value, entry.ttl) == (b"10", None)
+
+
+# Safety test: never retried.
+@pytest.mark.parametrize("strategy", strategies.STRATEGIES)
+async def test_threads_and_tasks_share_one_limit(strategy: str) -> None:
+    limit, client = RateLimitItemPerYear(10), "x" * 2000
+    storage = Storage(timeout=SECONDS)
+    for_threads = strategies.STRATEGIES[strategy](storage)
+    kinds: dict[str, Any] = aio.strategies.STRATEGIES
+    for_tasks = kinds[strategy](storage_from_string("async+seafoam://"))
+    storage.ready()
+    hits = [asyncio.to_thread(for_threads.hit, limit, client) for _ in range(8)]
+    hits += [for_tasks.hit(limit, client) for _ in range(8)]
+    assert sum(await asyncio.gather(*hits)) == 10
+    await for_tasks.clear(limit, client)
+    assert for_threads.get_window_stats(limit, client).remaining == 10
+
+
+async def test_each_call_raises_while_the_map_is_unavailable(seed: blocking.Cluster) -> None:
+    # No member keeps a copy of this map.
+    cache = Cache("nowhere", {"OPTIONS": {"copy": False, "evict": False, "timeout": 0.01}})
+    storage = AsyncStorage("async+seafoam://nowhere", True, copy=False, timeout=0.01)
+    for call in ("get", "set", "add", "touch", "incr", "delete", "get_many", "delete_many"):
+        with pytest.raises(seafoam.SeafoamError):
+            getattr(cache, call)("a", 1)
+    with pytest.raises(StorageError):
+        await storage.incr("a", 1)
+    assert not await storage.check()
+
+
+def test_a_forked_child_uses_the_storage_of_its_parent() -> None:
+    done = python("""
+        import os, seafoam.limits
+        storage = seafoam.limits.Storage("seafoam://forked", timeout=20)
+        storage.incr("a", 3600)
+        if os.fork():
+            os.wait()
+        print(storage.incr("a", 3600))
+    """)
+    assert done.stdout.split() == ["2", "3"], done.stderr

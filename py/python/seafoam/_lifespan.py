@@ -1,0 +1,28 @@
+"""The lifespan protocol of ASGI, for the shared cluster."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+from seafoam import _shared
+from seafoam._errors import SeafoamError
+
+
+async def run_lifespan(
+    start: Callable[[], Awaitable[None]],
+    receive: Callable[[], Awaitable[object]],
+    send: Callable[[dict[str, Any]], Awaitable[None]],
+) -> None:
+    """Call `start` when the server starts, and leave the cluster when it stops."""
+    await receive()
+    try:
+        await start()
+    except (SeafoamError, ValueError) as error:
+        await send({"type": "lifespan.startup.failed", "message": f"seafoam: {error}"})
+        return
+    await send({"type": "lifespan.startup.complete"})
+    await receive()
+    await asyncio.to_thread(_shared.leave)
+    await send({"type": "lifespan.shutdown.complete"})

@@ -1,0 +1,209 @@
+"""A cache backend for Django on a shared map.
+
+CACHES = {"default": {"BACKEND": "seafoam.django.Cache", "OPTIONS": {"cluster_name": "shop"}}}
+"""
+
+from __future__ import annotations
+
+import asyncio
+import hmac
+import pickle
+import re
+from collections.abc import Awaitable, Callable, Iterable, Mapping
+from typing import Any
+
+from asgiref.sync import sync_to_async
+from django.conf import settings
+from django.core.cache import caches
+from django.core.cache.backends.base import DEFAULT_TIMEOUT, BaseCache
+from django.utils.crypto import salted_hmac
+
+from seafoam._duration import Duration
+from seafoam._lifespan import run_lifespan
+from seafoam._log import records
+from seafoam._map_link import MapLink, fitted_key, fitted_ttl, run_blocking
+from seafoam._native import MapEntry
+
+__all__ = ["Cache", "ready", "with_lifespan"]
+
+_Application = Callable[[Any, Any, Any], Awaitable[None]]
+
+# A value is a counter, or this format byte, a signature and a pickle.
+_SIGNED = b"p"
+_HEADER_BYTES = 33
+_SALT = "seafoam.django"
+_PICKLE_PROTOCOL = 5  # fixed, because replicas can have different versions of Python
+_COUNTER = re.compile(rb"-?[0-9]{1,19}")
+_MISSING = object()
+
+# Django creates a backend for each thread, and for each request under ASGI.
+_links: dict[tuple[str, str], MapLink] = {}
+_warned = set[str]()
+
+
+class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
+    """A cache that all processes share. Each call raises SeafoamError if the map is unavailable.
+
+    `LOCATION` is the name of the map, by default "django". `OPTIONS` has the options of
+    `Cluster.map`, with `evict=True` by default, and the configuration keys of `seafoam.shared`.
+
+    Pickles are signed with `SECRET_KEY`. One without a valid signature is a miss.
+    """
+
+    def __init__(self, location: str, params: Mapping[str, Any]) -> None:
+        """Check the configuration keys. The node starts at the first call."""
+        super().__init__(params)
+        if not isinstance(location, str) or "://" in location:  # type: ignore[redundant-expr]
+            raise ValueError("LOCATION is rejected: it takes the name of a map, not a server")
+        self._name = location or "django"
+        options = {"evict": True, **params.get("OPTIONS", {})}
+        identity = (self._name, repr(options))
+        if identity not in _links:
+            _links[identity] = MapLink(self._name, options)
+        self._link = _links[identity]
+
+    def get(self, key: object, default: object = None, version: int | None = None) -> Any:  # noqa: ANN401
+        """Return the value, or the default."""
+        value = self._decode(self._link.open().get(self._key(key, version)))
+        return default if value is _MISSING else value
+
+    def get_many(self, keys: Iterable[object], version: int | None = None) -> dict[Any, Any]:
+        """Return the values that exist, by key."""
+        keys = list(keys)
+        entries = run_blocking(self._link.get_all([self._key(key, version) for key in keys]))
+        found = zip(keys, map(self._decode, entries), strict=True)
+        return {key: value for key, value in found if value is not _MISSING}
+
+    def set(
+        self,
+        key: object,
+        value: object,
+        timeout: float | None = DEFAULT_TIMEOUT,
+        version: int | None = None,
+    ) -> None:
+        """Store a value. Raises `payload_too_large` above 1 MiB."""
+        stored, ttl = self._key(key, version), self._ttl(timeout)
+        if ttl == 0:
+            self._link.open().delete(stored)
+        else:
+            self._link.open().set(stored, _encode(stored, value), ttl=ttl)
+
+    def add(
+        self,
+        key: object,
+        value: object,
+        timeout: float | None = DEFAULT_TIMEOUT,
+        version: int | None = None,
+    ) -> bool:
+        """Store a value unless the key exists. Only one of concurrent callers gets True."""
+        stored, ttl = self._key(key, version), self._ttl(timeout)
+        if ttl == 0:
+            return self._link.open().get(stored) is None
+        return (
+            self._link.open().set(stored, _encode(stored, value), ttl=ttl, if_version=0) is not None
+        )
+
+    def touch(
+        self, key: object, timeout: float | None = DEFAULT_TIMEOUT, version: int | None = None
+    ) -> bool:
+        """Replace the expiry, and return whether the key exists."""
+        stored, ttl = self._key(key, version), self._ttl(timeout)
+        if ttl == 0:
+            return self._link.open().delete(stored) is not None
+        return run_blocking(self._link.update(stored, lambda old: old.value if old else None, ttl))
+
+    def incr(self, key: object, delta: int = 1, version: int | None = None) -> int:
+        """Add to an integer atomically. Raises ValueError if the key does not exist."""
+        entry = self._link.open().get(self._key(key, version))
+        if entry is None:
+            raise ValueError(f"Key {key!r} not found")
+        if not _COUNTER.fullmatch(entry.value):
+            raise TypeError(f"the value of {key!r} is not a 64-bit integer")
+        # If the counter expires between the two calls, its successor must expire too.
+        return self._link.open().add(entry.key, delta, ttl=entry.ttl).value
+
+    async def aincr(self, key: object, delta: int = 1, version: int | None = None) -> int:
+        """Call `incr`. The method of the base class is not atomic."""
+        return await sync_to_async(self.incr)(key, delta, version)
+
+    def delete(self, key: object, version: int | None = None) -> bool:
+        """Remove a value. Only one of concurrent callers gets True."""
+        return self._link.open().delete(self._key(key, version)) is not None
+
+    def delete_many(self, keys: Iterable[object], version: int | None = None) -> None:
+        """Remove several values."""
+        run_blocking(self._link.delete_all([self._key(key, version) for key in keys]))
+
+    def clear(self) -> None:
+        """Remove all entries of the map, whatever their `KEY_PREFIX`."""
+        run_blocking(self._link.clear())
+
+    def _key(self, key: object, version: int | None) -> str:
+        return fitted_key(self.make_and_validate_key(key, version))
+
+    def _ttl(self, timeout: float | None) -> float | None:
+        """Return seconds, None for no expiry, or 0 for a value that has expired already."""
+        seconds = self.default_timeout if timeout is DEFAULT_TIMEOUT else timeout
+        if seconds is None:
+            return None
+        return fitted_ttl(seconds) if seconds > 0 else 0
+
+    def _decode(self, entry: MapEntry | None) -> object:
+        if entry is None:
+            return _MISSING
+        value = entry.value
+        if _COUNTER.fullmatch(value):
+            return int(value)
+        header, pickled = value[:_HEADER_BYTES], value[_HEADER_BYTES:]
+        for secret in (settings.SECRET_KEY, *settings.SECRET_KEY_FALLBACKS):
+            if hmac.compare_digest(header, _header(entry.key, pickled, secret)):
+                return pickle.loads(pickled)
+        if self._name not in _warned:
+            _warned.add(self._name)
+            records.warning(
+                "map %s has a value that is not signed with SECRET_KEY or SECRET_KEY_FALLBACKS. "
+                "Such values are cache misses",
+                self._name,
+            )
+        return _MISSING
+
+
+def _encode(key: str, value: object) -> bytes:
+    if type(value) is int and -(2**63) <= value < 2**63:
+        return b"%d" % value
+    pickled = pickle.dumps(value, _PICKLE_PROTOCOL)
+    return _header(key, pickled, settings.SECRET_KEY) + pickled
+
+
+def _header(key: str, pickled: bytes, secret: str | bytes) -> bytes:
+    """Sign the key too, so that a value is not valid under another one."""
+    signature: hmac.HMAC = salted_hmac(_SALT, f"{len(key)}:{key}", secret, algorithm="sha256")
+    signature.update(pickled)
+    return _SIGNED + signature.digest()
+
+
+def ready(timeout: Duration | None = 30.0) -> None:
+    """Wait until this process has a copy of each cache with this backend. Call it in `wsgi.py`.
+
+    Otherwise a process loads a cache at its first use, and a deployment without traffic loses it.
+
+    Raises the errors of `seafoam.shared`, `Cluster.map` and `Map.ready`.
+    """
+    for opened in [cache._link.open() for cache in caches.all() if isinstance(cache, Cache)]:
+        opened.ready(timeout)
+
+
+def with_lifespan(application: _Application) -> _Application:
+    """Wrap an ASGI application, so that it calls `ready` at startup, and leaves at shutdown."""
+
+    async def wrapped(
+        scope: Mapping[str, Any],
+        receive: Callable[[], Awaitable[object]],
+        send: Callable[[dict[str, Any]], Awaitable[None]],
+    ) -> None:
+        if scope["type"] == "lifespan":
+            await run_lifespan(lambda: asyncio.to_thread(ready), receive, send)
+        else:
+            await application(scope, receive, send)
+
+    return wrapped
