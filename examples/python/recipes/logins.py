@@ -1,0 +1,88 @@
+"""Logins and a rate limit that all replicas share, and that survive deployments and crashes.
+
+Run `PASSWORD=sesame uvicorn logins:app --port 8001`, and the same with the ports 8002 and 8003.
+
+    curl localhost:8001/login --json '{"user": "ada", "password": "sesame"}'
+    curl localhost:8002/me --header 'Token: ...'
+"""
+
+from __future__ import annotations
+
+import hashlib
+import math
+import os
+import secrets
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
+from datetime import timedelta
+from typing import Annotated
+
+import seafoam
+from fastapi import Body, FastAPI, Header, HTTPException, Request, Response
+
+PASSWORD = os.environ["PASSWORD"]
+"""Stands for the user database of a real application."""
+MAX_ATTEMPTS = 5
+
+cluster = seafoam.shared(cluster_name="shop").asyncio
+logins = cluster.map("logins")
+attempts = cluster.map("attempts")
+
+
+@asynccontextmanager
+async def lifespan(_: FastAPI) -> AsyncIterator[None]:
+    """Load the maps before the server listens, and hand them over when it stops."""
+    async with cluster:
+        await logins.ready()
+        await attempts.ready()
+        yield
+
+
+app = FastAPI(lifespan=lifespan)
+
+
+def digest(text: str) -> str:
+    """Return a key of fixed length, which does not reveal a token to readers of the map."""
+    return hashlib.sha256(text.encode()).hexdigest()
+
+
+@app.post("/login")
+async def login(
+    user: Annotated[str, Body(max_length=100)], password: Annotated[str, Body()]
+) -> str:
+    """Return a token. Each user has five attempts in 15 minutes, on all replicas together."""
+    count = await attempts.add(digest(user), ttl=timedelta(minutes=15))
+    if count.value > MAX_ATTEMPTS:
+        raise HTTPException(429, headers={"Retry-After": str(math.ceil(count.ttl or 0))})
+    if not secrets.compare_digest(digest(password), digest(PASSWORD)):
+        raise HTTPException(401)
+    token = secrets.token_urlsafe()
+    await logins.set(digest(token), user, ttl=timedelta(hours=8))
+    return token
+
+
+@app.get("/me")
+async def me(token: Annotated[str, Header()]) -> str:
+    """Return the user. Unlike `peek`, `get` never misses a logout on another replica."""
+    entry = await logins.get(digest(token))
+    if entry is None:
+        raise HTTPException(401)
+    return entry.value.decode()
+
+
+@app.post("/logout")
+async def logout(token: Annotated[str, Header()]) -> None:
+    """End the login on all replicas."""
+    await logins.delete(digest(token))
+
+
+@app.get("/ready")
+async def ready() -> None:
+    """Respond to the readiness probe, which succeeds as soon as the server listens."""
+
+
+@app.exception_handler(seafoam.SeafoamError)
+async def unavailable(_: Request, error: seafoam.SeafoamError) -> Response:
+    """Let nobody in while a map is unavailable or full."""
+    seafoam.log("warn", str(error))
+    return Response(status_code=503)
