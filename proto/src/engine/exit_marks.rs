@@ -24,6 +24,8 @@ const REPORTS: usize = 64;
 const EARLY_MARKS: usize = 64;
 /// Time without a new member on this host after which a node looks for further marks.
 const CALM: Duration = Duration::from_secs(5);
+/// Time after which it does so even if members keep joining, as recycled workers do.
+const MAX_DEFERRAL: Duration = Duration::from_secs(30);
 /// Number of such lookups per probe interval.
 const LATE_MARKS: usize = 8;
 
@@ -50,9 +52,10 @@ pub(super) struct ExitMarks {
     /// The marks of the healthy members that may be on this host.
     known: SortedMap<MemberId, ExitMark>,
     due: BTreeSet<MemberId>,
-    /// Further members that may be on this host. Their lookups begin at `calm_from`.
+    /// Further members that may be on this host. Their lookups begin at `calm_from` or `overdue_from`.
     deferred: BTreeSet<MemberId>,
     calm_from: Time,
+    overdue_from: Time,
     /// Members whose marks are gone, but whose last messages may still be unread.
     draining: BTreeSet<MemberId>,
     /// The member whose watch connection was lost last. This node reports its exit to the whole host.
@@ -107,7 +110,7 @@ impl Engine {
             self.exit_marks.deferred.remove(&id);
             return;
         };
-        let ExitMarks { known, deferred, calm_from, .. } = &mut self.exit_marks;
+        let ExitMarks { known, deferred, calm_from, overdue_from, .. } = &mut self.exit_marks;
         if known.get(&id).is_some_and(|mark| mark.instance == instance) || deferred.contains(&id) {
             return;
         }
@@ -117,13 +120,16 @@ impl Engine {
         if was_calm || known.len() < EARLY_MARKS {
             self.look_for_mark(id);
         } else {
+            if deferred.is_empty() {
+                *overdue_from = now + MAX_DEFERRAL;
+            }
             deferred.insert(id);
         }
     }
 
     /// Looks for some of the deferred marks. Must be called once per probe interval.
     pub(super) fn exit_marks_tick(&mut self, now: Time) {
-        if now < self.exit_marks.calm_from {
+        if now < self.exit_marks.calm_from.min(self.exit_marks.overdue_from) {
             return;
         }
         for _ in 0..LATE_MARKS {

@@ -161,6 +161,19 @@ fn most_marks_of_a_crowded_host_are_looked_for_after_the_joins() {
 }
 
 #[test]
+fn endless_joins_do_not_defer_marks_for_ever() {
+    let (mut bench, _) = bench();
+    for port in 4000..4110 {
+        let address = ([127, 0, 0, 1], port).into();
+        bench.meet(&MemberRecord { address, ..member(&format!("n{port}"), Status::Alive, 0) });
+        if port >= 4098 {
+            bench.wait(Duration::from_secs(4));
+        }
+    }
+    assert!(find_marks(&mut bench, true) >= 100);
+}
+
+#[test]
 fn the_mark_of_a_member_that_leaves_is_not_checked() {
     let (mut bench, [near, _]) = bench();
     find_marks(&mut bench, true);
