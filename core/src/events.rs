@@ -98,7 +98,7 @@ impl<E: EventType> Events<E> {
     }
 
     /// Locks the queue once it has an event or has ended, or after the timeout.
-    fn wait_for_event(&self, timeout: Duration) -> Result<MutexGuard<'_, Inner<E>>> {
+    pub(crate) fn wait_for_event(&self, timeout: Duration) -> Result<MutexGuard<'_, Inner<E>>> {
         self.queue.home.check()?;
         let mut inner = self.queue.inner.lock();
         let mut deadline = None;

@@ -49,7 +49,9 @@ pub(crate) async fn deliver() {
 
 pub(crate) fn flush() {
     IS_COLLECTING.set(false); // still set after a panic
-    DUE.take().into_iter().for_each(|waker| call_hook(|| waker.wake()));
+    let mut due = DUE.take();
+    due.drain(..).for_each(|waker| call_hook(|| waker.wake()));
+    DUE.set(due); // reuses its memory
 }
 
 #[cfg(test)]

@@ -99,10 +99,6 @@ pub(crate) fn path_mtu(_: &UdpSocket) -> Option<u32> {
     None
 }
 
-pub(crate) const fn lost_segments(_socket: &Socket) -> Option<u32> {
-    None
-}
-
 pub(crate) fn prepare_multicast(socket: &Socket) -> io::Result<()> {
     socket.set_reuse_address(true)?;
     socket.set_reuse_port(true) // SO_REUSEADDR alone does not let two processes bind one port here

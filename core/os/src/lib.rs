@@ -400,13 +400,6 @@ pub fn path_mtu(socket: &UdpSocket) -> Option<u32> {
     system::path_mtu(socket)
 }
 
-/// Returns the number of segments that a TCP connection has retransmitted, less those that the peer has reported as
-/// duplicates. TCP sends some of those even on loopback. Only Linux reports the number.
-#[must_use]
-pub fn lost_segments(socket: &Socket) -> Option<u32> {
-    system::lost_segments(socket)
-}
-
 /// Prepares a UDP socket before it is bound.
 ///
 /// On Windows, this prevents other programs from binding the same port, and the system from

@@ -34,11 +34,14 @@ pub(crate) fn boot_time() -> Duration {
     static SUSPENDED: AtomicU64 = AtomicU64::new(0);
     // In this order: if the thread is paused between the two calls, it measures too little
     // suspension, never too much.
-    let with = of_clock(ClockId::Boottime);
-    let without = of_clock(ClockId::Monotonic);
-    let seen = u64::try_from(with.saturating_sub(without).as_nanos()).unwrap_or(u64::MAX);
-    let suspended = SUSPENDED.fetch_max(seen, Ordering::Relaxed).max(seen);
-    of_clock(ClockId::MonotonicRaw) + Duration::from_nanos(suspended)
+    let with = nanos_of(ClockId::Boottime);
+    let seen = with.saturating_sub(nanos_of(ClockId::Monotonic));
+    let mut suspended = SUSPENDED.load(Ordering::Relaxed);
+    if seen > suspended {
+        // Rare, so that the threads do not compete for this cache line.
+        suspended = SUSPENDED.fetch_max(seen, Ordering::Relaxed).max(seen);
+    }
+    Duration::from_nanos(nanos_of(ClockId::MonotonicRaw) + suspended)
 }
 
 /// By number, because glibc has the function only since 2.25 (getrandom(2)).
@@ -56,12 +59,10 @@ pub(crate) fn fill_random(mut bytes: &mut [u8]) -> bool {
     true
 }
 
-fn of_clock(clock: ClockId) -> Duration {
+fn nanos_of(clock: ClockId) -> u64 {
     let at = clock_gettime(clock);
-    // These clocks are never negative.
-    let seconds = u64::try_from(at.tv_sec).unwrap_or(0);
-    let nanos = u32::try_from(at.tv_nsec).unwrap_or(0);
-    Duration::new(seconds, nanos)
+    // These clocks are never negative, and the kernel also keeps them as 64 bits of nanoseconds.
+    u64::try_from(at.tv_sec).unwrap_or(0) * 1_000_000_000 + u64::try_from(at.tv_nsec).unwrap_or(0)
 }
 
 /// A timerfd(2). It is never read: setting it again makes it unreadable, and epoll reports only the
@@ -91,7 +92,7 @@ impl Alarm {
         // The time is rounded up to a millisecond, so that the alarms of several clusters in one
         // process wake the thread together. Zero would turn the timer off.
         let time = delay.map_or(Duration::ZERO, |delay| {
-            let time = of_clock(self.clock).saturating_add(delay);
+            let time = Duration::from_nanos(nanos_of(self.clock)).saturating_add(delay);
             Duration::from_millis(u64::try_from(time.as_millis()).unwrap_or(u64::MAX - 1) + 1)
         });
         let value = Timespec {
@@ -162,26 +163,6 @@ pub(crate) fn path_mtu(socket: &UdpSocket) -> Option<u32> {
         libc::getsockopt(socket.as_raw_fd(), level, option, value, &raw mut length)
     };
     if failed == 0 { u32::try_from(mtu).ok() } else { None }
-}
-
-pub(crate) fn lost_segments(socket: &Socket) -> Option<u32> {
-    // Positions in `struct tcp_info` of linux/tcp.h. Older kernels do not write the second field.
-    const TOTAL_RETRANS: usize = 25;
-    const DSACK_DUPS: usize = 54;
-    let mut info = [0_u32; DSACK_DUPS + 1];
-    let mut length = libc::socklen_t::try_from(size_of_val(&info)).ok()?;
-    // SAFETY: `socket` is open, and the pointers are to local variables of the described length.
-    let failed = unsafe {
-        let value = (&raw mut info).cast();
-        libc::getsockopt(
-            socket.as_raw_fd(),
-            libc::IPPROTO_TCP,
-            libc::TCP_INFO,
-            value,
-            &raw mut length,
-        )
-    };
-    (failed == 0).then_some(info[TOTAL_RETRANS].saturating_sub(info[DSACK_DUPS]))
 }
 
 pub(crate) fn choose_port_at_connect(socket: &Socket) -> io::Result<()> {

@@ -478,10 +478,6 @@ pub(crate) fn path_mtu(_: &UdpSocket) -> Option<u32> {
     None
 }
 
-pub(crate) const fn lost_segments(_socket: &Socket) -> Option<u32> {
-    None
-}
-
 pub use tokio::net::TcpStream as LocalStream;
 
 pub(crate) async fn connect_local(_: &Path) -> io::Result<LocalStream> {

@@ -324,7 +324,9 @@ impl<E: EventType> Inner<E> {
         let scheduler = self.scheduler.clone().filter(|_| most > 0);
         let most = scheduler.map_or(most, |scheduler| scheduler.next_batch(self, most));
         let before = into.len();
-        if self.states.is_empty() && self.missed == 0 && self.returned.is_empty() {
+        let has_only_payloads =
+            self.states.is_empty() && self.missed == 0 && self.returned.is_empty();
+        if has_only_payloads && !self.ring.is_empty() {
             // Fast path for a flood of payloads, which need not be merged with states.
             for queued in self.ring.drain(..most.min(self.ring.len())) {
                 self.ring_bytes -= queued.bytes;

@@ -95,6 +95,9 @@ impl Schedule {
             let fitting = BATCH_TIME.as_nanos() * count as u128 / (now - since).as_nanos().max(1);
             self.batch_limit = fitting.clamp(1, (BATCH_GROWTH * count) as u128) as usize;
         }
+        if queue.is_empty() {
+            return 0;
+        }
         let most = most.min((BATCH_BYTES.saturating_mul(queue.len()) / queue.cost().max(1)).max(1));
         let most_requests = if self.concurrency.is_inline { 1 } else { most };
         while !queue.is_empty() {

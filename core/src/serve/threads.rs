@@ -52,7 +52,7 @@ fn handle_all(group: &Group, stop_on_error: bool, handler: Ordered<'_>) -> Resul
     // Only a read that does not block tells the dispatcher that the handlers are idle.
     while let Ok(count) = events.drain(&mut batch, BATCH) {
         if count == 0 {
-            let _ended = events.drain_timeout(&mut batch, 0, limits::WAIT);
+            drop(events.wait_for_event(limits::WAIT)); // the next read reports an error
         }
         for event in batch.drain(..) {
             if let GroupEvent::Closed { error } = &*event {

@@ -26,6 +26,8 @@ pub(crate) struct Batching {
 }
 
 impl Batching {
+    /// Notes an event or a result to which the application may respond. The acknowledgement of a post is neither: in
+    /// a burst to many members, one can follow each direct write.
     pub(crate) fn note_received(&self) {
         self.has_received.store(true, Relaxed);
     }

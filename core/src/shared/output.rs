@@ -168,6 +168,7 @@ impl Shared {
             Notice::Group { group, event } => {
                 output.changed |=
                     matches!(event, GroupEvent::Member { .. } | GroupEvent::Closed { .. });
+                self.batching.note_received();
                 self.inboxes.publish(group, event);
             }
             Notice::GroupCurrent { group } => {
@@ -235,6 +236,9 @@ impl Shared {
         }
         if output.has_sent {
             self.note_send();
+        }
+        if !output.receipts.is_empty() || !output.replies.is_empty() {
+            self.batching.note_received();
         }
         if !output.receipts.is_empty() {
             self.calls.complete_with_receipts(output.receipts);

@@ -42,13 +42,6 @@ const CHANGES: &[Change] = &[
         text: "dead members are removed after a day",
     },
     Change {
-        applies: |settings| {
-            settings.peers_enabled && (settings.arbiter.is_some() || has_seeds(settings))
-        },
-        effect: Effect::Behaviour,
-        text: "members acknowledge a steady stream of posts only twice per second",
-    },
-    Change {
         applies: |settings| settings.environment().differences().any(|(_, text)| text.is_some()),
         effect: Effect::Behaviour,
         text: "the variables of process.env apply also in Bun, Jest and worker threads",

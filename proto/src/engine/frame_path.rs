@@ -79,11 +79,6 @@ impl FramePath<'_> {
         Some((group, batch.decode(sender, frame).next()?))
     }
 
-    /// Reports that a connection has lost a packet.
-    pub fn note_packet_loss(&mut self, token: u64) {
-        self.engine.groups.note_packet_loss(self.now, ConnectionId(token));
-    }
-
     /// Reports that the application has looked for the events of a group, and has [read](Engine::group_read) `cost`.
     pub fn note_read(&mut self, group: u64, cost: usize) {
         self.engine.group_alive(self.now, group);

@@ -5,9 +5,9 @@ use std::time::Duration;
 use crate::groups::{chat_at, chat_with, ids, open};
 use crate::support::{Bench, member};
 use seafoam_proto::GroupFrameKind::{Ack, Keys, Message, Want};
-use seafoam_proto::unstable::{EngineExt, FramePath, SubjectCall, SubjectMessage};
+use seafoam_proto::unstable::{EngineExt, SubjectCall, SubjectMessage};
 use seafoam_proto::wire::{self, FrameWriter, MAX_FRAME_BYTES};
-use seafoam_proto::{Config, GroupAction, GroupFlow, GroupFrame, GroupFrameKind, Transmit, hash};
+use seafoam_proto::{GroupAction, GroupFlow, GroupFrame, GroupFrameKind, Transmit, hash};
 
 const REVISION_3: &str = "chat & ; ~";
 const CURRENT: &str = "chat & ~";
@@ -66,9 +66,8 @@ fn a_sender_allows_delays_only_while_no_call_waits() {
 
 #[test]
 fn a_receiver_with_a_permit_acknowledges_once_per_interval() {
-    check_interval("127.0.0.1:2000", 1, 100);
-    check_interval("127.0.0.2:2000", 1, 20);
-    check_interval("127.0.0.2:2000", 2, 500);
+    check_interval("127.0.0.1:2000", 100);
+    check_interval("127.0.0.2:2000", 20);
 }
 
 #[test]
@@ -88,7 +87,7 @@ fn a_sender_that_leaves_gets_its_acknowledgement_immediately() {
     assert_eq!(written(&mut bench, token), [frame(Ack, 2, b"")]);
 }
 
-fn check_interval(sender: &str, permit: u64, millis: u64) {
+fn check_interval(sender: &str, millis: u64) {
     let (mut bench, _) = chat_at(sender, CURRENT);
     let token = open(&mut bench, ids().0, ids().1, "chat").unwrap();
     written(&mut bench, token);
@@ -98,7 +97,7 @@ fn check_interval(sender: &str, permit: u64, millis: u64) {
         wait(&mut bench, millis);
         bench.engine.poll_group_action().map_or(vec![], |_| written(&mut bench, token))
     };
-    assert_eq!(step(Some(frame(Want, permit, b"")), 0), []);
+    assert_eq!(step(Some(frame(Want, 1, b"")), 0), []);
     assert_eq!(step(Some(frame(Message, 1, b"")), 0), [frame(Ack, 1, b"")]);
     assert_eq!(step(Some(frame(Message, 2, b"")), 0), []);
     assert_eq!(step(Some(frame(Message, 3, b"")), millis - 1), []);
@@ -121,100 +120,26 @@ fn no_post_of_a_tight_loop_waits_for_a_timer() {
     }
 }
 
-/// A node that has posted 50 messages to another host, all of them acknowledged.
-struct Stream {
-    bench: Bench,
-    group: u64,
-    token: u64,
-}
-
-impl Stream {
-    const PAYLOAD: &[u8] = b"the last frame";
-
-    fn to(roles: &str) -> Self {
-        let (mut bench, group) = chat_at("127.0.0.2:2000", roles);
-        let config = Config::new().without_env().defaults("0.3");
-        bench.engine.apply_later_settings(&config.resolve_all().unwrap());
+#[test]
+fn the_last_post_of_a_stream_is_copied_as_early_as_a_single_one() {
+    const LAST: &[u8] = b"the last post";
+    let (mut bench, group) = chat_at("127.0.0.2:2000", REVISION_3);
+    bench.engine.post_to_group(bench.now, group, &[[].into()]).unwrap();
+    let token = accept(&mut bench);
+    for _ in 1..50 {
         bench.engine.post_to_group(bench.now, group, &[[].into()]).unwrap();
-        let token = accept(&mut bench);
-        for _ in 1..50 {
-            bench.engine.post_to_group(bench.now, group, &[[].into()]).unwrap();
-        }
-        let last = written(&mut bench, token).pop().unwrap().number;
-        let flow = bench.engine.handle_group_frame(bench.now, token, frame(Ack, last, b""));
-        assert_eq!(flow, GroupFlow::Continue);
-        Self { bench, group, token }
     }
-
-    fn post(&mut self) {
-        self.bench
-            .engine
-            .post_to_group(self.bench.now, self.group, &[Self::PAYLOAD.into()])
-            .unwrap();
-    }
-
-    fn new_permits(&mut self) -> Vec<u64> {
-        let frames = written(&mut self.bench, self.token);
-        frames.iter().filter(|frame| frame.kind == Want).map(|frame| frame.number).collect()
-    }
-
-    fn millis_until_copy(&mut self) -> Option<u64> {
-        (1..1000).find(|_| {
-            wait(&mut self.bench, 1);
-            has_sent(&mut self.bench, Self::PAYLOAD)
+    let ack = frame(Ack, written(&mut bench, token).pop().unwrap().number, b"");
+    assert_eq!(bench.engine.handle_group_frame(bench.now, token, ack), GroupFlow::Continue);
+    bench.engine.post_to_group(bench.now, group, &[LAST.into()]).unwrap();
+    let millis_until_copy = (1..1000).find(|_| {
+        wait(&mut bench, 1);
+        std::iter::from_fn(|| bench.engine.poll_transmit()).any(|transmit| {
+            let Transmit::Datagram { bytes, .. } = transmit else { return false };
+            bytes.windows(LAST.len()).any(|part| part == LAST)
         })
-    }
-}
-
-/// Returns whether a waiting datagram contains these bytes.
-fn has_sent(bench: &mut Bench, wanted: &[u8]) -> bool {
-    std::iter::from_fn(|| bench.engine.poll_transmit()).any(|transmit| {
-        let Transmit::Datagram { bytes, .. } = transmit else { return false };
-        bytes.windows(wanted.len()).any(|part| part == wanted)
-    })
-}
-
-#[test]
-fn only_a_steady_stream_to_a_new_member_waits_long_for_acknowledgements() {
-    for (roles, pause, permits, copy) in
-        [(REVISION_3, 200, vec![], 540), (REVISION_3, 201, vec![1], 40), (CURRENT, 0, vec![], 40)]
-    {
-        let mut stream = Stream::to(roles);
-        wait(&mut stream.bench, pause);
-        stream.post();
-        assert_eq!(stream.new_permits(), permits);
-        assert_eq!(stream.millis_until_copy(), Some(copy));
-    }
-}
-
-#[test]
-fn posts_are_no_stream_after_a_lost_packet() {
-    let mut stream = Stream::to(REVISION_3);
-    let (now, token) = (stream.bench.now, stream.token);
-    FramePath::run(&mut stream.bench.engine, now, &mut |path| path.note_packet_loss(token));
-    (0..100).for_each(|_| stream.post());
-    assert_eq!(stream.new_permits(), [1]);
-    assert_eq!(stream.millis_until_copy(), Some(40));
-}
-
-#[test]
-fn a_sender_asks_for_the_acknowledgement_of_posts_that_fit_no_datagram() {
-    let Stream { mut bench, group, .. } = Stream::to(REVISION_3);
-    bench.engine.post_to_group(bench.now, group, &[[7; 5000].into()]).unwrap();
-    bench.engine.send_to_group(bench.now, (group, None), &[[].into()], 1).unwrap();
-    wait(&mut bench, 40);
-    let duplicate = [&b"chat"[..], &frame(Message, 0, b"").head()].concat();
-    assert!(has_sent(&mut bench, &duplicate));
-}
-
-#[test]
-fn a_call_ends_the_delays_of_a_stream() {
-    let mut stream = Stream::to(REVISION_3);
-    stream.post();
-    let (now, to) = (stream.bench.now, (stream.group, None));
-    stream.bench.engine.send_to_group(now, to, &[[].into()], 1).unwrap();
-    assert_eq!(stream.new_permits(), [0]);
-    assert_eq!(stream.millis_until_copy(), Some(40));
+    });
+    assert_eq!(millis_until_copy, Some(40));
 }
 
 #[test]
@@ -229,11 +154,11 @@ fn a_receiver_that_leaves_delays_no_acknowledgement() {
             assert_eq!(flow, GroupFlow::Continue);
         }
     };
-    receive(&mut bench, [(Want, 2), (Message, 1), (Message, 2)]);
+    receive(&mut bench, [(Want, 1), (Message, 1), (Message, 2)]);
     assert_eq!(bench.engine.poll_group_action(), None);
     bench.engine.leave_group(bench.now, group);
     assert_eq!(bench.engine.poll_group_action(), Some(GroupAction::Write { token }));
-    receive(&mut bench, [(Want, 2), (Message, 3), (Message, 4)]);
+    receive(&mut bench, [(Want, 1), (Message, 3), (Message, 4)]);
     assert_eq!(bench.engine.poll_group_action(), Some(GroupAction::Write { token }));
 }
 

@@ -25,8 +25,6 @@ use crate::shared::connections::{Command, Mailbox};
 const LINGER: Duration = Duration::from_secs(1);
 /// Time without received bytes after which a stalled stream shows that the whole connection is dead.
 const SILENCE: Duration = Duration::from_secs(2);
-/// Minimum interval between two checks for lost packets.
-const LOSS_CHECK: Duration = Duration::from_secs(1);
 
 thread_local! {
     /// All connections of the thread share its memory.
@@ -44,10 +42,6 @@ pub(super) struct Connection<'a> {
     /// Exists only while something has a deadline.
     timer: Option<Pin<Box<Sleep>>>,
     received_at: Instant,
-    next_loss_check: Instant,
-    /// The segments that TCP regarded as lost at the last check.
-    lost_segments: u32,
-    reported_losses: u32,
     /// For how long the connection has had no stream.
     empty: Duration,
     /// Whether the process is short of file descriptors, so that the connection closes when it is idle.
@@ -88,9 +82,6 @@ impl<'a> Connection<'a> {
             slot,
             timer: None,
             received_at: Instant::now(),
-            next_loss_check: Instant::now(),
-            lost_segments: 0,
-            reported_losses: 0,
             empty: Duration::ZERO,
             is_surplus: shared.groups.are_many(),
         }
@@ -136,23 +127,6 @@ impl<'a> Connection<'a> {
         }
     }
 
-    /// Reports lost packets to the engine. A system that does not count them is assumed to lose some.
-    fn check_loss(&mut self) {
-        if self.received_at < self.next_loss_check {
-            return;
-        }
-        self.next_loss_check = self.received_at + LOSS_CHECK;
-        let Some(count) = self.socket.lost_segments() else {
-            return self.streams.report_packet_loss();
-        };
-        // A needless retransmission counts for a round trip, so two checks must agree.
-        let confirmed = count.min(std::mem::replace(&mut self.lost_segments, count));
-        if confirmed > self.reported_losses {
-            self.reported_losses = confirmed;
-            self.streams.report_packet_loss();
-        }
-    }
-
     /// Writes and reads once. Returns the number of bytes, or is pending if there is nothing to do.
     pub(super) fn poll_step(&mut self, context: &mut Context<'_>) -> Poll<io::Result<usize>> {
         let mut batch = BATCH.take();
@@ -163,8 +137,6 @@ impl<'a> Connection<'a> {
             self.socket.poll_read(context, &mut |bytes| self.streams.receive(&mut inner, bytes));
         if read.is_ready() {
             self.received_at = Instant::now();
-            self.streams.access.shared.batching.note_received();
-            self.check_loss();
         }
         self.streams.deliver(context);
         let read = read?;

@@ -65,6 +65,7 @@ impl Access<'_> {
         self.feed_frames(|path| {
             let Some((group, event)) = path.accept_message(token, bytes) else { return false };
             let payload_bytes = event.payload().map_or(0, <[u8]>::len);
+            self.shared.batching.note_received();
             self.shared.inboxes.publish_batch(
                 group,
                 Box::new(std::iter::once(event)),
@@ -250,6 +251,7 @@ impl<'a> Inflow<'a> {
             let accepted = path.accept_batch(self.token, batch, self.bytes());
             let Some((group, sender)) = accepted else { return false };
             let events = batch.events(sender, self.take(batch.length(), pool));
+            self.shared.batching.note_received();
             self.shared.inboxes.publish_batch(group, Box::new(events), batch.payload_bytes());
             true
         })

@@ -109,10 +109,6 @@ impl Socket {
         await_response(&self.output.stream, Ok(())).await
     }
 
-    pub(super) fn lost_segments(&self) -> Option<u32> {
-        seafoam_os::lost_segments(&SockRef::from(&self.output.stream))
-    }
-
     /// Returns the next byte without removing it, or zero at the end of the connection.
     pub(super) async fn peek_byte(&mut self) -> io::Result<[u8; 1]> {
         let mut byte = [0];

@@ -260,12 +260,6 @@ impl<'a> Streams<'a> {
         self.due = due;
     }
 
-    pub(super) fn report_packet_loss(&self) {
-        self.access.shared.feed_frames(|path| {
-            self.tokens.values().for_each(|token| path.note_packet_loss(*token));
-        });
-    }
-
     pub(super) fn has_output(&self) -> bool {
         self.mux.has_output()
     }

@@ -139,14 +139,6 @@ impl Groups {
         self.shared.transport.connections.get_mut(id).into_iter().for_each(|it| it.note_written());
     }
 
-    pub(crate) fn note_packet_loss(&mut self, now: Time, id: ConnectionId) {
-        if let Some(connection) = self.shared.transport.connections.get(id)
-            && let Some(peer) = peer_of(&mut self.joined, connection.peer())
-        {
-            peer.channel.sending.note_packet_loss(now);
-        }
-    }
-
     /// The driver is receiving a frame that takes long. The sender of a message learns this from a
     /// repeated acknowledgement.
     pub(crate) fn note_receiving(&mut self, id: ConnectionId) {

@@ -9,7 +9,7 @@ use crate::messaging::transport::absent::Returned;
 use crate::messaging::transport::datagram::{FIRST_DELAY, first_copy, is_on_this_host, is_small};
 use crate::messaging::transport::extension::Extension;
 use crate::messaging::transport::frame::{GroupFrame, GroupFrameKind};
-use crate::messaging::transport::pace::{AckPace, Delay};
+use crate::messaging::transport::pace::AckPace;
 use crate::messaging::transport::receiving::{Arrival, Receiving};
 use crate::messaging::transport::sending::{Link, Sending};
 use crate::messaging::transport::{Numbering, Transport};
@@ -156,12 +156,7 @@ impl Channel {
         ticket: Option<Ticket>,
     ) {
         let Some((last, others)) = payloads.split_last() else { return };
-        let member = ctx.members.get(self.peer.member);
-        let may_stream = ctx.has_defaults_0_3
-            && member.is_some_and(|member| member.tags.groups().has_revision_3);
-        let is_post = may_stream && ticket.is_none() && kind.is_message(last);
-        let sending = &mut self.sending;
-        let resend = sending.follow_stream(now, is_post, first_copy(ctx, now, self.peer.member));
+        let (sending, resend) = (&mut self.sending, first_copy(ctx, now, self.peer.member));
         sending.can_delay_acks = self.has_revision_2;
         let is_first = !sending.has_queued();
         let mut push = |payload, ticket| {
@@ -274,10 +269,11 @@ impl Channel {
         ctx: &Context,
         frame: &GroupFrame,
     ) -> Option<()> {
-        let delay = Delay::of(frame.number).filter(|_| frame.kind == GroupFrameKind::Want)?;
-        self.receiving.pace = AckPace::new(delay, is_on_this_host(ctx, self.peer.member));
-        self.flush_ack(transport);
-        Some(())
+        (frame.kind == GroupFrameKind::Want && frame.number <= 1).then(|| {
+            let is_local = is_on_this_host(ctx, self.peer.member);
+            self.receiving.pace = AckPace::new(frame.number == 1, is_local);
+            self.flush_ack(transport);
+        })
     }
 
     /// Acknowledges immediately from now on, because the leave of either member waits for that.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::ids::{ConnectionId, Ticket};
 use crate::limits;
 use crate::messaging::transport::frame::{GroupFrame, GroupFrameHead, GroupFrameKind};
-use crate::messaging::transport::pace::{DelayPermit, PostStream};
+use crate::messaging::transport::pace::DelayPermit;
 use crate::support::retransmit::Retransmit;
 use crate::time::Time;
 
@@ -99,9 +99,6 @@ pub(crate) struct Sending {
     /// Whether the member understands a permit to delay acknowledgements.
     pub(super) can_delay_acks: bool,
     permit: DelayPermit,
-    stream: PostStream,
-    /// The number of the last post of a steady stream.
-    last_streamed: u64,
     /// The number of the last message for whose acknowledgement a call waits.
     last_awaited: u64,
     /// Whether the member may expect the frame that follows the last message.
@@ -133,8 +130,6 @@ impl Sending {
             owes_end: false,
             first_message: None,
             permit: DelayPermit::NONE,
-            stream: PostStream::NONE,
-            last_streamed: 0,
         }
     }
 
@@ -207,34 +202,6 @@ impl Sending {
             || self.queue.iter().all(|item| item.kind.is_internal(&item.payload))
     }
 
-    /// Must be called before frames are queued. Returns when they are retransmitted, which is at `usual` outside of a
-    /// stream.
-    pub(super) fn follow_stream(
-        &mut self,
-        now: Time,
-        is_post: bool,
-        usual: Retransmit,
-    ) -> Retransmit {
-        let was_steady = self.stream.is_steady();
-        self.stream.note_frame(now, is_post && self.is_connected());
-        let resend = self.after_ack_delay(now, usual);
-        if self.stream.is_steady() {
-            self.last_streamed = self.next_number();
-            self.resend.get_or_insert(resend);
-        } else if was_steady {
-            self.resend = Some(resend);
-        }
-        resend
-    }
-
-    pub(crate) fn note_packet_loss(&mut self, now: Time) {
-        self.stream.note_packet_loss(now);
-    }
-
-    fn after_ack_delay(&self, now: Time, usual: Retransmit) -> Retransmit {
-        usual.starting_at(usual.deadline() + self.stream.ack_delay(now))
-    }
-
     /// Queues a message. `resend` says when it is sent as a datagram if nothing is queued before it.
     pub(super) fn push(
         &mut self,
@@ -266,7 +233,6 @@ impl Sending {
     pub(super) fn paused(mut self) -> Self {
         (self.link, self.written) = (Link::Closed(Time::ZERO), 0);
         (self.resend, self.copies_at, self.full_since) = (None, None, None);
-        self.stream.end();
         self.asked.clear();
         self.queue.iter_mut().for_each(|item| item.ticket = None);
         self.calls = 0;
@@ -361,7 +327,7 @@ impl Sending {
             || self.acknowledged + (self.written as u64) < self.last_awaited
             || kind.is_end(payload)
             || kind.is_update(payload);
-        if let Some(number) = self.permit.before(is_awaited, &self.stream) {
+        if let Some(number) = self.permit.before(is_awaited) {
             return Some((
                 GroupFrameHead { kind: GroupFrameKind::Want, number, length: 0 },
                 &EMPTY,
@@ -388,22 +354,13 @@ impl Sending {
             room = rest.unwrap_or(room);
             rest.is_some()
         };
-        let delayed = self.after_ack_delay(now, delayed);
         if !self.queue.is_empty() && self.resend.get_or_insert(delayed).fire(now) {
-            self.stream.end(); // the connection does not keep up
             let numbered = self.queue.iter().zip(self.acknowledged + 1..);
             let copies = numbered.map(|(item, number)| {
                 let payload = Arc::clone(&item.payload);
                 GroupFrame { kind: item.kind, number, payload }
             });
             frames.extend(copies.take_while(&mut fits));
-            // Long posts may have arrived already, and must not keep later frames from being copied. The number 0
-            // is always a duplicate, which the receiver only acknowledges.
-            if frames.is_empty() && self.acknowledged < self.last_streamed {
-                let kind = GroupFrameKind::Message;
-                let duplicate = GroupFrame { kind, number: 0, payload: Arc::default() };
-                frames.extend(Some(duplicate).filter(&mut fits));
-            }
         }
         let acknowledged = self.acknowledged;
         let asked = self.asked.iter_mut().take_while(|(number, _)| **number <= acknowledged);
