@@ -33,6 +33,8 @@ class Table:
     def __init__(self, title: str) -> None:
         """Create an empty table."""
         self.title = title
+        self.foreign_share = 0.0
+        """The share of the processor time that other programs took."""
         self.problems: list[str] = []
         self.samples: dict[tuple[str, str], dict[str, Turns]] = defaultdict(dict)
 
@@ -82,11 +84,13 @@ class Table:
 def summary(parts: dict[str, tuple[Table, Table]], layout: str) -> str:
     """Return one table for the manual, from the unencrypted and the encrypted one of each part."""
     names = ("seafoam", "Zenoh", "NATS", "Redis")
-    lines = [["case", "unit", *names, "ratio", "ratio with a key"]]
+    ours = [name for name in OURS if any(name in plain.names() for plain, _ in parts.values())]
+    lines = [["case", "unit", *names, *(f"ratio of {name}" for name in ours), "ratio with a key"]]
     for part, (plain, secure) in parts.items():
         for row, figures in plain.rows(layout).items():
             cells = [_medians(figures, name.lower()) for name in names]
-            ratios = [_ratios(table.rows(layout)[row], "seafoam") for table in (plain, secure)]
+            ratios = [_ratios(figures, name) for name in ours]
+            ratios.append(_ratios(secure.rows(layout)[row], "seafoam"))
             lines.append([f"{part}: {row}", "; ".join(figures), *cells, *ratios])
     return _markdown(lines)
 

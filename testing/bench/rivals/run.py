@@ -86,6 +86,7 @@ def run(part: str, mode: str, options: argparse.Namespace) -> Table:
     kill_children()
     seconds = time.monotonic() - start
     share = max(0, foreign_seconds() - before) / seconds / (os.cpu_count() or 1)
+    table.foreign_share = share
     load = f"{seconds:.0f} s; other programs took {share:.0%} of the processor time."
     layouts = LAYOUTS if part in messaging.SYSTEMS else [""]
     print("", *map(table.markdown, layouts), load, sep="\n", flush=True)
@@ -102,9 +103,11 @@ def write_summary(tables: dict[tuple[str, str], Table]) -> None:
     if not parts:
         return
     model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
+    shares = [table.foreign_share for pair in parts.values() for table in pair]
     text = (
         f"`make bench-rivals ARGS='{' '.join(sys.argv[1:])}'` on {time.strftime('%Y-%m-%d')}, "
         f"on {os.cpu_count()} cores ({model[1] if model else os.uname().machine}).\n"
+        f"Other programs took {min(shares):.0%} to {max(shares):.0%} of the processor time.\n"
         "Only the last column is encrypted. Times are delays, or processor time per sent message.\n"
     )
     for layout, title in LAYOUTS.items():
