@@ -1,6 +1,7 @@
 package seafoam
 
 import (
+	"cmp"
 	"sync"
 	"unsafe"
 )
@@ -8,11 +9,11 @@ import (
 // keptTextBytes is the maximum size of the texts whose memory is reused.
 const keptTextBytes = 16 << 10
 
-// arguments collects the arguments of one call of a group, in memory that is reused, so that sending a
+// arguments collects the arguments of one call of a group or map, in memory that is reused, so that sending a
 // message allocates nothing. Everything whose address C gets is reachable from here until the call
 // returns. It is therefore on the heap, where the garbage collector does not move it.
 type arguments struct {
-	// The first word is for the group.
+	// The first word is for the handle.
 	words [maxArguments]uintptr
 	count int
 	// The texts, each with a NUL byte at its end.
@@ -27,7 +28,7 @@ type arguments struct {
 
 var spareArguments = sync.Pool{New: func() any { return new(arguments) }}
 
-// pass begins a list of arguments, which must be given to Group.callWith.
+// pass begins a list of arguments, which must be given to Group.callWith or Map.call.
 func pass() *arguments {
 	a, _ := spareArguments.Get().(*arguments)
 	a.count = 1
@@ -80,15 +81,20 @@ func (a *arguments) recycle() {
 
 // callWith calls a C function that can fail, as call does. The arguments must not be used afterwards.
 func (g *Group) callWith(f *function, a *arguments) error {
+	if !g.uses.acquire() {
+		return cmp.Or(a.problem, errClosed())
+	}
+	defer g.release()
+	return a.call(f, g.raw)
+}
+
+// call passes the arguments between a handle and the place for the error, and recycles them.
+func (a *arguments) call(f *function, handle uintptr) error {
 	defer a.recycle()
 	if a.problem != nil {
 		return a.problem
 	}
-	if !g.uses.acquire() {
-		return errClosed()
-	}
-	defer g.release()
-	a.words[0], a.words[a.count] = g.raw, uintptr(unsafe.Pointer(&a.failure))
+	a.words[0], a.words[a.count] = handle, uintptr(unsafe.Pointer(&a.failure))
 	code := invoke(f.address, &a.words)
 	return toError(code, a.failure)
 }

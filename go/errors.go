@@ -34,11 +34,11 @@ func (e *Error) Unwrap() []error {
 	return []error{e.Code}
 }
 
-// ErrNotFound is the error of Node, Leader, Lease and Owner if there is none. It is no code of an
-// *Error.
+// ErrNotFound is the error of Node, Leader, Lease and Owner if there is none, and of a [Map] for a
+// missing entry. It is no code of an *Error.
 //
 // If a program imports this package as `seafoam`, its path before it could be installed with go get,
-// these calls return nil without an error.
+// the first four return nil without an error.
 var ErrNotFound = errors.New("not_found")
 
 // isOldPath reports whether the program imports this package as `seafoam`.

@@ -14,6 +14,7 @@ func Words() map[string]map[string]int {
 		"leader_scopes":   numbers(leaderScopeWords),
 		"link_directions": numbers(linkDirectionWords),
 		"log_levels":      numbers(logLevelWords),
+		"map_event_kinds": numbers(mapEventKindWords),
 		"node_ranks":      numbers(nodeRankWords),
 		"node_statuses":   numbers(nodeStatusWords),
 		"profiles":        numbers(profileWords),

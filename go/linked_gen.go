@@ -12,7 +12,10 @@ package seafoam
 
 void seafoam_call_finish(void);
 void seafoam_call_finish_bool(void);
+void seafoam_call_finish_changes(void);
+void seafoam_call_finish_counter(void);
 void seafoam_call_finish_double(void);
+void seafoam_call_finish_entry(void);
 void seafoam_call_finish_event(void);
 void seafoam_call_finish_joined(void);
 void seafoam_call_finish_key_report(void);
@@ -21,9 +24,15 @@ void seafoam_call_finish_presence(void);
 void seafoam_call_finish_receipt(void);
 void seafoam_call_finish_run(void);
 void seafoam_call_finish_tasks(void);
+void seafoam_call_finish_version(void);
 void seafoam_call_free(void);
 void seafoam_call_notify(void);
 void seafoam_call_poll(void);
+void seafoam_changes_cursor(void);
+void seafoam_changes_entry(void);
+void seafoam_changes_free(void);
+void seafoam_changes_kind(void);
+void seafoam_changes_length(void);
 void seafoam_cluster_add_node(void);
 void seafoam_cluster_all_nodes(void);
 void seafoam_cluster_broadcast(void);
@@ -60,6 +69,8 @@ void seafoam_cluster_leadership_resign_async(void);
 void seafoam_cluster_lease(void);
 void seafoam_cluster_local_node(void);
 void seafoam_cluster_lock_async(void);
+void seafoam_cluster_map(void);
+void seafoam_cluster_maps(void);
 void seafoam_cluster_node(void);
 void seafoam_cluster_owner(void);
 void seafoam_cluster_owners(void);
@@ -97,6 +108,14 @@ void seafoam_config_ignore_environment(void);
 void seafoam_config_new(void);
 void seafoam_config_set(void);
 void seafoam_config_set_meta(void);
+void seafoam_entries_free(void);
+void seafoam_entries_get(void);
+void seafoam_entries_length(void);
+void seafoam_entry_free(void);
+void seafoam_entry_key(void);
+void seafoam_entry_ttl_millis(void);
+void seafoam_entry_value(void);
+void seafoam_entry_version(void);
 void seafoam_error_free(void);
 void seafoam_error_message(void);
 void seafoam_event_bytes(void);
@@ -189,6 +208,26 @@ void seafoam_keys_seals(void);
 void seafoam_local_ip(void);
 void seafoam_log(void);
 void seafoam_log_level(void);
+void seafoam_map_add_async(void);
+void seafoam_map_changes_async(void);
+void seafoam_map_delete_async(void);
+void seafoam_map_entries(void);
+void seafoam_map_free(void);
+void seafoam_map_get_async(void);
+void seafoam_map_peek(void);
+void seafoam_map_ready_async(void);
+void seafoam_map_set_async(void);
+void seafoam_maps_bytes(void);
+void seafoam_maps_copies_length(void);
+void seafoam_maps_copy(void);
+void seafoam_maps_entries(void);
+void seafoam_maps_free(void);
+void seafoam_maps_has_copy(void);
+void seafoam_maps_length(void);
+void seafoam_maps_max_bytes(void);
+void seafoam_maps_name(void);
+void seafoam_maps_problem(void);
+void seafoam_maps_resets(void);
 void seafoam_node_free(void);
 void seafoam_nodes_free(void);
 void seafoam_now_millis(void);
@@ -274,7 +313,10 @@ static const struct {
 } functions[] = {
   {"seafoam_call_finish", seafoam_call_finish},
   {"seafoam_call_finish_bool", seafoam_call_finish_bool},
+  {"seafoam_call_finish_changes", seafoam_call_finish_changes},
+  {"seafoam_call_finish_counter", seafoam_call_finish_counter},
   {"seafoam_call_finish_double", seafoam_call_finish_double},
+  {"seafoam_call_finish_entry", seafoam_call_finish_entry},
   {"seafoam_call_finish_event", seafoam_call_finish_event},
   {"seafoam_call_finish_joined", seafoam_call_finish_joined},
   {"seafoam_call_finish_key_report", seafoam_call_finish_key_report},
@@ -283,9 +325,15 @@ static const struct {
   {"seafoam_call_finish_receipt", seafoam_call_finish_receipt},
   {"seafoam_call_finish_run", seafoam_call_finish_run},
   {"seafoam_call_finish_tasks", seafoam_call_finish_tasks},
+  {"seafoam_call_finish_version", seafoam_call_finish_version},
   {"seafoam_call_free", seafoam_call_free},
   {"seafoam_call_notify", seafoam_call_notify},
   {"seafoam_call_poll", seafoam_call_poll},
+  {"seafoam_changes_cursor", seafoam_changes_cursor},
+  {"seafoam_changes_entry", seafoam_changes_entry},
+  {"seafoam_changes_free", seafoam_changes_free},
+  {"seafoam_changes_kind", seafoam_changes_kind},
+  {"seafoam_changes_length", seafoam_changes_length},
   {"seafoam_cluster_add_node", seafoam_cluster_add_node},
   {"seafoam_cluster_all_nodes", seafoam_cluster_all_nodes},
   {"seafoam_cluster_broadcast", seafoam_cluster_broadcast},
@@ -322,6 +370,8 @@ static const struct {
   {"seafoam_cluster_lease", seafoam_cluster_lease},
   {"seafoam_cluster_local_node", seafoam_cluster_local_node},
   {"seafoam_cluster_lock_async", seafoam_cluster_lock_async},
+  {"seafoam_cluster_map", seafoam_cluster_map},
+  {"seafoam_cluster_maps", seafoam_cluster_maps},
   {"seafoam_cluster_node", seafoam_cluster_node},
   {"seafoam_cluster_owner", seafoam_cluster_owner},
   {"seafoam_cluster_owners", seafoam_cluster_owners},
@@ -359,6 +409,14 @@ static const struct {
   {"seafoam_config_new", seafoam_config_new},
   {"seafoam_config_set", seafoam_config_set},
   {"seafoam_config_set_meta", seafoam_config_set_meta},
+  {"seafoam_entries_free", seafoam_entries_free},
+  {"seafoam_entries_get", seafoam_entries_get},
+  {"seafoam_entries_length", seafoam_entries_length},
+  {"seafoam_entry_free", seafoam_entry_free},
+  {"seafoam_entry_key", seafoam_entry_key},
+  {"seafoam_entry_ttl_millis", seafoam_entry_ttl_millis},
+  {"seafoam_entry_value", seafoam_entry_value},
+  {"seafoam_entry_version", seafoam_entry_version},
   {"seafoam_error_free", seafoam_error_free},
   {"seafoam_error_message", seafoam_error_message},
   {"seafoam_event_bytes", seafoam_event_bytes},
@@ -451,6 +509,26 @@ static const struct {
   {"seafoam_local_ip", seafoam_local_ip},
   {"seafoam_log", seafoam_log},
   {"seafoam_log_level", seafoam_log_level},
+  {"seafoam_map_add_async", seafoam_map_add_async},
+  {"seafoam_map_changes_async", seafoam_map_changes_async},
+  {"seafoam_map_delete_async", seafoam_map_delete_async},
+  {"seafoam_map_entries", seafoam_map_entries},
+  {"seafoam_map_free", seafoam_map_free},
+  {"seafoam_map_get_async", seafoam_map_get_async},
+  {"seafoam_map_peek", seafoam_map_peek},
+  {"seafoam_map_ready_async", seafoam_map_ready_async},
+  {"seafoam_map_set_async", seafoam_map_set_async},
+  {"seafoam_maps_bytes", seafoam_maps_bytes},
+  {"seafoam_maps_copies_length", seafoam_maps_copies_length},
+  {"seafoam_maps_copy", seafoam_maps_copy},
+  {"seafoam_maps_entries", seafoam_maps_entries},
+  {"seafoam_maps_free", seafoam_maps_free},
+  {"seafoam_maps_has_copy", seafoam_maps_has_copy},
+  {"seafoam_maps_length", seafoam_maps_length},
+  {"seafoam_maps_max_bytes", seafoam_maps_max_bytes},
+  {"seafoam_maps_name", seafoam_maps_name},
+  {"seafoam_maps_problem", seafoam_maps_problem},
+  {"seafoam_maps_resets", seafoam_maps_resets},
   {"seafoam_node_free", seafoam_node_free},
   {"seafoam_nodes_free", seafoam_nodes_free},
   {"seafoam_now_millis", seafoam_now_millis},

@@ -82,7 +82,7 @@ func TestEveryWordIsAConstant(t *testing.T) {
 	_, constants := declared(t)
 	prefixes := map[string]string{
 		"error_codes": "Err", "event_kinds": "Kind", "hints": "Hint", "join_reasons": "Join", "leader_scopes": "Scope", "link_directions": "Link",
-		"log_levels": "Level", "node_ranks": "Rank", "node_statuses": "Status", "profiles": "Profile",
+		"log_levels": "Level", "map_event_kinds": "Map", "node_ranks": "Rank", "node_statuses": "Status", "profiles": "Profile",
 		"term_qualities": "Term", "validity_bases": "Basis", "validity_states": "Validity",
 	}
 	if len(prefixes) != len(seafoam.Words()) {
@@ -294,6 +294,10 @@ func TestEveryCallOfAGroup(t *testing.T) {
 }
 
 func TestEveryCallOfAJob(t *testing.T) { sameCalls(t, &seafoam.Job{}, "job_calls", "Name") }
+
+func TestEveryCallOfAMap(t *testing.T) {
+	sameCalls(t, &seafoam.Map{}, "map_calls", "DeleteIf", "Name", "SetIf", "Watch")
+}
 
 // sameCalls compares the methods of a value with a table of calls, and those that Go adds.
 func sameCalls(t *testing.T, value any, name string, expected ...string) {

@@ -49,6 +49,7 @@ type step struct {
 	Held, Valid, Disk                                                        bool
 	Winners                                                                  int
 	RememberMillis                                                           int64 `json:"remember_millis"`
+	mapFields
 }
 
 type storyList struct {
@@ -288,6 +289,7 @@ type play struct {
 	tenures   map[string]*seafoam.Tenure
 	numbers   map[string]uint64
 	tempDir   func() string
+	maps      map[string]*playedMap
 }
 
 var plays atomic.Int64
@@ -299,11 +301,14 @@ func (s story) play(t *testing.T, deadline time.Duration) (err error) {
 	p := &play{
 		s, fmt.Sprint(s.Name, "-", os.Getpid(), "-", plays.Add(1)), deadline,
 		map[string]*seafoam.Cluster{}, map[string]string{}, map[string]*stream{}, map[string]chan answer{},
-		map[string]*seafoam.Tenure{}, map[string]uint64{}, t.TempDir,
+		map[string]*seafoam.Tenure{}, map[string]uint64{}, t.TempDir, map[string]*playedMap{},
 	}
 	defer func() {
 		for _, cluster := range p.clusters {
 			err = errors.Join(err, cluster.Close())
+		}
+		for _, each := range p.maps {
+			each.stopWatch()
 		}
 		for name, each := range p.streams {
 			if events, ok := each.events.(*seafoam.Subscription); ok {
@@ -378,6 +383,8 @@ func (p *play) make(step step) (wrong, err error) {
 	switch step.Do {
 	case "start":
 		return nil, p.start(ctx, step)
+	case "open_map", "maps", "map_set", "map_get", "map_peek", "map_entries", "map_delete", "map_add", "map_watch":
+		return p.makeInMap(ctx, step)
 	case "subscribe":
 		return nil, p.subscribe(step)
 	case "await":

@@ -319,6 +319,41 @@ func (v *LogLevel) UnmarshalText(text []byte) error {
 	return valueOf("LogLevel", logLevelWords, text, v)
 }
 
+// MapEventKind is the kind of an event of a map's watch. Later versions may add values.
+type MapEventKind int
+
+const (
+	// MapSet: The entry exists, or was written.
+	MapSet MapEventKind = 0
+	// MapRemoved: The entry was deleted or evicted, or has expired. Its value is empty.
+	MapRemoved MapEventKind = 1
+	// MapSynced: All existing entries have been reported.
+	MapSynced MapEventKind = 2
+	// MapReload: The watch has fallen behind. Discard what it has reported: the existing entries follow.
+	MapReload MapEventKind = 3
+	// MapReset: All copies were lost, and the map has started empty. The existing entries follow.
+	MapReset MapEventKind = 4
+)
+
+var mapEventKindWords = []word[MapEventKind]{
+	{MapSet, "set"},
+	{MapRemoved, "removed"},
+	{MapSynced, "synced"},
+	{MapReload, "reload"},
+	{MapReset, "reset"},
+}
+
+// String returns the word that every language uses.
+func (v MapEventKind) String() string { return nameOf("MapEventKind", mapEventKindWords, v) }
+
+// MarshalText returns the word.
+func (v MapEventKind) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
+
+// UnmarshalText takes a word.
+func (v *MapEventKind) UnmarshalText(text []byte) error {
+	return valueOf("MapEventKind", mapEventKindWords, text, v)
+}
+
 // NodeRank is the role of a node. Later versions may add values.
 type NodeRank int
 

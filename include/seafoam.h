@@ -287,6 +287,24 @@ enum {
   SEAFOAM_JOIN_BUSY = 5,
 };
 
+/**
+ * Kind of an event of a map's watch. Later versions may add values.
+ * `seafoam_map_event_kind_name` returns the name.
+ */
+typedef int32_t seafoam_map_event_kind;
+enum {
+  /** The entry exists, or was written. */
+  SEAFOAM_MAP_SET = 0,
+  /** The entry was deleted or evicted, or has expired. Its value is empty. */
+  SEAFOAM_MAP_REMOVED = 1,
+  /** All existing entries have been reported. */
+  SEAFOAM_MAP_SYNCED = 2,
+  /** The watch has fallen behind. Discard what it has reported: the existing entries follow. */
+  SEAFOAM_MAP_RELOAD = 3,
+  /** All copies were lost, and the map has started empty. The existing entries follow. */
+  SEAFOAM_MAP_RESET = 4,
+};
+
 /** `seafoam_node_ping_millis` before the first ping. */
 #define SEAFOAM_PING_NO_DATA (-1.0)
 /** `seafoam_node_ping_millis` if the last ping timed out. */
@@ -751,6 +769,11 @@ enum {
 #define SEAFOAM_FLAT_NO_NODE 4294967295
 
 /**
+ * The `if_version` of a write without a condition.
+ */
+#define SEAFOAM_ANY_VERSION UINT64_MAX
+
+/**
  * A call in progress, which a function with the suffix `_async` has started. It needs no thread.
  *
  * Wait for it with `seafoam_call_poll` or `seafoam_call_notify`, take its result with the function
@@ -763,6 +786,12 @@ typedef struct seafoam_call seafoam_call;
  * An installed callback, or an installed pair of leadership callbacks.
  */
 typedef struct seafoam_callback seafoam_callback;
+
+/**
+ * The next events of a watch, whose indexes start at 0. They never change and can be read from any
+ * thread.
+ */
+typedef struct seafoam_changes seafoam_changes;
 
 /**
  * A node and its membership in one cluster. A process can have any number of them. All functions
@@ -781,6 +810,16 @@ typedef struct seafoam_completions seafoam_completions;
  * be used from any thread.
  */
 typedef struct seafoam_config seafoam_config;
+
+/**
+ * A list of entries, whose indexes start at 0. It never changes and can be read from any thread.
+ */
+typedef struct seafoam_entries seafoam_entries;
+
+/**
+ * An entry of a shared map. It never changes and can be read from any thread.
+ */
+typedef struct seafoam_entry seafoam_entry;
 
 /**
  * Error of a failed call. It never changes and can be read from any thread.
@@ -833,6 +872,18 @@ typedef struct seafoam_key_report seafoam_key_report;
  * and can be read from any thread.
  */
 typedef struct seafoam_keys seafoam_keys;
+
+/**
+ * A map from text to bytes in the memory of the members. The handle stays valid after its cluster
+ * was freed.
+ */
+typedef struct seafoam_map seafoam_map;
+
+/**
+ * A list of open maps, whose indexes start at 0. After the last one, its functions return 0, false
+ * or NULL. It never changes and can be read from any thread.
+ */
+typedef struct seafoam_maps seafoam_maps;
 
 /**
  * Snapshot of a node in the table of members. It never changes and can be read from any thread.
@@ -1286,6 +1337,14 @@ const char *seafoam_hint_name(int hint);
  * Threads: any.
  */
 const char *seafoam_join_reason_name(int reason);
+
+/**
+ * Returns the name of the kind of a map's event, such as `removed`, or `?` for an unknown number.
+ *
+ * Ownership: static, never freed.
+ * Threads: any.
+ */
+const char *seafoam_map_event_kind_name(int kind);
 
 /**
  * Creates a configuration in which no key is set. When a cluster starts, a key that is not set
@@ -4789,6 +4848,444 @@ seafoam_code seafoam_cluster_on_leadership(const seafoam_cluster *cluster,
                                            seafoam_error **error);
 
 /**
+ * Opens a map that all members share.
+ *
+ * The name has 1 to 64 letters, digits and `._:/@-`. A node can open 64 maps, and each of them
+ * repeatedly. A map stays open until the cluster closes.
+ *
+ * Note: `max_bytes` is the capacity, by default 64 MiB. With `evict`, a full map removes entries
+ * instead of rejecting writes. With `copy`, this process keeps a copy. Without the arbiter or
+ * the voters, the map works for 4/5 of `lease_millis`, by default 90 s. `timeout_millis`
+ * limits each call, by default to 10 s. For each number, 0 selects the default.
+ *
+ * Ownership: free `*map` with `seafoam_map_free`.
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` for a name or option that is not accepted; `SEAFOAM_CONFLICT`
+ * if this node has opened the map with other options, apart from the timeout; `SEAFOAM_NOT_VALID`
+ * if the cluster can span hosts but has no arbiter or voters; `SEAFOAM_NOT_AVAILABLE` if the node
+ * runs without peers; `SEAFOAM_BUSY` if too many maps are open; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_cluster_map(const seafoam_cluster *cluster,
+                                 const char *name,
+                                 uint64_t max_bytes,
+                                 bool evict,
+                                 bool copy,
+                                 uint64_t lease_millis,
+                                 uint64_t timeout_millis,
+                                 seafoam_map **map,
+                                 seafoam_error **error);
+
+/**
+ * Waits until the map accepts calls, and this process has its copy.
+ *
+ * A replica should not report that it is ready before that, because its predecessor may have the
+ * only copy.
+ *
+ * A negative `timeout_millis` waits without limit.
+ *
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_TIMEOUT`, with the reason; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_map_ready(const seafoam_map *map,
+                               int64_t timeout_millis,
+                               seafoam_error **error);
+
+/**
+ * Gets the entry of a key.
+ *
+ * The result reflects each write that has completed before the call, in any process.
+ *
+ * The call succeeds and `*entry` is NULL if the key has no entry.
+ *
+ * Ownership: free `*entry` with `seafoam_entry_free`.
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` unless the key has 1 to 1024 bytes and no NUL;
+ * `SEAFOAM_TIMEOUT` after the map's timeout; `SEAFOAM_NOT_AVAILABLE`, immediately, if the map has
+ * been unavailable for longer than that; `SEAFOAM_BUSY` if too many calls wait; `SEAFOAM_CLOSED`,
+ * `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_map_get(const seafoam_map *map,
+                             const char *key,
+                             seafoam_entry **entry,
+                             seafoam_error **error);
+
+/**
+ * Writes an entry of up to 1 MiB, and returns its version.
+ *
+ * The entry expires after `ttl_millis`. With `if_version`, the call writes only if the entry has
+ * that version, where 0 stands for no entry.
+ *
+ * The call succeeds and `*version` is 0 if `if_version` does not match.
+ *
+ * Note: A `ttl_millis` of 0 stands for no expiry, and `SEAFOAM_ANY_VERSION` for no condition.
+ *
+ * Ownership: the arguments are copied. `version` can be NULL.
+ * Threads: any.
+ *
+ * Errors: the same as `seafoam_map_get`; `SEAFOAM_PAYLOAD_TOO_LARGE` for a longer value;
+ * `SEAFOAM_INVALID_CONFIG` unless `ttl_millis` is 1 ms to 3650 days; `SEAFOAM_BUSY` if the map is
+ * full. After a timeout, a cancellation or a shutdown, the write may have happened.
+ */
+seafoam_code seafoam_map_set(const seafoam_map *map,
+                             const char *key,
+                             const void *value,
+                             size_t length,
+                             uint64_t ttl_millis,
+                             uint64_t if_version,
+                             uint64_t *version,
+                             seafoam_error **error);
+
+/**
+ * Removes an entry and returns it, to one caller only.
+ *
+ * With `if_version`, the call removes the entry only if it has that version.
+ *
+ * The call succeeds and `*entry` is NULL if nothing was removed.
+ *
+ * Note: `SEAFOAM_ANY_VERSION` stands for no condition.
+ *
+ * Ownership: free `*entry` with `seafoam_entry_free`. `entry` can be NULL.
+ * Threads: any.
+ *
+ * Errors: the same as `seafoam_map_get`. After a timeout, a cancellation or a shutdown, the entry
+ * may have been removed.
+ */
+seafoam_code seafoam_map_delete(const seafoam_map *map,
+                                const char *key,
+                                uint64_t if_version,
+                                seafoam_entry **entry,
+                                seafoam_error **error);
+
+/**
+ * Adds to a counter, and returns the sum.
+ *
+ * The value of a counter is a signed 64-bit integer in decimal digits. A missing one starts at 0,
+ * and only then does `ttl_millis` apply.
+ *
+ * Note: `*remaining_millis` is the time until the counter expires. For it and `ttl_millis`, 0 stands
+ * for no expiry.
+ *
+ * Ownership: `version` and `remaining_millis` can be NULL.
+ * Threads: any.
+ *
+ * Errors: the same as `seafoam_map_set`; `SEAFOAM_CONFLICT` if the value or the sum is no such
+ * integer.
+ */
+seafoam_code seafoam_map_add(const seafoam_map *map,
+                             const char *key,
+                             int64_t amount,
+                             uint64_t ttl_millis,
+                             int64_t *sum,
+                             uint64_t *version,
+                             uint64_t *remaining_millis,
+                             seafoam_error **error);
+
+/**
+ * Gets the entry of a key from this process's copy.
+ *
+ * The copy is usually some milliseconds behind the writes of other processes. It stays behind
+ * while this process is cut off.
+ *
+ * The call succeeds and `*entry` is NULL if the key has no entry.
+ *
+ * Ownership: free `*entry` with `seafoam_entry_free`.
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` for a key that is not accepted; `SEAFOAM_NOT_AVAILABLE` if this
+ * process has no copy, or has not loaded it yet; `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_map_peek(const seafoam_map *map,
+                              const char *key,
+                              seafoam_entry **entry,
+                              seafoam_error **error);
+
+/**
+ * Gets the entries of this process's copy whose keys begin with a prefix.
+ *
+ * They are sorted by key. A long list is no snapshot: it can include writes that happen during the
+ * call.
+ *
+ * Ownership: free `*entries` with `seafoam_entries_free`.
+ * Threads: any.
+ *
+ * Errors: the same as `seafoam_map_peek`.
+ */
+seafoam_code seafoam_map_entries(const seafoam_map *map,
+                                 const char *prefix,
+                                 seafoam_entries **entries,
+                                 seafoam_error **error);
+
+/**
+ * Waits for the events of a watch that follow a cursor.
+ *
+ * The empty cursor is the start. A cancelled call loses nothing, because it can be retried with
+ * the same cursor.
+ *
+ * Note: The call fails with `SEAFOAM_TIMEOUT` after `timeout_millis`, unless that is negative.
+ *
+ * Ownership: free `*changes` with `seafoam_changes_free`.
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_INVALID_CONFIG` for a prefix or cursor that is not accepted;
+ * `SEAFOAM_NOT_AVAILABLE` if this process keeps no copy; `SEAFOAM_BUSY` if too many watches wait;
+ * `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_map_changes(const seafoam_map *map,
+                                 const char *prefix,
+                                 const void *cursor,
+                                 size_t length,
+                                 int64_t timeout_millis,
+                                 seafoam_changes **changes,
+                                 seafoam_error **error);
+
+/**
+ * Frees a handle of a map, which stays open. Does nothing for NULL.
+ *
+ * Threads: any, but not while another function uses this handle.
+ */
+void seafoam_map_free(seafoam_map *map);
+
+/**
+ * Waits for a call, as `seafoam_call_finish` does, and gets its entry, or NULL.
+ *
+ * Ownership: free `*entry` with `seafoam_entry_free`.
+ * Threads: one at a time for each call.
+ * Errors: those of `seafoam_call_finish`.
+ */
+seafoam_code seafoam_call_finish_entry(const seafoam_call *call,
+                                       seafoam_entry **entry,
+                                       seafoam_error **error);
+
+/**
+ * Waits for a call, as `seafoam_call_finish` does, and gets the version of its write, or 0.
+ *
+ * Threads: one at a time for each call.
+ * Errors: those of `seafoam_call_finish`.
+ */
+seafoam_code seafoam_call_finish_version(const seafoam_call *call,
+                                         uint64_t *version,
+                                         seafoam_error **error);
+
+/**
+ * Waits for a call, as `seafoam_call_finish` does, and gets its counter.
+ *
+ * Ownership: `version` and `remaining_millis` can be NULL.
+ * Threads: one at a time for each call.
+ * Errors: those of `seafoam_call_finish`.
+ */
+seafoam_code seafoam_call_finish_counter(const seafoam_call *call,
+                                         int64_t *sum,
+                                         uint64_t *version,
+                                         uint64_t *remaining_millis,
+                                         seafoam_error **error);
+
+/**
+ * Waits for a call, as `seafoam_call_finish` does, and gets its events.
+ *
+ * Ownership: free `*changes` with `seafoam_changes_free`.
+ * Threads: one at a time for each call.
+ * Errors: those of `seafoam_call_finish`.
+ */
+seafoam_code seafoam_call_finish_changes(const seafoam_call *call,
+                                         seafoam_changes **changes,
+                                         seafoam_error **error);
+
+/**
+ * Returns the key of an entry, or NULL for NULL.
+ *
+ * Ownership: borrowed, valid as long as `entry`.
+ * Threads: any.
+ */
+const char *seafoam_entry_key(const seafoam_entry *entry);
+
+/**
+ * Returns the value of an entry, and stores its size in `*length`. There is no NUL after the value.
+ * Returns NULL and a length of 0 for NULL.
+ *
+ * Ownership: borrowed, valid as long as `entry`. `length` can be NULL.
+ * Threads: any.
+ */
+const uint8_t *seafoam_entry_value(const seafoam_entry *entry, size_t *length);
+
+/**
+ * Returns the version of an entry, or 0 for NULL. It is below 2^53, and higher than that of each
+ * earlier write to the map.
+ *
+ * Threads: any.
+ */
+uint64_t seafoam_entry_version(const seafoam_entry *entry);
+
+/**
+ * Returns the time from the read until an entry expires, or 0 if it never does.
+ *
+ * Threads: any.
+ */
+uint64_t seafoam_entry_ttl_millis(const seafoam_entry *entry);
+
+/**
+ * Frees an entry. Does nothing for NULL.
+ *
+ * Threads: any.
+ */
+void seafoam_entry_free(seafoam_entry *entry);
+
+/**
+ * Returns the number of entries, or 0 for NULL.
+ *
+ * Threads: any.
+ */
+size_t seafoam_entries_length(const seafoam_entries *entries);
+
+/**
+ * Returns an entry, or NULL after the last one.
+ *
+ * Ownership: borrowed, valid as long as `entries`.
+ * Threads: any.
+ */
+const seafoam_entry *seafoam_entries_get(const seafoam_entries *entries, size_t index);
+
+/**
+ * Frees a list of entries. Does nothing for NULL.
+ *
+ * Threads: any.
+ */
+void seafoam_entries_free(seafoam_entries *entries);
+
+/**
+ * Returns the number of events, or 0 for NULL.
+ *
+ * Threads: any.
+ */
+size_t seafoam_changes_length(const seafoam_changes *changes);
+
+/**
+ * Returns the kind of an event, or -1 after the last one.
+ *
+ * Threads: any.
+ */
+seafoam_map_event_kind seafoam_changes_kind(const seafoam_changes *changes, size_t index);
+
+/**
+ * Returns the entry of a `SEAFOAM_MAP_SET` or `SEAFOAM_MAP_REMOVED` event, and otherwise NULL.
+ *
+ * Ownership: borrowed, valid as long as `changes`.
+ * Threads: any.
+ */
+const seafoam_entry *seafoam_changes_entry(const seafoam_changes *changes, size_t index);
+
+/**
+ * Returns the cursor for the next call of `seafoam_map_changes`, and stores its size in `*length`.
+ * For NULL, it returns the empty cursor, with which a watch starts.
+ *
+ * Ownership: borrowed, valid as long as `changes`. `length` can be NULL.
+ * Threads: any.
+ */
+const uint8_t *seafoam_changes_cursor(const seafoam_changes *changes, size_t *length);
+
+/**
+ * Frees the events of a watch. Does nothing for NULL.
+ *
+ * Threads: any.
+ */
+void seafoam_changes_free(seafoam_changes *changes);
+
+/**
+ * Gets the maps that this node has opened, sorted by name.
+ *
+ * Ownership: free `*maps` with `seafoam_maps_free`.
+ * Threads: any.
+ *
+ * Errors: `SEAFOAM_CLOSED`, `SEAFOAM_FORKED`.
+ */
+seafoam_code seafoam_cluster_maps(const seafoam_cluster *cluster,
+                                  seafoam_maps **maps,
+                                  seafoam_error **error);
+
+/**
+ * Returns the number of maps, or 0 for NULL.
+ *
+ * Threads: any.
+ */
+size_t seafoam_maps_length(const seafoam_maps *maps);
+
+/**
+ * Returns the name of a map.
+ *
+ * Ownership: borrowed, valid as long as `maps`.
+ * Threads: any.
+ */
+const char *seafoam_maps_name(const seafoam_maps *maps, size_t index);
+
+/**
+ * Returns the number of entries of a map.
+ *
+ * Threads: any.
+ */
+uint64_t seafoam_maps_entries(const seafoam_maps *maps, size_t index);
+
+/**
+ * Returns what the entries of a map count against its capacity.
+ *
+ * Threads: any.
+ */
+uint64_t seafoam_maps_bytes(const seafoam_maps *maps, size_t index);
+
+/**
+ * Returns the capacity that the primary of a map enforces.
+ *
+ * Threads: any.
+ */
+uint64_t seafoam_maps_max_bytes(const seafoam_maps *maps, size_t index);
+
+/**
+ * Returns the number of members that have every acknowledged write of a map.
+ *
+ * Threads: any.
+ */
+size_t seafoam_maps_copies_length(const seafoam_maps *maps, size_t index);
+
+/**
+ * Returns the name of such a member, or NULL after the last one. Copy 0 is the primary.
+ *
+ * Ownership: borrowed, valid as long as `maps`.
+ * Threads: any.
+ */
+const char *seafoam_maps_copy(const seafoam_maps *maps, size_t index, size_t copy);
+
+/**
+ * Returns whether this node has a complete copy of a map, listed or not.
+ *
+ * Threads: any.
+ */
+bool seafoam_maps_has_copy(const seafoam_maps *maps, size_t index);
+
+/**
+ * Returns how often this node has seen a map start empty because all copies were lost.
+ *
+ * Threads: any.
+ */
+uint64_t seafoam_maps_resets(const seafoam_maps *maps, size_t index);
+
+/**
+ * Returns why the calls of a map do not complete, or NULL if they do.
+ *
+ * Ownership: borrowed, valid as long as `maps`.
+ * Threads: any.
+ */
+const char *seafoam_maps_problem(const seafoam_maps *maps, size_t index);
+
+/**
+ * Frees a list of maps. Does nothing for NULL.
+ *
+ * Threads: any.
+ */
+void seafoam_maps_free(seafoam_maps *maps);
+
+/**
  * Returns whether a call has completed, so that `seafoam_call_finish` does not block. With a
  * `timeout_millis` of 0 it does not wait, with a negative value it waits without limit. The result
  * is true for NULL.
@@ -5363,6 +5860,88 @@ seafoam_code seafoam_run_extend_async(const seafoam_run *run,
                                       uint64_t at_most_millis,
                                       seafoam_call **call,
                                       seafoam_error **error);
+
+/**
+ * Starts `seafoam_map_ready`, whose result `seafoam_call_finish` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_map_ready_async(const seafoam_map *map,
+                                     int64_t timeout_millis,
+                                     seafoam_call **call,
+                                     seafoam_error **error);
+
+/**
+ * Starts `seafoam_map_get`, whose result `seafoam_call_finish_entry` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_map_get_async(const seafoam_map *map,
+                                   const char *key,
+                                   seafoam_call **call,
+                                   seafoam_error **error);
+
+/**
+ * Starts `seafoam_map_set`, whose result `seafoam_call_finish_version` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_map_set_async(const seafoam_map *map,
+                                   const char *key,
+                                   const void *value,
+                                   size_t length,
+                                   uint64_t ttl_millis,
+                                   uint64_t if_version,
+                                   seafoam_call **call,
+                                   seafoam_error **error);
+
+/**
+ * Starts `seafoam_map_delete`, whose result `seafoam_call_finish_entry` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_map_delete_async(const seafoam_map *map,
+                                      const char *key,
+                                      uint64_t if_version,
+                                      seafoam_call **call,
+                                      seafoam_error **error);
+
+/**
+ * Starts `seafoam_map_add`, whose result `seafoam_call_finish_counter` gets.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_map_add_async(const seafoam_map *map,
+                                   const char *key,
+                                   int64_t amount,
+                                   uint64_t ttl_millis,
+                                   seafoam_call **call,
+                                   seafoam_error **error);
+
+/**
+ * Starts `seafoam_map_changes`, whose result `seafoam_call_finish_changes` gets. It has no
+ * timeout: free the call to end the wait.
+ *
+ * Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+ * Threads: any.
+ * Errors: those that are found before the call starts. All others arrive with its result.
+ */
+seafoam_code seafoam_map_changes_async(const seafoam_map *map,
+                                       const char *prefix,
+                                       const void *cursor,
+                                       size_t length,
+                                       seafoam_call **call,
+                                       seafoam_error **error);
 
 /**
  * Starts `seafoam_cluster_ping_node`, whose result `seafoam_call_finish_double` gets.

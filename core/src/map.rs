@@ -40,12 +40,14 @@ pub struct Map {
 impl Cluster {
     /// Opens a map that all members share.
     ///
-    /// The name has 1 to 64 letters, digits and `._:/@-`. A node can open 64 maps, and each of them repeatedly.
+    /// The name has 1 to 64 letters, digits and `._:/@-`. A node can open 64 maps, and each of them
+    /// repeatedly. A map stays open until the cluster closes.
     ///
     /// # Errors
-    /// `invalid_config` for a name or option that is not accepted; `conflict` if this node has opened the map with other
-    /// options, apart from the timeout; `not_valid` if the cluster can span hosts but has no arbiter or voters;
-    /// `not_available` without peers; `busy` if too many maps are open; `closed`, `forked`.
+    /// `invalid_config` for a name or option that is not accepted; `conflict` if this node has
+    /// opened the map with other options, apart from the timeout; `not_valid` if the cluster can
+    /// span hosts but has no arbiter or voters; `not_available` if the node runs without peers;
+    /// `busy` if too many maps are open; `closed`, `forked`.
     pub fn map(&self, name: &str) -> Result<Map> {
         self.map_with(name, MapOptions::default())
     }
@@ -85,7 +87,8 @@ impl Map {
 
     /// Waits until the map accepts calls, and this process has its copy.
     ///
-    /// A replica should not report that it is ready before that, because its predecessor may have the only copy.
+    /// A replica should not report that it is ready before that, because its predecessor may have
+    /// the only copy.
     ///
     /// # Errors
     /// `timeout`, with the reason; `closed`, `forked`.
@@ -93,23 +96,31 @@ impl Map {
         self.call(Call::Change, MapCall::Ready { timeout })
     }
 
-    /// Returns the entry of a key, or `None` if there is none.
+    /// Returns the entry of a key.
+    ///
+    /// The result reflects each write that has completed before the call, in any process.
+    ///
+    /// Returns `None` if the key has no entry.
     ///
     /// # Errors
-    /// `invalid_config` unless the key has 1 to 1024 bytes; `timeout`; `not_available`, immediately, if the map has been
-    /// unavailable for longer than the timeout; `busy` if too many calls wait; `closed`, `forked`.
+    /// `invalid_config` unless the key has 1 to 1024 bytes and no NUL; `timeout` after the map's
+    /// timeout; `not_available`, immediately, if the map has been unavailable for longer than that;
+    /// `busy` if too many calls wait; `closed`, `forked`.
     pub fn get(&self, key: &str) -> Pending<Option<MapEntry>> {
         self.operate(Call::MapEntry, key, MapOperation::Get)
     }
 
     /// Writes an entry of up to 1 MiB, and returns its version.
     ///
-    /// The entry expires after `ttl`. With `if_version`, the call writes only if the entry has that version, where 0
-    /// stands for no entry. It returns `None` otherwise.
+    /// The entry expires after `ttl`. With `if_version`, the call writes only if the entry has that
+    /// version, where 0 stands for no entry.
+    ///
+    /// Returns `None` if `if_version` does not match.
     ///
     /// # Errors
-    /// Those of [`get`](Self::get); `payload_too_large`; `invalid_config` unless `ttl` is 1 ms to 3650 days; `busy` if the map is
-    /// full. After `timeout`, `closed` or a cancellation, the write may have happened.
+    /// The same as [`get`](Self::get); `payload_too_large` for a longer value; `invalid_config`
+    /// unless `ttl` is 1 ms to 3650 days; `busy` if the map is full. After a timeout, a
+    /// cancellation or a shutdown, the write may have happened.
     pub fn set(
         &self,
         key: &str,
@@ -122,40 +133,49 @@ impl Map {
 
     /// Removes an entry and returns it, to one caller only.
     ///
-    /// With `if_version`, the call removes the entry only if it has that version. It returns `None` if it removes nothing.
+    /// With `if_version`, the call removes the entry only if it has that version.
+    ///
+    /// Returns `None` if nothing was removed.
     ///
     /// # Errors
-    /// Those of [`get`](Self::get). After `timeout`, `closed` or a cancellation, the entry may have been removed.
+    /// The same as [`get`](Self::get). After a timeout, a cancellation or a shutdown, the entry may
+    /// have been removed.
     pub fn delete(&self, key: &str, if_version: Option<u64>) -> Pending<Option<MapEntry>> {
         self.operate(Call::MapEntry, key, MapOperation::Delete { if_version })
     }
 
     /// Adds to a counter, and returns the sum.
     ///
-    /// The value of a counter is a signed 64-bit integer in decimal digits. A missing one starts at 0, and only then does `ttl` apply.
+    /// The value of a counter is a signed 64-bit integer in decimal digits. A missing one starts at
+    /// 0, and only then does `ttl` apply.
     ///
     /// # Errors
-    /// Those of [`set`](Self::set); `conflict` if the value or the sum is no such integer.
+    /// The same as [`set`](Self::set); `conflict` if the value or the sum is no such integer.
     pub fn add(&self, key: &str, amount: i64, ttl: Option<Duration>) -> Pending<MapCounter> {
         self.operate(Call::MapCounter, key, MapOperation::Add { amount, ttl })
     }
 
-    /// Returns the entry of a key from this process's copy, or `None` if there is none.
+    /// Returns the entry of a key from this process's copy.
     ///
-    /// The copy is usually some milliseconds behind the writes of other processes, and for as long as this one is cut off.
+    /// The copy is usually some milliseconds behind the writes of other processes. It stays behind
+    /// while this process is cut off.
+    ///
+    /// Returns `None` if the key has no entry.
     ///
     /// # Errors
-    /// `invalid_config` for the key; `not_available` if this process has no copy, or has not loaded it yet; `closed`, `forked`.
+    /// `invalid_config` for a key that is not accepted; `not_available` if this process has no
+    /// copy, or has not loaded it yet; `closed`, `forked`.
     pub fn peek(&self, key: &str) -> Result<Option<MapEntry>> {
         self.shared.read_engine(|engine, now| engine.peek_map(now, self.id, key))
     }
 
-    /// Returns the entries of this process's copy whose keys begin with a prefix, sorted by key.
+    /// Returns the entries of this process's copy whose keys begin with a prefix.
     ///
-    /// A long list is no snapshot: it can include writes that happen during the call.
+    /// They are sorted by key. A long list is no snapshot: it can include writes that happen during
+    /// the call.
     ///
     /// # Errors
-    /// Those of [`peek`](Self::peek).
+    /// The same as [`peek`](Self::peek).
     pub fn entries(&self, prefix: &str) -> Result<Vec<MapEntry>> {
         let (mut entries, mut after) = (Vec::new(), Some(String::new()));
         while let Some(key) = after {
@@ -168,7 +188,11 @@ impl Map {
         Ok(entries)
     }
 
-    /// Watches the keys that begin with a prefix: the existing entries, and then each change, in order.
+    /// Reports the entries whose keys begin with a prefix, and then each change, in order.
+    ///
+    /// The watch begins when it is first read. A watch that is not read takes no further memory: it
+    /// starts over if it falls too far behind. Reading fails with `not_available` if this process
+    /// keeps no copy.
     #[must_use]
     pub fn watch(&self, prefix: &str) -> MapWatch {
         MapWatch {
@@ -179,13 +203,14 @@ impl Map {
         }
     }
 
-    /// Waits for the events of a watch that follow a cursor. The empty cursor is the start.
+    /// Waits for the events of a watch that follow a cursor.
     ///
-    /// A cancelled call loses nothing, because it can be retried with the same cursor.
+    /// The empty cursor is the start. A cancelled call loses nothing, because it can be retried
+    /// with the same cursor.
     ///
     /// # Errors
-    /// `invalid_config` for the prefix or the cursor; `not_available` if this process keeps no copy; `busy` if too many
-    /// watches wait; `closed`, `forked`.
+    /// `invalid_config` for a prefix or cursor that is not accepted; `not_available` if this
+    /// process keeps no copy; `busy` if too many watches wait; `closed`, `forked`.
     pub fn changes(&self, prefix: &str, cursor: &[u8]) -> Pending<MapChanges> {
         self.call(Call::MapChanges, MapCall::Changes { prefix, cursor })
     }

@@ -7,14 +7,15 @@ mod rows;
 use std::fmt::Write as _;
 use std::path::Path;
 
+use seafoam::api::calls::MAP_CALLS;
 use seafoam::api::value::Accepts;
 use seafoam::{
     ALL_CONFIG_KEYS, AllStats, AnyEventKind, CLUSTER_CALLS, Call, ConfigKey, DATACENTER_NONE,
     EVENT_FIELDS, ErrorCode, GROUP_CALLS, Hint, JOB_CALLS, JOIN_FAILURE_FIELDS, JOINED_FIELDS,
     JoinReason, KEY_INFO_FIELDS, KEYRING_CALLS, LeaderScope, LinkDirection, LogLevel,
-    MEMBER_KEYS_FIELDS, NODE_FIELDS, NodeRank, NodeStatus, PING_NO_DATA, PING_TIMED_OUT,
-    PROCESS_CALLS, Profile, TermQuality, VALIDITY_FIELDS, VERSION, ValidityBasis, ValidityState,
-    WHY_FIELDS, limits,
+    MEMBER_KEYS_FIELDS, MapEventKind, NODE_FIELDS, NodeRank, NodeStatus, PING_NO_DATA,
+    PING_TIMED_OUT, PROCESS_CALLS, Profile, TermQuality, VALIDITY_FIELDS, VERSION, ValidityBasis,
+    ValidityState, WHY_FIELDS, limits,
 };
 use serde_json::{Value, json};
 
@@ -159,6 +160,7 @@ fn manifest() -> Value {
         "link_directions": vocabulary!(LinkDirection),
         "hints": vocabulary!(Hint),
         "join_reasons": vocabulary!(JoinReason),
+        "map_event_kinds": vocabulary!(MapEventKind),
         "validity_states": vocabulary!(ValidityState),
         "validity_bases": vocabulary!(ValidityBasis),
         "term_qualities": vocabulary!(TermQuality),
@@ -189,6 +191,7 @@ fn manifest() -> Value {
         "keyring_calls": calls(KEYRING_CALLS),
         "group_calls": calls(GROUP_CALLS),
         "job_calls": calls(JOB_CALLS),
+        "map_calls": calls(MAP_CALLS),
         "setters": setters(),
         "process_calls": calls(PROCESS_CALLS),
     })
@@ -234,10 +237,11 @@ fn the_tables_list_every_public_method() {
         .split_once("impl Prepared {")
         .expect("the methods that start a cluster");
     let of_group = include_str!("../src/group.rs");
-    let (to_join, of_group) = of_group.split_once("impl Group {").expect("the methods of groups");
+    let (to_join, _) = of_group.split_once("impl Group {").expect("the methods of groups");
     let (to_find, of_job) = include_str!("../src/leadership/job.rs")
         .split_once("impl Job {")
         .expect("the methods of jobs");
+    let (to_open, _) = include_str!("../src/map.rs").split_once("impl Map {").expect("maps");
     let of_claims = include_str!("../src/claims.rs");
     let (of_tasks, _) = include_str!("../src/tasks/mod.rs")
         .split_once("    #[doc(hidden)]")
@@ -246,7 +250,7 @@ fn the_tables_list_every_public_method() {
         .split_once("impl Cluster {")
         .and_then(|(_, methods)| methods.split_once("    #[doc(hidden)]"))
         .expect("the methods for locks that all languages have");
-    // Only Rust has `settings` and `all_settings`, which return structs, `group_with` and `claim_with`, which take options, and
+    // Only Rust has `settings` and `all_settings`, which return structs, `group_with`, `claim_with` and `map_with`, which take options, and
     // `log_lines`, for the bindings. `generate_key` belongs to the process.
     // `all_stats` is what the other languages return from `stats`.
     // Each language has its own form of `prepare` and of those after it.
@@ -256,6 +260,7 @@ fn the_tables_list_every_public_method() {
         "all_stats",
         "group_with",
         "claim_with",
+        "map_with",
         "log_lines",
         "generate_key",
         "prepare",
@@ -271,9 +276,20 @@ fn the_tables_list_every_public_method() {
     ];
     let sources =
         [to_start, cluster, to_join, of_cluster, of_leadership, to_find, of_claims, of_tasks];
-    compare(CLUSTER_CALLS, &[&sources[..], &[of_locks]].concat(), &beside);
+    compare(CLUSTER_CALLS, &[&sources[..], &[of_locks, to_open]].concat(), &beside);
     compare(JOB_CALLS, &[of_job], &["name", "elected", "deposed", "step_down", "on_leadership"]);
     compare(KEYRING_CALLS, &[of_keyring], &[]);
+}
+
+#[test]
+fn the_table_of_maps_lists_every_public_method() {
+    let (_, of_map) = include_str!("../src/map.rs").split_once("impl Map {").expect("maps");
+    compare(MAP_CALLS, &[of_map], &["name", "watch", "changes", "recv", "next_timeout"]);
+}
+
+#[test]
+fn the_table_of_groups_lists_every_public_method() {
+    let (_, of_group) = include_str!("../src/group.rs").split_once("impl Group {").expect("groups");
     // Other languages have optional arguments instead of these.
     let within = ["publish_within", "send_within", "publish_to", "post_to", "settled"];
     let beside = ["name", "events", "any_events", "ask_some", "publish_all"];

@@ -20,7 +20,7 @@ STRICT := -std=c++17 -Wall -Wextra -Werror -pedantic -Wshadow -Wconversion -I$(T
 SANITIZE := -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
 LINK = -L$(OUT) -Wl,-rpath,$(abspath $(OUT)) -lseafoam -lpthread
 
-PROGRAMS := values cluster events callbacks groups leadership lifecycle scenarios
+PROGRAMS := values cluster events callbacks groups maps leadership lifecycle scenarios
 ifeq ($(SLOW_TESTS),1)
 PROGRAMS += streams torture
 else

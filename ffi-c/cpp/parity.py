@@ -43,6 +43,8 @@ ARGUMENTS = {
     "map of text to text": "Tags()",
     "u8": "std::uint8_t{1}",
     "u64": "std::uint64_t{1}",
+    "u64 or none": "std::optional<std::uint64_t>()",
+    "i64": "-1",
     "list of text": "any<const std::vector<std::string>&>()",
     "function of Event": "any<void (*)(const Event&)>()",
     "function of Node and NodeStatus": "any<void (*)(const Node&, NodeStatus)>()",
@@ -67,6 +69,9 @@ RESULTS = {
     "list of Node": "std::vector<Node>",
     "list of PresenceEntry": "std::vector<PresenceEntry>",
     "list of TaskRecord": "std::vector<TaskRecord>",
+    "MapEntry or none": "std::optional<MapEntry>",
+    "list of MapEntry": "std::vector<MapEntry>",
+    "list of MapInfo": "std::vector<MapInfo>",
     "list of KeyInfo": "std::vector<KeyInfo>",
     "list of MemberKeys": "std::vector<MemberKeys>",
     "list of text": "std::vector<std::string>",
@@ -144,6 +149,8 @@ def types() -> Iterator[str]:
         # The answer belongs to the caller.
         returns = {"bytes": "text"}.get(row["returns"], row["returns"])
         yield call({**row, "returns": returns}, "any<const Group&>().")
+    for row in MANIFEST["map_calls"]:
+        yield call({**row, "name": row["name"].replace("delete", "erase")}, "any<const Map&>().")
     for row in MANIFEST["job_calls"]:
         yield call(row, "any<const Job&>().")
     for row in MANIFEST["process_calls"]:

@@ -317,10 +317,95 @@ private:
     }
   }
 
+  void open_map(const step& step) {
+    const seafoam::MapOptions options{
+        step.max_bytes, step.flag == 1, step.copy, {}, limit_of(step)};
+    const seafoam::Map map = clusters_.at(step.node).map(step.text, options);
+    map.ready(limit_of(step));
+    maps_.insert_or_assign(step.stream, map);
+  }
+
+  Lines list_maps(const step& step) {
+    for (const auto end = std::chrono::steady_clock::now() + limit_of(step);;) {
+      Lines lines;
+      for (const seafoam::MapInfo& info : clusters_.at(step.node).maps()) {
+        lines.push_back(text_of(std::boolalpha, info.name, ' ', info.entries, ' ', info.bytes, ' ',
+                                info.max_bytes, ' ', info.copies.size(), ' ', info.has_copy, ' ',
+                                info.resets, ' ', info.problem.has_value()));
+      }
+      if (lines == lines_of(step.texts) || std::chrono::steady_clock::now() > end) {
+        return lines;
+      }
+      std::this_thread::sleep_for(Millis(10));
+    }
+  }
+
+  Lines watch(const step& step, const seafoam::Map& map) {
+    auto& events = watches_.try_emplace(step.stream, map.watch(step.text)).first->second;
+    Lines lines = lines_of(step.texts);
+    for (std::string& line : lines) {
+      const auto [kind, entry] = events.next(limit_of(step)).value();
+      line = entry ? text_of(kind, ' ', entry->key, ' ', digits_of(entry->value)) : text_of(kind);
+    }
+    return lines;
+  }
+
+  static std::int64_t hours_of(std::optional<Millis> ttl) {
+    return std::chrono::ceil<std::chrono::hours>(ttl.value_or(Millis(0))).count();
+  }
+
+  Lines entry_lines(const step& step, const std::optional<seafoam::MapEntry>& entry) {
+    if (!entry) {
+      return {};
+    }
+    check_number(step, step.value, entry->version);
+    return {text_of(entry->key, ' ', digits_of(entry->value), ' ', hours_of(entry->ttl))};
+  }
+
+  Lines call_map(const step& step, const seafoam::Map& map) {
+    const auto ttl = seafoam::detail::ttl_of(step.ttl_millis);
+    const auto if_version =
+        step.if_version == nullptr ? std::nullopt : std::make_optional(numbers_[step.if_version]);
+    Lines lines;
+    switch (step.action) {
+    case DO_MAP_SET:
+      if (const auto version = map.set(step.text, payload_of(step), ttl, if_version)) {
+        check_number(step, step.value, *version);
+        lines.emplace_back("written");
+      }
+      return lines;
+    case DO_MAP_ADD: {
+      const seafoam::MapCounter counter = map.add(step.text, step.number, ttl);
+      check_number(step, step.value, counter.version);
+      return {text_of(counter.value, ' ', hours_of(counter.ttl))};
+    }
+    case DO_MAP_GET:
+      return entry_lines(step, map.get(step.text));
+    case DO_MAP_PEEK:
+      return entry_lines(step, map.peek(step.text));
+    case DO_MAP_DELETE:
+      return entry_lines(step, map.erase(step.text, if_version));
+    case DO_MAP_ENTRIES:
+      for (const seafoam::MapEntry& entry : map.entries(step.text)) {
+        lines.push_back(entry_lines(step, entry).front());
+      }
+      return lines;
+    default:
+      return watch(step, map);
+    }
+  }
+
   void make(const step& step) {
+    if (step.action > DO_OPEN_MAP) {
+      const Lines got =
+          step.action == DO_MAPS ? list_maps(step) : call_map(step, maps_.at(step.stream));
+      return expect(got == lines_of(step.texts), text_of("the result is ", joined(got)).c_str());
+    }
     switch (step.action) {
     case DO_START:
       return start(step);
+    case DO_OPEN_MAP:
+      return open_map(step);
     case DO_SUBSCRIBE:
       return subscribe(step);
     case DO_AWAIT:
@@ -772,6 +857,8 @@ private:
   std::map<std::string, std::future<std::string>> requests_; // they use the groups
   std::map<std::string, seafoam::Tenure> tenures_;           // they use the clusters
   std::map<std::string, std::uint64_t> numbers_;
+  std::map<std::string, seafoam::Map> maps_;
+  std::map<std::string, seafoam::MapWatch> watches_;
   Lines disks_;
   std::optional<Wrong> wrong_;
 };

@@ -13,6 +13,7 @@ use crate::group::{MOST_NAMES, seafoam_group};
 use crate::invalidator::{cache_key, seafoam_invalidator};
 use crate::job::job_deposed;
 use crate::lock::{Locked, lock_options};
+use crate::map::{condition, seafoam_map};
 use crate::run::seafoam_run;
 
 /// Starts `seafoam_cluster_claim`, whose result `seafoam_call_finish_bool` gets.
@@ -651,6 +652,137 @@ pub unsafe extern "C" fn seafoam_run_extend_async(
         let out = out!(call);
         let [at_least, at_most] = [at_least_millis, at_most_millis].map(Duration::from_millis);
         let call = handle!(run).runner.extend(at_least, at_most);
+        out.give(seafoam_call::new(call));
+        Ok(())
+    })
+}
+
+/// Starts `seafoam_map_ready`, whose result `seafoam_call_finish` gets.
+///
+/// Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+/// Threads: any.
+/// Errors: those that are found before the call starts. All others arrive with its result.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_map_ready_async(
+    map: *const seafoam_map,
+    timeout_millis: i64,
+    call: *mut *mut seafoam_call,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = out!(call);
+        let call = handle!(map).0.ready(timeout(timeout_millis));
+        out.give(seafoam_call::new(call));
+        Ok(())
+    })
+}
+
+/// Starts `seafoam_map_get`, whose result `seafoam_call_finish_entry` gets.
+///
+/// Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+/// Threads: any.
+/// Errors: those that are found before the call starts. All others arrive with its result.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_map_get_async(
+    map: *const seafoam_map,
+    key: *const c_char,
+    call: *mut *mut seafoam_call,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = out!(call);
+        let call = handle!(map).0.get(text!(key));
+        out.give(seafoam_call::new(call));
+        Ok(())
+    })
+}
+
+/// Starts `seafoam_map_set`, whose result `seafoam_call_finish_version` gets.
+///
+/// Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+/// Threads: any.
+/// Errors: those that are found before the call starts. All others arrive with its result.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_map_set_async(
+    map: *const seafoam_map,
+    key: *const c_char,
+    value: *const c_void,
+    length: usize,
+    ttl_millis: u64,
+    if_version: u64,
+    call: *mut *mut seafoam_call,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = out!(call);
+        let (value, ttl) = (bytes!(value, length), unless_zero(ttl_millis));
+        let call = handle!(map).0.set(text!(key), value, ttl, condition(if_version));
+        out.give(seafoam_call::new(call));
+        Ok(())
+    })
+}
+
+/// Starts `seafoam_map_delete`, whose result `seafoam_call_finish_entry` gets.
+///
+/// Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+/// Threads: any.
+/// Errors: those that are found before the call starts. All others arrive with its result.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_map_delete_async(
+    map: *const seafoam_map,
+    key: *const c_char,
+    if_version: u64,
+    call: *mut *mut seafoam_call,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = out!(call);
+        let call = handle!(map).0.delete(text!(key), condition(if_version));
+        out.give(seafoam_call::new(call));
+        Ok(())
+    })
+}
+
+/// Starts `seafoam_map_add`, whose result `seafoam_call_finish_counter` gets.
+///
+/// Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+/// Threads: any.
+/// Errors: those that are found before the call starts. All others arrive with its result.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_map_add_async(
+    map: *const seafoam_map,
+    key: *const c_char,
+    amount: i64,
+    ttl_millis: u64,
+    call: *mut *mut seafoam_call,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = out!(call);
+        let call = handle!(map).0.add(text!(key), amount, unless_zero(ttl_millis));
+        out.give(seafoam_call::new(call));
+        Ok(())
+    })
+}
+
+/// Starts `seafoam_map_changes`, whose result `seafoam_call_finish_changes` gets. It has no
+/// timeout: free the call to end the wait.
+///
+/// Ownership: the arguments are copied. Free `*call` with `seafoam_call_free`.
+/// Threads: any.
+/// Errors: those that are found before the call starts. All others arrive with its result.
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn seafoam_map_changes_async(
+    map: *const seafoam_map,
+    prefix: *const c_char,
+    cursor: *const c_void,
+    length: usize,
+    call: *mut *mut seafoam_call,
+    error: *mut *mut seafoam_error,
+) -> seafoam_code {
+    fallible!(error, {
+        let out = out!(call);
+        let call = handle!(map).0.changes(text!(prefix), bytes!(cursor, length));
         out.give(seafoam_call::new(call));
         Ok(())
     })

@@ -60,6 +60,10 @@ mod serve;
 mod task_records;
 mod tenure;
 
+mod map;
+mod map_entries;
+mod map_infos;
+
 mod call;
 mod completions;
 

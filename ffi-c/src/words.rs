@@ -5,8 +5,8 @@ use std::ffi::{CString, c_char, c_int};
 use std::sync::LazyLock;
 
 use seafoam_core::{
-    AllStats, AnyEventKind, ErrorCode, Hint, JoinReason, LinkDirection, LogLevel, NodeRank,
-    NodeStatus, TermQuality, ValidityBasis, ValidityState,
+    AllStats, AnyEventKind, ErrorCode, Hint, JoinReason, LinkDirection, LogLevel, MapEventKind,
+    NodeRank, NodeStatus, TermQuality, ValidityBasis, ValidityState,
 };
 
 use crate::abi::{c_string, plain};
@@ -33,6 +33,8 @@ pub type seafoam_hint = i32;
 
 /// Why no member answered at an address: one of `SEAFOAM_JOIN_...`.
 pub type seafoam_join_reason = i32;
+/// Kind of an event of a map's watch: one of `SEAFOAM_MAP_...`.
+pub type seafoam_map_event_kind = i32;
 
 /// All names that C can request, as NUL-terminated strings. They are never freed. They are created
 /// together, so that a forked child process never finds a part that a thread of the parent was
@@ -49,6 +51,7 @@ static WORDS: LazyLock<BTreeMap<&'static str, CString>> = LazyLock::new(|| {
     all.extend(TermQuality::ALL.iter().map(|value| value.word()));
     all.extend(LinkDirection::ALL.iter().map(|value| value.word()));
     all.extend(JoinReason::ALL.iter().map(|value| value.word()));
+    all.extend(MapEventKind::ALL.iter().map(|value| value.word()));
     all.extend(Hint::ALL.iter().map(|value| value.word()));
     all.extend(AllStats::ROWS.iter().flat_map(|(name, _, doc)| [*name, *doc]));
     all.into_iter().map(|word| (word, c_string(word))).collect()
@@ -176,4 +179,13 @@ pub extern "C" fn seafoam_hint_name(hint: c_int) -> *const c_char {
 #[unsafe(no_mangle)]
 pub extern "C" fn seafoam_join_reason_name(reason: c_int) -> *const c_char {
     plain!({ word(reason, JoinReason::from_number, JoinReason::word) })
+}
+
+/// Returns the name of the kind of a map's event, such as `removed`, or `?` for an unknown number.
+///
+/// Ownership: static, never freed.
+/// Threads: any.
+#[unsafe(no_mangle)]
+pub extern "C" fn seafoam_map_event_kind_name(kind: c_int) -> *const c_char {
+    plain!({ word(kind, MapEventKind::from_number, MapEventKind::word) })
 }

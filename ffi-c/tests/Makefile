@@ -20,7 +20,7 @@ SANITIZE := -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-fra
 HEADERS := $(wildcard *.h ../abi/*.h) $(TOP)/include/seafoam.h
 LINK = -L$(OUT) -Wl,-rpath,$(abspath $(OUT)) -lseafoam -lpthread
 
-PROGRAMS := layout words misuse threads cluster starting events flat callbacks calls caches groups leadership log fork lifecycle scenarios
+PROGRAMS := layout words misuse threads cluster starting events flat callbacks calls caches maps groups leadership log fork lifecycle scenarios
 ifeq ($(SLOW_TESTS),1)
 PROGRAMS += streams torture
 else

@@ -131,6 +131,9 @@ fn functions_equal_the_tables() {
     for row in rows(&manifest, "job_calls") {
         expected.insert(format!("seafoam_cluster_job_{}", name(row)));
     }
+    for row in rows(&manifest, "map_calls") {
+        expected.insert(format!("seafoam_map_{}", name(row)));
+    }
     for row in rows(&manifest, "group_calls") {
         expected.insert(format!("seafoam_group_{}", name(row)));
     }
@@ -199,7 +202,7 @@ fn calls_that_wait_for_members_have_an_asynchronous_form() {
     let (header, manifest) = (header(), manifest());
     let mut without = Vec::new();
     for (table, owner) in
-        [("cluster", "cluster"), ("group", "group"), ("keyring", "cluster_keyring")]
+        [("cluster", "cluster"), ("group", "group"), ("map", "map"), ("keyring", "cluster_keyring")]
     {
         let waiting =
             rows(&manifest, &format!("{table}_calls")).iter().filter(|row| row["waits"] == true);

@@ -68,7 +68,16 @@ enum action {
   DO_FORGET,
   DO_PING_NODE,
   DO_UPDATE_NODE_STATUS,
-  DO_CALL
+  DO_CALL,
+  DO_OPEN_MAP, /* this and all later ones are about maps */
+  DO_MAPS,
+  DO_MAP_SET,
+  DO_MAP_GET,
+  DO_MAP_PEEK,
+  DO_MAP_ENTRIES,
+  DO_MAP_DELETE,
+  DO_MAP_ADD,
+  DO_MAP_WATCH
 };
 
 struct setting {
@@ -80,7 +89,7 @@ struct step {
   enum action action;
   const char* node;   /* the label of the node that makes the call */
   const char* stream; /* `on` or `as` */
-  const char* text;   /* `line`, `target`, `address`, `call`, `key`, `group` or `job` */
+  const char* text;   /* `line`, `target`, `address`, `call`, `key`, `group`, `job` or `map` */
   const char* value;  /* `value`, `reason`, `target` of add_node and owner, `as` beside `on` */
   const char* const* texts; /* `join`, `keys` or `entries` */
   const char* const* names;
@@ -92,13 +101,17 @@ struct step {
   size_t payload_length;
   uint32_t kinds;
   int status;
-  int flag;        /* `initial`, `shares_state`, `held` or `valid` */
+  int flag;        /* `initial`, `shares_state`, `held`, `valid` or `evict` */
   bool only_sends; /* `reads` is false */
   bool disk;
-  int64_t number; /* `members`, `capacity` or `winners` */
+  int64_t number; /* `members`, `capacity`, `winners` or `amount` */
   int64_t within_millis;
   int64_t remember_millis;
   const char* above;
+  const char* if_version;
+  uint64_t ttl_millis; /* or 0 */
+  uint64_t max_bytes;  /* or 0 */
+  bool copy;
   seafoam_code error;      /* SEAFOAM_OK where the step must not fail */
   const char* const* says; /* what its message contains */
 };

@@ -8,6 +8,7 @@
 
 #include "check.h"
 #include "lines.h"
+#include "map_steps.h"
 #include "scenarios_table.h"
 
 /* MOST, of the tables: more than any scenario has of nodes, streams or subjects. */
@@ -68,6 +69,7 @@ struct run {
   struct stream streams[MOST];
   struct request requests[MOST];
   struct number numbers[MOST];
+  struct map maps[MOST];
   char report[REPORT_BYTES]; /* what went wrong; empty where nothing did */
   bool line_missing;
 };
@@ -858,6 +860,60 @@ static seafoam_code make_in_group(struct run* run, const struct step* step, seaf
   }
 }
 
+static struct map* find_map(struct run* run, const char* name) {
+  struct map* map = run->maps;
+  while (map->name != NULL && strcmp(map->name, name) != 0) {
+    map++;
+  }
+  map->name = name;
+  return map;
+}
+
+static seafoam_code make_in_map(struct run* run, const struct step* step,
+                                const seafoam_cluster* cluster, seafoam_error** error) {
+  struct map* map = step->stream == NULL ? NULL : find_map(run, step->stream);
+  struct lines wanted = step->texts == NULL ? (struct lines){NULL, 0} : lines_of(step->texts);
+  struct map_result got = {{NULL, 0}, 0};
+  uint64_t deadline = seafoam_now_millis() + DEADLINE_MILLIS;
+  uint64_t if_version =
+      step->if_version == NULL ? SEAFOAM_ANY_VERSION : find_number(run, step->if_version)->value;
+  seafoam_code code = SEAFOAM_OK;
+  switch (step->action) {
+  case DO_OPEN_MAP:
+    code = seafoam_cluster_map(cluster, step->text, step->max_bytes, step->flag == 1, step->copy, 0,
+                               DEADLINE_MILLIS, &map->handle, error);
+    code = code == SEAFOAM_OK ? seafoam_map_ready(map->handle, DEADLINE_MILLIS, error) : code;
+    break;
+  case DO_MAPS:
+    while ((code = list_maps(cluster, &got.lines, error)) == SEAFOAM_OK &&
+           !same_lines(&got.lines, &wanted) && seafoam_now_millis() < deadline) {
+      poll(NULL, 0, 10);
+    }
+    break;
+  case DO_MAP_WATCH:
+    while (code == SEAFOAM_OK && got.lines.count < wanted.count) {
+      code = next_change(map, step->text, DEADLINE_MILLIS, &got.lines, error);
+    }
+    break;
+  case DO_MAP_SET:
+  case DO_MAP_ADD:
+    code = write_map(map->handle, step, if_version, &got, error);
+    break;
+  default:
+    code = read_map(map->handle, step, if_version, &got, error);
+  }
+  if (code == SEAFOAM_OK && !same_lines(&got.lines, &wanted)) {
+    char lines[REPORT_BYTES / 2];
+    FAIL(run, "step %td has the result %s", step - run->scenario->steps + 1,
+         joined(&got.lines, lines, sizeof lines));
+  } else if (got.version != 0) {
+    check_number(run, step, step->value, got.version);
+  }
+  free_lines(&got.lines);
+  free_lines(&wanted);
+  return code;
+}
+
 static seafoam_code make(struct run* run, const struct step* step, seafoam_error** error) {
   const struct node* node = step->node == NULL ? NULL : find_node(run, step->node);
   seafoam_cluster* cluster = node == NULL ? NULL : node->cluster;
@@ -865,6 +921,9 @@ static seafoam_code make(struct run* run, const struct step* step, seafoam_error
   const contender wait = contender_of(step->action);
   if (wait != NULL) {
     return claim_at_once(run, step, wait, error);
+  }
+  if (step->action >= DO_OPEN_MAP) {
+    return make_in_map(run, step, cluster, error);
   }
   if (step->node == NULL && step->action != DO_AWAIT && step->action != DO_ANSWER &&
       step->action != DO_STEP_DOWN && step->action != DO_SET_LIGHTHOUSES) {
@@ -1024,6 +1083,8 @@ static void play(struct run* run) {
     free_lines(&run->streams[i].lines);
     seafoam_events_free(run->streams[i].events);
     seafoam_group_free(run->streams[i].group);
+    seafoam_changes_free(run->maps[i].changes);
+    seafoam_map_free(run->maps[i].handle);
     seafoam_cluster_free(run->nodes[i].cluster);
     if (*run->nodes[i].disk != '\0') {
       nftw(run->nodes[i].disk, remove_entry, 4, FTW_DEPTH | FTW_PHYS);

@@ -12,10 +12,10 @@ from typing import Any
 
 FORMAT = 2
 # What a step says in words of its own, and where it goes.
-TEXTS = ("line", "address", "call", "key", "target", "group", "job")
+TEXTS = ("line", "address", "call", "key", "target", "group", "job", "map")
 LISTS = ("join", "keys", "entries")
-FLAGS = ("initial", "shares_state", "held", "valid")
-NUMBERS = ("members", "capacity", "winners")
+FLAGS = ("initial", "shares_state", "held", "valid", "evict")
+NUMBERS = ("members", "capacity", "winners", "amount")
 PRINTABLE = range(0x20, 0x7F)
 
 
@@ -102,6 +102,10 @@ class Tables:
             str(step.get("within_millis", -1)),
             str(step.get("remember_millis", -1)),
             quoted(step.get("above")),
+            quoted(step.get("if_version")),
+            str(step.get("ttl_millis", 0)),
+            str(step.get("max_bytes", 0)),
+            "true" if step.get("copy", True) else "false",
             word("", step.get("error", "ok")),
             self.texts(step.get("says", [])),
         )

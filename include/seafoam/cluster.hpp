@@ -10,6 +10,7 @@
 #include "keyring.hpp"
 #include "leadership.hpp"
 #include "lock.hpp"
+#include "map.hpp"
 #include "run.hpp"
 #include "stats.hpp"
 #include "task_record.hpp"
@@ -803,6 +804,30 @@ public:
         detail::obtain<Run::Owned>(seafoam_cluster_run_as_leader, raw(), text.c_str(), timeout));
     std::exception_ptr logged;
     detail::drive(run, function, logged);
+  }
+
+  /// Opens a map that all members share.
+  ///
+  /// The name has 1 to 64 letters, digits and `._:/@-`. A node can open 64 maps, and each of them
+  /// repeatedly. A map stays open until the cluster closes.
+  ///
+  /// Throws `invalid_config` for a name or option that is not accepted; `conflict` if this node has
+  /// opened the map with other options, apart from the timeout; `not_valid` if the cluster can span
+  /// hosts but has no arbiter or voters; `not_available` if the node runs without peers; `busy` if
+  /// too many maps are open.
+  Map map(std::string_view name, const MapOptions& options = {}) const {
+    const detail::Text text("name", name);
+    const auto lease_millis = detail::positive_or_zero("lease", options.lease);
+    const auto timeout_millis = detail::positive_or_zero("timeout", options.timeout);
+    return Map(detail::obtain<Map::Owned>(seafoam_cluster_map, raw(), text.c_str(),
+                                          options.max_bytes, options.evict, options.copy,
+                                          lease_millis, timeout_millis));
+  }
+
+  /// Returns the maps that this node has opened, sorted by name.
+  std::vector<MapInfo> maps() const {
+    using Maps = detail::Handle<seafoam_maps, seafoam_maps_free>;
+    return detail::map_infos(detail::obtain<Maps>(seafoam_cluster_maps, raw()).get());
   }
 
   /// Returns the keys that encrypt the traffic of this cluster.

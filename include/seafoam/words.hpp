@@ -339,6 +339,28 @@ inline std::ostream& operator<<(std::ostream& out, JoinReason value) {
   return out << name(value);
 }
 
+/// The kind of an event of a map's watch. Later versions may add values.
+enum class MapEventKind : std::int32_t {
+  /// The entry exists, or was written.
+  set = 0,
+  /// The entry was deleted or evicted, or has expired. Its value is empty.
+  removed = 1,
+  /// All existing entries have been reported.
+  synced = 2,
+  /// The watch has fallen behind. Discard what it has reported: the existing entries follow.
+  reload = 3,
+  /// All copies were lost, and the map has started empty. The existing entries follow.
+  reset = 4,
+};
+
+/// Returns the word of a value, such as `reset`; `?` for an unknown number.
+inline std::string_view name(MapEventKind value) noexcept {
+  return seafoam_map_event_kind_name(static_cast<int>(value));
+}
+inline std::ostream& operator<<(std::ostream& out, MapEventKind value) {
+  return out << name(value);
+}
+
 /// Value of `Node::ping_millis` for a node that has not been pinged yet.
 inline constexpr double ping_no_data = -1.0;
 /// Value of `Node::ping_millis` for a node whose last ping timed out.

@@ -43,6 +43,7 @@ const vocabularies = {
   LeaderScope: 'leader_scopes',
   Hint: 'hints',
   JoinReason: 'join_reasons',
+  MapEventKind: 'map_event_kinds',
 }
 
 test('every list of the manifest is checked here', () => {
@@ -59,6 +60,7 @@ test('every list of the manifest is checked here', () => {
     'keyring_calls',
     'lease_fields',
     'limits',
+    'map_calls',
     'member_keys_fields',
     'node_fields',
     'process_calls',
@@ -198,6 +200,17 @@ test('every call of a group, here and in the declarations', async (t) => {
     )
     assert.ok(declared, `Group.${name} is declared`)
     assert.equal(declared[1].startsWith('Promise<'), waits, `${name} waits or does not`)
+  }
+})
+
+test('every call of a map, here and in the declarations', async (t) => {
+  const [one] = await cluster(t)
+  const made = Object.getOwnPropertyNames(Object.getPrototypeOf(one.map('parity')))
+  const calls = made.filter((name) => !['constructor', 'name', 'watch'].includes(name))
+  assert.deepEqual(sorted(calls), sorted(manifest.map_calls.map(({ name }) => name)))
+  for (const { name, waits } of manifest.map_calls) {
+    const signature = new RegExp(`^  ${name}[(<][^]*?\\): (.+)$`, 'm')
+    assert.equal(body('export interface SharedMap {').match(signature)[1].startsWith('Promise<'), waits, name)
   }
 })
 

@@ -8,7 +8,7 @@ import { join as joinPath } from 'node:path'
 
 import { Cluster, SeafoamError } from 'seafoam'
 
-import { camel, manifest, turns, until } from './helpers.mjs'
+import { camel, manifest, turns, until, within } from './helpers.mjs'
 
 export const list = JSON.parse(
   readFileSync(new URL('../../testing/scenarios/scenarios.json', import.meta.url)),
@@ -24,6 +24,9 @@ const LONGEST = 1024 // bytes of a payload that are written in full
 const digits = (bytes) => (bytes.length > LONGEST ? `${bytes.length} bytes` : bytes.toString('hex') || '-')
 
 const entryOf = ({ key, subject, node, value }) => `${key} ${subject} ${node.name} ${digits(value)}`
+const hoursOf = ({ ttlMillis }) => Math.ceil((ttlMillis ?? 0) / 3_600_000)
+const infoLine = ({ name, entries, bytes, maxBytes, copies, hasCopy, resets, problem }) =>
+  [name, entries, bytes, maxBytes, copies.length, hasCopy, resets, problem !== null].join(' ')
 const codeOf = (error) => error.split(':')[0]
 const namesOf = (nodes) => nodes.map(({ name }) => name)
 
@@ -190,6 +193,8 @@ export class Run {
   #requests = new Map()
   #tenures = new Map()
   #numbers = new Map()
+  #maps = new Map()
+  #watches = new Map()
   #disks = []
 
   constructor(scenario) {
@@ -297,6 +302,7 @@ export class Run {
       ping_node: async () => assert.ok((await node.pingNode(step.target)) >= 0),
       update_node_status: () => node.updateNodeStatus(step.target, step.status),
       call: () => node[camel(step.call)](),
+      ...this.#mapSteps(node, step, limit),
       ...this.#lockSteps(step, limit),
       ...this.#sendingSteps(group, step, limit),
       ...this.#memberSteps(node, step, limit),
@@ -304,6 +310,41 @@ export class Run {
     }
     assert.ok(step.do in steps, `there is no step ${step.do}`)
     return steps[step.do]()
+  }
+
+  #mapSteps(node, step, limit) {
+    const { key, ttl_millis: ttlMillis, entries = [] } = step
+    const map = this.#maps.get(step.on)
+    const ifVersion = step.if_version && (this.#numbers.get(step.if_version) ?? 0)
+    const check = (result, line) => {
+      const found = [result ?? []].flat()
+      assert.deepEqual(found.map(line), entries)
+      for (const each of found) this.#checkNumber(step, each.version ?? each)
+    }
+    const entryLine = (entry) => `${entry.key} ${digits(entry.value)} ${hoursOf(entry)}`
+    const counterLine = (counter) => `${counter.value} ${hoursOf(counter)}`
+    return {
+      open_map: () => {
+        const { max_bytes: maxBytes, evict, copy } = step
+        this.#maps.set(step.as, node.map(step.map, { ...limit, maxBytes, evict, copy }))
+        return this.#maps.get(step.as).ready(limit)
+      },
+      maps: () => until('the list of maps', () => node.maps().map(infoLine).join() === entries.join()),
+      map_set: async () =>
+        check(await map.set(key, payload(step), { ttlMillis, ifVersion }), () => 'written'),
+      map_add: async () => check(await map.add(key, step.amount, { ttlMillis }), counterLine),
+      map_get: async () => check(await map.get(key), entryLine),
+      map_delete: async () => check(await map.delete(key, { ifVersion }), entryLine),
+      map_peek: () => check(map.peek(key), entryLine),
+      map_entries: () => check(map.entries(key), entryLine),
+      map_watch: async () => {
+        if (!this.#watches.has(map)) this.#watches.set(map, map.watch(key))
+        for (const line of entries) {
+          const { kind, entry } = (await within(line, this.#watches.get(map).next())).value
+          assert.equal(entry === null ? kind : `${kind} ${entry.key} ${digits(entry.value)}`, line)
+        }
+      },
+    }
   }
 
   #lockSteps(step, limit) {

@@ -644,7 +644,17 @@ export declare class Cluster {
    */
   setLogger(logger: ClusterLogger | null): void
 
-  /** Opens a map that all members share. */
+  /**
+   * Opens a map that all members share.
+   *
+   * The name has 1 to 64 letters, digits and `._:/@-`. A node can open 64 maps, and each of them
+   * repeatedly. A map stays open until the cluster closes.
+   *
+   * @throws {SeafoamError} `invalid_config` for a name or option that is not accepted; `conflict`
+   * if this node has opened the map with other options, apart from the timeout; `not_valid` if the
+   * cluster can span hosts but has no arbiter or voters; `not_available` if the node runs without
+   * peers; `busy` if too many maps are open.
+   */
   map(name: string, options?: MapOptions): SharedMap
 
   /** Returns the maps that this node has opened, sorted by name. */

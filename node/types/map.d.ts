@@ -93,27 +93,70 @@ export interface SharedMap {
   /** The name of the map. */
   readonly name: string
 
-  /** Waits until the map accepts calls, and this process has its copy. */
+  /**
+   * Waits until the map accepts calls, and this process has its copy.
+   *
+   * A replica should not report that it is ready before that, because its predecessor may have the
+   * only copy.
+   *
+   * @throws {SeafoamError} `timeout`, with the reason.
+   */
   ready(options?: WaitOptions & { timeoutMillis?: number | undefined }): Promise<void>
 
-  /** Returns the entry of a key, or null if there is none. */
+  /**
+   * Returns the entry of a key.
+   *
+   * The result reflects each write that has completed before the call, in any process.
+   *
+   * Returns null if the key has no entry.
+   *
+   * @throws {SeafoamError} `invalid_config` unless the key has 1 to 1024 bytes and no NUL;
+   * `timeout` after the map's timeout; `not_available`, immediately, if the map has been
+   * unavailable for longer than that; `busy` if too many calls wait.
+   */
   get(key: string, options?: WaitOptions): Promise<MapEntry | null>
 
-  /** Writes an entry, and returns its version, or null if `ifVersion` does not match. */
+  /**
+   * Writes an entry of up to 1 MiB, and returns its version.
+   *
+   * The entry expires after `ttlMillis`. With `ifVersion`, the call writes only if the entry has
+   * that version, where 0 stands for no entry.
+   *
+   * Returns null if `ifVersion` does not match.
+   *
+   * @throws {SeafoamError} the same as `get`; `payload_too_large` for a longer value;
+   * `invalid_config` unless `ttlMillis` is 1 ms to 3650 days; `busy` if the map is full. After a
+   * timeout, a cancellation or a shutdown, the write may have happened.
+   */
   set(
     key: string,
     value: string | Uint8Array,
     options?: ExpiryOptions & VersionOptions,
   ): Promise<number | null>
 
-  /** Removes an entry and returns it, to one caller only. */
+  /**
+   * Removes an entry and returns it, to one caller only.
+   *
+   * With `ifVersion`, the call removes the entry only if it has that version.
+   *
+   * Returns null if nothing was removed.
+   *
+   * @throws {SeafoamError} the same as `get`. After a timeout, a cancellation or a shutdown, the
+   * entry may have been removed.
+   */
   delete(key: string, options?: VersionOptions): Promise<MapEntry | null>
 
   /**
    * Adds to a counter, and returns the sum.
    *
+   * The value of a counter is a signed 64-bit integer in decimal digits. A missing one starts at 0,
+   * and only then does `ttlMillis` apply.
+   *
    * Note: The amount is 1 by default. The sum is a bigint if the amount is one. Otherwise a sum that
    * is not a safe integer throws `conflict`, although it was stored.
+   *
+   * @throws {SeafoamError} the same as `set`; `conflict` if the value or the sum is no such
+   * integer.
    */
   add<Amount extends number | bigint = number>(
     key: string,
@@ -121,14 +164,35 @@ export interface SharedMap {
     options?: ExpiryOptions,
   ): Promise<MapCounter<Amount extends bigint ? bigint : number>>
 
-  /** Returns the entry of a key from this process's copy, or null if there is none. */
+  /**
+   * Returns the entry of a key from this process's copy.
+   *
+   * The copy is usually some milliseconds behind the writes of other processes. It stays behind
+   * while this process is cut off.
+   *
+   * Returns null if the key has no entry.
+   *
+   * @throws {SeafoamError} `invalid_config` for a key that is not accepted; `not_available` if this
+   * process has no copy, or has not loaded it yet.
+   */
   peek(key: string): MapEntry | null
 
-  /** Returns the entries of this process's copy whose keys begin with a prefix, sorted by key. */
+  /**
+   * Returns the entries of this process's copy whose keys begin with a prefix.
+   *
+   * They are sorted by key. A long list is no snapshot: it can include writes that happen during
+   * the call.
+   *
+   * @throws {SeafoamError} the same as `peek`.
+   */
   entries(prefix?: string): MapEntry[]
 
   /**
-   * Watches the keys that begin with a prefix: the existing entries, and then each change, in order.
+   * Reports the entries whose keys begin with a prefix, and then each change, in order.
+   *
+   * The watch begins when it is first read. A watch that is not read takes no further memory: it
+   * starts over if it falls too far behind. Reading fails with `not_available` if this process
+   * keeps no copy.
    *
    * Note: The loop keeps the process alive, and ends when the cluster closes.
    */

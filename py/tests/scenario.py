@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import math
 import threading
 import time
 from abc import ABC, abstractmethod
@@ -54,6 +55,15 @@ def names_of(nodes: Iterable[seafoam.Node]) -> list[str]:
 
 def entry_of(entry: seafoam.PresenceEntry | seafoam.PresenceEvent) -> str:
     return f"{entry.key} {entry.subject} {entry.node.name} {digits(entry.value)}"
+
+
+def hours_of(ttl: float | None) -> int:
+    return math.ceil((ttl or 0) / 3600)
+
+
+def info_line(info: seafoam.MapInfo) -> str:
+    sizes = f"{info.entries} {info.bytes} {info.max_bytes} {len(info.copies)}"
+    return f"{info.name} {sizes} {info.has_copy} {info.resets} {info.problem is not None}".lower()
 
 
 def line_of(event: seafoam.Event) -> str | None:
@@ -177,6 +187,10 @@ class Driver(ABC):
         """Return whether the block of a lock holds it. This is a call for `begin`."""
 
     @abstractmethod
+    def watch(self, shared: Any, prefix: str) -> Callable[[], Any]:
+        """Return a function that waits for the next event of a map."""
+
+    @abstractmethod
     def end(self) -> None:
         """Release what the driver itself holds."""
 
@@ -210,6 +224,9 @@ class Blocking(Driver):
                 lock.extend(at_most=0.05)
                 lock.wait_lost()
             return lock.held()
+
+    def watch(self, shared: blocking.Map, prefix: str) -> Callable[[], Any]:
+        return shared.watch(prefix, timeout=DEADLINE).__next__
 
     def end(self) -> None:
         self._threads.shutdown()
@@ -270,6 +287,10 @@ class Asyncio(Driver):
                 await lock.extend(at_most=0.05)
                 await asyncio.Event().wait()
             return lock.held()
+
+    def watch(self, shared: seafoam.Map, prefix: str) -> Callable[[], Any]:
+        events = shared.watch(prefix)
+        return lambda: self.call(events.__anext__)
 
     def end(self) -> None:
         self._loop.call_soon_threadsafe(self._loop.stop)
@@ -346,6 +367,8 @@ class Run:
         self.requests: dict[str, Future[bytes]] = {}
         self.tenures: dict[str, Any] = {}
         self.numbers: dict[str, int] = {}
+        self.maps: dict[str, Any] = {}
+        self.watches: dict[str, Callable[[], Any]] = {}
         self.disks = ExitStack()
 
     def all(self) -> None:
@@ -635,6 +658,55 @@ class Run:
         assert least < number < EXACT, f"{number} is not between {least} and 2**53"
         if "as" in step:
             self.numbers[step["as"]] = number
+
+    def do_open_map(self, step: Step) -> None:
+        options = {key: step[key] for key in ("max_bytes", "evict", "copy") if key in step}
+        self.maps[step["as"]] = self.made(step, "map", step["map"], timeout=DEADLINE, **options)
+        self.driver.call(self.maps[step["as"]].ready, DEADLINE)
+
+    def do_maps(self, step: Step) -> None:
+        infos = self.clusters[step["node"]].maps
+        assert until(lambda: list(map(info_line, infos())) == step["entries"]), infos()
+
+    def do_map_set(self, step: Step) -> None:
+        version = self.call_map(step, payload_of(step))
+        self.check_lines(step, {} if version is None else {"written": version})
+
+    def do_map_add(self, step: Step) -> None:
+        counter = self.call_map(step, step["amount"])
+        self.check_lines(step, {f"{counter.value} {hours_of(counter.ttl)}": counter.version})
+
+    def do_map_entries(self, step: Step) -> None:
+        found = self.call_map(step)
+        versions = {
+            f"{entry.key} {digits(entry.value)} {hours_of(entry.ttl)}": entry.version
+            for entry in (found if isinstance(found, list) else [found])
+            if entry is not None
+        }
+        self.check_lines(step, versions)
+
+    do_map_get = do_map_peek = do_map_delete = do_map_entries
+
+    def do_map_watch(self, step: Step) -> None:
+        if step["on"] not in self.watches:
+            self.watches[step["on"]] = self.driver.watch(self.maps[step["on"]], step["key"])
+        for line in step["entries"]:
+            event = self.watches[step["on"]]()
+            entry = f" {event.entry.key} {digits(event.entry.value)}" if event.entry else ""
+            assert f"{event.kind}{entry}" == line, event
+
+    def call_map(self, step: Step, *given: object) -> Any:
+        options = {"ttl": step["ttl_millis"] / 1000} if "ttl_millis" in step else {}
+        if "if_version" in step:
+            options["if_version"] = self.numbers.get(step["if_version"], 0)
+        call = getattr(self.maps[step["on"]], step["do"].removeprefix("map_"))
+        return self.driver.call(call, step["key"], *given, **options)
+
+    def check_lines(self, step: Step, versions: dict[str, int]) -> None:
+        """Check the lines of a result, and the version of each."""
+        assert list(versions) == step.get("entries", []), f"the result is {versions}"
+        for version in versions.values():
+            self.check_number(step, version)
 
     def do_leave_group(self, step: Step) -> None:
         self.made(step, "leave")

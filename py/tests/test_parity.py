@@ -20,6 +20,7 @@ ENUMERATIONS = {
     "leader_scopes": seafoam.LeaderScope,
     "link_directions": seafoam.LinkDirection,
     "log_levels": seafoam.LogLevel,
+    "map_event_kinds": seafoam.MapEventKind,
     "node_ranks": seafoam.NodeRank,
     "node_statuses": seafoam.NodeStatus,
     "profiles": seafoam.Profile,
@@ -54,6 +55,7 @@ MORE_ARGUMENTS = {
     "run_task": {"grace", "retries", "overlap", "lease"},
     "try_lock": {"at_least", "at_most", "lease", "timeout"},
     "lock": {"at_least", "at_most", "lease", "timeout"},
+    "map": {"max_bytes", "evict", "copy", "lease", "timeout"},
     "run_as_leader": {"job", "progress_timeout"},
 }
 MORE_GROUP_ARGUMENTS = {"publish": {"to", "subject"}, "post": {"to", "subject"}}
@@ -184,6 +186,18 @@ def test_every_call_of_a_group(cls: type[Any]) -> None:
         assert set(inspect.signature(getattr(cls, name)).parameters) - {"self"} == arguments
         is_coroutine = inspect.iscoroutinefunction(getattr(cls, name))
         assert is_coroutine == (row["waits"] and cls is seafoam.Group)
+
+
+@pytest.mark.parametrize("cls", [seafoam.Map, blocking.Map])
+def test_every_call_of_a_map(cls: type[Any]) -> None:
+    calls = {row["name"]: row for row in MANIFEST["map_calls"]}
+    made = {name for name in dir(cls) if not name.startswith("_")}
+    assert made - FORMS == {*calls, "name", "watch"}
+    for name, row in calls.items():
+        arguments = [argument["name"] for argument in row["arguments"]]
+        assert list(inspect.signature(getattr(cls, name)).parameters) == ["self", *arguments]
+        is_coroutine = inspect.iscoroutinefunction(getattr(cls, name))
+        assert is_coroutine == (row["waits"] and cls is seafoam.Map)
 
 
 def test_every_process_call() -> None:

@@ -92,5 +92,6 @@ def test_every_name_in_a_scenario_is_declared() -> None:
             assert {step.get("node"), *step.get("join", [])} <= {None, *scenario["nodes"]}, step
             streams |= {step["as"]} if "as" in step else set()
             assert {step.get("on"), step.get("above")} <= {None, *streams}, step
+            assert step.get("if_version") in {None, "absent", *streams}, step
         assert set(scenario["expect"]) <= streams, scenario["name"]
         assert {name for names in scenario.get("same", []) for name in names} <= streams

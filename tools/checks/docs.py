@@ -131,6 +131,7 @@ TABLES: dict[str, Table] = {
     "node": _node,
     "calls": _calls("cluster"),
     "group-calls": _calls("group"),
+    "map-calls": _calls("map"),
     "keyring-calls": _calls("keyring"),
     "process-calls": _calls("process"),
     "errors": _words("error_codes"),

@@ -22,6 +22,9 @@ _FINISH = {
     "bool": "_bool",
     "f64": "_double",
     "u64": "_lease",
+    "i64": "_counter",
+    "seafoam_entry": "_entry",
+    "seafoam_changes": "_changes",
     **{
         f"seafoam_{it}": f"_{it}"
         for it in ("event", "joined", "key_report", "presence", "receipt", "run", "tasks")
@@ -43,6 +46,7 @@ use crate::group::{{MOST_NAMES, seafoam_group}};
 use crate::invalidator::{{cache_key, seafoam_invalidator}};
 use crate::job::job_deposed;
 use crate::lock::{{Locked, lock_options}};
+use crate::map::{{condition, seafoam_map}};
 use crate::run::seafoam_run;
 """
 _NOTES = """\
@@ -63,7 +67,8 @@ def _function(found: re.Match[str]) -> str:
     result = parameters[len(inputs)][1].split()[-1]
     if result not in _FINISH:
         raise SourceError(f"{name} has a result of {result}, which is none of {list(_FINISH)}")
-    summary = f"Starts `{name}`, whose result `seafoam_call_finish{_FINISH[result]}` gets."
+    suffix = "_version" if parameters[len(inputs)][0] == "version" else _FINISH[result]
+    summary = f"Starts `{name}`, whose result `seafoam_call_finish{suffix}` gets."
     if len(used) < len(inputs):
         summary += " It has no timeout: free the call to end the wait."
     used += ["call: *mut *mut seafoam_call,", "error: *mut *mut seafoam_error,"]

@@ -10,7 +10,7 @@ from codegen.text import with_region
 from codegen.tree import Row, SourceError, Sources
 
 TABLE = "proto/src/api/calls.md"
-OWNERS = ("Cluster", "Job", "Keyring", "Group", "Process")
+OWNERS = ("Cluster", "Job", "Keyring", "Group", "Map", "Process")
 _RUST = "proto/src/api/calls.rs"
 _FLAGS = frozenset({"waits", "generated", "optional"})
 # Each language has its own form of these results, so the manifest prescribes none.

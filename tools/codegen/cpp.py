@@ -15,6 +15,7 @@ NAMERS = {
     "JoinReason": "seafoam_join_reason_name",
     "LinkDirection": "seafoam_link_direction_name",
     "LogLevel": "seafoam_log_level_name",
+    "MapEventKind": "seafoam_map_event_kind_name",
     "NodeRank": "seafoam_rank_name",
     "NodeStatus": "seafoam_status_name",
     "TermQuality": "seafoam_term_quality_name",

@@ -45,12 +45,14 @@ class Language:
     """What replaces each call that the language lacks, in Markdown."""
 
 
-_CLASSES = "Cluster Job Keyring Group"
+_CLASSES = "Cluster Job Keyring Group Map"
 _JOBS = ("Job.leadership", "Job.is_leader", "Job.lease")
 _SETTLED = dict.fromkeys(("Cluster.settled", "Group.settled"), "`ready` without a number")
+_CHANGES = {"Map.changes": "`watch`"}
 # Python and Node have named arguments where the other languages have further calls.
 _BY_ARGUMENT = {
     **_SETTLED,
+    **_CHANGES,
     "Cluster.group_for_sending": "`group` with `reads` set to false",
     "Cluster.job": "the argument `job` of the cluster's calls",
     "Job.leadership": "`cluster.leadership` with `job`",
@@ -87,6 +89,7 @@ C = Language(
     instead={
         "Cluster.job": "the functions `seafoam_cluster_job_*`",
         "Cluster.keyring": "the functions `seafoam_cluster_keyring_*`",
+        "Map.watch": "`seafoam_map_changes` in a loop",
     },
 )
 CPP = Language(
@@ -95,7 +98,7 @@ CPP = Language(
         Place(_CLASSES, "include/seafoam/*.hpp", r"class {owner} .*\npublic:", _METHOD, _CPP),
         Place("Process", "include/seafoam/process.hpp", "", r"inline \S+ ", _CPP),
     ),
-    instead=_SETTLED,
+    instead=_SETTLED | _CHANGES,
 )
 GO = Language(
     spellings.Go,
@@ -104,7 +107,7 @@ GO = Language(
         Place("Cluster", "go/cluster.go", "", "func ", _GO),
         Place("Process", "go/*.go", "", "func ", _GO),
     ),
-    instead={"Cluster.group_for_sending": "`Group` with `OnlySends()`"},
+    instead={"Cluster.group_for_sending": "`Group` with `OnlySends()`", **_CHANGES},
 )
 JAVA = Language(
     spellings.Java,
@@ -114,15 +117,18 @@ JAVA = Language(
         Place("Cluster", f"{_JAVA}/Leadership.java", "", _METHOD, _JAVADOC),
         Place("Cluster", f"{_JAVA}/TaskCalls.java", "", "  public .* ", _JAVADOC),
         Place("Cluster", f"{_JAVA}/LockCalls.java", "", "  public .* ", _JAVADOC),
+        Place("Map", "java/src/generated/*/*/MapCalls.java", "", "  public .* ", _JAVADOC),
+        Place("Map", f"{_JAVA}/SharedMap.java", "", "  public .* ", _JAVADOC),
         Place("Process", f"{_JAVA}/Seafoam.java", "", _METHOD, _JAVADOC),
     ),
     own=("Cluster.close", "Cluster.leadership", *_JOBS),
-    instead=_SETTLED,
+    instead=_SETTLED | _CHANGES,
 )
 NODE = Language(
     spellings.Node,
     (
         Place(_CLASSES, "node/types/*.d.ts", r"export [a-z ]+ {owner} ", "  (?:static )?", _TSDOC),
+        Place("Map", "node/types/map.d.ts", "export [a-z ]+ SharedMap ", "  ", _TSDOC),
         Place("Process", "node/index.d.ts", "", "export declare function ", _TSDOC),
     ),
     instead={
@@ -141,6 +147,7 @@ PYTHON = Language(
         Place("Cluster", f"{_PYTHON}/_log.py", "class OwnLogger", _DEF, _DOCSTRING),
         Place("Group", f"{_PYTHON}/_group.py", "class ", _DEF, _DOCSTRING),
         Place("Keyring", f"{_PYTHON}/_keyring.py", "class ", _DEF, _DOCSTRING),
+        Place("Map", f"{_PYTHON}/_map*.py", "class Map(?:Calls)?\\b", _DEF, _DOCSTRING),
         Place("Process", "py/src/*.rs", "", r"(?:pub\(crate\) )?fn ", _PYO3),
         Place("Process", f"{_PYTHON}/_native.pyi", "", "def ", _DOCSTRING, True),
         Place("Process", f"{_PYTHON}/_log.py", "", "def ", _DOCSTRING),

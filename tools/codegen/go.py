@@ -19,6 +19,7 @@ _PREFIXES = {
     "LeaderScope": "Scope",
     "LinkDirection": "Link",
     "LogLevel": "Level",
+    "MapEventKind": "Map",
     "NodeRank": "Rank",
     "NodeStatus": "Status",
     "Profile": "Profile",

@@ -16,6 +16,12 @@ _STRUCTS = {
     "Lease": f"{_API}/validity.rs",
     "LockOptions": f"{_API}/task.rs",
     "LogRecord": "core/src/log/record.rs",
+    "MapChanges": f"{_API}/map.rs",
+    "MapCounter": f"{_API}/map.rs",
+    "MapEntry": f"{_API}/map.rs",
+    "MapEvent": f"{_API}/map.rs",
+    "MapInfo": f"{_API}/map.rs",
+    "MapOptions": f"{_API}/map.rs",
     "MemberKeys": f"{_API}/keys.rs",
     "PresenceEntry": "core/src/presence.rs",
     "Receipt": f"{_API}/receipt.rs",
@@ -25,8 +31,16 @@ _STRUCTS = {
     "Validity": f"{_API}/validity.rs",
     "Why": f"{_API}/validity.rs",
 }
-_ENUMERATIONS = ("Hint", "LogLevel", "NodeRank", "TermQuality", "ValidityBasis", "ValidityState")
-_SECTIONS = (*_STRUCTS, *_ENUMERATIONS, "Cluster", "Group", "Job", "Keyring", "Stats")
+_ENUMERATIONS = (
+    "Hint",
+    "LogLevel",
+    "MapEventKind",
+    "NodeRank",
+    "TermQuality",
+    "ValidityBasis",
+    "ValidityState",
+)
+_SECTIONS = (*_STRUCTS, *_ENUMERATIONS, "Cluster", "Group", "Job", "Keyring", "Map", "Stats")
 _TARGETS = {
     **{name: f"#{name.lower()}" for name in _SECTIONS},
     **{name: f"api.md#{name.lower()}" for name in ("Lock", "Run", "Tenure", "Worker")},
@@ -49,6 +63,10 @@ _NOTES = {
         "arguments. Python and Go take a logger of `logging` or `slog` instead of a function. "
         "In C and C++, `text` is named `line`."
     ),
+    "MapOptions": (
+        "Python and C take these as arguments. In Node and C, the names of times end in `Millis` "
+        "and `_millis`. Go has `NoCopy` instead of `copy`."
+    ),
     "Receipt": (
         "For a message to a group, `missing` also lists members whose application does not read "
         "(see [`publish`](#grouppublish))."
@@ -61,6 +79,7 @@ _NOTES = {
 # Applied in this order to the type of a field.
 _SHAPES = {
     r"Arc<([^<>]+)>": r"\1",
+    "Vec<u8>": "bytes",
     r"Vec<(.+)>": r"list of \1",
     r"Option<(.+)>": r"\1 or none",
     r"\b(str|String|Label)\b": "text",

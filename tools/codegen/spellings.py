@@ -58,6 +58,7 @@ class C(Spelling):
         "Job": "seafoam_cluster_job_",
         "Keyring": "seafoam_cluster_keyring_",
         "Group": "seafoam_group_",
+        "Map": "seafoam_map_",
         "Process": "seafoam_",
     }
     _CONSTANTS: ClassVar = {
@@ -69,6 +70,7 @@ class C(Spelling):
         "count": "most",
         "remember": "remember_millis",
         "timeout": "timeout_millis",
+        "ttl": "ttl_millis",
     }
 
     def name(self, call: Call) -> str:
@@ -107,7 +109,7 @@ class Cpp(Spelling):
 
     null = "an empty function"
     node_argument = "a name, an address or a `Node`"
-    renamed: ClassVar = {"Keyring.use_key": "use"}
+    renamed: ClassVar = {"Keyring.use_key": "use", "Map.delete": "erase"}
 
     def link(self, origin: Call, target: Call) -> str:
         return super().link(origin, target).replace(".", "::")
@@ -189,6 +191,8 @@ class Java(Spelling):
         return super().argument(function, camel(name))
 
     def link(self, origin: Call, target: Call) -> str:
+        if target.owner == "Map":
+            return f"{{@link SharedMap#{self.name(target)}}}"
         is_inherited = "generated" in origin.flags or origin.name in ("run_task", "run_as_leader")
         is_near = target.owner == origin.owner and not is_inherited
         owner = "" if is_near else target.owner.replace("Process", "Seafoam")

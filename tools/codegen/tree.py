@@ -40,6 +40,7 @@ VOCABULARIES = (
     Vocabulary("profiles", "Profile", "A set of defaults for the timing of the failure detector."),
     Vocabulary("hints", "Hint", "The result of a TCP probe of an unresponsive node."),
     Vocabulary("join_reasons", "JoinReason", "The reason why no member answered at an address."),
+    Vocabulary("map_event_kinds", "MapEventKind", "The kind of an event of a map's watch."),
 )
 # The type of each configuration key that takes a word.
 WORD_KEYS = {"leader_scope": "LeaderScope", "log_level": "LogLevel", "profile": "Profile"}

@@ -36,6 +36,7 @@ mod log;
 mod long_messages;
 #[cfg(target_os = "linux")]
 mod machine;
+mod map_stories;
 mod membership;
 mod messages;
 mod multicast;

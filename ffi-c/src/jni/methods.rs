@@ -539,6 +539,90 @@ super::define_methods! {
             term.get(),
             timeout_millis.get(),
             &raw mut error);
+    c"clusterMap" c"(J[BJJJJJ[J)J" (cluster: Long, name: Bytes, max_bytes: Long, evict: Long, copy: Long, lease_millis: Long, timeout_millis: Long) [map, error]
+        => crate::map::seafoam_cluster_map(
+            cluster.get(),
+            name.get(),
+            max_bytes.get(),
+            evict.get(),
+            copy.get(),
+            lease_millis.get(),
+            timeout_millis.get(),
+            &raw mut map,
+            &raw mut error);
+    c"mapPeek" c"(J[B[J)J" (map: Long, key: Bytes) [entry, error]
+        => crate::map::seafoam_map_peek(map.get(), key.get(), &raw mut entry, &raw mut error);
+    c"mapEntries" c"(J[B[J)J" (map: Long, prefix: Bytes) [entries, error]
+        => crate::map::seafoam_map_entries(
+            map.get(),
+            prefix.get(),
+            &raw mut entries,
+            &raw mut error);
+    c"mapFree" c"(J[J)J" (map: Long) []
+        => crate::map::seafoam_map_free(map.get());
+    c"callFinishEntry" c"(J[J)J" (call: Long) [entry, error]
+        => crate::map::seafoam_call_finish_entry(call.get(), &raw mut entry, &raw mut error);
+    c"callFinishVersion" c"(J[J)J" (call: Long) [version, error]
+        => crate::map::seafoam_call_finish_version(call.get(), &raw mut version, &raw mut error);
+    c"callFinishCounter" c"(J[J)J" (call: Long) [sum, version, remaining_millis, error]
+        => crate::map::seafoam_call_finish_counter(
+            call.get(),
+            &raw mut sum,
+            &raw mut version,
+            &raw mut remaining_millis,
+            &raw mut error);
+    c"callFinishChanges" c"(J[J)J" (call: Long) [changes, error]
+        => crate::map::seafoam_call_finish_changes(call.get(), &raw mut changes, &raw mut error);
+    c"entryKey" c"(J[J)J" (entry: Long) []
+        => crate::map_entries::seafoam_entry_key(entry.get());
+    c"entryValue" c"(J[J)J" (entry: Long) [length]
+        => crate::map_entries::seafoam_entry_value(entry.get(), &raw mut length);
+    c"entryVersion" c"(J[J)J" (entry: Long) []
+        => crate::map_entries::seafoam_entry_version(entry.get());
+    c"entryTtlMillis" c"(J[J)J" (entry: Long) []
+        => crate::map_entries::seafoam_entry_ttl_millis(entry.get());
+    c"entryFree" c"(J[J)J" (entry: Long) []
+        => crate::map_entries::seafoam_entry_free(entry.get());
+    c"entriesLength" c"(J[J)J" (entries: Long) []
+        => crate::map_entries::seafoam_entries_length(entries.get());
+    c"entriesGet" c"(JJ[J)J" (entries: Long, index: Long) []
+        => crate::map_entries::seafoam_entries_get(entries.get(), index.get());
+    c"entriesFree" c"(J[J)J" (entries: Long) []
+        => crate::map_entries::seafoam_entries_free(entries.get());
+    c"changesLength" c"(J[J)J" (changes: Long) []
+        => crate::map_entries::seafoam_changes_length(changes.get());
+    c"changesKind" c"(JJ[J)J" (changes: Long, index: Long) []
+        => crate::map_entries::seafoam_changes_kind(changes.get(), index.get());
+    c"changesEntry" c"(JJ[J)J" (changes: Long, index: Long) []
+        => crate::map_entries::seafoam_changes_entry(changes.get(), index.get());
+    c"changesCursor" c"(J[J)J" (changes: Long) [length]
+        => crate::map_entries::seafoam_changes_cursor(changes.get(), &raw mut length);
+    c"changesFree" c"(J[J)J" (changes: Long) []
+        => crate::map_entries::seafoam_changes_free(changes.get());
+    c"clusterMaps" c"(J[J)J" (cluster: Long) [maps, error]
+        => crate::map_infos::seafoam_cluster_maps(cluster.get(), &raw mut maps, &raw mut error);
+    c"mapsLength" c"(J[J)J" (maps: Long) []
+        => crate::map_infos::seafoam_maps_length(maps.get());
+    c"mapsName" c"(JJ[J)J" (maps: Long, index: Long) []
+        => crate::map_infos::seafoam_maps_name(maps.get(), index.get());
+    c"mapsEntries" c"(JJ[J)J" (maps: Long, index: Long) []
+        => crate::map_infos::seafoam_maps_entries(maps.get(), index.get());
+    c"mapsBytes" c"(JJ[J)J" (maps: Long, index: Long) []
+        => crate::map_infos::seafoam_maps_bytes(maps.get(), index.get());
+    c"mapsMaxBytes" c"(JJ[J)J" (maps: Long, index: Long) []
+        => crate::map_infos::seafoam_maps_max_bytes(maps.get(), index.get());
+    c"mapsCopiesLength" c"(JJ[J)J" (maps: Long, index: Long) []
+        => crate::map_infos::seafoam_maps_copies_length(maps.get(), index.get());
+    c"mapsCopy" c"(JJJ[J)J" (maps: Long, index: Long, copy: Long) []
+        => crate::map_infos::seafoam_maps_copy(maps.get(), index.get(), copy.get());
+    c"mapsHasCopy" c"(JJ[J)J" (maps: Long, index: Long) []
+        => crate::map_infos::seafoam_maps_has_copy(maps.get(), index.get());
+    c"mapsResets" c"(JJ[J)J" (maps: Long, index: Long) []
+        => crate::map_infos::seafoam_maps_resets(maps.get(), index.get());
+    c"mapsProblem" c"(JJ[J)J" (maps: Long, index: Long) []
+        => crate::map_infos::seafoam_maps_problem(maps.get(), index.get());
+    c"mapsFree" c"(J[J)J" (maps: Long) []
+        => crate::map_infos::seafoam_maps_free(maps.get());
     c"callPoll" c"(JJ[J)J" (call: Long, timeout_millis: Long) []
         => crate::call::seafoam_call_poll(call.get(), timeout_millis.get());
     c"callNotify" c"(JJJ[J)J" (call: Long, completions: Long, tag: Long) [error]
@@ -747,6 +831,51 @@ super::define_methods! {
             run.get(),
             at_least_millis.get(),
             at_most_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"mapReadyAsync" c"(JJ[J)J" (map: Long, timeout_millis: Long) [call, error]
+        => crate::async_calls::seafoam_map_ready_async(
+            map.get(),
+            timeout_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"mapGetAsync" c"(J[B[J)J" (map: Long, key: Bytes) [call, error]
+        => crate::async_calls::seafoam_map_get_async(
+            map.get(),
+            key.get(),
+            &raw mut call,
+            &raw mut error);
+    c"mapSetAsync" c"(J[B[BJJ[J)J" (map: Long, key: Bytes, value: Bytes, ttl_millis: Long, if_version: Long) [call, error]
+        => crate::async_calls::seafoam_map_set_async(
+            map.get(),
+            key.get(),
+            value.get(),
+            value.len(),
+            ttl_millis.get(),
+            if_version.get(),
+            &raw mut call,
+            &raw mut error);
+    c"mapDeleteAsync" c"(J[BJ[J)J" (map: Long, key: Bytes, if_version: Long) [call, error]
+        => crate::async_calls::seafoam_map_delete_async(
+            map.get(),
+            key.get(),
+            if_version.get(),
+            &raw mut call,
+            &raw mut error);
+    c"mapAddAsync" c"(J[BJJ[J)J" (map: Long, key: Bytes, amount: Long, ttl_millis: Long) [call, error]
+        => crate::async_calls::seafoam_map_add_async(
+            map.get(),
+            key.get(),
+            amount.get(),
+            ttl_millis.get(),
+            &raw mut call,
+            &raw mut error);
+    c"mapChangesAsync" c"(J[B[B[J)J" (map: Long, prefix: Bytes, cursor: Bytes) [call, error]
+        => crate::async_calls::seafoam_map_changes_async(
+            map.get(),
+            prefix.get(),
+            cursor.get(),
+            cursor.len(),
             &raw mut call,
             &raw mut error);
     c"clusterPingNodeAsync" c"(J[B[J)J" (cluster: Long, node: Bytes) [call, error]

@@ -389,7 +389,16 @@ class Cluster(OwnLogger, LiveSetters):
         lease: Duration | None = None,
         timeout: Duration | None = None,
     ) -> Map:
-        """Open a map that all members share."""
+        """Open a map that all members share.
+
+        The name has 1 to 64 letters, digits and `._:/@-`. A node can open 64 maps, and each of them
+        repeatedly. A map stays open until the cluster closes.
+
+        Raises `invalid_config` for a name or option that is not accepted; `conflict` if this node
+        has opened the map with other options, apart from the timeout; `not_valid` if the cluster
+        can span hosts but has no arbiter or voters; `not_available` if the node runs without peers;
+        `busy` if too many maps are open.
+        """
         lease, timeout = to_seconds("lease", lease), to_seconds("timeout", timeout)
         return Map(NativeMap(self, name, max_bytes, evict, copy, lease, timeout))
 

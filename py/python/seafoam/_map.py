@@ -22,11 +22,26 @@ class MapCalls:
         return self._native.name()
 
     def peek(self, key: str) -> MapEntry | None:
-        """Return the entry of a key from this process's copy, or None if there is none."""
+        """Return the entry of a key from this process's copy.
+
+        The copy is usually some milliseconds behind the writes of other processes. It stays behind
+        while this process is cut off.
+
+        Returns None if the key has no entry.
+
+        Raises `invalid_config` for a key that is not accepted; `not_available` if this process has
+        no copy, or has not loaded it yet.
+        """
         return self._native.peek(key)
 
     def entries(self, prefix: str = "") -> list[MapEntry]:
-        """Return the entries of this process's copy whose keys begin with a prefix, by key."""
+        """Return the entries of this process's copy whose keys begin with a prefix.
+
+        They are sorted by key. A long list is no snapshot: it can include writes that happen during
+        the call.
+
+        Raises the same as `peek`.
+        """
         return self._native.entries(prefix)
 
     def __repr__(self) -> str:

@@ -29,11 +29,28 @@ class Map(MapCalls):
         return AsyncMap(self._native)
 
     def ready(self, timeout: Duration | None = 30.0) -> None:
-        """Wait until the map accepts calls, and this process has its copy."""
+        """Wait until the map accepts calls, and this process has its copy.
+
+        A replica should not report that it is ready before that, because its predecessor may have
+        the only copy.
+
+        `timeout` is in seconds; None waits without a limit.
+
+        Raises `timeout`, with the reason.
+        """
         self._native.ready(to_seconds("timeout", timeout)).wait()
 
     def get(self, key: str) -> MapEntry | None:
-        """Return the entry of a key, or None if there is none."""
+        """Return the entry of a key.
+
+        The result reflects each write that has completed before the call, in any process.
+
+        Returns None if the key has no entry.
+
+        Raises `invalid_config` unless the key has 1 to 1024 bytes and no NUL; `timeout` after the
+        map's timeout; `not_available`, immediately, if the map has been unavailable for longer than
+        that; `busy` if too many calls wait.
+        """
         entry: MapEntry | None = self._native.get(key).wait()
         return entry
 
@@ -45,23 +62,51 @@ class Map(MapCalls):
         ttl: Duration | None = None,
         if_version: int | None = None,
     ) -> int | None:
-        """Write an entry, and return its version, or None if `if_version` does not match."""
+        """Write an entry of up to 1 MiB, and return its version.
+
+        The entry expires after `ttl`. With `if_version`, the call writes only if the entry has that
+        version, where 0 stands for no entry.
+
+        Returns None if `if_version` does not match.
+
+        Raises the same as `get`; `payload_too_large` for a longer value; `invalid_config` unless
+        `ttl` is 1 ms to 3650 days; `busy` if the map is full. After a timeout, a cancellation or a
+        shutdown, the write may have happened.
+        """
         pending = self._native.set(key, value, to_seconds("ttl", ttl), if_version)
         version: int | None = pending.wait()
         return version
 
     def delete(self, key: str, *, if_version: int | None = None) -> MapEntry | None:
-        """Remove an entry and return it, to one caller only."""
+        """Remove an entry and return it, to one caller only.
+
+        With `if_version`, the call removes the entry only if it has that version.
+
+        Returns None if nothing was removed.
+
+        Raises the same as `get`. After a timeout, a cancellation or a shutdown, the entry may have
+        been removed.
+        """
         entry: MapEntry | None = self._native.delete(key, if_version).wait()
         return entry
 
     def add(self, key: str, amount: int = 1, *, ttl: Duration | None = None) -> MapCounter:
-        """Add to a counter, and return the sum."""
+        """Add to a counter, and return the sum.
+
+        The value of a counter is a signed 64-bit integer in decimal digits. A missing one starts at
+        0, and only then does `ttl` apply.
+
+        Raises the same as `set`; `conflict` if the value or the sum is no such integer.
+        """
         counter: MapCounter = self._native.add(key, amount, to_seconds("ttl", ttl)).wait()
         return counter
 
     def watch(self, prefix: str = "", timeout: Duration | None = None) -> MapWatch:
-        """Watch the keys that begin with a prefix: the existing entries, and then each change.
+        """Report the entries whose keys begin with a prefix, and then each change, in order.
+
+        The watch begins when it is first read. A watch that is not read takes no further memory: it
+        starts over if it falls too far behind. Reading fails with `not_available` if this process
+        keeps no copy.
 
         Note: Write `for event in map.watch():`. The loop ends when the cluster closes. An iteration
         raises `timeout` if no event arrives within `timeout` seconds, and can then be retried.

@@ -228,7 +228,7 @@ class JoinReason(Word):
 
 
 class MapEventKind(Word):
-    """The kind of an event of a map."""
+    """The kind of an event of a map's watch."""
 
     SET = 0
     """The entry exists, or was written."""

@@ -6,7 +6,7 @@ import re
 from pathlib import PurePath
 
 from codegen.calls import Call
-from codegen.java import functions, settings, source, spring, values
+from codegen.java import functions, maps, settings, source, spring, values
 from codegen.tree import HEADER, Sources
 from codegen.wrappers import java_methods
 
@@ -23,7 +23,8 @@ def write(sources: Sources, calls: list[Call]) -> None:
     """Write all classes, and delete those that are no longer generated."""
     bodies = dict([*values.write(sources.api), *settings.write(sources.api)])
     bodies["ClusterCalls"] = f"{_CALLS}{java_methods(calls)}}}\n"
-    callers = [*map(sources.read, sources.find("java/src/main/**/*.java")), bodies["ClusterCalls"]]
+    bodies["MapCalls"] = maps.base_class(calls)
+    callers = [*map(sources.read, sources.find("java/src/main/**/*.java")), *bodies.values()]
     used = set(re.findall(r"\bC(?:\.|::)([a-z]\w*)", "".join(callers)))
     modules = {
         name: PurePath(path).stem

@@ -73,7 +73,7 @@ const uint8_t *seafoam_flat_cache_key(const seafoam_flat_cache *cache, size_t *l
 void seafoam_flat_cache_free(seafoam_flat_cache *cache);
 """
 _DECLARATION = re.compile(r"^([a-z][\w ]*?[ *]+)seafoam_(\w+)\(([^;]*)\);", re.MULTILINE)
-_HANDLE = re.compile(r"(const )?seafoam_(cluster|group|events|run|flat_cache) \*")
+_HANDLE = re.compile(r"(const )?seafoam_(cluster|group|events|run|map|flat_cache) \*")
 # Java's types. A pointer is a long.
 _NUMBERS = {
     "bool": "boolean",

@@ -21,8 +21,10 @@ _IMPORTS = (
     "java.util.Objects",
     "java.util.Optional",
     "java.util.OptionalInt",
+    "java.util.OptionalLong",
     "java.util.TreeMap",
     "java.util.concurrent.CompletableFuture",
+    "java.util.function.LongSupplier",
 )
 
 

@@ -40,6 +40,11 @@ _METHODS = {
 }
 _AS_TEXT = {"bytes": "payload", "value": "value"}
 _ENTRY = "What a member has announced under a subject. Several members can announce the same key."
+_MAP_ENTRY = (
+    "An entry of a shared map. Its version is below 2^53, and higher than that of each earlier "
+    "write to the map. `ttl` is the time until it expires, if it does."
+)
+_MAP_ENTRY_SHAPES = {"key": "text", "value": "bytes", "version": "u64", "ttl": "Duration or none"}
 _TYPES = {
     **dict.fromkeys(("u8", "u16"), "int"),
     **dict.fromkeys(("u32", "u64"), "long"),
@@ -254,5 +259,7 @@ def write(api: Row) -> Iterator[tuple[str, str]]:
     presence = next(kind for kind in api["event_kinds"] if kind["name"] == "presence")
     entry = [field for field in presence["fields"] if field["name"] != "joined"]
     yield "PresenceEntry", _record("PresenceEntry", _ENTRY, entry)
+    fields = [{"name": name, "shape": shape} for name, shape in _MAP_ENTRY_SHAPES.items()]
+    yield "MapEntry", _record("MapEntry", _MAP_ENTRY, fields)
     yield "Stats", _stats(api["stats"])
     yield "Limits", _limits(api)

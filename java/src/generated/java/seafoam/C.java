@@ -1334,6 +1334,225 @@ final class C {
     }
   }
 
+  static long clusterMap(
+      Handle cluster,
+      String name,
+      long maxBytes,
+      boolean evict,
+      boolean copy,
+      long leaseMillis,
+      long timeoutMillis) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterMap(
+          raw,
+          Native.text("name", name),
+          maxBytes,
+          evict ? 1 : 0,
+          copy ? 1 : 0,
+          leaseMillis,
+          timeoutMillis,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long mapPeek(Handle map, String key) {
+    var raw = map.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.mapPeek(raw, Native.text("key", key), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      map.release();
+    }
+  }
+
+  static long mapEntries(Handle map, String prefix) {
+    var raw = map.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.mapEntries(raw, Native.text("prefix", prefix), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      map.release();
+    }
+  }
+
+  static void mapFree(long map) {
+    Jni.mapFree(map, null);
+  }
+
+  static long callFinishEntry(long call) {
+    var stored = new long[2];
+    var result = Jni.callFinishEntry(call, stored);
+    Native.check((int) result, stored[1]);
+    return stored[0];
+  }
+
+  static long callFinishVersion(long call) {
+    var stored = new long[2];
+    var result = Jni.callFinishVersion(call, stored);
+    Native.check((int) result, stored[1]);
+    return stored[0];
+  }
+
+  record CallFinishCounterResult(long sum, long version, long remainingMillis) {}
+
+  static CallFinishCounterResult callFinishCounter(long call) {
+    var stored = new long[4];
+    var result = Jni.callFinishCounter(call, stored);
+    Native.check((int) result, stored[3]);
+    return new CallFinishCounterResult(stored[0], stored[1], stored[2]);
+  }
+
+  static long callFinishChanges(long call) {
+    var stored = new long[2];
+    var result = Jni.callFinishChanges(call, stored);
+    Native.check((int) result, stored[1]);
+    return stored[0];
+  }
+
+  static String entryKey(long entry) {
+    var result = Jni.entryKey(entry, null);
+    return Native.readText(result);
+  }
+
+  static byte[] entryValue(long entry) {
+    var stored = new long[1];
+    var result = Jni.entryValue(entry, stored);
+    return Jni.readBytes(result, stored[0]);
+  }
+
+  static long entryVersion(long entry) {
+    var result = Jni.entryVersion(entry, null);
+    return result;
+  }
+
+  static long entryTtlMillis(long entry) {
+    var result = Jni.entryTtlMillis(entry, null);
+    return result;
+  }
+
+  static void entryFree(long entry) {
+    Jni.entryFree(entry, null);
+  }
+
+  static long entriesLength(long entries) {
+    var result = Jni.entriesLength(entries, null);
+    return result;
+  }
+
+  static long entriesGet(long entries, long index) {
+    var result = Jni.entriesGet(entries, Arguments.notNegative("index", index), null);
+    return result;
+  }
+
+  static void entriesFree(long entries) {
+    Jni.entriesFree(entries, null);
+  }
+
+  static long changesLength(long changes) {
+    var result = Jni.changesLength(changes, null);
+    return result;
+  }
+
+  static int changesKind(long changes, long index) {
+    var result = Jni.changesKind(changes, Arguments.notNegative("index", index), null);
+    return (int) result;
+  }
+
+  static long changesEntry(long changes, long index) {
+    var result = Jni.changesEntry(changes, Arguments.notNegative("index", index), null);
+    return result;
+  }
+
+  static byte[] changesCursor(long changes) {
+    var stored = new long[1];
+    var result = Jni.changesCursor(changes, stored);
+    return Jni.readBytes(result, stored[0]);
+  }
+
+  static void changesFree(long changes) {
+    Jni.changesFree(changes, null);
+  }
+
+  static long clusterMaps(Handle cluster) {
+    var raw = cluster.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.clusterMaps(raw, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      cluster.release();
+    }
+  }
+
+  static long mapsLength(long maps) {
+    var result = Jni.mapsLength(maps, null);
+    return result;
+  }
+
+  static String mapsName(long maps, long index) {
+    var result = Jni.mapsName(maps, Arguments.notNegative("index", index), null);
+    return Native.readText(result);
+  }
+
+  static long mapsEntries(long maps, long index) {
+    var result = Jni.mapsEntries(maps, Arguments.notNegative("index", index), null);
+    return result;
+  }
+
+  static long mapsBytes(long maps, long index) {
+    var result = Jni.mapsBytes(maps, Arguments.notNegative("index", index), null);
+    return result;
+  }
+
+  static long mapsMaxBytes(long maps, long index) {
+    var result = Jni.mapsMaxBytes(maps, Arguments.notNegative("index", index), null);
+    return result;
+  }
+
+  static long mapsCopiesLength(long maps, long index) {
+    var result = Jni.mapsCopiesLength(maps, Arguments.notNegative("index", index), null);
+    return result;
+  }
+
+  static String mapsCopy(long maps, long index, long copy) {
+    var result = Jni.mapsCopy(
+        maps,
+        Arguments.notNegative("index", index),
+        Arguments.notNegative("copy", copy),
+        null);
+    return Native.readText(result);
+  }
+
+  static boolean mapsHasCopy(long maps, long index) {
+    var result = Jni.mapsHasCopy(maps, Arguments.notNegative("index", index), null);
+    return result != 0;
+  }
+
+  static long mapsResets(long maps, long index) {
+    var result = Jni.mapsResets(maps, Arguments.notNegative("index", index), null);
+    return result;
+  }
+
+  static String mapsProblem(long maps, long index) {
+    var result = Jni.mapsProblem(maps, Arguments.notNegative("index", index), null);
+    return Native.readText(result);
+  }
+
+  static void mapsFree(long maps) {
+    Jni.mapsFree(maps, null);
+  }
+
   static boolean callPoll(long call, long timeoutMillis) {
     var result = Jni.callPoll(call, timeoutMillis, null);
     return result != 0;
@@ -1791,6 +2010,88 @@ final class C {
       return stored[0];
     } finally {
       run.release();
+    }
+  }
+
+  static long mapReadyAsync(Handle map, long timeoutMillis) {
+    var raw = map.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.mapReadyAsync(raw, timeoutMillis, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      map.release();
+    }
+  }
+
+  static long mapGetAsync(Handle map, String key) {
+    var raw = map.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.mapGetAsync(raw, Native.text("key", key), stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      map.release();
+    }
+  }
+
+  static long mapSetAsync(Handle map, String key, byte[] value, long ttlMillis, long ifVersion) {
+    var raw = map.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.mapSetAsync(
+          raw,
+          Native.text("key", key),
+          Objects.requireNonNull(value, "value"),
+          ttlMillis,
+          ifVersion,
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      map.release();
+    }
+  }
+
+  static long mapDeleteAsync(Handle map, String key, long ifVersion) {
+    var raw = map.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.mapDeleteAsync(raw, Native.text("key", key), ifVersion, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      map.release();
+    }
+  }
+
+  static long mapAddAsync(Handle map, String key, long amount, long ttlMillis) {
+    var raw = map.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.mapAddAsync(raw, Native.text("key", key), amount, ttlMillis, stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      map.release();
+    }
+  }
+
+  static long mapChangesAsync(Handle map, String prefix, byte[] cursor) {
+    var raw = map.acquire();
+    try {
+      var stored = new long[2];
+      var result = Jni.mapChangesAsync(
+          raw,
+          Native.text("prefix", prefix),
+          Objects.requireNonNull(cursor, "cursor"),
+          stored);
+      Native.check((int) result, stored[1]);
+      return stored[0];
+    } finally {
+      map.release();
     }
   }
 

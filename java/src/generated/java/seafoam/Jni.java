@@ -392,6 +392,80 @@ final class Jni {
       long timeoutMillis,
       long[] stored);
 
+  static native long clusterMap(
+      long cluster,
+      byte[] name,
+      long maxBytes,
+      long evict,
+      long copy,
+      long leaseMillis,
+      long timeoutMillis,
+      long[] stored);
+
+  static native long mapPeek(long map, byte[] key, long[] stored);
+
+  static native long mapEntries(long map, byte[] prefix, long[] stored);
+
+  static native long mapFree(long map, long[] stored);
+
+  static native long callFinishEntry(long call, long[] stored);
+
+  static native long callFinishVersion(long call, long[] stored);
+
+  static native long callFinishCounter(long call, long[] stored);
+
+  static native long callFinishChanges(long call, long[] stored);
+
+  static native long entryKey(long entry, long[] stored);
+
+  static native long entryValue(long entry, long[] stored);
+
+  static native long entryVersion(long entry, long[] stored);
+
+  static native long entryTtlMillis(long entry, long[] stored);
+
+  static native long entryFree(long entry, long[] stored);
+
+  static native long entriesLength(long entries, long[] stored);
+
+  static native long entriesGet(long entries, long index, long[] stored);
+
+  static native long entriesFree(long entries, long[] stored);
+
+  static native long changesLength(long changes, long[] stored);
+
+  static native long changesKind(long changes, long index, long[] stored);
+
+  static native long changesEntry(long changes, long index, long[] stored);
+
+  static native long changesCursor(long changes, long[] stored);
+
+  static native long changesFree(long changes, long[] stored);
+
+  static native long clusterMaps(long cluster, long[] stored);
+
+  static native long mapsLength(long maps, long[] stored);
+
+  static native long mapsName(long maps, long index, long[] stored);
+
+  static native long mapsEntries(long maps, long index, long[] stored);
+
+  static native long mapsBytes(long maps, long index, long[] stored);
+
+  static native long mapsMaxBytes(long maps, long index, long[] stored);
+
+  static native long mapsCopiesLength(long maps, long index, long[] stored);
+
+  static native long mapsCopy(long maps, long index, long copy, long[] stored);
+
+  static native long mapsHasCopy(long maps, long index, long[] stored);
+
+  static native long mapsResets(long maps, long index, long[] stored);
+
+  static native long mapsProblem(long maps, long index, long[] stored);
+
+  static native long mapsFree(long maps, long[] stored);
+
   static native long callPoll(long call, long timeoutMillis, long[] stored);
 
   static native long callNotify(long call, long completions, long tag, long[] stored);
@@ -528,6 +602,24 @@ final class Jni {
   static native long runUnlockAsync(long run, long[] stored);
 
   static native long runExtendAsync(long run, long atLeastMillis, long atMostMillis, long[] stored);
+
+  static native long mapReadyAsync(long map, long timeoutMillis, long[] stored);
+
+  static native long mapGetAsync(long map, byte[] key, long[] stored);
+
+  static native long mapSetAsync(
+      long map,
+      byte[] key,
+      byte[] value,
+      long ttlMillis,
+      long ifVersion,
+      long[] stored);
+
+  static native long mapDeleteAsync(long map, byte[] key, long ifVersion, long[] stored);
+
+  static native long mapAddAsync(long map, byte[] key, long amount, long ttlMillis, long[] stored);
+
+  static native long mapChangesAsync(long map, byte[] prefix, byte[] cursor, long[] stored);
 
   static native long clusterPingNodeAsync(long cluster, byte[] node, long[] stored);
 

@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Flow;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -23,10 +24,19 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   private final Callbacks callbacks;
   private final Role lead;
   private final RunningWork work;
+  private final Map<Object, SharedMap> openMaps = new ConcurrentHashMap<>();
   private Thread exitHook;
 
   Cluster(long pointer) {
-    handle = new Handle(pointer, "the cluster", C::clusterFree);
+    var maps = openMaps.values();
+    handle =
+        new Handle(
+            pointer,
+            "the cluster",
+            freed -> {
+              C.clusterFree(freed);
+              maps.forEach(map -> map.handle().close());
+            });
     log = new Log(handle);
     recovery = new Recovery(log, this::close);
     callbacks = new Callbacks(recovery);
@@ -401,6 +411,38 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    */
   public Stats stats() {
     return Results.stats(C.clusterStats(handle));
+  }
+
+  /**
+   * Opens a map that all members share.
+   *
+   * <p>The name has 1 to 64 letters, digits and {@code ._:/@-}. A node can open 64 maps, and each
+   * of them repeatedly. A map stays open until the cluster closes.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} for a name or option that is not accepted;
+   *     {@code CONFLICT} if this node has opened the map with other options, apart from the
+   *     timeout; {@code NOT_VALID} if the cluster can span hosts but has no arbiter or voters;
+   *     {@code NOT_AVAILABLE} if the node runs without peers; {@code BUSY} if too many maps are
+   *     open.
+   */
+  public SharedMap map(String name, MapOptions options) {
+    handle.acquire(); // the new handle must be listed before the cluster frees all of them
+    try {
+      return openMaps.computeIfAbsent(
+          options.cacheKey(name), unused -> new SharedMap(handle, name, options));
+    } finally {
+      handle.release();
+    }
+  }
+
+  /** Uses the default options. See {@link #map(String, MapOptions)}. */
+  public SharedMap map(String name) {
+    return map(name, MapOptions.DEFAULT);
+  }
+
+  /** Returns the maps that this node has opened, sorted by name. */
+  public List<MapInfo> maps() {
+    return MapResults.infos(C.clusterMaps(handle));
   }
 
   /** Returns the keys that encrypt the traffic of this cluster. */

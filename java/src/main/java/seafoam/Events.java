@@ -4,7 +4,6 @@ import java.lang.ref.Cleaner;
 import java.lang.ref.Reference;
 import java.time.Duration;
 import java.util.Iterator;
-import java.util.NoSuchElementException;
 import java.util.Optional;
 import java.util.Spliterator;
 import java.util.Spliterators;
@@ -88,40 +87,7 @@ public final class Events implements Iterable<Event>, AutoCloseable {
    */
   @Override
   public Iterator<Event> iterator() {
-    return new Iterator<>() {
-      private Event next;
-
-      @Override
-      public boolean hasNext() {
-        if (next == null) {
-          next = takeOrNull();
-        }
-        return next != null;
-      }
-
-      @Override
-      public Event next() {
-        if (!hasNext()) {
-          throw new NoSuchElementException("the subscription has ended");
-        }
-        var event = next;
-        next = null;
-        return event;
-      }
-    };
-  }
-
-  private Event takeOrNull() {
-    try {
-      return take();
-    } catch (InterruptedException interrupted) {
-      Thread.currentThread().interrupt();
-    } catch (SeafoamException failure) {
-      if (failure.code() != ErrorCode.CLOSED) {
-        throw failure;
-      }
-    }
-    return null;
+    return new BlockingIterator<>(this::take);
   }
 
   /** Returns the events of {@link #iterator} as a stream, which closes this subscription. */

@@ -197,11 +197,11 @@ final class Results {
     return list(C.keysLength(it), i -> new KeyInfo(C.keysId(it, i), C.keysSeals(it, i)));
   }
 
-  private static <T> List<T> list(long length, LongFunction<T> item) {
+  static <T> List<T> list(long length, LongFunction<T> item) {
     return LongStream.range(0, length).mapToObj(item).toList();
   }
 
-  private static <T> T taken(long it, LongConsumer free, Supplier<T> read) {
+  static <T> T taken(long it, LongConsumer free, Supplier<T> read) {
     try {
       return read.get();
     } finally {

@@ -48,6 +48,11 @@ class ParityTest extends Support {
   }
 
   @Test
+  void map() {
+    assertCalls(SharedMap.class, "name watch", "map_calls");
+  }
+
+  @Test
   void keyring() {
     assertCalls(Keyring.class, "", "keyring_calls");
   }

@@ -38,11 +38,13 @@ final class Play {
   private final Map<String, CompletableFuture<byte[]>> requests = new HashMap<>();
   private final Map<String, Tenure> tenures = new HashMap<>();
   private final Map<String, Long> numbers = new HashMap<>();
+  private final MapSteps maps;
 
   Play(Story story, Duration deadline, Path disks) {
     this.story = story;
     this.deadline = deadline;
     this.disks = disks;
+    maps = new MapSteps(deadline, numbers, this::checkNumber);
   }
 
   void run() throws Exception {
@@ -103,7 +105,9 @@ final class Play {
                       .toList()
                       .isEmpty());
       default -> {
-        if (step.subject() != null) {
+        if (step.action().contains("map")) {
+          maps.make(clusters.get(step.node()), step);
+        } else if (step.subject() != null) {
           makeWithSubject(groups.get(step.on()), step, timeout);
         } else if (step.on() != null) {
           makeInGroup(groups.get(step.on()), step, timeout);

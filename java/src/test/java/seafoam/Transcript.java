@@ -138,7 +138,7 @@ final class Transcript {
     return error.getMessage().split(":")[0];
   }
 
-  private static String payload(byte[] bytes) {
+  static String payload(byte[] bytes) {
     if (bytes.length > 1024) {
       return bytes.length + " bytes";
     }

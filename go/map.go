@@ -1,0 +1,238 @@
+package seafoam
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"math"
+	"runtime"
+	"time"
+	"unsafe"
+)
+
+// anyVersion is SEAFOAM_ANY_VERSION.
+const anyVersion = ^uintptr(0)
+
+// MapOptions are the options of a shared map. The zero value has the defaults.
+type MapOptions struct {
+	// MaxBytes is the capacity: 4 KiB to 16 GiB. The default is 64 MiB.
+	MaxBytes uint64
+	// Evict makes a full map remove entries instead of rejecting writes.
+	Evict bool
+	// NoCopy keeps the entries out of this process, which then cannot use Peek, Entries and Watch.
+	NoCopy bool
+	// Lease is 1 s to 1 h, by default 90 s. The map works for 4/5 of it without the arbiter or the voters.
+	Lease time.Duration
+	// Timeout limits each read and write, even if its context lasts longer: 1 ms to 60 s. The default is 10 s.
+	Timeout time.Duration
+}
+
+// Map is a map from text to bytes in the memory of the members, for logins, rate limits and one-time tokens.
+// Get and all writes are linearizable. Any goroutine can use it, and it needs no closing.
+type Map struct {
+	raw  uintptr
+	name string
+}
+
+// Map opens a map that all members share.
+//
+// The name has 1 to 64 letters, digits and "._:/@-". A node can open 64 maps, and each of them
+// repeatedly. A map stays open until the cluster closes.
+//
+// Errors: ErrInvalidConfig for a name or option that is not accepted; ErrConflict if this node has
+// opened the map with other options, apart from the timeout; ErrNotValid if the cluster can span
+// hosts but has no arbiter or voters; ErrNotAvailable if the node runs without peers; ErrBusy if
+// too many maps are open; ErrClosed.
+func (c *Cluster) Map(name string, options MapOptions) (*Map, error) {
+	if err := cmp.Or(notNegative("Lease", options.Lease), notNegative("Timeout", options.Timeout)); err != nil {
+		return nil, err
+	}
+	opened := &Map{name: name}
+	err := c.callWithText(seafoamClusterMap, "name", name,
+		uintptr(options.MaxBytes), truth(options.Evict), truth(!options.NoCopy),
+		uintptr(millis(options.Lease)), uintptr(millis(options.Timeout)), uintptr(unsafe.Pointer(&opened.raw)))
+	if err != nil {
+		return nil, err
+	}
+	runtime.SetFinalizer(opened, func(m *Map) { seafoamMapFree.call(m.raw) })
+	return opened, nil
+}
+
+// Maps returns the maps that this node has opened, sorted by name.
+//
+// Errors: ErrClosed.
+func (c *Cluster) Maps() ([]MapInfo, error) {
+	var list uintptr
+	if err := c.call(seafoamClusterMaps, uintptr(unsafe.Pointer(&list))); err != nil {
+		return nil, err
+	}
+	return takeMapInfos(list), nil
+}
+
+// Name returns the name of the map.
+func (m *Map) Name() string { return m.name }
+
+// call calls a C function that can fail, with the map, the arguments and the place for its result.
+//
+//go:uintptrescapes
+func (m *Map) call(f *function, a *arguments, result uintptr) error {
+	defer runtime.KeepAlive(m)
+	return a.word(result).call(f, m.raw)
+}
+
+// Ready waits until the map accepts calls, and this process has its copy.
+//
+// A replica should not report that it is ready before that, because its predecessor may have the
+// only copy.
+//
+// Errors: ErrTimeout, with the reason; ErrClosed, the context's error.
+func (m *Map) Ready(ctx context.Context) error {
+	return wait(ctx, "ready", func(call uintptr) error {
+		return m.call(seafoamMapReadyAsync, pass().word(timeoutOf(ctx, forever)), call)
+	})
+}
+
+// Get returns the entry of a key.
+//
+// The result reflects each write that has completed before the call, in any process.
+//
+// Errors: ErrInvalidConfig unless the key has 1 to 1024 bytes and no NUL; ErrTimeout after the
+// map's timeout; ErrNotAvailable, immediately, if the map has been unavailable for longer than
+// that; ErrBusy if too many calls wait; ErrNotFound if the key has no entry; ErrClosed, the
+// context's error.
+func (m *Map) Get(ctx context.Context, key string) (MapEntry, error) {
+	return awaitWithGrace(ctx, "get", 0, func(call uintptr) error {
+		return m.call(seafoamMapGetAsync, pass().text("key", key), call)
+	}, finishEntry)
+}
+
+// Set writes an entry of up to 1 MiB, and returns its version.
+//
+// The entry expires after ttl.
+//
+// Note: A ttl of 0 stands for no expiry. [Map.SetIf] has a condition.
+//
+// Errors: the same as [Map.Get]; ErrPayloadTooLarge for a longer value; ErrInvalidConfig unless ttl
+// is 1 ms to 3650 days; ErrBusy if the map is full. After a timeout, a cancellation or a shutdown,
+// the write may have happened.
+func (m *Map) Set(ctx context.Context, key string, value []byte, ttl time.Duration) (uint64, error) {
+	return m.set(ctx, key, value, ttl, anyVersion)
+}
+
+// SetIf is like [Map.Set], but writes only if the entry has the version ifVersion, where 0 stands for no entry.
+func (m *Map) SetIf(
+	ctx context.Context, key string, value []byte, ttl time.Duration, ifVersion uint64,
+) (version uint64, written bool, err error) {
+	version, err = m.set(ctx, key, value, ttl, conditionOf(ifVersion))
+	return version, version != 0, err
+}
+
+// conditionOf converts a version for C. The result is never anyVersion.
+func conditionOf(version uint64) uintptr { return uintptr(min(version, math.MaxInt64)) }
+
+func (m *Map) set(ctx context.Context, key string, value []byte, ttl time.Duration, condition uintptr) (uint64, error) {
+	if err := notNegative("ttl", ttl); err != nil {
+		return 0, err
+	}
+	return awaitWithGrace(ctx, "set", 0, func(call uintptr) error {
+		return m.call(seafoamMapSetAsync, pass().text("key", key).bytes(value).word(uintptr(millis(ttl)), condition), call)
+	}, finishVersion)
+}
+
+// Delete removes an entry and returns it, to one caller only.
+//
+// Note: The error is ErrNotFound if nothing was removed.
+//
+// Errors: the same as [Map.Get]. After a timeout, a cancellation or a shutdown, the entry may have
+// been removed.
+func (m *Map) Delete(ctx context.Context, key string) (MapEntry, error) {
+	return m.remove(ctx, key, anyVersion)
+}
+
+// DeleteIf is like [Map.Delete], but removes the entry only if it has the version ifVersion.
+func (m *Map) DeleteIf(ctx context.Context, key string, ifVersion uint64) (MapEntry, error) {
+	return m.remove(ctx, key, conditionOf(ifVersion))
+}
+
+func (m *Map) remove(ctx context.Context, key string, condition uintptr) (MapEntry, error) {
+	return awaitWithGrace(ctx, "delete", 0, func(call uintptr) error {
+		return m.call(seafoamMapDeleteAsync, pass().text("key", key).word(condition), call)
+	}, finishEntry)
+}
+
+// Add adds to a counter, and returns the sum.
+//
+// The value of a counter is a signed 64-bit integer in decimal digits. A missing one starts at 0,
+// and only then does ttl apply.
+//
+// Note: A ttl of 0 stands for no expiry.
+//
+// Errors: the same as [Map.Set]; ErrConflict if the value or the sum is no such integer.
+func (m *Map) Add(ctx context.Context, key string, amount int64, ttl time.Duration) (MapCounter, error) {
+	if err := notNegative("ttl", ttl); err != nil {
+		return MapCounter{}, err
+	}
+	return awaitWithGrace(ctx, "add", 0, func(call uintptr) error {
+		return m.call(seafoamMapAddAsync, pass().text("key", key).word(uintptr(amount), uintptr(millis(ttl))), call)
+	}, finishCounter)
+}
+
+// Peek returns the entry of a key from this process's copy.
+//
+// The copy is usually some milliseconds behind the writes of other processes. It stays behind while
+// this process is cut off.
+//
+// Errors: ErrInvalidConfig for a key that is not accepted; ErrNotAvailable if this process has no
+// copy, or has not loaded it yet; ErrNotFound if the key has no entry; ErrClosed.
+func (m *Map) Peek(key string) (MapEntry, error) {
+	var entry uintptr
+	err := m.call(seafoamMapPeek, pass().text("key", key), uintptr(unsafe.Pointer(&entry)))
+	return takeEntry(entry, err)
+}
+
+// Entries returns the entries of this process's copy whose keys begin with a prefix.
+//
+// They are sorted by key. A long list is no snapshot: it can include writes that happen during the
+// call.
+//
+// Note: An empty list is no error.
+//
+// Errors: the same as [Map.Peek].
+func (m *Map) Entries(prefix string) ([]MapEntry, error) {
+	var list uintptr
+	if err := m.call(seafoamMapEntries, pass().text("prefix", prefix), uintptr(unsafe.Pointer(&list))); err != nil {
+		return nil, err
+	}
+	return takeEntries(list), nil
+}
+
+// Watch reports the entries whose keys begin with a prefix, and then each change, in order.
+//
+// The watch begins when it is first read. A watch that is not read takes no further memory: it
+// starts over if it falls too far behind. Reading fails with ErrNotAvailable if this process keeps
+// no copy.
+//
+// Note: The iterator ends after its first error, which includes the end of ctx. Each loop is a new watch.
+//
+// Errors: ErrClosed.
+func (m *Map) Watch(ctx context.Context, prefix string) iter.Seq2[MapEvent, error] {
+	return func(yield func(MapEvent, error) bool) {
+		var cursor []byte
+		start := func(call uintptr) error {
+			return m.call(seafoamMapChangesAsync, pass().text("prefix", prefix).bytes(cursor), call)
+		}
+		for {
+			changes, err := awaitWithGrace(ctx, "watch", 0, start, finishHandle(seafoamCallFinishChanges, takeChanges))
+			if err != nil {
+				yield(MapEvent{}, err)
+				return
+			}
+			for _, event := range changes.events {
+				if !yield(event, nil) {
+					return
+				}
+			}
+			cursor = changes.cursor
+		}
+	}
+}

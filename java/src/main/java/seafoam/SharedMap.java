@@ -1,0 +1,80 @@
+package seafoam;
+
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * A map from text to bytes in the memory of the members, for logins, rate limits and one-time
+ * tokens. Calls that wait are linearizable. Any thread can use the map, and it needs no closing.
+ *
+ * <p>A {@code ttl} of null stands for no expiry. A value that is a string is stored as UTF-8.
+ */
+public final class SharedMap extends MapCalls {
+  /** {@code SEAFOAM_ANY_VERSION}. */
+  static final long ANY_VERSION = -1;
+
+  private final String name;
+  private final Handle handle;
+
+  SharedMap(Handle cluster, String name, MapOptions options) {
+    this.name = name;
+    var pointer =
+        C.clusterMap(
+            cluster,
+            name,
+            options.maxBytes,
+            options.evict,
+            options.copy,
+            options.leaseMillis,
+            options.timeoutMillis);
+    handle = new Handle(pointer, "the cluster", C::mapFree);
+  }
+
+  @Override
+  Handle handle() {
+    return handle;
+  }
+
+  /** Returns the name of the map. */
+  public String name() {
+    return name;
+  }
+
+  /**
+   * Returns the entry of a key from this process's copy.
+   *
+   * <p>The copy is usually some milliseconds behind the writes of other processes. It stays behind
+   * while this process is cut off.
+   *
+   * <p>The result is empty if the key has no entry.
+   *
+   * @throws SeafoamException {@code INVALID_CONFIG} for a key that is not accepted; {@code
+   *     NOT_AVAILABLE} if this process has no copy, or has not loaded it yet.
+   */
+  public Optional<MapEntry> peek(String key) {
+    return MapResults.entry(C.mapPeek(handle, key));
+  }
+
+  /**
+   * Returns the entries of this process's copy whose keys begin with a prefix.
+   *
+   * <p>They are sorted by key. A long list is no snapshot: it can include writes that happen during
+   * the call.
+   *
+   * @throws SeafoamException the same as {@link SharedMap#peek}.
+   */
+  public List<MapEntry> entries(String prefix) {
+    return MapResults.entries(C.mapEntries(handle, prefix));
+  }
+
+  /**
+   * Reports the entries whose keys begin with a prefix, and then each change, in order.
+   *
+   * <p>The watch begins when it is first read. A watch that is not read takes no further memory: it
+   * starts over if it falls too far behind. Reading fails with {@code NOT_AVAILABLE} if this
+   * process keeps no copy.
+   */
+  public MapWatch watch(String prefix) {
+    return new MapWatch(handle, Arguments.text("prefix", prefix));
+  }
+}
