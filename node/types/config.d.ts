@@ -60,7 +60,7 @@ export interface Settings {
   preferDatacenters: number[]
   /** Duration of a leader's lease without renewal, in milliseconds. Environment: `SEAFOAM_LEADER_LEASE_MILLIS`. Default: `3000`. Takes a whole number from 500 to 600000. */
   leaderLeaseMillis: number
-  /** With voters, give each job a lease of its own, so that it moves one lease after a crash instead of two or three. Its holder then loses it after a pause of four fifths of a lease. All nodes need the same value. Environment: `SEAFOAM_JOB_LEASES`. Default: `false`. Takes true or false. */
+  /** With voters, give each job a lease of its own, so that it moves 3 s after a crash instead of 7 to 10 s. Its holder then loses it after a pause of 2.4 s. These times grow with the lease. All nodes need the same value. Environment: `SEAFOAM_JOB_LEASES`. Default: `false`. Takes true or false. */
   jobLeases: boolean
   /** Let another member on this host report the exit of this process, so that its leadership and exclusive work move immediately, and do the same for others. Linux only. Environment: `SEAFOAM_LAST_WILL`. Default: `true`. Takes true or false. */
   lastWill: boolean
