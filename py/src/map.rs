@@ -18,7 +18,7 @@ record! {
     /// An entry of a shared map.
     #[derive(PartialEq)]
     MapEntry as "MapEntry", "seafoam" (seafoam::MapEntry) |this, py| {
-        /// The key.
+        /// The key, of 1 to 1024 bytes in UTF-8.
         key: &str = &this.key;
         /// The value. Each access copies it.
         value: Py<PyBytes> = PyBytes::new(py, &this.value).unbind();
@@ -33,7 +33,7 @@ record! {
     /// A counter after an addition.
     #[derive(PartialEq)]
     MapCounter as "MapCounter", "seafoam" (seafoam::MapCounter) |this, py| {
-        /// The sum.
+        /// The sum, including this addition.
         value: i64 = this.value;
         /// The version of the entry.
         version: u64 = this.version;
