@@ -1,0 +1,50 @@
+//! Checks the rules of shared maps, and that breaking any of them does harm.
+
+use seafoam_model::{BrokenMapRule as Rule, Maps};
+
+const FAILOVERS: Maps = Maps { writes: 2, serials: 2, has_resets: false, broken: None };
+const RESETS: Maps = Maps { writes: 1, serials: 2, has_resets: true, broken: None };
+
+fn assert_safe(model: Maps) {
+    let (states, violated) = model.explore();
+    println!("{model:?}: {states} states");
+    assert!(violated.is_empty(), "{model:?}: {violated:?}");
+}
+
+#[test]
+fn failovers_and_resets_keep_the_guarantees() {
+    assert_safe(RESETS);
+}
+
+#[test]
+fn they_also_do_with_two_writes() {
+    assert_safe(FAILOVERS);
+}
+
+#[test]
+fn each_broken_rule_does_harm() {
+    for (rule, model, property) in [
+        (Rule::CommitsWithOneBackup, FAILOVERS, Maps::NOTHING_LOST),
+        (Rule::ReadsWithoutRound, FAILOVERS, Maps::NO_STALE_READ),
+        (Rule::ReadsBeforeCommit, FAILOVERS, Maps::NO_STALE_READ),
+        (Rule::ForgetsProposal, FAILOVERS, Maps::NOTHING_LOST),
+        (Rule::ListsEarly, FAILOVERS, Maps::NOTHING_LOST),
+        (Rule::AcknowledgesOldEpoch, FAILOVERS, Maps::NO_STALE_READ),
+        (Rule::TakesOverWithUnlisted, FAILOVERS, Maps::NOTHING_LOST),
+        (Rule::PrimaryTruncates, FAILOVERS, Maps::NOTHING_LOST),
+        (Rule::MemberTruncates, FAILOVERS, Maps::NOTHING_LOST),
+        (Rule::CommitsUncompared, FAILOVERS, Maps::ONLY_COMMITTED),
+        (Rule::LoadsInPlace, FAILOVERS, Maps::NOTHING_LOST),
+        (Rule::SnapshotDropsLog, FAILOVERS, Maps::NOTHING_LOST),
+        (Rule::ForgetsResults, FAILOVERS, Maps::ONCE),
+        (Rule::RetriesAfterReset, RESETS, Maps::ONCE),
+        (Rule::UnlistedContinues, RESETS, Maps::NOTHING_LOST),
+        (Rule::ResetsWithoutProof, RESETS, Maps::NO_STALE_READ),
+        (Rule::ServesBeyondLease, RESETS, Maps::NO_STALE_READ),
+        (Rule::ShortensLease, RESETS, Maps::NO_STALE_READ),
+        (Rule::ServesDuringRelease, RESETS, Maps::NO_STALE_READ),
+    ] {
+        let (_, violated) = Maps { broken: Some(rule), ..model }.explore();
+        assert!(violated.contains(&property), "{rule:?}: {violated:?}");
+    }
+}
