@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::io::{Io, is_healthy, member};
+use super::io::{Io, TICK, is_healthy, member};
 use super::peers::Peers;
 use super::session::Session;
 use crate::context::Context;
@@ -24,6 +24,7 @@ const READ_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) struct Succession {
     /// Since when a takeover has been due.
     due_since: Option<Time>,
+    first_read: Option<Time>,
     pub(super) next_read: Time,
     /// The rest of the lease at the last read.
     pub(super) held: Option<Duration>,
@@ -46,6 +47,7 @@ impl Succession {
             .filter(|gap| held.is_zero() && *gap < 3 * READ_INTERVAL);
         self.expired_for = gap.map_or(Duration::ZERO, |gap| self.expired_for + gap);
         (self.held, self.expired_at) = (Some(held), held.is_zero().then_some(now));
+        self.first_read.get_or_insert(now);
         self.next_read = now + READ_INTERVAL;
     }
 
@@ -92,6 +94,9 @@ impl Succession {
         record: &MapRecord,
         is_one_machine: bool,
     ) -> Option<Intent> {
+        if record.serial == 0 && !self.may_create(io) {
+            return None;
+        }
         self.probe_copies(io, record);
         let (ctx, lease) = (&*io.ctx, io.ctx.settings.leader_lease());
         let others = || record.copies.iter().filter(|copy| copy.id != ctx.short_id());
@@ -110,6 +115,15 @@ impl Succession {
                 (are_silent && self.expired_for >= reprieve).then_some(Duration::ZERO)?
             };
         (self.held? <= most_held).then_some(Intent::Restart { most_held })
+    }
+
+    /// The register may have lost a record that other members know. They get time to send it after the register
+    /// has responded, because a request that waits there cannot be withdrawn.
+    fn may_create(&self, io: &mut Io<'_>) -> bool {
+        let me = io.ctx.short_id();
+        let is_alone =
+            io.ctx.members.iter().all(|(_, member)| member.short_id == me || !member.is_healthy());
+        self.first_read.is_some_and(|read| is_alone || io.has_come(read + TICK))
     }
 
     /// Connects to the silent copies on this node's IP address, once for each read.
