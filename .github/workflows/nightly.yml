@@ -94,7 +94,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        scenario: [swarm, programs, leaders, workers, claims, members, deployments, arbiter, tasks, jobs, messages, matrix]
+        scenario: [swarm, programs, leaders, workers, claims, members, deployments, arbiter, tasks, jobs, messages, maps, matrix]
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     steps:
@@ -106,8 +106,8 @@ jobs:
         run: make seeds SEEDS="$((NIGHT * COUNT))..$(((NIGHT + 1) * COUNT))" ARGS="--scenario $SCENARIO"
         env:
           NIGHT: ${{ github.run_number }}
-          # Each seed of `deployments`, `arbiter`, `tasks`, `jobs` and `messages` runs six deployments, and one of `matrix` all cells.
-          COUNT: ${{ matrix.scenario == 'matrix' && 200 || contains('deployments arbiter tasks jobs messages', matrix.scenario) && 1000 || 10000 }}
+          # Each seed of `deployments`, `arbiter`, `tasks`, `jobs`, `messages` and `maps` runs six deployments, and one of `matrix` all cells.
+          COUNT: ${{ matrix.scenario == 'matrix' && 200 || contains('deployments arbiter tasks jobs messages maps', matrix.scenario) && 1000 || 10000 }}
           SCENARIO: ${{ matrix.scenario }}
 
   # Advisories also appear for dependencies that have not changed.

@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 import contextlib
+import shutil
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -15,6 +16,7 @@ import pytest
 from rig.production import faults
 from rig.production.conditions import CONNECTION_BUDGET, DATABASES, Conditions
 from rig.production.history import Operation
+from rig.production.replicas import MAP_USER
 from rig.production.site import STORE, Site, missing
 from rig.production.summary import describe, summarize
 from rig.waiting import StuckError, until
@@ -136,3 +138,12 @@ def test_a_crash_and_missing_progress_are_noticed(site: Site) -> None:
     with pytest.raises(StuckError, match="lead, job"):
         site.await_progress(within_s=site.lease_s)
     site.network.heal()
+
+
+@pytest.mark.slow
+def test_an_add_that_counts_twice_is_noticed(tmp_path: Path) -> None:
+    if lack := missing("voters") if shutil.which("go") else "Go is not installed":
+        pytest.skip(lack)
+    with Site(Conditions.of("voters", seed=2, lease_s=3), tmp_path, MAP_USER).opened() as site:
+        site.start(site.size, RIG_DEFECT="adds twice")
+        await_violation(site, "linearizable", "is not linearizable")

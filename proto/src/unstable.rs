@@ -24,7 +24,7 @@ pub use crate::coordination::tasks::{Grant, RunId, RunStatus};
 pub use crate::engine::exit_marks::ExitMark;
 pub use crate::engine::frame_path::FramePath;
 pub use crate::engine::routes::{LocalEnd, Route};
-pub use crate::maps::{MapCall, MapId, MapOperation, MapPage, MapReply};
+pub use crate::maps::{ListedCopies, MapCall, MapId, MapOperation, MapPage, MapReply};
 pub use crate::membership::links::LinkFault;
 pub use crate::membership::owners::owner_indexes;
 pub use crate::membership::seed_evidence::SeedEvidence;
@@ -127,6 +127,7 @@ engine_ext! {
         fn kept_tasks(now: Time) -> Vec<TaskRecord>;
         fn peek_map(now: Time, map: MapId, key: &str) -> Result<Option<MapEntry>>;
         fn list_map(now: Time, map: MapId, prefix: &str, after: &str) -> Result<MapPage>;
+        fn listed_copies(map: MapId) -> Option<ListedCopies>;
         fn map_infos(now: Time) -> Vec<MapInfo>;
     }
     &mut self {

@@ -333,11 +333,21 @@ impl World {
         }
     }
 
+    fn advance_maps(&mut self, node: usize) {
+        let Some(Host { engine: Some(engine), clock, .. }) = self.hosts.get_mut(node) else {
+            return;
+        };
+        engine.advance_maps(clock.at(self.now));
+        while let Some(results) = &mut self.map_results
+            && let Some((ticket, result)) = engine.poll_map_result()
+        {
+            results.push((node, ticket, result));
+        }
+    }
+
     /// Processes all outputs of an engine.
     pub(crate) fn settle(&mut self, node: usize) {
-        if let Some(Host { engine: Some(engine), clock, .. }) = self.hosts.get_mut(node) {
-            engine.advance_maps(clock.at(self.now));
-        }
+        self.advance_maps(node);
         self.advance_holds(node);
         self.update_will(node);
         let Some(Host { engine: Some(engine), .. }) = self.hosts.get_mut(node) else { return };

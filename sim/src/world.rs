@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use seafoam_proto::api::work::WorkReport;
 use seafoam_proto::election::StoredTerm;
-use seafoam_proto::unstable::{EngineExt, HoldKey};
+use seafoam_proto::unstable::{EngineExt, HoldKey, MapReply};
 use seafoam_proto::{AllSettings, Config, LogLevel, Node, NodeStatus, Stats};
 use seafoam_proto::{Engine, LocalNode, Notice, Time};
 use siphasher::sip::SipHasher24;
@@ -43,6 +43,8 @@ pub struct World {
     /// Results of calls of [`Engine::claim`], with their tickets. The vector grows until the caller
     /// clears it.
     pub claimed: Vec<(u64, seafoam_proto::Result<bool>)>,
+    /// Results of the calls of maps, with their nodes and tickets. With `None`, they stay in the engines.
+    pub(crate) map_results: Option<Vec<(usize, u64, seafoam_proto::Result<MapReply>)>>,
     /// Results of surveys of work, with their tickets.
     pub(crate) work_reports: Vec<(u64, WorkReport)>,
     /// Whether the engines follow the work of their applications, as they do in the runtime.
@@ -109,6 +111,7 @@ impl World {
             seen_in_groups: Vec::new(),
             notices: Vec::new(),
             claimed: Vec::new(),
+            map_results: None,
             work_reports: Vec::new(),
             uses_holds: false,
             changed_holds: BTreeSet::new(),

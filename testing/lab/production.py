@@ -24,8 +24,9 @@ from pathlib import Path
 
 from rig import netns
 from rig.production.conditions import DATABASES, DECIDERS, Conditions
-from rig.production.faults import FAULTS, possible, schedule
+from rig.production.faults import FAULTS, dropped_keys, possible, resign, schedule
 from rig.production.history import Breakdown
+from rig.production.replicas import COORDINATION, MAP_USER
 from rig.production.site import Site, missing
 from rig.production.summary import Summary, describe, summarize
 from rig.waiting import StuckError
@@ -66,7 +67,7 @@ def _run_rig(
     directory = options.output.resolve() / conditions.name
     shutil.rmtree(directory, ignore_errors=True)
     directory.mkdir(parents=True)
-    site = Site(conditions, directory)
+    site = Site(conditions, directory, MAP_USER if options.map else COORDINATION)
     with contextlib.ExitStack() as stack, contextlib.suppress(KeyboardInterrupt):
         try:
             _play(stack.enter_context(site.opened()), options.only, remaining)
@@ -114,7 +115,10 @@ def _options() -> argparse.Namespace:
     )
     parser.add_argument("--lease", type=float, help="seconds; by default 1, or 30 round trips")
     parser.add_argument("--output", type=Path, default=TOP / "build" / "rig", help="for the logs")
+    parser.add_argument("--map", action="store_true", help="call a shared map instead (needs Go)")
     options = parser.parse_args()
+    if options.map and not options.only:
+        options.only = [fault.__name__ for fault in FAULTS if fault not in (resign, dropped_keys)]
     for decider in options.deciders:
         if not possible(decider, options.only):
             parser.error(f"{decider} has none of these faults: {' '.join(options.only)}")

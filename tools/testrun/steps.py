@@ -138,6 +138,14 @@ def _rig(name: str, options: str, after: tuple[str, ...] = _BINDINGS) -> Step:
     return Step(name, "network", command, plain, covers, after, needs=(ROOT,))
 
 
+def _histories(name: str, seeds: str) -> Step:
+    command, covers = (
+        _make("testing/histories", f"SEEDS={seeds}"),
+        (*_SIMULATOR, "testing/histories/*"),
+    )
+    return Step(name, "unit", command, plain, covers, _COMPILED, needs=(go_since(23),))
+
+
 def _deployment(subject: str, *programs: str) -> Step:
     command = f"pytest testing/deployment/test_{subject}.py"
     covers = (*_PYTHON, "examples/*", "testing/deployment/*", "docs/deployment.md")
@@ -263,6 +271,7 @@ _IN_VIRTUAL_TIME = (
     _rust("fuzz", "unit", "--test corpus", (*_ENGINE, "testing/fuzz/*")),
     _rust("doc examples", "unit", "--doc", (*_RUST, *_PAGES)),
     _rust("simulator", "unit", "--test world", _SIMULATOR),
+    _histories("histories of a map", "0..10"),
 )
 
 _ON_SOCKETS = (
@@ -375,7 +384,7 @@ _RELEASES = ("8c08920", "4a7dfba", "e02a003", "ea68ba8")
 # The number of seeds for each scenario of the simulator.
 SEEDS = {
     **dict.fromkeys(("swarm", "programs", "leaders", "workers", "claims", "members"), 200),
-    **dict.fromkeys(("deployments", "arbiter", "tasks", "jobs", "messages"), 100),
+    **dict.fromkeys(("deployments", "arbiter", "tasks", "jobs", "messages", "maps"), 100),
     "matrix": 5,
 }
 _PLATFORMS = (
@@ -579,6 +588,16 @@ _NIGHTLY = (
         "rig",
         _rig("rig with postgresql", "--rigs 5 --faults 750"),
         _rig("rig with voters", "--deciders voters --rigs 2 --faults 54"),
+    ),
+    *_part("map-histories", _histories("histories of 5,000 deployments", "0..840")),
+    *_part(
+        "map-rig",
+        replace(
+            _rig(
+                "rig with a map", "--map --deciders postgres pgbouncer voters --rigs 5 --faults 750"
+            ),
+            needs=(ROOT, go_since(23)),
+        ),
     ),
     *_part(
         "migrations",

@@ -43,7 +43,7 @@ pub use change::MapOperation;
 pub(crate) use io::RegisterAccess;
 pub use io::{MapId, MapReply};
 pub(crate) use map::{LeaveStage, MapDecider, has_left};
-pub use reads::MapPage;
+pub use reads::{ListedCopies, MapPage};
 
 /// The group that carries the packets of all maps.
 pub(crate) const GROUP: &str = "seafoam.maps";
@@ -156,6 +156,10 @@ impl Maps {
         after: &str,
     ) -> Result<MapPage> {
         self.open.get(&id).ok_or_else(has_left)?.page_after(now, prefix, after)
+    }
+
+    pub(crate) fn copies_of(&self, id: MapId) -> Option<ListedCopies> {
+        self.open.get(&id).map(OpenMap::known_copies)
     }
 
     pub(crate) fn infos(&self, ctx: &Context, now: Time) -> Vec<MapInfo> {

@@ -1,5 +1,6 @@
 //! What a node reports without asking another: the entries of its copy, and the state of the map.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use super::arguments::{check_key, check_prefix};
@@ -31,7 +32,29 @@ impl MapPage {
     }
 }
 
+/// The newest record of a map that a node knows, for the simulator's checks.
+#[derive(Debug)]
+pub struct ListedCopies {
+    /// Rises with each change of the copies.
+    pub serial: u64,
+    /// Changes when the map starts empty. It is 0 without a record.
+    pub generation: u64,
+    /// The primary, and then its backups.
+    pub addresses: Vec<SocketAddr>,
+    /// Those that an undecided change of this node removes.
+    pub outgoing: Vec<SocketAddr>,
+}
+
 impl OpenMap {
+    pub(super) fn known_copies(&self) -> ListedCopies {
+        let record = &self.register.record;
+        let addresses = record.copies.iter().map(|copy| copy.address).collect();
+        let proposed = self.register.proposed_copies().unwrap_or(&record.copies);
+        let outgoing = record.copies.iter().filter(|copy| !proposed.contains(copy));
+        let outgoing = outgoing.map(|copy| copy.address).collect();
+        ListedCopies { serial: record.serial, generation: record.generation, addresses, outgoing }
+    }
+
     pub(super) fn check_keeps_copy(&self) -> Result<()> {
         if self.options.copy {
             return Ok(());

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::io::{Io, RegisterAccess, TICK};
-use crate::coordination::map_record::{Intent, MapReading, MapRecord, MapRequest};
+use crate::coordination::map_record::{Intent, ListedCopy, MapReading, MapRecord, MapRequest};
 use crate::coordination::tasks::operation::Verdict;
 use crate::coordination::tasks::registers::Response;
 use crate::hash;
@@ -42,9 +42,14 @@ impl MapRegister {
 
     /// Returns whether the register can list a member, by the known record or by an undecided change.
     pub(super) fn may_list(&self, id: u32) -> bool {
-        let intent = self.open.as_ref().map(|open| &open.request.intent);
         self.record.lists(id)
-            || matches!(intent, Some(Intent::Change(copies)) if copies.iter().any(|copy| copy.id == id))
+            || self.proposed_copies().unwrap_or_default().iter().any(|copy| copy.id == id)
+    }
+
+    /// Returns the copies of an undecided change.
+    pub(super) fn proposed_copies(&self) -> Option<&[ListedCopy]> {
+        let Intent::Change(copies) = &self.open.as_ref()?.request.intent else { return None };
+        Some(copies)
     }
 
     pub(super) fn accepts_request(&self, io: &mut Io<'_>) -> bool {

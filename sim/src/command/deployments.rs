@@ -5,9 +5,9 @@ use std::time::Instant;
 use seafoam_sim::deployments::{self, Options, Summary};
 use seafoam_sim::parallel;
 
-use super::Asked;
+use super::{Asked, Failure};
 
-pub(super) fn run(asked: &Asked) -> bool {
+pub(super) fn run(asked: &Asked) -> Result<bool, Failure> {
     let seeds = asked.seeds.clone().unwrap_or(0..100);
     let is_single = seeds.end - seeds.start == 1;
     let mut options = Options::default();
@@ -16,6 +16,10 @@ pub(super) fn run(asked: &Asked) -> bool {
     (options.has_arbiter, options.has_tasks) = (scenario == "arbiter", scenario == "tasks");
     options.has_job_leases = scenario == "jobs";
     options.has_messages = scenario == "messages";
+    options.has_maps = scenario == "maps";
+    let histories = asked.json.as_ref().filter(|_| options.has_maps);
+    histories.map(std::fs::create_dir_all).transpose()?;
+    let mut written = Ok(());
     let only =
         if asked.only.is_empty() { String::new() } else { format!(" --only {}", asked.only) };
     let work = |seed| deployments::run(seed, &options);
@@ -23,6 +27,10 @@ pub(super) fn run(asked: &Asked) -> bool {
     parallel::each_seed(seeds.clone(), asked.jobs, work, |seed, outcome| {
         summary.add(&outcome);
         trace = outcome.trace;
+        if let Some(directory) = histories.filter(|_| written.is_ok()) {
+            written =
+                std::fs::write(directory.join(format!("{seed}.jsonl")), outcome.history.join("\n"));
+        }
         if options.logs {
             outcome.story.iter().for_each(|line| say!("{line}"));
         }
@@ -41,5 +49,6 @@ pub(super) fn run(asked: &Asked) -> bool {
     let (count, failed) = (seeds.end - seeds.start, summary.failed());
     let (deployments, seconds) = (summary.deployments(), began.elapsed().as_secs_f64());
     say!("{summary}{count} seeds, {failed} failed; {deployments} deployments in {seconds:.1} s");
-    failed == 0 && repeats
+    written?;
+    Ok(failed == 0 && repeats)
 }

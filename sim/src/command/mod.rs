@@ -41,6 +41,7 @@ Scenarios that look for errors
   tasks       both with scheduled tasks and wrong clocks: no second run, no overlap, no gap without a record
   jobs        deployments with job_leases, kills and pauses, in which the setting is also switched off and on
   messages    deployments whose processes post to a group: each message arrives or is reported as lagged
+  maps        deployments and faults with a shared map: no needless failure or reset, and equal copies
   matrix      each kind of hold, under each decider, with each ending: work never overlaps, and resumes
 
 Scenarios that measure
@@ -81,7 +82,8 @@ Options
                  checkers (members), kinds of deployments (deployments, arbiter, tasks) or cells (matrix)
   --record       traces: store the hashes before a change; run without it afterwards to compare
   --insecure     measure without encryption
-  --json FILE    write the figures to a file (swarm, programs and measurements); traces: file of the hashes
+  --json FILE    write the figures to a file (swarm, programs and measurements); traces: file of the hashes;
+                 maps: a directory for the history of each seed, which testing/histories checks
   --svg FILE     write a chart of a measurement
   --verbose      print details of each seed
 
@@ -199,7 +201,9 @@ pub fn run(asked: &Asked) -> Result<bool, Failure> {
             Ok(true)
         }
         "traces" => traces::run(asked),
-        "deployments" | "arbiter" | "tasks" | "jobs" | "messages" => Ok(deployments::run(asked)),
+        "deployments" | "arbiter" | "tasks" | "jobs" | "messages" | "maps" => {
+            deployments::run(asked)
+        }
         "matrix" => matrix::run(asked),
         "swarm" | "programs" => seeds::run(asked),
         "leaders" | "workers" | "claims" | "members" => rules::run(asked),

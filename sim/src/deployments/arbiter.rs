@@ -8,6 +8,9 @@ use super::platform::{Platform, Role};
 impl Platform {
     /// Returns the leader, or now and then another replica.
     fn victim(&mut self) -> Option<usize> {
+        if self.drawn.has_maps {
+            return self.map_victim();
+        }
         if self.drawn.has_tasks {
             return self.random.pick(&self.with_role(Role::Replica)).copied();
         }
@@ -40,11 +43,16 @@ impl Platform {
 
     pub(super) fn kill(&mut self) {
         let Some(node) = self.victim() else { return };
+        self.replace(node);
+    }
+
+    /// Removes a pod, and starts its successor.
+    pub(super) fn replace(&mut self, node: usize) {
         let (role, name) = (self.pods[&node].role, self.pods[&node].name.clone());
         self.remove(node);
         match role {
             Role::Voter => self.restart_voter(&name),
-            Role::Replica | Role::Command => drop(self.create(Role::Replica)),
+            Role::Replica | Role::Command | Role::Client => drop(self.create(Role::Replica)),
         }
     }
 

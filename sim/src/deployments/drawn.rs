@@ -17,10 +17,15 @@ pub enum Mode {
     NoVoters,
     /// A store decides, and is the only seed.
     Arbiter,
+    /// All processes are on one machine, and keep the registers themselves. Only maps use this mode.
+    Machine,
 }
 
 impl Mode {
-    /// All modes without an arbiter.
+    /// The modes of consecutive seeds with maps.
+    pub const OF_MAPS: [Self; 5] =
+        [Self::Arbiter, Self::Disks, Self::Machine, Self::Arbiter, Self::Memory];
+    /// All modes that span hosts without an arbiter.
     pub const ALL: [Self; 3] = [Self::Disks, Self::Memory, Self::NoVoters];
 
     /// Returns the name for reports.
@@ -31,6 +36,7 @@ impl Mode {
             Self::Memory => "voters without disks",
             Self::NoVoters => "no voters",
             Self::Arbiter => "arbiter",
+            Self::Machine => "one machine",
         }
     }
 }
@@ -65,6 +71,12 @@ pub enum Control {
     IgnoresLagged,
     /// Processes exit at SIGTERM without leaving.
     SkipsLeave,
+    /// Each process has its own name for the map.
+    OwnMapNames,
+    /// Calls of the map have timeouts from 1 ms on.
+    ShortTimeouts,
+    /// Applications ignore the events of their watches.
+    IgnoresEvents,
 }
 
 /// What stays the same during a seed.
@@ -110,20 +122,30 @@ pub(super) struct Drawn {
     pub(super) control: Option<Control>,
     pub(super) has_tasks: bool,
     pub(super) has_messages: bool,
+    pub(super) has_maps: bool,
     pub(super) has_job_leases: bool,
 }
 
 impl Drawn {
     pub(super) fn new(seed: u64, random: &mut Random, options: &Options) -> Self {
-        let &Options { has_arbiter, has_tasks, has_job_leases, has_messages, control, .. } =
-            options;
+        let &Options {
+            has_arbiter,
+            has_tasks,
+            has_job_leases,
+            has_messages,
+            has_maps,
+            control,
+            ..
+        } = options;
         let has_arbiter = has_arbiter || (has_tasks || has_messages) && seed % 4 == 3;
         let modes = if has_job_leases { 2 } else { 3 };
         let mode = if has_arbiter { Mode::Arbiter } else { Mode::ALL[(seed % modes) as usize] };
+        let mode = if has_maps { Mode::OF_MAPS[seed as usize % Mode::OF_MAPS.len()] } else { mode };
+        let has_arbiter = mode == Mode::Arbiter;
         let has_voters = matches!(mode, Mode::Disks | Mode::Memory);
         let leases = if has_arbiter { [2000, 5000, 10_000] } else { [1000, 3000, 3000] };
         let mut one_of = |values: &[u64]| random.pick(values).copied().unwrap_or_default();
-        Self {
+        let drawn = Self {
             mode,
             voters: if has_voters { one_of(&[1, 3, 3, 3, 3, 5]) as usize } else { 0 },
             voters_work: one_of(&[0, 1]) == 1,
@@ -147,7 +169,20 @@ impl Drawn {
             control,
             has_tasks,
             has_messages,
+            has_maps,
             has_job_leases,
+        };
+        if mode == Mode::Machine { drawn.on_one_machine() } else { drawn }
+    }
+
+    const fn on_one_machine(self) -> Self {
+        Self {
+            service_is_seed: false,
+            loss_permille: 0,
+            delay: Duration::from_millis(1),
+            addresses_refuse: true,
+            drift_ppm: 0,
+            ..self
         }
     }
 

@@ -64,7 +64,7 @@ impl Messaging {
 
     pub(super) fn start(&mut self, world: &mut World, node: usize, role: Role) {
         let joined = world.command(node, |engine, now| match role {
-            Role::Command => engine.join_group_for_sending(now, "news"),
+            Role::Command | Role::Client => engine.join_group_for_sending(now, "news"),
             Role::Replica | Role::Voter => engine.join_group(now, "news", false),
         });
         let group = joined.and_then(Result::ok).unwrap_or_default();

@@ -12,6 +12,7 @@ mod checkers;
 mod claiming;
 mod dns;
 mod drawn;
+mod maps;
 mod messaging;
 mod platform;
 mod predecessor;
@@ -25,6 +26,8 @@ pub use checkers::{Check, Count, Violation};
 pub use drawn::{Control, Mode};
 pub use rollouts::Kind;
 pub use summary::Summary;
+
+use std::time::Duration;
 
 use crate::random::Random;
 use drawn::Drawn;
@@ -50,6 +53,8 @@ pub struct Options {
     pub has_job_leases: bool,
     /// Whether the processes post messages instead of working. Every fourth seed then has an arbiter.
     pub has_messages: bool,
+    /// Whether the processes call a shared map instead. Of five seeds, two have an arbiter, and one has one machine.
+    pub has_maps: bool,
     /// Whether the story includes the log lines of the nodes.
     pub logs: bool,
 }
@@ -58,6 +63,8 @@ pub struct Options {
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Outcome {
+    /// The seed.
+    pub seed: u64,
     /// The mode of the cluster.
     pub mode: Mode,
     /// Description of the random cluster.
@@ -70,6 +77,10 @@ pub struct Outcome {
     pub violations: Vec<Violation>,
     /// What the platform and the applications did, with times.
     pub story: Vec<String>,
+    /// The calls of the map, as lines for `testing/histories`.
+    pub history: Vec<String>,
+    /// The longest call of the map in each measured failover.
+    pub failovers: Vec<(Kind, Duration)>,
     /// Hash of all packets, events and changes of member tables, with their times.
     pub trace: u64,
 }
@@ -95,14 +106,20 @@ pub fn run(seed: u64, options: &Options) -> Outcome {
         platform.finish_tasks();
     }
     platform.finish_claims();
+    for node in 0..platform.world.nodes() {
+        platform.close_map(node);
+    }
     let report = platform.report;
     Outcome {
+        seed,
         mode: platform.drawn.mode,
         drawn: format!("{:?}", platform.drawn),
         deployments,
         counts: report.counts,
         violations: report.violations,
         story: report.story,
+        history: platform.maps.history,
+        failovers: platform.maps.failovers,
         trace: platform.world.trace(),
     }
 }

@@ -12,10 +12,12 @@ use super::checkers::{Claims, Leaders, Report, Work};
 use super::claiming::Caller;
 use super::dns::Dns;
 use super::drawn::{Control, Drawn, Mode};
+use super::maps::MapUsers;
 use super::messaging::Messaging;
 use super::predecessor::PredecessorCheck;
 use super::scheduling::Schedule;
 use super::seeds::Seeds;
+use crate::matrix::machine::Machine;
 use crate::network::Delay;
 use crate::random::Random;
 use crate::world::World;
@@ -43,6 +45,8 @@ pub(super) enum Role {
     Replica,
     /// A short-lived member that makes one claim and leaves, like `seafoam once`.
     Command,
+    /// A process that calls the map without a copy. Only a restart of all processes replaces it.
+    Client,
 }
 
 /// A host with its address, and the process that the platform keeps running there.
@@ -90,6 +94,8 @@ pub(super) struct Platform {
     pub(super) claims: Claims,
     pub(super) schedule: Schedule,
     pub(super) messaging: Messaging,
+    pub(super) maps: MapUsers,
+    machine: Machine,
 }
 
 impl Platform {
@@ -101,6 +107,8 @@ impl Platform {
         world.network.delay = Delay::Uniform(drawn.delay / 10, drawn.delay);
         world.network.loss_permille = drawn.loss_permille;
         world.store.loss_permille = drawn.loss_permille / 3;
+        world.is_one_machine = drawn.mode == Mode::Machine;
+        world.map_results = drawn.has_maps.then(Vec::new);
         world.share_machines(drawn.nodes_per_machine);
         Self {
             world,
@@ -120,6 +128,8 @@ impl Platform {
             claims: Claims::default(),
             schedule: Schedule::default(),
             messaging: Messaging::default(),
+            maps: MapUsers::default(),
+            machine: Machine::default(),
             drawn,
         }
     }
@@ -208,6 +218,7 @@ impl Platform {
     fn set_clocks(&mut self, node: usize) {
         let mut around_zero = |most: u64| self.random.below(2 * most + 1) as i64 - most as i64;
         let (ppm, offset_millis) = (around_zero(self.drawn.drift_ppm), around_zero(20));
+        let offset_millis = if self.world.is_one_machine { 0 } else { offset_millis };
         let has_skew = self.drawn.has_tasks && node % 3 == 2;
         let offset_millis = if has_skew { around_zero(60_000) } else { offset_millis };
         self.world.set_clock(node, Duration::ZERO, ppm);
@@ -232,12 +243,17 @@ impl Platform {
         let has_arbiter = self.drawn.mode == Mode::Arbiter;
         let config = match has_arbiter {
             true => config.arbiter("custom").leader_eligible(pod.role != Role::Command),
+            false if self.world.is_one_machine => {
+                config.listen_ip("127.0.0.1").cluster_name("shop")
+            }
             false => config.lighthouses(entries(&pod.list)).job_leases(self.job_leases),
         };
         // Jobs then change between permits and locks. The checks of tasks assume the short lease.
         let has_new_defaults = has_arbiter && !self.drawn.has_tasks && node % 3 == 1;
         self.world.configure(if has_new_defaults { config.defaults("0.3") } else { config });
-        self.world.start_as(node, &pod.name, &[]);
+        let neighbours: Vec<_> =
+            self.world.running().filter(|_| self.world.is_one_machine).collect();
+        self.world.start_as(node, &pod.name, &neighbours);
         let is_sole_voter = voters_of(&self.world, node) == [pod.name.clone()];
         pod.predecessor = is_sole_voter.then(|| {
             PredecessorCheck::begin(&mut self.world, node, &pod.name, self.drawn.waits_for_name)
@@ -247,7 +263,8 @@ impl Platform {
         pod.seeds = Seeds::new(service.into_iter().chain(voters));
         pod.seeds.follow(&mut self.world, &mut self.dns, node);
         let works = pod.role == Role::Replica || pod.role == Role::Voter && self.drawn.voters_work;
-        let works = works && !self.drawn.has_tasks && !self.drawn.has_messages;
+        let works =
+            works && !self.drawn.has_tasks && !self.drawn.has_messages && !self.drawn.has_maps;
         if self.drawn.has_messages {
             self.messaging.start(&mut self.world, node, pod.role);
         }
@@ -259,6 +276,9 @@ impl Platform {
         let text = format!("{} starts as node {node} with the voters {:?}", pod.name, pod.list);
         self.claims.started(node);
         self.note(text);
+        if self.drawn.has_maps {
+            self.open_map(node);
+        }
     }
 
     /// Sends SIGTERM. The application leaves the cluster, stops its work and exits.
@@ -270,6 +290,7 @@ impl Platform {
         self.world.resume(node);
         pod.terminated = Some(now);
         self.messaging.last_departure = Some(now);
+        self.observe_map();
         self.dns.withdraw(node, now + self.random.span(Duration::ZERO, self.drawn.dns_stale));
         if self.drawn.has(Control::SkipsLeave) {
             self.end_process(node);
@@ -288,7 +309,7 @@ impl Platform {
         self.pods.remove(&node);
     }
 
-    fn end_process(&mut self, node: usize) {
+    pub(super) fn end_process(&mut self, node: usize) {
         if !self.world.runs(node) {
             return;
         }
@@ -307,6 +328,8 @@ impl Platform {
         }
         self.work.exited(node);
         self.schedule.exited(node);
+        self.close_map(node);
+        self.machine.kill(node);
         self.world.crash(node);
     }
 
@@ -371,7 +394,9 @@ impl Platform {
             let due = applications.map(|it| it.next(&self.world)).min().unwrap_or(end).min(end);
             let tenures = self.world.tenures().len();
             self.world.run_until(due.since(self.world.now), |world| {
-                has_outputs(world) || world.tenures().len() > tenures
+                has_outputs(world)
+                    || world.tenures().len() > tenures
+                    || self.maps.has_new_record(world)
             });
         }
     }
@@ -382,6 +407,9 @@ impl Platform {
         let now = self.world.now;
         for (node, level, text) in self.world.log.iter_mut().flat_map(|log| log.drain(..)) {
             self.report.note(now, format_args!("  node {node} logs: {level:?}: {text}"));
+        }
+        if self.maps.has_new_record(&self.world) {
+            self.observe_map();
         }
         let has_skew = self.drawn.has_tasks && self.drawn.mode != Mode::Disks;
         self.leaders.check(&self.world, has_skew, &mut self.report);
@@ -408,7 +436,16 @@ impl Platform {
         for (ticket, result) in std::mem::take(&mut self.world.claimed) {
             self.on_claim_result(ticket, result);
         }
-        for pod in self.pods.values_mut() {
+        for (node, ticket, result) in
+            self.world.map_results.as_mut().map(std::mem::take).unwrap_or_default()
+        {
+            self.on_map_result(node, ticket, result);
+        }
+        for (node, pod) in &mut self.pods {
+            if self.world.is_one_machine && self.world.runs(*node) && !self.world.is_held_up(*node)
+            {
+                self.machine.run(&mut self.world, *node);
+            }
             if let Some(application) =
                 pod.application.as_mut().filter(|it| it.next(&self.world) <= now)
             {
@@ -424,6 +461,7 @@ impl Platform {
 
     fn tick(&mut self) {
         self.world.seen.clear();
+        self.observe_map();
         self.work.observe(&self.world, self.pods.keys().copied());
         if self.drawn.mode == Mode::NoVoters {
             let staying = self.pods.iter().filter(|(_, pod)| pod.terminated.is_none());
@@ -439,6 +477,7 @@ impl Platform {
             self.supervise(node);
             self.make_claims(node);
             self.post_message(node);
+            self.call_map(node, 150);
             if self.drawn.has_tasks {
                 self.run_tasks(node);
             }
@@ -485,7 +524,10 @@ impl Platform {
 }
 
 fn has_outputs(world: &World) -> bool {
-    !world.changed_holds.is_empty() || !world.seen_in_groups.is_empty() || !world.claimed.is_empty()
+    !world.changed_holds.is_empty()
+        || !world.seen_in_groups.is_empty()
+        || !world.claimed.is_empty()
+        || world.map_results.as_ref().is_some_and(|results| !results.is_empty())
 }
 
 /// Returns the entries of `lighthouses` for voters with these names.

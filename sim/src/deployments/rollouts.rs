@@ -51,9 +51,33 @@ pub enum Kind {
     SwitchJobLeases,
     /// With messages: a replica starts, and perhaps leaves again, while another one is cut off.
     DuringCut,
+    /// With maps, as all that follow: the primary is killed.
+    KilledPrimary,
+    /// The primary's host stops responding.
+    SilentPrimary,
+    /// Some links of a process fail, in one direction or both.
+    BrokenLinks,
+    /// All listed copies are cut off for about the map's lease.
+    LongCut,
+    /// The store loses the last changes of the map's record.
+    StoreFailover,
+    /// Kills, leaves, pauses, cuts and stalls of the store overlap.
+    MixedFaults,
 }
 
 impl Kind {
+    /// Returns whether processes only start and leave.
+    pub(super) const fn is_orderly(self) -> bool {
+        matches!(
+            self,
+            Self::Rolling
+                | Self::BlueGreen
+                | Self::Scale
+                | Self::RollingVoters
+                | Self::VotersByCall
+        )
+    }
+
     /// Returns whether processes can be cut off, paused or killed, or lose their name.
     pub(super) const fn has_faults(self) -> bool {
         matches!(self, Self::Overlap | Self::Outage | Self::Kills | Self::Pauses | Self::DuringCut)
@@ -85,6 +109,9 @@ impl Platform {
         if self.drawn.has_messages && self.drawn.mode != Mode::NoVoters {
             kinds.extend([Kind::Kills, Kind::Pauses, Kind::DuringCut, Kind::DuringCut]);
         }
+        if self.drawn.has_maps {
+            kinds = self.kinds_for_maps();
+        }
         kinds.retain(|kind| format!("{kind:?}").to_lowercase().contains(&only.to_lowercase()));
         self.random.pick(&kinds).copied()
     }
@@ -112,11 +139,18 @@ impl Platform {
             Kind::LostRecord => self.repeat(Self::lose_record),
             Kind::SwitchJobLeases => self.switch_job_leases(),
             Kind::DuringCut => self.deploy_during_cut(),
+            Kind::KilledPrimary | Kind::SilentPrimary => self.fail_primary(kind),
+            Kind::BrokenLinks => self.repeat(Self::interrupt_links),
+            Kind::LongCut => self.cut_off_copies(),
+            Kind::StoreFailover => self.fail_store_over(),
+            Kind::MixedFaults => self.mix_faults(),
         }
         self.claim_again(8);
         self.check_progress();
         if self.drawn.has_messages {
             self.check_messages();
+        } else if self.drawn.has_maps {
+            self.check_map();
         } else if kind == Kind::FirstStart {
             self.claim_ballast();
         }
@@ -140,6 +174,9 @@ impl Platform {
             self.create_as(Role::Voter, &name);
         }
         self.create_replicas(replicas);
+        if self.drawn.has_maps && self.random.chance(600) {
+            self.create(Role::Client);
+        }
     }
 
     fn create_replicas(&mut self, count: usize) -> Vec<usize> {
@@ -152,10 +189,13 @@ impl Platform {
         self.await_claims(Duration::from_secs(30));
     }
 
-    /// Waits for the health checks of pods. They know nothing of the cluster.
+    /// Waits for the health checks of pods. Of the cluster, they know only whether the map is ready.
     pub(super) fn await_ready(&mut self, nodes: &[usize]) {
         let ready = nodes.iter().filter_map(|node| Some(self.pods.get(node)?.ready_at)).max();
         self.wait(ready.unwrap_or_default().since(self.world.now));
+        self.wait_until(PATIENCE, |platform| {
+            nodes.iter().all(|node| platform.maps.is_ready(*node))
+        });
     }
 
     /// Terminates pods, and waits until their processes have exited.
@@ -276,6 +316,9 @@ impl Platform {
 
     /// Checks that a new name gets a winner, a node leads, and all work has a worker.
     pub(super) fn check_progress(&mut self) {
+        if self.drawn.mode == Mode::Machine {
+            return; // the checker of claims does not know the limits of this mode
+        }
         let members = self.long_lived();
         let Some(caller) = self.random.pick(&members).copied() else { return };
         let mut name = String::new();

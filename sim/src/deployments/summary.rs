@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::time::Duration;
 
 use super::{Check, Count, Kind, Mode, Outcome};
 
@@ -13,6 +14,8 @@ struct Sum {
     counts: [Count; Check::ALL.len()],
     /// Number of seeds with a violation, by checker and by the deployment in which it appeared.
     violations: BTreeMap<(Check, Kind), u64>,
+    /// The longest calls of the failovers of a map, sorted, with their seeds.
+    failovers: BTreeMap<Kind, Vec<(Duration, u64)>>,
 }
 
 /// The sums of many seeds. It prints as a table for each mode.
@@ -30,6 +33,11 @@ impl Summary {
         sum.deployments += outcome.deployments.len() as u64;
         for (sum, count) in sum.counts.iter_mut().zip(&outcome.counts) {
             sum.add(count);
+        }
+        for (kind, longest) in &outcome.failovers {
+            let calls = sum.failovers.entry(*kind).or_default();
+            calls.push((*longest, outcome.seed));
+            calls.sort_unstable();
         }
         for violation in &outcome.violations {
             *sum.violations.entry((violation.check, violation.deployment)).or_default() += 1;
@@ -57,7 +65,8 @@ impl Summary {
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (mode, Sum { seeds, failed, deployments, counts, violations }) in &self.modes {
+        for (mode, Sum { seeds, failed, deployments, counts, violations, failovers }) in &self.modes
+        {
             writeln!(
                 f,
                 "{}: {seeds} seeds, {failed} failed, {deployments} deployments",
@@ -73,6 +82,14 @@ impl fmt::Display for Summary {
                 for ((_, kind), seeds) in violations.iter().filter(|((it, _), _)| it == check) {
                     writeln!(f, "      {seeds} seeds failed in {kind:?}")?;
                 }
+            }
+            for (kind, calls) in failovers {
+                let count = calls.len();
+                let ((median, _), (most, seed)) = (calls[count / 2], calls[count - 1]);
+                writeln!(
+                    f,
+                    "  longest call in {count} of {kind:?}: median {median:.2?}, at most {most:.2?} (seed {seed})"
+                )?;
             }
         }
         Ok(())

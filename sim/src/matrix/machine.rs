@@ -16,7 +16,7 @@ use crate::world::World;
 const RETRY: Duration = Duration::from_millis(20);
 
 #[derive(Default)]
-pub(super) struct Machine {
+pub(crate) struct Machine {
     kernel: Rc<RefCell<Kernel>>,
     processes: BTreeMap<usize, Process>,
 }
@@ -28,7 +28,7 @@ struct Process {
 
 impl Machine {
     /// Performs a step for a node if one is due.
-    pub(super) fn run(&mut self, world: &mut World, node: usize) {
+    pub(crate) fn run(&mut self, world: &mut World, node: usize) {
         let now = world.now;
         let has_new_plan =
             world.hosts[node].engine.as_mut().is_some_and(Engine::take_machine_change);
@@ -50,7 +50,7 @@ impl Machine {
         }
     }
 
-    pub(super) fn kill(&mut self, node: usize) {
+    pub(crate) fn kill(&mut self, node: usize) {
         self.kernel.borrow_mut().close_all(node, false);
         self.processes.remove(&node);
     }

@@ -10,7 +10,7 @@ mod endings;
 mod handle;
 mod judge;
 mod kernel;
-mod machine;
+pub(crate) mod machine;
 mod replica;
 mod site;
 mod summary;

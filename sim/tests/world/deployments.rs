@@ -62,7 +62,7 @@ fn assert_safe(seeds: std::ops::Range<u64>, modes: &[Mode]) -> Summary {
         assert_excuses_are_limited(&summary, mode);
         let concerns_claims = [Check::OneWinner, Check::FailedClaims, Check::Progress];
         let checks = if mode == Mode::NoVoters { &concerns_claims[..] } else { &Check::ALL };
-        let of_others = [&Check::OF_TASKS[..], &Check::OF_MESSAGES].concat();
+        let of_others = [&Check::OF_TASKS[..], &Check::OF_MESSAGES, &Check::OF_MAPS].concat();
         for check in checks.iter().filter(|check| !of_others.contains(check)) {
             let count = summary.count(mode, *check);
             assert!(count.checked > count.excused(), "{mode:?}, {check:?}:\n{summary}");
@@ -163,6 +163,7 @@ fn assert_found(control: Control, only: &str, seeds: [u64; 3], checks: &[Check])
     options.has_tasks =
         matches!(control, Control::OwnTaskNames | Control::SkippedCalls | Control::ReusedTokens);
     options.has_messages = checks.iter().any(|check| Check::OF_MESSAGES.contains(check));
+    options.has_maps = checks.iter().any(|check| Check::OF_MAPS.contains(check));
     let is_found = seeds.into_iter().any(|seed| {
         let violations = deployments::run(seed, &options).violations;
         checks.iter().all(|check| violations.iter().any(|violation| violation.check == *check))
@@ -247,4 +248,22 @@ fn doubled_messages_silent_losses_and_needless_reports_are_found() {
     assert_found(Control::PostsTwice, "none", [0, 3, 6], &[Check::InOrder]);
     assert_found(Control::IgnoresLagged, "duringcut", [3, 0, 6], &[Check::NoSilentLoss]);
     assert_found(Control::SkipsLeave, "rolling", [3, 0, 6], &[Check::NoNeedlessLagged]);
+}
+
+#[test]
+fn failed_calls_needless_resets_and_wrong_watches_of_a_map_are_found() {
+    assert_found(Control::ShortTimeouts, "rolling", [0, 3, 6], &[Check::NoFailedCall]);
+    assert_found(Control::OwnMapNames, "none", [0, 3, 6], &[Check::NoNeedlessReset]);
+    assert_found(Control::IgnoresEvents, "none", [0, 3, 6], &[Check::Convergence]);
+}
+
+#[test]
+fn a_map_survives_when_the_only_voter_loses_its_memory() {
+    let mut options = Options::default();
+    (options.has_maps, options.only) = (true, "kill".into());
+    for seed in [184, 349, 664] {
+        let outcome = deployments::run(seed, &options);
+        assert!(outcome.drawn.contains("mode: Memory, voters: 1, voters_work: true"));
+        assert!(outcome.violations.is_empty(), "seed {seed}: {}", outcome.violations[0]);
+    }
 }

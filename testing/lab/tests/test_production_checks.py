@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import shutil
 
 import pytest
 
@@ -16,6 +17,7 @@ from rig.production.history import (
     Excuse,
     History,
     Hold,
+    MapCall,
     Operation,
     Record,
     Stall,
@@ -53,6 +55,9 @@ LOST = [Traffic("b", "joined", 0), Traffic("a", "sent", 6, "x", 1)]
 NEXT, LAGGED = Traffic("b", "received", 8, "x", 2), Traffic("b", "lagged", 7)
 CUT, SERVED = Window("partition", 1, 6), Traffic("b", "served", 1, "x", 1)
 WRONG = [Traffic("a", "wrong presence", at) for at in (1, 40)]
+FORGOTTEN = [MapCall("a", "add", "k", 1, 2, version=1), MapCall("b", "get", "k", 5, 6)]
+REJECTED = MapCall("a", "get", "k", 2, 2, error="not_available")
+
 CASES: dict[str, tuple[list[Record], str | None]] = {
     "a handover": (handover("job"), None),
     "two leaders": ([*handover("lead", held_until=6), LOSS, STALLED], "one_holder"),
@@ -98,6 +103,9 @@ CASES: dict[str, tuple[list[Record], str | None]] = {
     "lagged in a deployment": ([LAGGED, Window("deploy", 1, 9)], "no_needless_lagged"),
     "stale presence": ([*WRONG], "presence_converges"),
     "presence recovers": ([WRONG[0], Traffic("a", "right presence", 2), WRONG[1]], None),
+    "a lost entry": ([*FORGOTTEN], "linearizable"),
+    "an entry without replicas": ([*FORGOTTEN, Window(Excuse.NO_REPLICA, 3, 3)], None),
+    "a failed call in a deployment": ([REJECTED, Window("deploy", 1, 9)], "no_failed_call"),
     "no recovery": ([Breakdown("stuck")], "progress"),
 }
 
@@ -105,6 +113,8 @@ CASES: dict[str, tuple[list[Record], str | None]] = {
 @pytest.mark.parametrize("case", CASES)
 def test_a_history_violates_only_the_expected_check(case: str) -> None:
     records, check = CASES[case]
+    if FORGOTTEN[0] in records and not shutil.which("go"):
+        pytest.skip("Go is not installed")
     history = History()
     for record in records:
         history.add(record)

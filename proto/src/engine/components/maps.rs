@@ -5,8 +5,8 @@ use crate::api::map::{MapEntry, MapInfo, MapOptions};
 use crate::engine::Engine;
 use crate::ids::{GroupId, PeerRef};
 use crate::maps::{
-    GROUP, LeaveStage, MapCall, MapDecider, MapId, MapPage, MapReply, Maps, RegisterAccess,
-    check_options, has_left,
+    GROUP, LeaveStage, ListedCopies, MapCall, MapDecider, MapId, MapPage, MapReply, Maps,
+    RegisterAccess, check_options, has_left,
 };
 use crate::messaging::groups::map_frames;
 use crate::messaging::transport::Extension;
@@ -72,6 +72,10 @@ impl Engine {
         after: &str,
     ) -> Result<MapPage> {
         self.maps.as_ref().ok_or_else(has_left)?.local_page(now, map, prefix, after)
+    }
+
+    pub(crate) fn listed_copies(&self, map: MapId) -> Option<ListedCopies> {
+        self.maps.as_ref()?.copies_of(map)
     }
 
     pub(crate) fn map_infos(&self, now: Time) -> Vec<MapInfo> {

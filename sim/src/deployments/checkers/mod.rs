@@ -51,11 +51,17 @@ pub enum Check {
     NoSilentLoss,
     /// A deployment without faults causes no `lagged`.
     NoNeedlessLagged,
+    /// No call of the map fails in an orderly deployment that keeps a ready copy.
+    NoFailedCall,
+    /// The map starts empty only if all listed copies were lost, and never in such a deployment.
+    NoNeedlessReset,
+    /// When the calls have ended, all copies and watches have the same entries.
+    Convergence,
 }
 
 impl Check {
     /// All rules.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 17] = [
         Self::OneLeader,
         Self::TermsRise,
         Self::OneWorker,
@@ -70,7 +76,12 @@ impl Check {
         Self::InOrder,
         Self::NoSilentLoss,
         Self::NoNeedlessLagged,
+        Self::NoFailedCall,
+        Self::NoNeedlessReset,
+        Self::Convergence,
     ];
+    /// The rules of maps.
+    pub const OF_MAPS: [Self; 3] = [Self::NoFailedCall, Self::NoNeedlessReset, Self::Convergence];
     /// The rules of messages.
     pub const OF_MESSAGES: [Self; 3] = [Self::InOrder, Self::NoSilentLoss, Self::NoNeedlessLagged];
     /// The rules of tasks.
@@ -95,6 +106,9 @@ impl Check {
             Self::InOrder => "once and in order",
             Self::NoSilentLoss => "delivered or lagged",
             Self::NoNeedlessLagged => "no needless lagged",
+            Self::NoFailedCall => "no failed call",
+            Self::NoNeedlessReset => "no needless reset",
+            Self::Convergence => "copies and watches agree",
         }
     }
 }
@@ -209,7 +223,7 @@ fn seconds(time: Time) -> String {
 
 /// Returns whether `node` lists the process of `other`, which has this name, as healthy.
 pub(super) fn lists(world: &World, node: usize, (other, name): (usize, &str)) -> bool {
-    let address = World::address(other).ip();
+    let address = world.current_address(other).ip();
     node == other
         || world.view(node, name).is_some_and(|it| it.is_healthy() && it.ip == Some(address))
 }

@@ -22,6 +22,7 @@ from rig.production.history import (
     Win,
     Window,
 )
+from rig.production.map_checks import MAP_CHECKS
 from rig.production.message_checks import MESSAGE_CHECKS
 
 NEED_ALL_WRITES = {"claim", "occurrence", "run", "lock"}
@@ -165,4 +166,5 @@ CHECKS = (
     application_unharmed,
     progress,
     *MESSAGE_CHECKS,
+    *MAP_CHECKS,
 )

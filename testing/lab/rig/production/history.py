@@ -20,6 +20,7 @@ class Excuse(enum.Enum):
 
     OUTAGE = "the database is unavailable"
     LOST_WRITES = "the store loses writes"
+    NO_REPLICA = "the last replica has exited"
     LOST_RESETS = "the server can miss that a connection was closed"
 
 
@@ -65,6 +66,33 @@ class Traffic:
     at: float
     sender: str = ""
     number: int = 0
+
+
+@dataclass(frozen=True)
+class MapCall:
+    """A call of the shared map, as in `testing/histories`. Its error is `open` until it returns."""
+
+    process: str
+    kind: str
+    key: str
+    begin: float
+    end: float
+    argument: int = 0
+    ttl: float = 0
+    if_version: int | None = None
+    value: int = 0
+    version: int = 0
+    error: str = ""
+
+
+@dataclass(frozen=True)
+class MapState:
+    """What a process knew of the map's listed copies after a call that began `at` this time."""
+
+    process: str
+    at: float
+    copies: int
+    is_primary: bool
 
 
 @dataclass(frozen=True)
@@ -130,7 +158,20 @@ class Finding:
     is_excused: bool = False
 
 
-Record = Hold | Win | Step | Traffic | CutOff | Stall | Operation | Connections | Breakdown | Window
+Record = (
+    Hold
+    | Win
+    | Step
+    | Traffic
+    | MapCall
+    | MapState
+    | CutOff
+    | Stall
+    | Operation
+    | Connections
+    | Breakdown
+    | Window
+)
 R = TypeVar("R", bound=Record)
 
 
@@ -140,13 +181,14 @@ class History:
     def __init__(self) -> None:
         """Begin without records."""
         self.latest_holds: dict[str, Hold] = {}
+        self.map_states: dict[str, MapState] = {}
         self.last_done: dict[str, float] = {}
         """For each name of a hold, and each kind of win or operation, its latest success."""
         self._records: dict[object, Record] = {}
         self._lock = threading.Lock()
 
     def add(self, record: Record) -> None:
-        """Store a record. A report of a hold replaces the earlier reports of that hold."""
+        """Store a record. A report of a hold, call or state replaces its earlier reports."""
         key = object()
         with self._lock:
             match record:
@@ -155,6 +197,11 @@ class History:
                     if record.held_until >= self.last_done.get(record.name, 0):
                         self.latest_holds[record.name] = record
                         self.last_done[record.name] = record.held_until
+                case MapCall():
+                    key = (record.process, record.key, record.begin)
+                case MapState():
+                    key = record.process
+                    self.map_states[record.process] = record
                 case Win():
                     self.last_done[record.kind] = record.at
                 case Operation(error=None):
@@ -190,6 +237,7 @@ class History:
         counts.update(step.kind for step in self.all(Step))
         counts.update(step.kind for step in self.all(Traffic))
         counts.update(operation.kind for operation in self.all(Operation))
+        counts.update("failed call" if call.error else call.kind for call in self.all(MapCall))
         counts.update(stall=len(self.all(Stall)))
         return counts
 

@@ -14,7 +14,18 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from rig.production.history import Breakdown, History, Hold, Record, Stall, Step, Traffic, Win
+from rig.production.history import (
+    Breakdown,
+    History,
+    Hold,
+    MapCall,
+    MapState,
+    Record,
+    Stall,
+    Step,
+    Traffic,
+    Win,
+)
 from rig.waiting import until
 
 AGENT = Path(__file__).resolve().parents[2] / "agents" / "replica.py"
@@ -25,6 +36,8 @@ REPORTS: dict[str, type[Record]] = {
     "step": Step,
     "stall": Stall,
     "traffic": Traffic,
+    "call": MapCall,
+    "state": MapState,
 }
 
 
@@ -50,6 +63,7 @@ def _parse(process: str, line: str) -> Record | None:
 
 
 COORDINATION = Workload((AGENT, *KEYS), _parse, ("lead", "job", "claim", "run", "lock", *KEYS))
+MAP_USER = Workload((AGENT.with_name("map_user.py"),), _parse, ())
 MEMBER_ONLY = Workload((AGENT,), _parse, ())
 
 

@@ -19,7 +19,7 @@ from rig.production.census import keep_counting
 from rig.production.conditions import DATABASES, Conditions
 from rig.production.database import Database
 from rig.production.history import Breakdown, Excuse, History, Window
-from rig.production.replicas import COORDINATION, KEYS, MEMBER_ONLY, Replica, Workload
+from rig.production.replicas import COORDINATION, KEYS, MAP_USER, MEMBER_ONLY, Replica, Workload
 from rig.waiting import LONG_S, StuckError, until
 from stores import POSTGRES, Kubernetes, Postgres, convert_store, find, servers
 
@@ -27,6 +27,7 @@ HOSTS = tuple("abcdefghijkl")
 VOTERS = HOSTS[:3]
 STORE, CLIENT = "store", "client"
 THREAD_STOP_S = 5.0
+LISTED_COPIES = 3
 
 
 def missing(decider: str) -> str | None:
@@ -187,6 +188,8 @@ class Site:
             replica.kill()
             self.running.remove(replica)
             self._vacant.append(replica.host)
+        if not self.running:
+            self.history.add(Window(Excuse.NO_REPLICA, time.monotonic(), time.monotonic()))
 
     def holder(self, name: str) -> Replica:
         """Return the replica that last held a name. If that is gone, return a random one."""
@@ -196,6 +199,10 @@ class Site:
 
     def victim(self) -> Replica:
         """Return a replica, most often one that has something to lose."""
+        for replica in self.running:
+            state = self.history.map_states.get(replica.name)
+            if state and state.is_primary and self.random.randrange(3):
+                return replica
         return self.holder(self.random.choice(["lead", "lead", "job", "lock", "nothing"]))
 
     def leases(self, least: float, most: float) -> float:
@@ -221,12 +228,23 @@ class Site:
 
     def _idle(self, since: float) -> list[str]:
         idle = [name for name in self._subjects if self.history.last_done.get(name, 0) < since]
+        if self.workload is MAP_USER:
+            return idle + [
+                replica.name for replica in self.running if not self._has_whole_map(replica, since)
+            ]
         if idle or not self.has_voters:  # a replica with a random name may get no key
             return idle
         workers = {self.history.latest_holds[key].process for key in KEYS}
         return [
             f"keys of {replica.name}" for replica in self.running if replica.name not in workers
         ]
+
+    def _has_whole_map(self, replica: Replica, since: float) -> bool:
+        state, wanted = (
+            self.history.map_states.get(replica.name),
+            min(LISTED_COPIES, len(self.running)),
+        )
+        return state is not None and state.at > since and state.copies == wanted
 
     def _supervise(self) -> None:
         for replica in list(self.running):

@@ -9,7 +9,8 @@ from dataclasses import dataclass, field
 
 from rig.periods import longest_idle
 from rig.production.checks import CHECKS, period
-from rig.production.history import Connections, History, Hold
+from rig.production.history import Connections, History, Hold, MapCall
+from rig.production.map_checks import longest_call
 
 SHOWN = 6
 """Maximum number of printed violations for each rig and check."""
@@ -25,7 +26,7 @@ class Summary:
     counts: Counter[str]
     most_connections: int
     idle_s: dict[str, list[float]] = field(default_factory=dict)
-    """For each fault, the longest time for which continuous work had no worker."""
+    """For each fault, the longest time without a worker of continuous work, or the longest call."""
     violations: dict[str, list[str]] = field(default_factory=dict)
     excused: Counter[str] = field(default_factory=Counter)
 
@@ -36,9 +37,14 @@ def summarize(name: str, history: History) -> Summary:
     summary, faults = Summary(name, history.counts(), most), history.faults()
     work = [period(hold, hold.held_until) for hold in history.all(Hold) if hold.kind in CONTINUOUS]
     names, last = {part.key for part in work}, max((part.end for part in work), default=0)
+    calls = history.all(MapCall)
     for fault in faults:
         near = [part for part in work if part.begin <= fault.end and fault.begin <= part.end]
-        idle_s = longest_idle(near, names, fault.begin, min(fault.end, last))
+        idle_s = (
+            longest_call(calls, fault)
+            if calls
+            else longest_idle(near, names, fault.begin, min(fault.end, last))
+        )
         summary.idle_s.setdefault(str(fault.cause), []).append(idle_s)
     for check in CHECKS:
         for finding in check(history):
