@@ -5,6 +5,7 @@ mod child;
 mod client;
 mod config;
 mod doctor;
+mod guest;
 mod incident;
 mod input;
 #[cfg(unix)]
@@ -12,6 +13,7 @@ mod launched;
 #[cfg(unix)]
 mod lead;
 mod manual;
+mod map;
 mod member;
 mod once;
 mod outcome;
@@ -108,6 +110,14 @@ enum Action {
     /// Show the locks with their holders and ages, or release one
     #[command(display_order = 10)]
     Locks(query::Locks),
+
+    /// Show the size and the copies of each shared map, and fail if one is not available
+    #[command(display_order = 10)]
+    Maps(query::Maps),
+
+    /// Read or change the entries of a shared map
+    #[command(after_help = map::HELP, display_order = 10)]
+    Map(Box<map::MapCommand>),
 
     /// Count the claims, or look up or release one
     #[command(display_order = 10)]
@@ -206,6 +216,8 @@ impl Action {
             Self::Work(command) => command.run().await,
             Self::Tasks(command) => command.run().await,
             Self::Locks(command) => command.run().await,
+            Self::Maps(command) => command.run().await,
+            Self::Map(command) => command.run().await,
             Self::Claims(command) => command.run().await,
             Self::Publish(command) => command.run().await,
             Self::Ask(command) => command.run().await,

@@ -57,10 +57,26 @@ impl Cluster {
     /// # Errors
     /// Those of [`map`](Self::map).
     pub fn map_with(&self, name: &str, options: MapOptions) -> Result<Map> {
+        self.open_map(name, options, false)
+    }
+
+    /// Opens a map for `seafoam map`, whose node must never have the only copy.
+    #[doc(hidden)]
+    pub fn map_for_observing(&self, name: &str, options: MapOptions) -> Result<Map> {
+        self.open_map(name, options, true)
+    }
+
+    fn open_map(&self, name: &str, options: MapOptions, only_observes: bool) -> Result<Map> {
         self.shared.check_peers("a map")?;
+        self.shared.check_container()?;
         let machine = machine_id();
-        let id =
-            self.shared.with_engine(|engine, now| engine.open_map(now, name, options, machine))?;
+        let id = self.shared.with_engine(|engine, now| {
+            let id = engine.open_map(now, name, options, machine)?;
+            if only_observes {
+                engine.only_observe_maps(now);
+            }
+            Ok(id)
+        })?;
         Ok(Map {
             shared: Arc::clone(&self.shared),
             id,
@@ -200,6 +216,7 @@ impl Map {
             prefix: prefix.into(),
             cursor: Vec::new(),
             events: VecDeque::new(),
+            call: None,
         }
     }
 
@@ -242,6 +259,8 @@ pub struct MapWatch {
     prefix: String,
     cursor: Vec<u8>,
     events: VecDeque<MapEvent>,
+    /// It outlasts a timeout, because it keeps passing the changes of other keys.
+    call: Option<Pending<MapChanges>>,
 }
 
 impl MapWatch {
@@ -254,8 +273,8 @@ impl MapWatch {
             if let Some(event) = self.events.pop_front() {
                 return Ok(event);
             }
-            let changes = self.map.changes(&self.prefix, &self.cursor).await?;
-            self.store(changes);
+            let changes = self.call().await;
+            self.store(changes)?;
         }
     }
 
@@ -265,14 +284,19 @@ impl MapWatch {
     /// Those of [`Map::changes`].
     pub fn next_timeout(&mut self, timeout: Duration) -> Result<Option<MapEvent>> {
         if self.events.is_empty()
-            && let Some(changes) = self.map.changes(&self.prefix, &self.cursor).wait_for(timeout)
+            && let Some(changes) = self.call().wait_for(timeout)
         {
-            self.store(changes?);
+            self.store(changes)?;
         }
         Ok(self.events.pop_front())
     }
 
-    fn store(&mut self, changes: MapChanges) {
-        (self.events, self.cursor) = (changes.events.into(), changes.cursor);
+    fn call(&mut self) -> &mut Pending<MapChanges> {
+        self.call.get_or_insert_with(|| self.map.changes(&self.prefix, &self.cursor))
+    }
+
+    fn store(&mut self, changes: Result<MapChanges>) -> Result<()> {
+        self.call = None;
+        changes.map(|changes| (self.events, self.cursor) = (changes.events.into(), changes.cursor))
     }
 }

@@ -405,7 +405,8 @@ pub(crate) mod map {
     /// Maximum number of maps that a node opens.
     pub(crate) const MAPS: usize = 64;
     pub(crate) const KEY_BYTES: usize = 1024;
-    pub(crate) const VALUE_BYTES: usize = 1 << 20;
+    /// Maximum length of a value.
+    pub const VALUE_BYTES: usize = 1 << 20;
     /// Approximate memory of an entry besides its key and value.
     pub(crate) const ENTRY_BYTES: usize = 112;
     pub(crate) const DEFAULT_BYTES: u64 = 64 << 20;

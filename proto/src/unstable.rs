@@ -24,6 +24,7 @@ pub use crate::coordination::tasks::{Grant, RunId, RunStatus};
 pub use crate::engine::exit_marks::ExitMark;
 pub use crate::engine::frame_path::FramePath;
 pub use crate::engine::routes::{LocalEnd, Route};
+pub use crate::limits::map::VALUE_BYTES as MAP_VALUE_BYTES;
 pub use crate::maps::{ListedCopies, MapCall, MapId, MapOperation, MapPage, MapReply};
 pub use crate::membership::links::LinkFault;
 pub use crate::membership::owners::owner_indexes;
@@ -193,6 +194,7 @@ engine_ext! {
         fn poll_finding() -> Option<(u64, Result<Finding>)>;
         fn open_map(now: Time, name: &str, options: MapOptions, machine: u64) -> Result<MapId>;
         fn map_call(now: Time, map: MapId, ticket: u64, call: MapCall<'_>) -> Result<()>;
+        fn only_observe_maps(now: Time);
         fn advance_maps(now: Time);
         fn poll_map_result() -> Option<(u64, Result<MapReply>)>;
     }

@@ -17,11 +17,15 @@ pub struct Payload {
 
 impl Payload {
     pub fn read(self) -> Outcome<Vec<u8>> {
+        self.read_up_to(seafoam::limits::MESSAGE_BYTES)
+    }
+
+    pub fn read_up_to(&self, limit: usize) -> Outcome<Vec<u8>> {
         if self.text != "-" {
-            return Ok(self.text.into_bytes());
+            return Ok(self.text.clone().into_bytes());
         }
         let mut bytes = Vec::new();
-        let most = seafoam::limits::MESSAGE_BYTES as u64 + 1; // the node refuses what is too long
+        let most = limit as u64 + 1; // the node refuses what is too long
         let read = Blocking(stdin()).take(most).read_to_end(&mut bytes);
         read.map_err(|error| Failure::usage(format!("cannot read standard input: {error}")))?;
         Ok(bytes)

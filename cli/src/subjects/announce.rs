@@ -2,8 +2,8 @@
 
 use clap::Args;
 
-use super::guest;
 use crate::config::Source;
+use crate::guest;
 use crate::outcome::Outcome;
 use crate::query::Payload;
 use crate::show::complain;

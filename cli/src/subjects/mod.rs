@@ -2,7 +2,6 @@
 //! it needs the configuration of the cluster instead of an endpoint.
 
 mod announce;
-mod guest;
 mod subscribe;
 
 pub use announce::Announce;

@@ -7,8 +7,8 @@ use clap::Args;
 use seafoam::{Cluster, GroupEvent};
 use serde_json::json;
 
-use super::guest;
 use crate::config::Source;
+use crate::guest;
 use crate::outcome::Outcome;
 use crate::show::{
     complain, print, print_json, printable, printable_payload, reader_gone, time_of_day,

@@ -11,6 +11,7 @@ use crate::api::about::About;
 use crate::api::error::Error;
 use crate::api::event::Event;
 use crate::api::keys::{KeyInfo, MemberKeys};
+use crate::api::map::MapInfo;
 use crate::api::node::Node;
 use crate::api::receipt::Receipt;
 use crate::api::validity::{Hint, Lease, Validity, Why};
@@ -97,6 +98,19 @@ pub(super) fn names<T: AsRef<str>>(lists: &BTreeMap<T, Vec<Arc<str>>>) -> Value 
 /// Returns the answer of one member of a group.
 pub(super) fn reply(name: &Arc<str>, bytes: &[u8], error: Option<&Error>) -> Value {
     with_payload(object!({"name": name, "error": error.map(failure)}), bytes)
+}
+
+pub(super) fn map_info(map: &MapInfo) -> Value {
+    object!({
+        "name": &map.name,
+        "entries": map.entries,
+        "bytes": map.bytes,
+        "max_bytes": map.max_bytes,
+        "copies": list(&map.copies),
+        "has_copy": map.has_copy,
+        "resets": map.resets,
+        "problem": map.problem.as_ref(),
+    })
 }
 
 pub(super) fn presence_entry(entry: &PresenceEntry) -> Value {

@@ -6,6 +6,7 @@ use seafoam_proto::unstable::VoterReport;
 
 use super::tasks::Records;
 use crate::api::error::Result;
+use crate::api::map::MapInfo;
 use crate::api::stats::AllStats;
 use crate::api::task::{LockRecord, TaskRecord};
 use crate::api::validity::ValidityState;
@@ -43,6 +44,7 @@ pub(super) fn render(cluster: &Cluster, records: &Records) -> Result<String> {
         put(&mut text, &format!("{name}{ending}"), kind, about, &format!(" {value}"));
     }
     put_work(&mut text, cluster)?;
+    put_maps(&mut text, &cluster.maps()?);
     put_tasks(&mut text, &records.tasks);
     if let Some(locks) = &records.locks {
         put_locks(&mut text, locks, now_millis());
@@ -85,6 +87,23 @@ fn put_work(text: &mut String, cluster: &Cluster) -> Result<()> {
         put_all(text, (name, "gauge", about), samples);
     }
     Ok(())
+}
+
+fn put_maps(text: &mut String, maps: &[MapInfo]) {
+    type Number = fn(&MapInfo) -> u64;
+    let metrics: [(&str, &str, &str, Number); 6] = [
+        ("map_entries", "gauge", "Entries of a shared map.", |map| map.entries),
+        ("map_bytes", "gauge", "What they count against the capacity.", |map| map.bytes),
+        ("map_max_bytes", "gauge", "Capacity of the map.", |map| map.max_bytes),
+        ("map_copies", "gauge", "Its primary and backups.", |map| map.copies.len() as u64),
+        ("map_available", "gauge", "Whether calls complete.", |map| map.problem.is_none().into()),
+        ("map_resets_total", "counter", "Losses of all its copies.", |map| map.resets),
+    ];
+    for (name, kind, about, number) in metrics {
+        let samples =
+            maps.iter().map(|map| format!("{{map=\"{}\"}} {}", escaped(&map.name), number(map)));
+        put_all(text, (name, kind, about), samples);
+    }
 }
 
 fn put_tasks(text: &mut String, tasks: &[TaskRecord]) {

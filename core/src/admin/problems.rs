@@ -1,4 +1,4 @@
-//! What a node finds wrong with the voters, the arbiter, its claims and its links. `seafoam status`, `seafoam doctor`
+//! What a node finds wrong with the voters, the arbiter, its claims, links and maps. `seafoam status`, `seafoam doctor`
 //! and the live page all show these texts.
 
 use std::sync::Arc;
@@ -11,6 +11,7 @@ use super::health::Headline;
 use super::value::{ToJson, Value, object};
 use super::wording::list;
 use crate::api::error::Result;
+use crate::api::map::MapInfo;
 use crate::api::validity::{Validity, ValidityState};
 use crate::cluster::Cluster;
 
@@ -68,7 +69,23 @@ pub(super) fn find(cluster: &Cluster) -> Result<Vec<Problem>> {
     let links = [LinkFault::Cut, LinkFault::NoTcp, LinkFault::NoUdp]
         .into_iter()
         .filter_map(|kind| of_links(&faults, kind));
-    Ok(voters.into_iter().flatten().chain(arbiter).chain(claims).chain(links).collect())
+    let maps = cluster.maps()?.into_iter().filter_map(of_map);
+    Ok(voters.into_iter().flatten().chain(arbiter).chain(claims).chain(links).chain(maps).collect())
+}
+
+fn of_map(map: MapInfo) -> Option<Problem> {
+    let (title, detail) = (
+        format!("The map {} is not available", map.name),
+        format!("Calls wait or fail, because {}", map.problem?),
+    );
+    Some(Problem {
+        check: "maps",
+        is_severe: true,
+        title,
+        detail,
+        fix: None,
+        blocks_election: false,
+    })
 }
 
 fn of_links(faults: &[(Arc<str>, LinkFault)], kind: LinkFault) -> Option<Problem> {

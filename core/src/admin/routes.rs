@@ -194,6 +194,7 @@ routes! {
     DELETE "/locks", "Takes a lock from its holder, and returns it unless it was free. Others can acquire it within `remaining_millis`." {
         "name": "The name, or `id:` and the id.",
     } -> "LockRelease" = release_lock;
+    GET "/maps", "Lists the shared maps that this node has opened, without their entries." {} -> "list of MapInfo" = list_maps;
     GET "/leader", "Returns the leader that was last announced, and the lease if this node leads." {} -> "Leader" = leader;
     POST "/leader/resign", "Gives up the lead of this node." {} -> "nothing" = resign;
     POST "/leader/transfer", "Hands the lead of this node over to another one." {
@@ -384,6 +385,10 @@ async fn release_claim(asked: Asked) -> Outcome {
 async fn inspect_claim(asked: Asked, releases: bool) -> Outcome {
     let name = name_parameter(&asked.query, "claim")?;
     Ok(Answer::Json(tasks::claim(asked.member.cluster()?.inspect_claim(name, releases).await?)))
+}
+
+async fn list_maps(asked: Asked) -> Outcome {
+    Ok(Answer::Json(list(asked.member.cluster()?.maps()?.iter().map(json::map_info))))
 }
 
 async fn list_tasks(asked: Asked) -> Outcome {

@@ -63,6 +63,8 @@ pub(super) struct OpenMap {
     /// When the map last worked, was opened, or this process resumed.
     worked_at: Time,
     has_warned: bool,
+    /// Whether a call has failed immediately since the last read of the register.
+    has_rejected_call: bool,
     /// The end of a pause in which the members may have changed the register without this node's part of it.
     pub(super) doubtful_since: Option<Time>,
     pub(super) resets: u64,
@@ -81,6 +83,10 @@ impl OpenMap {
         self.primary.is_some()
     }
 
+    pub(super) fn can_be_listed(&self) -> bool {
+        self.options.copy && self.stage == LeaveStage::Staying
+    }
+
     pub(super) fn begin_call(
         &mut self,
         io: &mut Io<'_>,
@@ -94,6 +100,7 @@ impl OpenMap {
                 check_key(key).and_then(|()| check_operation(operation))?;
                 // Otherwise each request of the application would occupy a worker for the whole timeout.
                 if io.now > self.worked_at + timeout.max(OUTAGE) {
+                    self.has_rejected_call = true;
                     let text =
                         format!("{}; nothing was changed", self.describe(io, "is not available"));
                     return Err(Error::new(ErrorCode::NotAvailable, text));
@@ -188,6 +195,7 @@ impl OpenMap {
         self.check_for_pause(io);
         let basis = response.basis;
         let Some((reading, began)) = self.register.take_reading(io.now, response) else { return };
+        self.has_rejected_call = false;
         self.adopt(io, reading.record.clone());
         let (record, me) = (&self.register.record, io.ctx.short_id());
         if reading.record.serial != record.serial {
@@ -362,13 +370,18 @@ impl OpenMap {
         let has_primary = io.now < self.session.silent_since + SILENCE
             && record.primary().is_some_and(|id| is_healthy(io.ctx, id));
         let needs_map = !is_idle
+            || self.has_rejected_call
             || !self.ready_calls.is_empty()
-            || (self.options.copy && self.stage == LeaveStage::Staying);
+            || self.can_be_listed();
+        if !is_listed && has_primary {
+            // A failover is usually over by then, so it does not make all members connect to the store.
+            self.succession.next_read = io.now + SILENCE;
+        }
         if !is_listed && (has_primary || !needs_map) {
             return None;
         }
         let may_restart =
-            self.options.copy && self.decider != MapDecider::Members { are_found: false };
+            self.can_be_listed() && self.decider != MapDecider::Members { are_found: false };
         let restart = may_restart.then(|| {
             self.succession.restart(io, record, self.decider != MapDecider::ArbiterOrVoters)
         });
@@ -381,7 +394,9 @@ impl OpenMap {
             self.stage = stage;
             self.session.announce_leave();
         }
-        self.register.record.lists(io.ctx.short_id()) || self.session.calls.len() > 0
+        self.register.record.lists(io.ctx.short_id())
+            || self.register.is_restarting()
+            || self.session.calls.len() > 0
     }
 
     /// Fails all calls, because the node has left.

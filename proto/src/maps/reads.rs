@@ -147,7 +147,7 @@ impl OpenMap {
             format!("its primary {primary} waits for a backup, the arbiter or the voters")
         } else if copies.iter().any(|copy| is_healthy(ctx, copy.id)) {
             format!("its primary {primary} does not respond to this node")
-        } else if !self.options.copy {
+        } else if !self.can_be_listed() {
             "this node reaches no process that keeps a copy".into()
         } else if self.decider == (MapDecider::Members { are_found: false }) {
             "no member holds the lock of this machine. Its processes must find each other, and one needs leader_eligible".into()

@@ -52,6 +52,10 @@ impl MapRegister {
         Some(copies)
     }
 
+    pub(super) fn is_restarting(&self) -> bool {
+        self.open.as_ref().is_some_and(|open| matches!(open.request.intent, Intent::Restart { .. }))
+    }
+
     pub(super) fn accepts_request(&self, io: &mut Io<'_>) -> bool {
         self.open.is_none() && io.has_come(self.not_before)
     }

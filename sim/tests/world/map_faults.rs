@@ -146,6 +146,11 @@ fn a_successor_does_not_wait_for_the_lease_of_a_process_that_has_provably_exited
     map.open(0, map.options).unwrap();
     assert!(map.ready(0).unwrap() < seconds(7));
     map.leave(0);
+    for lifetime in 0..20 {
+        let script = map.start();
+        map.world.run(millis(lifetime));
+        map.leave(script);
+    }
     let node = map.start();
     assert!(map.ready(node).unwrap() < seconds(1));
     assert_eq!(map.count(node), Ok(1));

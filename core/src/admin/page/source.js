@@ -108,6 +108,7 @@ export function httpSource(base) {
     work: () => json('work?limit=200'),
     tasks: () => json('tasks'),
     locks: () => json('locks'),
+    maps: () => json('maps'),
     actions: {
       ping: (name) => post(`${path(name)}/ping`),
       send: (name, text) => post(`${path(name)}/send`, text),

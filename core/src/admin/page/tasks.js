@@ -1,4 +1,4 @@
-// The last run of each scheduled task, and the locks that are held.
+// The last run of each scheduled task, the locks that are held, and the shared maps.
 
 import { h } from './dom.js'
 import { duration, time } from './words.js'
@@ -38,6 +38,16 @@ export function lockTable(locks) {
     return h('tr', {}, ...texts.map((text) => h('td', {}, text)))
   })
   return section('Locks', ['Lock', 'Holder', 'Age', 'Expires', 'Waiters'], rows)
+}
+
+/** @type {(maps: MapInfo[]) => HTMLElement} */
+export function mapTable(maps) {
+  const rows = maps.map(({ name, entries, bytes, max_bytes, copies, problem }) => {
+    const size = `${Math.ceil(bytes / 1024)} KiB (${Math.round((100 * bytes) / max_bytes)} %)`
+    const texts = [name, `${entries}`, size, copies.join(', '), problem ?? 'available']
+    return h('tr', { 'data-tone': problem ? 'bad' : undefined }, ...texts.map((text) => h('td', {}, text)))
+  })
+  return section('Shared maps', ['Map', 'Entries', 'Size', 'Copies', 'State'], rows)
 }
 
 /** @type {(heading: string, titles: string[], rows: HTMLElement[]) => HTMLElement} */

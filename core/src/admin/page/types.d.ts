@@ -144,6 +144,15 @@ interface LockRecord {
   waiters: number
 }
 
+interface MapInfo {
+  name: string
+  entries: number
+  bytes: number
+  max_bytes: number
+  copies: string[]
+  problem: string | null
+}
+
 interface TaskRecord {
   name: string
   last_run: {
@@ -183,6 +192,7 @@ interface Source {
   work(): Promise<WorkReport>
   tasks(): Promise<TaskRecord[]>
   locks(): Promise<LockRecord[]>
+  maps(): Promise<MapInfo[]>
   actions: Actions
 }
 

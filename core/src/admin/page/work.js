@@ -1,7 +1,7 @@
 // Who works on which keys and jobs. The node asks other members for this, so it loads on demand.
 
 import { button, h, whileBusy } from './dom.js'
-import { lockTable, taskTable } from './tasks.js'
+import { lockTable, mapTable, taskTable } from './tasks.js'
 import { count, duration, list } from './words.js'
 
 /** Opens the view and loads it. @type {(dialog: HTMLDialogElement, source: Source) => void} */
@@ -10,15 +10,12 @@ export function showWork(dialog, source) {
   const load = () =>
     whileBusy(refresh, async () => {
       const work = source.work().then(parts, (error) => [problem(error.message)])
-      const tasks = source.tasks().then(
-        (all) => (all.length ? [taskTable(all)] : []),
-        (error) => [h('small', {}, `No list of tasks: ${error.message}`)],
-      )
-      const locks = source.locks().then(
-        (all) => (all.length ? [lockTable(all)] : []),
-        (error) => [h('small', {}, `No list of locks: ${error.message}`)],
-      )
-      content.replaceChildren(...(await work), ...(await tasks), ...(await locks))
+      const lists = [
+        listing('tasks', source.tasks(), taskTable),
+        listing('locks', source.locks(), lockTable),
+        listing('maps', source.maps(), mapTable),
+      ]
+      content.replaceChildren(...(await Promise.all([work, ...lists])).flat())
     })
   const refresh = button('Refresh', load)
   const close = button('Close', () => dialog.close())
@@ -26,6 +23,13 @@ export function showWork(dialog, source) {
   dialog.showModal()
   load()
 }
+
+/** @type {<T>(what: string, request: Promise<T[]>, render: (all: T[]) => HTMLElement) => Promise<HTMLElement[]>} */
+const listing = (what, request, render) =>
+  request.then(
+    (all) => (all.length ? [render(all)] : []),
+    (error) => [h('small', {}, `No list of ${what}: ${error.message}`)],
+  )
 
 /** @type {(text: string) => HTMLElement} */
 const problem = (text) => h('p', { 'data-tone': 'bad' }, text)

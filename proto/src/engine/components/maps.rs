@@ -44,6 +44,11 @@ impl Engine {
         maps.add_map(&mut self.ctx, now, name, options, machine)
     }
 
+    /// Keeps this node from creating its open maps, and from becoming their backup.
+    pub(crate) fn only_observe_maps(&mut self, now: Time) {
+        self.hands_over_maps(now, LeaveStage::Retiring);
+    }
+
     /// Starts a call, whose result [`poll_map_result`](Self::poll_map_result) returns.
     pub(crate) fn map_call(
         &mut self,

@@ -215,6 +215,7 @@ test('the view of work loads on demand and keeps keys as text', { skip: slowIfRe
   await page.getByRole('button', { name: 'Work', exact: true }).click()
   const view = page.getByRole('dialog', { name: 'Work' })
   const rows = [/^<img src=x> none: worker-1 has been silent/, /^mailer db-1 28771234567890 12 min/]
+  rows.push(/^logins 7 1 KiB \(25 %\) db-1 available/)
   if (isReal) await view.getByText('No member reports shared keys or jobs.').waitFor()
   else for (const name of rows) await view.getByRole('row', { name }).waitFor()
   assert.equal(await page.locator('img').count(), 1, 'only the logo')

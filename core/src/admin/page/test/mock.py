@@ -44,6 +44,7 @@ _HELD = {
     "idle": None,
 }
 _SILENT = "worker-1 has been silent for 3.2 s; its permit expires in 3.8 s"
+MAP: Json = {"name": "logins", "entries": 7, "bytes": 1024, "max_bytes": 4096, "copies": ["db-1"]}
 WORK: Json = {
     "unanswered": ["worker-1"],
     "jobs": [{"name": "mailer", **_HELD}],
@@ -184,6 +185,7 @@ class Handler(BaseHTTPRequestHandler):
             "GET /config": cluster.config,
             "GET /keys": cluster.keys,
             "GET /work": lambda: WORK,
+            "GET /maps": lambda: [MAP],
             "GET /tags": lambda: dict(cluster.nodes[cluster.local]["tags"]),
         }
         if asked not in answers:

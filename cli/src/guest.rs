@@ -57,13 +57,12 @@ pub async fn find_members(group: &Group) -> Outcome<()> {
     Ok(())
 }
 
-/// Passes the events of a group to `handle` until it returns false. This takes a thread, so that a blocked standard
-/// output does not delay signals.
+/// Passes the events of a group to `handle` until it returns false.
 pub async fn read(
     group: Group,
     mut handle: impl FnMut(&GroupEvent) -> Outcome<bool> + Send + 'static,
 ) -> Outcome {
-    let reading = tokio::task::spawn_blocking(move || {
+    on_thread(move || {
         loop {
             let Some(event) = group.events().next_timeout(Duration::MAX)? else { continue };
             if let GroupEvent::Closed { error } = &*event {
@@ -73,6 +72,13 @@ pub async fn read(
                 return Ok(0);
             }
         }
-    });
-    reading.await.map_err(|error| Failure::new(REFUSED, error.to_string()))?
+    })
+    .await
+}
+
+/// Runs code that prints on a thread, so that a blocked standard output does not delay signals.
+pub async fn on_thread(work: impl FnOnce() -> Outcome + Send + 'static) -> Outcome {
+    tokio::task::spawn_blocking(work)
+        .await
+        .map_err(|error| Failure::new(REFUSED, error.to_string()))?
 }
