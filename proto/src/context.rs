@@ -16,6 +16,7 @@ use crate::api::node::Node;
 use crate::api::stats::Stats;
 use crate::api::validity::TermQuality;
 use crate::coordination::arbiter::budget::StorePolicy;
+use crate::coordination::tasks::operation::RecentEnds;
 use crate::hash;
 use crate::membership::members::{Member, MemberId, Members, SELF};
 use crate::membership::roles::RoleRecords;
@@ -92,6 +93,7 @@ pub(crate) struct Context {
     pub(crate) store_policy: StorePolicy,
     /// Whether requests to the store have failed shortly before its last response. The arbiter sets it.
     pub(crate) follows_outage: bool,
+    pub(crate) recent_ends: RecentEnds,
     /// Whether jobs need a lease from the voters.
     pub(crate) has_job_leases: bool,
     /// Why this node cannot know yet whether other members exist. The driver sets it.
@@ -132,6 +134,7 @@ impl Context {
             host: None,
             store_policy: StorePolicy::default(),
             follows_outage: false,
+            recent_ends: RecentEnds::default(),
             has_job_leases: false,
             unreached_seeds: None,
             list_conflict: None,

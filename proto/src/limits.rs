@@ -270,6 +270,8 @@ pub const REGISTER_ROWS: usize = 2 * REGISTERS;
 pub const RUN_CALLS: usize = 4096;
 /// The same with the further calls that only tasks and jobs may open, so that the waiters for a lock cannot displace them.
 pub(crate) const ALL_RUN_CALLS: usize = RUN_CALLS + 1024;
+/// Number of the latest runs, and of the latest locks, whose end a node can write again if the store loses it.
+pub(crate) const RECENT_ENDS: usize = 256;
 
 /// Maximum number of connections to the admin endpoint.
 pub const ADMIN_CONNECTIONS: usize = 256;

@@ -105,6 +105,11 @@ const CHANGES: &[Change] = &[
         text: "a task's call that waits for a retry fails with `closed` when its node leaves",
     },
     Change {
+        applies: |settings| settings.arbiter.is_some(),
+        effect: Effect::Behaviour,
+        text: "during an outage, `leave` waits for the release of a lock with `at_most`",
+    },
+    Change {
         applies: |settings| settings.arbiter.is_some() && settings.peers_enabled,
         effect: Effect::Behaviour,
         text: "a job is a lock in the store, which its holder keeps without a path to the leader",

@@ -22,7 +22,8 @@ pub(super) fn check(settings: &Settings) -> Result<()> {
                 "listen_ip = {listen} is beyond loopback, which needs a key: make one with \
                  generate_key or `openssl rand -base64 32`, and give it to every node as keys or \
                  keys_file (SEAFOAM_KEYS, SEAFOAM_KEYS_FILE); or set insecure to true \
-                 (SEAFOAM_INSECURE=true) if only trusted hosts can send to this network"
+                 (SEAFOAM_INSECURE=true) if only trusted hosts can send to this network. A node that uses \
+                 only its arbiter needs no key with peers_enabled = false"
             ),
         ));
     }

@@ -52,6 +52,7 @@ mod sealed;
 mod store_budget;
 mod store_identity;
 mod store_load;
+mod store_outages;
 mod subject_faults;
 mod subjects;
 mod swarm;

@@ -5,8 +5,9 @@
 //! 3. It then confirms the row. If the call has failed instead, it removes the row.
 //!
 //! Other callers lose against a confirmed row. They wait for an unconfirmed one, because its call can
-//! still fail, unless that caller has exited or has not been a healthy member for a lease. All calls of a
-//! node that concern one record share its reads and writes, and so do all that concern rows.
+//! still fail, unless that caller has exited or has not been a healthy member for a lease. Without peers,
+//! only the age of the row suggests a crash. All calls of a node that concern one record share its reads and
+//! writes, and so do all that concern rows.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -21,7 +22,9 @@ use super::rows::{MARKER, Moved};
 use super::store::{Access, Lane, ReadTime, Record, RecordWrite, Snapshot, StoreResponse};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::context::Context;
-use crate::coordination::claims::{check_call, has_exited, not_decided, not_decided_before_leave};
+use crate::coordination::claims::{
+    cancelled, check_call, has_exited, not_decided, not_decided_before_leave,
+};
 use crate::coordination::tasks::registers::Finding;
 use crate::hash;
 use crate::ids::Ticket;
@@ -33,6 +36,8 @@ use crate::wire::ClaimKey;
 /// Bounds of the pause after a conflict, a failure or an unconfirmed row. It doubles each time.
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+/// Time that a caller has to confirm or remove its row before a node without peers takes it for crashed.
+const SETTLEMENT_TIME: Duration = Duration::from_secs(600);
 /// The index of the one queue that all moved records share.
 const ALL_ROWS: u8 = BUCKETS;
 
@@ -58,6 +63,11 @@ impl Call {
             row == Some(&Row { expires, caller: Some(caller) })
                 && now.since(began) < self.remember / 2
         })
+    }
+
+    /// Returns the age of a rival's row if that call had the same `remember`. A row stores only its expiry.
+    fn age_of(&self, row: Row, clock: Duration) -> Duration {
+        (clock + self.remember).saturating_sub(Duration::from_millis(row.expires))
     }
 }
 
@@ -293,6 +303,10 @@ impl StoreClaims {
         let why = match (obstacle, self.lane.failure(), call.rival) {
             (Some(obstacle), ..) => obstacle.to_owned(),
             (None, Some(failure), _) => format!("the arbiter has failed: {failure}"),
+            (None, None, Some(_)) if !ctx.has_peers => format!(
+                "another call has written it, but has neither confirmed nor withdrawn it yet. It counts \
+                 as the winner after {SETTLEMENT_TIME:?}"
+            ),
             (None, None, Some((rival, _))) => {
                 let name = ctx.members.name_of(rival as u32);
                 format!("the outcome of a call of {name} is not known yet")
@@ -322,6 +336,17 @@ impl StoreClaims {
         for (index, caller, name) in calls.collect::<Vec<_>>() {
             self.finish(ctx, index, caller, Err(not_decided_before_leave(&name)));
         }
+    }
+
+    /// Fails the call with this ticket. Returns whether it was open.
+    pub(crate) fn cancel(&mut self, ctx: &mut Context, ticket: Ticket) -> bool {
+        let found = self.queues.iter().find_map(|(index, queue)| {
+            let (caller, _) = queue.calls.iter().find(|(_, call)| call.ticket == ticket)?;
+            Some((*index, *caller))
+        });
+        let Some((index, caller)) = found else { return false };
+        self.finish(ctx, index, caller, Err(cancelled()));
+        true
     }
 
     fn finish(&mut self, ctx: &mut Context, index: u8, caller: u64, result: Result<bool>) {
@@ -585,7 +610,9 @@ impl StoreClaims {
                 Some(None) => Some(Ok(false)),
                 Some(Some(rival)) if rival != *caller => {
                     call.delay = None;
-                    is_abandoned(ctx, now, call, rival).then_some(Ok(false))
+                    let may_settle = !ctx.has_peers
+                        && row.is_some_and(|row| call.age_of(row, time.earliest) < SETTLEMENT_TIME);
+                    (is_abandoned(ctx, now, call, rival) && !may_settle).then_some(Ok(false))
                 }
                 None if index != ALL_ROWS && bucket.rows.len() >= ROWS => {
                     self.budget.full_at = Some(now);

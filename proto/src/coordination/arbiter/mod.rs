@@ -52,6 +52,7 @@ use recovery::Doubt;
 use registers::{Standing, StoreRegisters};
 use rivals::Rivals;
 use rules::{Contender, Found, Timing, Write};
+use standby::HolderPrecedence;
 use store::{Lane, ReadTime, RecordWrite, Snapshot, StoreRequest, StoreResponse};
 use trouble::Watch;
 use visitors::Visitors;
@@ -97,6 +98,7 @@ pub(crate) struct Arbiter {
     record: Option<LeaderRecord>,
     /// Whether the last request for that record has failed.
     has_lost_contact: bool,
+    precedence: HolderPrecedence,
     /// When the last read has succeeded.
     read_at: Option<Time>,
     /// Whether this node knew of that record when it began its last request.
@@ -147,6 +149,7 @@ impl Arbiter {
             writing: None,
             record: None,
             has_lost_contact: false,
+            precedence: HolderPrecedence::default(),
             read_at: None,
             knew_leader: false,
             recovers_at: Time::ZERO,
@@ -286,6 +289,9 @@ impl Arbiter {
         }
         let Some(began) = self.lane.finish(now, token, &response) else { return };
         self.has_lost_contact = response.failure().is_some();
+        if self.has_lost_contact {
+            self.precedence.begin(ctx, began, self.record.as_ref());
+        }
         match (response, self.writing.take()) {
             (StoreResponse::Read(snapshot), None) => {
                 self.identity.on_read(began, now, snapshot.store_id);
@@ -294,6 +300,7 @@ impl Arbiter {
             }
             (StoreResponse::Written(version), Some((write, record))) => {
                 self.contender.on_written(&self.timing, now, &write, version);
+                self.precedence.end();
                 self.on_written(ctx, now, write.sent, record);
                 if write.expected.is_none() {
                     self.contender.on_conflict(); // a new record can change the id of the store
@@ -338,6 +345,11 @@ impl Arbiter {
                 let addresses = if may_be_stale { &mut self.queries } else { &mut self.contacts };
                 addresses.extend(&record.addresses);
             }
+        }
+        if may_be_stale {
+            self.precedence.begin(ctx, began, self.record.as_ref());
+        } else {
+            self.precedence.end();
         }
         self.record = content.filter(|_| !may_be_stale);
         let own = self.record.as_ref().filter(|record| self.rivals.shares_key(&record.keys));

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use super::candidates::{STANDBYS, StoreCandidates};
 use super::jobs::Interest;
+use super::record::LeaderRecord;
 use super::rules::Contender;
 use super::{Arbiter, LocalState, SUCCEEDS, clock_term};
 use crate::api::level::LogLevel;
@@ -17,6 +18,30 @@ use crate::limits::TERMS_PER_MILLI;
 use crate::membership::members::SELF;
 use crate::time::Time;
 use crate::wire::Status;
+
+/// Leaves the record to its holder after a restart of the store, for as long as that can continue its tenure. A successor
+/// would state no terms for a lease, which stops the jobs in the store.
+#[derive(Default)]
+pub(super) struct HolderPrecedence {
+    until: Option<Time>,
+}
+
+impl HolderPrecedence {
+    /// Handles a request that has failed, or has found the record stale. `record` is the last reliable one.
+    pub(super) fn begin(&mut self, ctx: &Context, sent: Time, record: Option<&LeaderRecord>) {
+        if let Some(record) = record
+            && record.entry.owner.is_some()
+            && record.jobs.is_some()
+            && record.short_id != ctx.short_id()
+        {
+            self.until.get_or_insert(sent + record.entry.waits.authority);
+        }
+    }
+
+    pub(super) const fn end(&mut self) {
+        self.until = None;
+    }
+}
 
 impl Arbiter {
     /// Returns the members that may lead.
@@ -42,6 +67,7 @@ impl Arbiter {
         let rank = if may_lead { self.candidates(ctx).rank() } else { STANDBYS as u32 };
         self.is_standby = rank < STANDBYS as u32;
         let (turn, pause) = self.turn(ctx, rank);
+        let turn = turn.max(self.precedence.until.unwrap_or(Time::ZERO));
         let read_at =
             self.read_at.filter(|_| !self.contender.must_read() && !self.lane.needs_read());
         let (read, take) = match read_at {

@@ -174,6 +174,18 @@ impl ClaimCalls {
         }
     }
 
+    /// Does the same for the call with this ticket. Returns whether it was open.
+    pub(super) fn abandon(&mut self, io: &mut Io<'_>, ticket: Ticket) -> bool {
+        let caller =
+            self.calls.iter().find_map(|(caller, call)| (call.ticket == ticket).then_some(*caller));
+        let Some((caller, call)) = caller.and_then(|caller| self.calls.remove_entry(&caller))
+        else {
+            return false;
+        };
+        self.finish(io, caller, &call, Err(cancelled()), Duration::ZERO);
+        true
+    }
+
     /// Starts the next queued call if there is capacity. Returns whether there was one.
     pub(super) fn start_queued(&mut self, io: &mut Io<'_>, table: &ClaimTable) -> bool {
         debug_assert_eq!(self.active + self.queued.len(), self.calls.len());
@@ -448,6 +460,10 @@ pub(crate) fn not_decided(name: &str, timeout: Duration, why: &str) -> Error {
     let text =
         format!("the claim {name:?} was not decided within {} ms: {why}", timeout.as_millis());
     Error::new(ErrorCode::Timeout, text)
+}
+
+pub(crate) fn cancelled() -> Error {
+    Error::new(ErrorCode::Closed, "the claim was cancelled")
 }
 
 pub(crate) fn not_decided_before_leave(name: &str) -> Error {

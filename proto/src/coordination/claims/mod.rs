@@ -53,7 +53,7 @@ use releases::RoundId;
 use survey::Surveys;
 use table::ClaimTable;
 
-pub(crate) use caller::{check_call, not_decided, not_decided_before_leave};
+pub(crate) use caller::{cancelled, check_call, not_decided, not_decided_before_leave};
 pub(crate) use keepers::has_exited;
 pub use table::{ClaimWrite, Memory, StoredClaims};
 
@@ -272,6 +272,12 @@ impl Claims {
                     }
                 }
             }
+        }
+    }
+
+    pub(crate) fn cancel_claim(&mut self, ctx: &mut Context, now: Time, ticket: Ticket) {
+        if self.calls.abandon(&mut self.network.io(ctx, now), ticket) {
+            self.settle(ctx, now);
         }
     }
 

@@ -65,6 +65,8 @@ pub(crate) struct Holds {
     leave_timeout: Option<Duration>,
     /// The holds that existed when the shutdown began.
     before_shutdown: Vec<HoldKey>,
+    /// Whether the shutdown waits until the store has recorded the release of a lock.
+    awaits_releases: bool,
 }
 
 impl Holds {
@@ -173,6 +175,18 @@ impl Holds {
         }
     }
 
+    /// Lets a shutdown wait for open releases as it does for work.
+    pub(crate) fn on_releases(&mut self, ctx: &mut Context, now: Time, are_open: bool) {
+        let Some(deadline) = self.shutdown_deadline else { return };
+        let waits = are_open && now < deadline;
+        if std::mem::replace(&mut self.awaits_releases, waits) != waits {
+            self.due.insert(HoldKey::Lead);
+        }
+        if waits && deadline != Time::NEVER {
+            ctx.timers.arm_by(deadline, Timer::Holds);
+        }
+    }
+
     pub(crate) fn mark_all_due(&mut self) {
         self.due.extend(self.holds.keys().cloned());
     }
@@ -185,7 +199,10 @@ impl Holds {
     ) -> Option<(HoldKey, Vec<Order>)> {
         let key = self.due.pop_first()?;
         let mut orders = self.advance_hold(ctx, now, &key);
-        if self.delays_leave() && self.due.is_empty() && !self.holds.values().any(Hold::is_stopping)
+        if self.delays_leave()
+            && self.due.is_empty()
+            && !self.awaits_releases
+            && !self.holds.values().any(Hold::is_stopping)
         {
             orders.extend(self.leave_timeout.take().map(Order::Leave));
         }

@@ -176,6 +176,11 @@ impl Call {
         self.is_working() && (self.has_lease() || (self.is_waiting_lock() && !self.is_dropped))
     }
 
+    /// Returns whether an exit would leave a released lock held for its maximum hold time.
+    pub(super) const fn has_open_release(&self) -> bool {
+        !self.has_lease() && matches!(self.request, Some((Step::End(..), _)))
+    }
+
     /// Returns whether the call uses the register at regular intervals.
     pub(super) fn needs_connection(&self) -> bool {
         let polls = self.is_waiting_lock() || self.search.goal == Goal::Retry;
@@ -216,12 +221,16 @@ impl Call {
     fn send(&mut self, io: &mut Io<'_>, step: Step, has_written: bool) {
         let has_written = self.cancel(io) || has_written;
         self.request = Some((step.clone(), io.now));
+        let operation = self.operation(io.now, step);
+        io.registers.submit(io.ctx, io.now, self.key, Request { operation, has_written });
+    }
+
+    fn operation(&self, submitted: Time, step: Step) -> Operation {
         let action = match &self.subject {
             Subject::Lock(lock) => Action::Lock(lock.clone(), step),
             Subject::Task(task) => Action::Task(task.clone(), step),
         };
-        let operation = Operation { caller: self.caller, action, submitted: io.now };
-        io.registers.submit(io.ctx, io.now, self.key, Request { operation, has_written });
+        Operation { caller: self.caller, action, submitted }
     }
 
     fn cancel(&mut self, io: &mut Io<'_>) -> bool {
@@ -324,6 +333,8 @@ impl Call {
                 if let Err(error) = result {
                     let text = format!("the end of {} is not recorded: {error}", self.title());
                     io.ctx.log(LogLevel::Warn, text);
+                } else if io.ctx.has_arbiter {
+                    io.ctx.recent_ends.push(self.operation(io.now, step.clone()));
                 }
                 self.after_end(io.now);
             }

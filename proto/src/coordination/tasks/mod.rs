@@ -69,6 +69,8 @@ pub(crate) struct Tasks {
     turns: BTreeSet<(ClaimKey, u64, RunId)>,
     /// The calls whose status has changed.
     changed: BTreeSet<RunId>,
+    /// The calls with [`Call::has_open_release`], if a shutdown waits for them.
+    open_releases: Option<BTreeSet<RunId>>,
     /// Number of calls so far.
     count: u32,
     /// Whether the node is about to leave, and starts no further tasks.
@@ -91,6 +93,10 @@ impl Tasks {
         self.reports_retries = settings.has_defaults_0_3();
         if settings.has_defaults_0_3() && has_arbiter_or_voters(settings) {
             self.extra_lease = OUTAGE_ALLOWANCE;
+        }
+        // Voters may be leaving too, whereas a store returns.
+        if settings.has_defaults_0_3() && settings.arbiter.is_some() {
+            self.open_releases.get_or_insert_default();
         }
     }
 
@@ -367,6 +373,10 @@ impl Tasks {
         self.calls.get(&id).is_some_and(Call::delays_shutdown)
     }
 
+    pub(crate) fn has_open_releases(&self) -> bool {
+        self.open_releases.as_ref().is_some_and(|open| !open.is_empty())
+    }
+
     /// Returns whether this node has a run or lock that it must renew, release or wait for.
     pub(crate) fn holds_any(&self) -> bool {
         self.calls.values().any(Call::needs_connection)
@@ -418,6 +428,13 @@ impl Tasks {
             next => io.ctx.timers.arm(next, Timer::Run(id)),
         }
         self.turns.extend(call.turn().map(|time| (key, time, id)));
+        if let Some(open) = &mut self.open_releases {
+            if call.has_open_release() {
+                open.insert(id);
+            } else {
+                open.remove(&id);
+            }
+        }
         let has_changed = call.status != status;
         let has_ended = has_changed && matches!(call.status, RunStatus::Over(_));
         let was_first = turn.zip(first).is_some_and(|(own, (_, time, _))| own < time);

@@ -3,9 +3,11 @@
 //! An operation is a function of the register's content. It can be applied many times before one result
 //! takes effect, and to its own result if the response to a write was lost.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::encoding::{holder_of, token_of};
 use super::entry::{LockEntry, TaskEntry};
 use super::lock_rules::{self, LockRequest};
 use super::task_rules::{self, TaskRequest};
@@ -14,6 +16,7 @@ use crate::api::task::{LockRecord, RunOutcome};
 use crate::context::Context;
 use crate::coordination::map_record::{Intent, MapReading, MapRequest, StoredMap};
 use crate::coordination::register::Content;
+use crate::limits;
 use crate::membership::members::Member;
 use crate::time::Time;
 use crate::wire::ClaimKey;
@@ -87,6 +90,31 @@ pub(crate) struct Operation {
     pub(crate) caller: u64,
     pub(crate) action: Action,
     pub(crate) submitted: Time,
+}
+
+/// The last ends that this node has recorded. If a failover loses one, the hold would otherwise last until it expires.
+#[derive(Default)]
+pub(crate) struct RecentEnds {
+    of_tasks: VecDeque<Operation>,
+    of_locks: VecDeque<Operation>,
+}
+
+impl RecentEnds {
+    pub(super) fn push(&mut self, end: Operation) {
+        let ends = if end.is_for_task() { &mut self.of_tasks } else { &mut self.of_locks };
+        ends.truncate(limits::RECENT_ENDS - 1);
+        ends.push_front(end);
+    }
+
+    /// Returns the end of the last hold in a register, unless a task's record has it already.
+    fn find(&self, value: &[u8]) -> Option<&Operation> {
+        let (holder, token) = (holder_of(value)?, token_of(value)?);
+        let is_running = TaskEntry::decode(value).is_ok_and(|entry| entry.has_lease());
+        let ends = if is_running { &self.of_tasks } else { &self.of_locks };
+        ends.iter().filter(|end| end.caller == holder).find(|end| {
+            end.step().and_then(Step::start).is_some_and(|start| start.grant.token == token)
+        })
+    }
 }
 
 /// The result of an operation.
@@ -232,6 +260,17 @@ impl Operation {
     /// # Errors
     /// `not_valid` if a later version has written the register.
     pub(crate) fn apply(&self, ctx: &Context, found: Found<'_>) -> Result<Applied> {
+        if matches!(self.step(), Some(Step::Acquire))
+            && let Some(end) = ctx.recent_ends.find(&found.content.value)
+            && let (Some(ended), _) = end.apply(ctx, found)?
+        {
+            let (change, verdict) = self.apply_rules(ctx, Found { content: &ended, ..found })?;
+            return Ok((change.or(Some(ended)), verdict));
+        }
+        self.apply_rules(ctx, found)
+    }
+
+    fn apply_rules(&self, ctx: &Context, found: Found<'_>) -> Result<Applied> {
         let found = Found { own_delay: found.basis.since(self.submitted), ..found };
         let unreadable = |_| {
             let text = "its record is damaged, or needs a later version of seafoam";

@@ -7,12 +7,18 @@ use crate::time::Time;
 impl Engine {
     /// Frees what the call with this ticket counts against a limit. Its outcome may still be reported.
     ///
-    /// Nothing is undone: messages are delivered, and a subscription, a claim, a write to a map or a key rotation continues.
+    /// An undecided claim is withdrawn. Messages are delivered, and a subscription, a write to a map or a key rotation continues.
     pub(crate) fn cancel_call(&mut self, now: Time, ticket: u64) {
         self.maps.iter_mut().for_each(|maps| maps.cancel_waits(ticket));
         let ticket = Ticket(ticket);
         self.groups.cancel(&mut self.ctx, now, ticket);
         self.broadcasts.cancel_receipt(ticket);
         self.key_rotation.cancel(&mut self.ctx, ticket);
+        let Some(arbiter) = &mut self.arbiter else {
+            return self.with_claims(now, |claims, ctx| claims.cancel_claim(ctx, now, ticket));
+        };
+        if arbiter.claims.cancel(&mut self.ctx, ticket) {
+            self.update_arbiter(now);
+        }
     }
 }

@@ -61,6 +61,7 @@ impl Engine {
         while let Some(id) = self.tasks.poll_change() {
             self.holds.on_run_changed(HoldKey::Run(id), self.tasks.is_working(id));
         }
+        self.holds.on_releases(&mut self.ctx, now, self.tasks.has_open_releases());
     }
 
     /// Sets whether the application waits for the lead or a job.

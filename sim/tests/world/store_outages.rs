@@ -1,0 +1,157 @@
+//! Calls that end, or are cancelled, while the store is unreachable or loses writes.
+
+use std::time::Duration;
+
+use seafoam_proto::api::task::TaskOptions;
+use seafoam_proto::unstable::{EngineExt, RunStatus};
+use seafoam_proto::{Config, Result};
+use seafoam_sim::World;
+
+use crate::arbiter::{JOB, LEASE, start, term_of_job, time_until, worker};
+use crate::support::{millis, plain, seconds};
+use crate::task_calls::{Call, running, timed, voters};
+
+fn postgres() -> Config {
+    plain().arbiter("postgres://database.invalid/shop").defaults("0.3").peers_enabled(false)
+}
+
+/// Returns two nodes without peers for each format.
+fn worlds() -> [World; 2] {
+    [false, true].map(|has_rows| {
+        let mut world = World::new(1, postgres());
+        world.uses_holds = true;
+        world.start(&[]);
+        world.start(&[]);
+        world.convert_store(has_rows, 1000).unwrap();
+        world.run(LEASE * 3);
+        world
+    })
+}
+
+fn begin_claim(world: &mut World, node: usize) {
+    let times = (seconds(86_400), seconds(20));
+    world.command(node, |engine, now| engine.claim(now, "invoice", times, 1));
+}
+
+fn claim(world: &mut World, node: usize) -> Result<bool> {
+    world.claimed.clear();
+    begin_claim(world, node);
+    assert!(world.run_until(seconds(21), |world| !world.claimed.is_empty()));
+    world.claimed.pop().unwrap().1
+}
+
+/// Lets a claim of node 0 fail although its row is written, which takes this many round trips.
+fn lose_response(world: &mut World, round_trips: u64) {
+    world.store().distances.insert(0, millis(100));
+    begin_claim(world, 0);
+    world.run(millis(round_trips * 100 - 50));
+    world.store().unreachable_from.insert(0);
+    world.store().loss_permille = 1000;
+    world.run(millis(100));
+    world.store().loss_permille = 0;
+    world.run(seconds(21));
+    assert!(world.claimed.pop().unwrap().1.is_err());
+}
+
+#[test]
+fn without_peers_a_claim_waits_for_a_caller_that_is_cut_off() {
+    for (world, round_trips) in worlds().iter_mut().zip([2, 3]) {
+        lose_response(world, round_trips);
+        let error = claim(world, 1).unwrap_err();
+        assert!(error.message().contains("neither confirmed nor withdrawn"), "{error}");
+        world.store().unreachable_from.clear();
+        assert_eq!(claim(world, 1), Ok(true));
+    }
+}
+
+#[test]
+fn without_peers_the_claim_of_a_crashed_caller_counts_in_the_end() {
+    let [world, _] = &mut worlds();
+    lose_response(world, 2);
+    world.vanish(0);
+    world.run(seconds(600));
+    assert_eq!(claim(world, 1), Ok(false));
+}
+
+#[test]
+fn a_cancelled_claim_leaves_its_name_free() {
+    let cancel_after = |world: &mut World, delay| {
+        begin_claim(world, 0);
+        world.run(delay);
+        let has_won = !world.claimed.is_empty();
+        world.command(0, |engine, now| engine.cancel_call(now, 1));
+        world.run(seconds(1));
+        assert_eq!(claim(world, 1), Ok(!has_won), "{delay:?}");
+    };
+    cancel_after(&mut running(voters(), 3), Duration::ZERO);
+    for delay in [50, 150, 250] {
+        for world in &mut worlds() {
+            world.store().distances.insert(0, millis(100));
+            cancel_after(world, millis(delay));
+        }
+    }
+}
+
+#[test]
+fn a_node_writes_the_ends_again_that_a_failover_has_lost() {
+    for world in &mut worlds() {
+        let (scheduled, options) = (world.wall_millis(), TaskOptions::default());
+        let run = Call::report(world, 0, scheduled, options).held(world);
+        let lock = Call::lock(world, 0, "released", timed()).held(world);
+        let kept = Call::lock(world, 0, "kept", timed()).held(world);
+        world.run(millis(100));
+        world.store().replicate();
+        run.release(world);
+        lock.release(world);
+        world.store().promote();
+        let began = world.now;
+        Call::report(world, 0, scheduled + 1, options).held(world);
+        assert!(world.now < began + LEASE * 2, "{:?}", world.now.since(began));
+        world.run(LEASE);
+        Call::lock(world, 0, "released", timed()).held(world);
+        assert_eq!(Call::lock(world, 0, "kept", timed()).run(world), Ok(None));
+        assert_eq!(kept.status(world), RunStatus::Running);
+    }
+}
+
+#[test]
+fn a_near_replica_leaves_the_record_to_a_distant_holder_after_a_restart() {
+    for seed in 0..20 {
+        let world = &mut World::new(seed, postgres());
+        world.convert_store(true, 1000).unwrap();
+        world.store().distances.insert(0, millis(100));
+        start(world);
+        time_until(world, |world| worker(world).is_some());
+        world.run(millis(seed * 53));
+        world.start(&[]);
+        world.run(LEASE * 2 + millis(seed * 137));
+        let token = term_of_job(world, 0, JOB);
+        world.store().down_until = world.now + millis(300);
+        world.store().restart();
+        assert!(
+            !world.run_until(LEASE * 2, |world| term_of_job(world, 0, JOB) != token),
+            "seed {seed}"
+        );
+    }
+}
+
+#[test]
+fn a_shutdown_waits_for_the_release_of_a_timed_lock_as_long_as_for_work() {
+    for (outage, is_released) in [(seconds(12), true), (seconds(60), false)] {
+        for world in &mut worlds() {
+            let lock = Call::lock(world, 0, "report", timed()).held(world);
+            world.store().down_until = world.now + outage;
+            lock.release(world);
+            world.command(0, |engine, now| engine.shut_down(now, seconds(5)));
+            assert!(
+                time_until(world, |world| world.has_left(0)) < outage.min(seconds(20)) + seconds(1)
+            );
+            world.crash(0);
+            world.run(outage);
+            assert_eq!(
+                Call::lock(world, 1, "report", timed()).run(world).unwrap().is_some(),
+                is_released
+            );
+        }
+    }
+}
