@@ -36,7 +36,8 @@ impl Store {
             Format::Rows => StoreFormat::Rows,
             Format::Records => StoreFormat::Records,
         });
-        let before = convert_store(&settings, target, self.force)
+        let report = |percent| show::complain(&format!("{percent} % converted"));
+        let before = convert_store(&settings, target, self.force, report)
             .await
             .map_err(|why| Failure::new(REFUSED, why))?;
         let format = match target.or(before.format) {

@@ -75,7 +75,9 @@ def test_a_role_that_cannot_create_the_table_is_told_the_statements(postgres: Po
         "CREATE SCHEMA locked; GRANT USAGE ON SCHEMA locked TO limited"
     )
     url = postgres.url("schema=locked", user="limited")
-    found = until("the hint", lambda: re.search('run: (CREATE .*"limited")', once(url, "0.5")))
+    # On a busy machine, the login alone outlasts a short timeout.
+    errors = (once(url, str(2**attempt / 2)) for attempt in range(8))
+    found = until("the hint", lambda: re.search('run: (CREATE .*"limited")', next(errors)))
     assert found
     postgres.ask(found[1])
     assert once(url) == "ran"

@@ -10,6 +10,7 @@ import threading
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import pytest
 from program import PROGRAM, environment, run, until
@@ -63,7 +64,7 @@ def test_claims_tasks_and_locks_become_readable_rows_and_return(postgres: Postgr
         assert north.claim("before")
         assert north.run_task("report", scheduled, lambda _: None)
         with north.lock(odd) as held:
-            assert "uses rows" in store(url, "rows")
+            assert "100 % converted" in store(url, "rows")
             assert north.claim("after")
             named = "SELECT json_agg(ARRAY[kind, name, holder] ORDER BY kind) FROM seafoam_names"
             assert json.loads(postgres.ask(f"{named} WHERE name <> ''")) == [
@@ -204,3 +205,52 @@ def test_many_locks_hide_no_task_and_a_list_is_never_cut(postgres: Postgres) -> 
     postgres.ask(copy.format(4501, 21_000))
     assert [task["name"] for task in json.loads(listed("tasks"))] == names
     assert "more than 20000 locks" in listed("locks")
+
+
+@pytest.mark.slow
+def test_a_locked_row_delays_only_its_own_name(postgres: Postgres) -> None:
+    url = postgres.url()
+    assert "uses rows" in store(url, "rows")
+    block = "SELECT FROM seafoam_names WHERE name = 'blocked' FOR UPDATE; SELECT pg_sleep(300)"
+    sleepers = "FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
+    expiry = "SELECT held_until FROM seafoam_names WHERE name = 'other'"
+    with node(url, "north") as north, ThreadPoolExecutor() as pool:
+        held = [north.try_lock(name, lease=300, timeout=60) for name in ("blocked", "other")]
+        pool.submit(postgres.ask, block)
+        try:
+            until("the row is locked", lambda: postgres.ask(f"SELECT pid {sleepers}"))
+            expiries = set()
+
+            def is_renewed() -> bool:
+                expiries.add(postgres.ask(expiry))
+                return len(expiries) > 4
+
+            until("the other lock is renewed", is_renewed)
+            assert north.try_lock("new", timeout=60)
+        finally:
+            postgres.ask(f"SELECT pg_cancel_backend(pid) {sleepers}")
+        assert all(lock.held() for lock in held)
+
+
+@pytest.mark.slow
+def test_a_busy_node_follows_its_url_to_another_writable_server(
+    postgres: Postgres, tmp_path: Path
+) -> None:
+    assert "uses rows" in store(postgres.url(), "rows")
+    copy = postgres.replica("postgres-copy")
+    copy.ask("SELECT pg_promote()")
+    link, sockets = tmp_path / ".s.PGSQL.5432", postgres.servers.directory
+    link.symlink_to(sockets / f".s.PGSQL.{postgres.port}")
+    with node(f"postgres://shop@/shop?host={tmp_path}", "north") as north:
+        held = north.try_lock("migrate", at_most=600, timeout=60)
+        assert held
+        link.unlink()
+        link.symlink_to(sockets / f".s.PGSQL.{copy.port}")
+
+        def has_left_the_old_server() -> bool:
+            with north.try_lock("order", timeout=60):
+                return not postgres.ask("SELECT pid FROM pg_stat_activity WHERE usename = 'shop'")
+
+        until("the node moves", has_left_the_old_server, 120)
+        with node(copy.url(), "south") as south:
+            assert south.try_lock("migrate", timeout=60).holder == "north"

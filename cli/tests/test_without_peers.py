@@ -176,3 +176,18 @@ def test_a_frozen_process_loses_its_job_and_serves_its_next_request(
         assert f"taken from {HOST}-" in run("locks", "--release=job:mailer", *store)[1]
         made.latest("mailer", after=span)
     assert not made.overlaps()
+
+
+def test_the_commands_ignore_a_node_of_another_cluster(url: str) -> None:
+    address = f"127.0.0.1:{free_port()}"
+    env = environment(
+        SEAFOAM_ARBITER=url, SEAFOAM_CLUSTER_NAME="shpo", SEAFOAM_ADMIN_ADDRESS=address
+    )
+    name = f"shop-{uuid.uuid4()}"
+    with Cluster.start(
+        arbiter=url, cluster_name=name, peers_enabled=False, admin_address=address
+    ) as cluster:
+        assert cluster.run_task("report", None, lambda _run: None)
+        _, table, errors = run("tasks", env=env)
+        assert not table
+        assert 'no node of "shpo"' in errors or url.startswith("kubernetes")

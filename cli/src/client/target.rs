@@ -1,5 +1,6 @@
 //! The options that name a running node, and the search for it.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -44,13 +45,22 @@ impl Target {
         Self { admin: Some(admin), token_file: token_file.map(Path::to_path_buf) }
     }
 
-    /// Returns whether `--admin` is not given, and no node responds at the endpoint of the environment.
-    pub async fn is_absent(&self) -> bool {
+    /// Returns whether `--admin` is not given, and no node responds at the endpoint of the environment. A node of
+    /// another cluster than `cluster_name` does not count.
+    pub async fn is_absent(&self, cluster_name: Option<&str>) -> bool {
         if self.admin.is_some() {
             return false;
         }
         match self.client().await {
-            Ok(client) => if_node(client.address).await.is_none(),
+            Ok(client) => {
+                if let Some(wanted) = cluster_name
+                    && let Ok(config) =
+                        client.read::<BTreeMap<String, String>>(Request::get("/config")).await
+                {
+                    return config.get("cluster_name").is_some_and(|name| name != wanted);
+                }
+                if_node(client.address).await.is_none()
+            }
             Err(failure) => failure.exit == UNREACHABLE,
         }
     }

@@ -5,13 +5,14 @@ use std::time::Duration;
 use clap::Args;
 use hyper::Method;
 use hyper::body::Bytes;
-use seafoam::unstable::{Readiness, RecordRequest, check_arbiter};
+use seafoam::unstable::{Readiness, RecordRequest, check_arbiter, convert_store};
 use seafoam::{Config, LogLevel};
 use serde::de::DeserializeOwned;
 
 use crate::client::{Request, Target, encoded};
 use crate::member;
 use crate::outcome::{Failure, NO, Outcome, REFUSED, UNREACHABLE};
+use crate::show::complain;
 
 /// Time for the voters or the arbiter to respond.
 const TIME: Duration = Duration::from_secs(10);
@@ -41,9 +42,13 @@ impl Records {
         if self.arbiter.is_some() || self.cluster_name.is_some() {
             return self.ask_store(request).await;
         }
-        let has_store = self.store_config().is_ok_and(|config| config.resolve_all().is_ok());
-        if has_store && self.target.is_absent().await {
-            return self.ask_store(request).await;
+        if let Ok(config) = self.store_config()
+            && let Ok(settings) = config.resolve_all()
+        {
+            let cluster_name = config.is_given("cluster_name").then_some(&*settings.cluster_name);
+            if self.target.is_absent(cluster_name).await {
+                return self.ask_store(request).await;
+            }
         }
         let client = self.target.client().await?;
         let delete =
@@ -98,7 +103,18 @@ impl Records {
             let cluster = member::start(config).await?;
             let json = request.json(&cluster).await;
             member::stop(&cluster).await;
-            Ok(json?)
+            let json = json?;
+            if json.trim_end() == "[]"
+                && convert_store(&settings, None, false, drop)
+                    .await
+                    .is_ok_and(|store| !store.is_used)
+            {
+                let name = &settings.cluster_name;
+                complain(&format!(
+                    "no node of {name:?} has used this database: check cluster_name"
+                ));
+            }
+            Ok(json)
         };
         let silent = |_| {
             Failure::new(

@@ -19,6 +19,7 @@ pub(crate) mod postgres;
 mod tls;
 
 use std::pin::Pin;
+use std::time::Duration;
 
 use seafoam_proto::unstable::{Access, StoreResponse};
 #[doc(inline)]
@@ -103,7 +104,7 @@ pub trait Store: Send + Sync + 'static {
 
     /// Follows each request that has succeeded. Only for the built-in stores: any release can change it.
     #[doc(hidden)]
-    fn sweep_rows(&self) -> StoreFuture<'_, ()> {
+    fn maintain(&self, _request_timeout: Duration) -> StoreFuture<'_, ()> {
         Box::pin(std::future::ready(Ok(())))
     }
 }

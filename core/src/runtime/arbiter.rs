@@ -38,7 +38,7 @@ pub(super) async fn run(shared: Arc<Shared>, store: Arc<dyn Store>) {
                 }
                 of.seeds.evidence_changed.notify_one();
                 if has_succeeded {
-                    let _ = timeout(request.timeout, store.sweep_rows()).await; // a later one catches up
+                    let _ = store.maintain(request.timeout).await; // it logs its failures
                 }
                 drop(count);
             });

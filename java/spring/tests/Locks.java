@@ -15,6 +15,7 @@ import net.javacrumbs.shedlock.core.LockConfiguration;
 import net.javacrumbs.shedlock.core.LockProvider;
 import net.javacrumbs.shedlock.core.SimpleLock;
 import net.javacrumbs.shedlock.provider.jdbctemplate.JdbcTemplateLockProvider;
+import org.apache.commons.dbcp2.BasicDataSource;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import seafoam.Cluster;
@@ -68,7 +69,14 @@ public class Locks {
       case "lease" -> leased = cluster.tryLock("leased");
       case "borrow" -> borrowed.add(pool.getConnection());
       case "password" -> pool.unwrap(HikariDataSource.class).setPassword(words[1]);
-      case "url" -> pool.unwrap(HikariDataSource.class).setJdbcUrl(words[1]);
+      case "url" -> {
+        if (pool instanceof BasicDataSource dbcp) {
+          dbcp.setUrl(words[1]);
+          dbcp.restart();
+        } else {
+          pool.unwrap(HikariDataSource.class).setJdbcUrl(words[1]);
+        }
+      }
       case "close" -> cluster.close();
       case "has-threads" -> {
         var threads = Thread.getAllStackTraces().keySet().stream();

@@ -128,10 +128,11 @@ def test_an_idle_node_keeps_its_borrowed_connection(orders: Orders) -> None:
         locks.do("lock seafoam report")
 
 
-def test_a_node_follows_its_data_source_to_another_database(orders: Orders) -> None:
+@pytest.mark.parametrize("pool", POOLS)
+def test_a_node_follows_its_data_source_to_another_database(orders: Orders, pool: str) -> None:
     database = orders.database
     database.ask("CREATE DATABASE moved OWNER shop")
-    with running(orders, {}) as locks:
+    with running(orders, POOLS[pool]) as locks:
         locks.do(f"url jdbc:postgresql://127.0.0.1:{database.port}/moved")
         used = f"SELECT DISTINCT datname {SESSIONS}"
         until("the node moves", lambda: database.ask(used) == "moved", 180)

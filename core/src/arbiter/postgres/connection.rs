@@ -8,6 +8,7 @@ use std::fmt;
 use std::future::poll_fn;
 use std::io;
 use std::pin::{Pin, pin};
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
 
 use bytes::{Buf, BytesMut};
@@ -19,6 +20,7 @@ use seafoam_proto::hash::checksum;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
 
 use super::closed::CloseGuard;
+use super::database::Database;
 use crate::arbiter::net::one_line;
 
 /// Maximum size of a message from the server. A record has a tenth of this.
@@ -74,6 +76,7 @@ pub(super) struct Connection {
     pub(super) server_process: i32,
     /// Whether that process serves this connection alone.
     pub(super) is_direct: bool,
+    pub(super) database: Arc<Database>,
     /// Marks its writes. It stays the same, so that they can be prepared.
     pub(super) tag: Option<String>,
     /// The checksums of the prepared statements, which are also their names.
@@ -94,6 +97,7 @@ impl Connection {
             is_logged_in: false,
             server_process: 0,
             is_direct: false,
+            database: Arc::default(),
             tag: None,
             prepared: BTreeSet::new(),
             result: Ok(Vec::new()),
@@ -112,6 +116,7 @@ impl Connection {
 
     /// Queues a transaction, which [`poll_result`](Self::poll_result) sends.
     pub(super) fn enqueue(&mut self, statements: &[Statement<'_>]) -> io::Result<()> {
+        self.database.check()?;
         for (statement, values) in statements {
             let name = self.prepare(statement)?;
             let encode = |value: &&str, bytes: &mut BytesMut| {

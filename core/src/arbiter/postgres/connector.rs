@@ -14,6 +14,7 @@ use zeroize::Zeroizing;
 
 use super::closed::{CloseGuard, ClosedSockets};
 use super::connection::{Connection, Stream, unexpected};
+use super::database::LastLogin;
 use super::driver::Driver;
 use super::login::{Login, LoginFailure, Password};
 use super::password;
@@ -22,9 +23,11 @@ use super::url::{Environment, Host, Need, Options};
 use crate::api::config::AllSettings;
 use crate::arbiter::net::{self, Rotation, Server};
 use crate::arbiter::tls::{handshake, server_end_point};
+use crate::sync::Mutex;
 use crate::system::executor::waiting_for_disk;
 
-const ROLE_OF_SERVER: &str = "SELECT pg_catalog.pg_is_in_recovery(), pg_catalog.current_setting('transaction_read_only'), pg_catalog.pg_backend_pid()";
+const SERVER_FACTS: &str = "SELECT pg_catalog.pg_is_in_recovery(), pg_catalog.current_setting('transaction_read_only'), \
+    pg_catalog.pg_backend_pid(), extract(epoch FROM pg_catalog.pg_postmaster_start_time()) || '/' || pg_catalog.current_database()";
 /// Lets the server end a session whose close was lost, which takes two hours by default. The condition leaves
 /// the shared sessions of a pooler unchanged.
 const KEEPALIVES: &str = "SELECT set_config('tcp_keepalives_idle', '10', false), \
@@ -61,6 +64,7 @@ pub(in crate::arbiter) struct Connector {
     hosts: Rotation<Host>,
     addresses: Rotation,
     closed: ClosedSockets,
+    pub(super) last_login: Mutex<LastLogin>,
 }
 
 impl Connector {
@@ -78,6 +82,7 @@ impl Connector {
             hosts: Rotation::default(),
             addresses: Rotation::default(),
             closed: ClosedSockets::default(),
+            last_login: Mutex::default(),
         })
     }
 
@@ -116,7 +121,7 @@ impl Connector {
         if let Some(driver) = &self.driver {
             let (connection, server_process) = driver.connect().await?;
             return match server_process {
-                Some(process) => set_up(Session::Driver(connection), &process).await,
+                Some(process) => self.set_up(Session::Driver(connection), &process).await,
                 None => Ok(Session::Driver(connection)),
             };
         }
@@ -125,6 +130,13 @@ impl Connector {
             connected.map_err(|error| io::Error::other(format!("{host}: {error}")))
         };
         self.hosts.first_success(self.options.destination.hosts.clone(), attempt).await
+    }
+
+    /// Does the same, but never returns the borrowed connection that is open.
+    pub(super) async fn connect_anew(&self) -> io::Result<Session> {
+        let Some(driver) = &self.driver else { return self.connect().await };
+        let (connection, process) = driver.connect_apart().await?;
+        self.set_up(Session::Driver(connection), &process).await
     }
 
     async fn connect_to(&self, host: &Host) -> io::Result<Session> {
@@ -143,7 +155,7 @@ impl Connector {
             Err(why) => self.try_transports(&endpoint, Err(&why)).await?,
         };
         let process = connection.server_process.to_string();
-        set_up(Session::Native(Box::new(connection)), &process).await
+        self.set_up(Session::Native(Box::new(connection)), &process).await
     }
 
     /// Returns one or two spellings of the password.
@@ -235,22 +247,31 @@ impl Connector {
         let binding = server_end_point(&stream);
         Ok(Transport { connection: Connection::new(stream, guard), is_encrypted: true, binding })
     }
-}
 
-/// Sets the keepalives, and fails unless the server accepts writes.
-/// Of a write that a replica rejects, the caller could not tell the cause.
-async fn set_up(mut session: Session, process: &str) -> io::Result<Session> {
-    let rows = session.query(&[(KEEPALIVES, &[process]), (ROLE_OF_SERVER, &[])]).await;
-    let mut row = rows.map_err(|failure| io::Error::other(failure.to_string()))?.concat();
-    if let (Some(backend), Session::Native(connection)) = (row.pop(), &mut session) {
-        connection.is_direct = backend == process;
-    }
-    if row == ["f", "off"] {
+    /// Sets the keepalives, and fails unless the server accepts writes.
+    /// Of a write that a replica rejects, the caller could not tell the cause.
+    async fn set_up(&self, mut session: Session, process: &str) -> io::Result<Session> {
+        let rows = session.query(&[(KEEPALIVES, &[process]), (SERVER_FACTS, &[])]).await;
+        let row = rows.map_err(|failure| io::Error::other(failure.to_string()))?.concat();
+        let [in_recovery, read_only, backend, identity] =
+            <[String; 4]>::try_from(row).unwrap_or_default();
+        if in_recovery != "f" {
+            return Err(is_replica());
+        }
+        if read_only != "off" {
+            return Err(io::Error::other(
+                "the server is read-only, and the arbiter must accept writes",
+            ));
+        }
+        let database = self.last_login.lock().record(identity);
+        match &mut session {
+            Session::Native(connection) => {
+                connection.is_direct = backend == process;
+                connection.database = database;
+            }
+            Session::Driver(connection) => _ = connection.database.get_or_init(|| database),
+        }
         Ok(session)
-    } else if row == ["f", "on"] {
-        Err(io::Error::other("the server is read-only, and the arbiter must accept writes"))
-    } else {
-        Err(is_replica())
     }
 }
 

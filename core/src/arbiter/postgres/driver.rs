@@ -5,13 +5,14 @@
 
 use std::io;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Weak, mpsc};
+use std::sync::{Arc, OnceLock, Weak, mpsc};
 use std::time::Duration;
 
 use tokio::sync::{Mutex, oneshot};
 use tokio::time::{Instant, timeout_at};
 
 use super::connection::{Failure, Row, Statement};
+use super::database::Database;
 use super::placeholders::positional;
 use crate::arbiter::net::one_line;
 
@@ -91,6 +92,17 @@ struct Login {
     deadline: Instant,
 }
 
+impl Login {
+    /// Returns the response to [`DriverAction::Open`].
+    async fn finish(&mut self) -> io::Result<String> {
+        let rows = timeout_at(self.deadline, receive(&mut self.response))
+            .await
+            .map_err(|_| io::Error::other("the data source has provided no connection in time"))?
+            .map_err(|failure| io::Error::other(failure.to_string()))?;
+        Ok(rows.concat().concat())
+    }
+}
+
 impl Driver {
     pub(super) fn new(commands: mpsc::Sender<DriverCommand>, is_borrowing: bool) -> Self {
         Self { commands, is_borrowing, next_number: AtomicU64::new(0), logins: Mutex::default() }
@@ -103,16 +115,21 @@ impl Driver {
             return Ok((open, None));
         }
         let login = logins.running.get_or_insert_with(|| self.begin_login());
-        let response = timeout_at(login.deadline, receive(&mut login.response)).await;
+        let process = login.finish().await;
         let connection = Arc::clone(&login.connection);
         logins.running = None;
-        let rows = response
-            .map_err(|_| io::Error::other("the data source has provided no connection in time"))?
-            .map_err(|failure| io::Error::other(failure.to_string()))?;
+        let process = process?;
         if self.is_borrowing {
             logins.borrowed = Arc::downgrade(&connection);
         }
-        Ok((connection, Some(rows.concat().concat())))
+        Ok((connection, Some(process)))
+    }
+
+    /// Does the same for a connection that no request shares or waits for.
+    pub(super) async fn connect_apart(&self) -> io::Result<(Arc<DriverConnection>, String)> {
+        let mut login = self.begin_login();
+        let process = login.finish().await?;
+        Ok((login.connection, process))
     }
 
     /// Closes a connection that has arrived after its request had timed out.
@@ -126,6 +143,7 @@ impl Driver {
         let connection = Arc::new(DriverConnection {
             number: self.next_number.fetch_add(1, Ordering::Relaxed),
             commands: self.commands.clone(),
+            database: OnceLock::new(),
             turn: Mutex::default(),
             is_closed: AtomicBool::new(false),
         });
@@ -137,6 +155,7 @@ impl Driver {
 pub(super) struct DriverConnection {
     number: u64,
     commands: mpsc::Sender<DriverCommand>,
+    pub(super) database: OnceLock<Arc<Database>>,
     /// Held during a query.
     turn: Mutex<()>,
     is_closed: AtomicBool,
@@ -161,6 +180,9 @@ impl DriverConnection {
             return Err(closed());
         }
         let mut running = RunningQuery(Some(self));
+        if let Some(database) = self.database.get() {
+            database.check()?;
+        }
         let response = receive(&mut self.send(DriverAction::Query { sql, values })).await;
         if !matches!(response, Err(Failure::Connection(_))) {
             running.0.take();

@@ -3,6 +3,7 @@
 mod closed;
 mod connection;
 mod connector;
+mod database;
 pub(crate) mod driver;
 mod login;
 mod migration;
@@ -17,7 +18,10 @@ mod table;
 mod url;
 pub(crate) mod with_driver;
 
+use std::time::Duration;
+
 use seafoam_proto::unstable::{Access, StoreResponse};
+use tokio::time::timeout;
 
 use super::access::{of_version, one_by_one};
 use super::check::Readiness;
@@ -126,9 +130,10 @@ impl Store for Postgres {
         Box::pin(async move { self.serve(access).await.map_err(explain) })
     }
 
-    fn sweep_rows(&self) -> StoreFuture<'_, ()> {
+    fn maintain(&self, request_timeout: Duration) -> StoreFuture<'_, ()> {
         Box::pin(async move {
-            self.rows.sweep(&self.records).await;
+            let _ = timeout(request_timeout, self.rows.sweep(&self.records)).await; // a later one catches up
+            self.records.pool.check_database().await;
             Ok(())
         })
     }

@@ -10,12 +10,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use tokio::sync::{Semaphore, mpsc, oneshot};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use super::connection::{Failure, Row, Statement};
 use super::connector::Connector;
 use super::pipeline::{AbandonedWrite, Follower, Line, SentWrite, Transaction};
 use super::session::Session;
+use crate::log::logged;
 use crate::sync::Mutex;
 
 /// Maximum number of server processes of a node.
@@ -24,6 +25,8 @@ const CONNECTIONS: usize = 3;
 const WRITES: usize = CONNECTIONS - 1;
 /// Time for which an abandoned write counts if the role cannot see its statements in `pg_stat_activity`.
 const UNOBSERVED_WAIT: Duration = Duration::from_secs(30);
+/// Time for the login that checks where new connections lead.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Begins each transaction. A statement that waits for the table occupies a server connection of the
 /// application's pooler, so it gives up quickly.
@@ -51,7 +54,7 @@ const READ_ONLY_TRANSACTION: &str = "25006";
 pub(super) struct Pool {
     pub(super) connector: Connector,
     idle: Mutex<Vec<Session>>,
-    /// A connection is opened only with a permit, and only if none is idle.
+    /// A connection is opened only with a permit, and only if none is idle or one is closed for it.
     connections: Arc<Semaphore>,
     writes: Arc<Semaphore>,
     /// Each of these keeps a permit of both semaphores.
@@ -83,6 +86,18 @@ impl Pool {
         self.idle.lock().clear();
         if let Some(driver) = &self.connector.driver {
             driver.close_unclaimed();
+        }
+    }
+
+    /// Logs in once more if that is due, which ends the connections to a [replaced database](super::database).
+    pub(super) async fn check_database(&self) {
+        let Ok(_permit) = self.connections.try_acquire() else { return };
+        if !self.abandoned.lock().is_empty() || !self.connector.last_login.lock().begin_check() {
+            return;
+        }
+        self.idle.lock().truncate(self.connections.available_permits());
+        if let Ok(Err(error)) = timeout(CHECK_TIMEOUT, self.connector.connect_anew()).await {
+            logged!(Debug, "arbiter: a new connection fails, but the open ones work: {error}");
         }
     }
 

@@ -30,7 +30,7 @@ const AWAIT_ROW: &str = "(SELECT set_config('lock_timeout', '500ms', true)) IS N
 pub(super) const UNDEFINED_TABLE: &str = "42P01";
 const SERIALIZATION_FAILURE: &str = "40001";
 const NO_UNIQUE_INDEX: &str = "42P10";
-const LOCK_NOT_AVAILABLE: &str = "55P03";
+pub(super) const LOCK_NOT_AVAILABLE: &str = "55P03";
 
 pub(super) struct Records {
     pub(super) pool: Pool,

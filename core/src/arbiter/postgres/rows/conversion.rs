@@ -52,7 +52,7 @@ pub struct StoreSurvey {
 }
 
 /// Converts the store of a cluster, if a format is given. Returns what the store had before. With `force`, it
-/// converts to rows even if a node of version 0.2 is running.
+/// converts to rows even if a node of version 0.2 is running. `report` gets the percentage after each quarter.
 ///
 /// # Errors
 /// The reason, without credentials. The cluster keeps working, and another call continues.
@@ -60,6 +60,7 @@ pub async fn convert_store(
     settings: &AllSettings,
     target: Option<StoreFormat>,
     force: bool,
+    report: impl Fn(usize),
 ) -> Result<StoreSurvey, String> {
     let address = settings.arbiter.as_ref().filter(|url| url.kind() == ArbiterKind::Postgres);
     let address = address.ok_or("arbiter (SEAFOAM_ARBITER) must be the URL of PostgreSQL")?;
@@ -70,11 +71,15 @@ pub async fn convert_store(
         reject_legacy_nodes(&records).await?;
     }
     let mut converter = step(Converter::prepare(&records, target, settings.leader_lease())).await?;
-    for name in record_names() {
+    let total = record_names().count();
+    for (done, name) in (1..).zip(record_names()) {
         let began = Instant::now();
         step(converter.convert(&name)).await.map_err(|why| {
             format!("{why}. The cluster keeps working with both formats: run the command again")
         })?;
+        if done % (total / 4) == 0 {
+            report(done * 100 / total);
+        }
         sleep(began.elapsed() / 2).await; // the nodes catch up
     }
     Ok(survey)

@@ -5,6 +5,7 @@ mod sql;
 mod sweep;
 
 use std::io;
+use std::time::Duration;
 
 use seafoam_proto::hash::checksum;
 use seafoam_proto::unstable::rows::{MARKER, RowOutcome, RowRequest, RowResponse};
@@ -12,7 +13,7 @@ use tokio::time::Instant;
 
 use super::connection::{Failure, Row};
 use super::migration::Table;
-use super::records::{Records, UNDEFINED_TABLE};
+use super::records::{LOCK_NOT_AVAILABLE, Records, UNDEFINED_TABLE};
 use super::table::columns;
 use crate::log::logged;
 use crate::sync::Mutex;
@@ -25,6 +26,12 @@ const PLANS: &str = "set_config('enable_seqscan', 'off', true), set_config('enab
 
 /// A request waits for the write of another node.
 const REQUEST_TIMEOUTS: &str = "set_config('lock_timeout', '500ms', true)";
+/// A request that fails sooner has waited for a table, and not for a row.
+const ROW_WAIT: Duration = Duration::from_millis(500);
+/// Its retry waits for no row.
+const RETRY_TIMEOUTS: &str = "set_config('lock_timeout', '50ms', true)";
+/// Minimum interval between two warnings of locked rows.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 /// A sweep locks rows in any order, and must be the one that gives up in a deadlock. Renewals wait behind it, and a
 /// long transaction can leave any number of dead rows in its way.
 const SWEEP_TIMEOUTS: &str =
@@ -40,6 +47,7 @@ fn advisory_lock(cluster: &str) -> i64 {
 pub(super) struct Rows {
     sweeper: Mutex<Sweeper>,
     missing_since: Mutex<Option<Instant>>,
+    warned_at: Mutex<Option<Instant>>,
 }
 
 impl Rows {
@@ -49,9 +57,7 @@ impl Rows {
         request: &RowRequest,
     ) -> Result<RowResponse, Failure> {
         let schema = records.schema()?;
-        let tables = Tables::new(&schema);
-        let (sql, values) = tables.statement(&records.cluster, request);
-        let rows = match run(records, &tables, REQUEST_TIMEOUTS, &sql, &values).await {
+        let rows = match self.query(records, &Tables::new(&schema), request).await {
             Err(failure) if failure.has_code(UNDEFINED_TABLE) => {
                 return self.without_table(records, request).await?.ok_or(failure);
             }
@@ -70,6 +76,36 @@ impl Rows {
             self.sweeper.lock().count(new.count());
         }
         Ok(RowResponse { pipelines: records.pool.pipelines(), ..response })
+    }
+
+    /// One statement renews all leases of a node, so a row that stays locked must not fail the others.
+    async fn query(
+        &self,
+        records: &Records,
+        tables: &Tables,
+        request: &RowRequest,
+    ) -> Result<Vec<Row>, Failure> {
+        let (sql, values) = tables.statement(&records.cluster, request);
+        let began = Instant::now();
+        let result = run(records, tables, REQUEST_TIMEOUTS, &sql, &values).await;
+        let (Err(failure), RowRequest::Exchange(exchange)) = (&result, request) else {
+            return result;
+        };
+        if !failure.has_code(LOCK_NOT_AVAILABLE) || began.elapsed() < ROW_WAIT {
+            return result;
+        }
+        let rows =
+            run(records, tables, RETRY_TIMEOUTS, &tables.exchange_unlocked(exchange), &values)
+                .await?;
+        let mut warned_at = self.warned_at.lock();
+        if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
+            *warned_at = Some(Instant::now());
+            logged!(
+                Warn,
+                "arbiter: another transaction has locked rows of seafoam_names, so their names wait"
+            );
+        }
+        Ok(rows)
     }
 
     /// Creates the tables that are needed. Returns a response if no record has moved.

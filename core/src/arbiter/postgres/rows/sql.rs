@@ -8,7 +8,7 @@ use std::io;
 use std::time::Duration;
 
 use seafoam_proto::unstable::rows::{
-    Content, Header, Integrity, MARKER, NewRow, Page, RowAccess, RowOutcome, RowRequest,
+    Content, Exchange, Header, Integrity, MARKER, NewRow, Page, RowAccess, RowOutcome, RowRequest,
     RowResponse, StoredRow,
 };
 
@@ -52,12 +52,7 @@ impl Tables {
                     || [i64::MAX.to_string(), String::new()],
                     |premise| [premise.least_token.to_string(), premise.is_recovering.to_string()],
                 ));
-                let adds = |row: &RowAccess| row.write.is_some() && row.expected.is_none();
-                self.exchange(&if exchange.rows.iter().any(adds) {
-                    self.upsert()
-                } else {
-                    self.update()
-                })
+                self.exchange(exchange, "is_allowed")
             }
             RowRequest::Recover(Header { version, token, recovery, .. }) => {
                 values.extend([version.clone(), token.to_string()]);
@@ -72,6 +67,16 @@ impl Tables {
             }
         };
         (sql, values)
+    }
+
+    /// Returns a statement with the same parameters that leaves out the rows which other transactions have locked.
+    pub(super) fn exchange_unlocked(&self, exchange: &Exchange) -> String {
+        let condition = format!(
+            "is_allowed AND (place IS NULL OR EXISTS ( \
+               SELECT FROM {} WHERE ctid = place FOR NO KEY UPDATE SKIP LOCKED))",
+            self.names
+        );
+        self.exchange(exchange, &condition)
     }
 
     /// Returns a query with one row: the clock and the header.
@@ -89,7 +94,9 @@ impl Tables {
 
     /// The conditions are checked in the snapshot, so a caller that loses locks and logs nothing. The write then
     /// demands the row of that snapshot. All nodes lock rows in the same order, which rules out deadlocks.
-    fn exchange(&self, write: &str) -> String {
+    fn exchange(&self, exchange: &Exchange, condition: &str) -> String {
+        let adds = exchange.rows.iter().any(|row| row.write.is_some() && row.expected.is_none());
+        let write = if adds { self.upsert(condition) } else { self.update(condition) };
         let (Self { records, names }, header) = (self, self.header());
         format!(
             "WITH {header}, \
@@ -113,14 +120,14 @@ impl Tables {
         )
     }
 
-    fn upsert(&self) -> String {
+    fn upsert(&self, condition: &str) -> String {
         let (names, name, holder) = (&self.names, text("name"), text("holder"));
         let texts = set_texts(["excluded.kind", "excluded.name", "excluded.holder"]);
         format!(
             "INSERT INTO {names} AS r ({COLUMNS}) \
              SELECT $1::text, record, key, kind, {name}, {holder}, new_token, \
                clock + held * {MICROSECOND}, clock + kept * {MICROSECOND}, new_value \
-             FROM seen, header WHERE is_allowed ORDER BY key \
+             FROM seen, header WHERE {condition} ORDER BY key \
              ON CONFLICT (cluster, record, key) DO UPDATE SET {texts}, token = greatest(r.token, excluded.token), \
                held_until = excluded.held_until, kept_until = excluded.kept_until, value = excluded.value \
              WHERE r.xmin = (SELECT xmin FROM {names} s \
@@ -129,12 +136,12 @@ impl Tables {
     }
 
     /// Writes renewals and releases. An upsert would lock each row first, which takes 56 bytes of WAL.
-    fn update(&self) -> String {
+    fn update(&self, condition: &str) -> String {
         let texts = set_texts(["s.kind", &text("s.name"), &text("s.holder")]);
         format!(
             "UPDATE {} r SET {texts}, token = greatest(r.token, new_token), value = new_value, \
                held_until = clock + held * {MICROSECOND}, kept_until = clock + kept * {MICROSECOND} \
-             FROM (SELECT seen.*, clock FROM seen, header WHERE is_allowed ORDER BY key) s \
+             FROM (SELECT seen.*, clock FROM seen, header WHERE {condition} ORDER BY key) s \
              WHERE r.ctid = s.place AND r.xmin::text = s.writer",
             self.names
         )

@@ -42,13 +42,14 @@ record DataSourceArbiter(String url, JdbcSession.Source source, boolean isBorrow
               + " with seafoam.defaults=0.3, and otherwise the property. If these are different"
               + " databases, stop all replicas before you change that setting.");
     }
-    if (hasSameUrl && effective.schema() != null && !effective.schema().equals(declared.schema())) {
-      LOG.warn(
-          "Seafoam ignores the schema "
-              + effective.schema()
-              + " of the DataSource bean, so deployments that differ only in it share their locks."
-              + " Give each its own seafoam.cluster-name, or stop all replicas and set"
-              + " spring.datasource.hikari.schema.");
+    // A schema that only the bean has must not move the table of running replicas.
+    var keepsTable = hasSameUrl && DataSourceUrl.isPlain(declared.url());
+    if (keepsTable && DataSourceUrl.ignoresSchema(declared, effective.schema())) {
+      var text =
+          "Only the DataSource bean has the schema %1$s, so deployments that differ in it share"
+              + " their locks. Add schema=%1$s to spring.datasource.url. If replicas are running,"
+              + " stop them first, or name the schema that has seafoam_records now.";
+      rejectOrWarn(binder, text.formatted(effective.schema()));
     }
     if (bean.isEmpty() || !followsBean) {
       if (bean.isPresent() && bean.get().hikari().isEmpty()) {
@@ -57,8 +58,7 @@ record DataSourceArbiter(String url, JdbcSession.Source source, boolean isBorrow
       return new DataSourceArbiter(
           DataSourceUrl.withLogin(declared, effective, followsBean), null, false);
     }
-    // A schema that only the bean has must not move the table of running replicas.
-    var url = DataSourceUrl.location(hasSameUrl ? declared : effective);
+    var url = DataSourceUrl.location(keepsTable ? declared : effective);
     var source = bean.get().source();
     return bean.get().hikari().isPresent()
         ? new DataSourceArbiter(url, () -> Hikari.connect(source), false)
@@ -74,9 +74,7 @@ record DataSourceArbiter(String url, JdbcSession.Source source, boolean isBorrow
       throw new IllegalStateException("seafoam.arbiter=datasource needs org.postgresql:postgresql");
     }
     var logins = new Semaphore(HANGING_LOGINS);
-    var watch = new DatabaseWatch(source);
-    return SqlRelay.start(
-        config, isBorrowing, () -> new JdbcSession(source, isBorrowing, logins, watch));
+    return SqlRelay.start(config, isBorrowing, () -> new JdbcSession(source, isBorrowing, logins));
   }
 
   /** Returns the primary data source. Warns if there are some, but none can be used. */
@@ -86,11 +84,6 @@ record DataSourceArbiter(String url, JdbcSession.Source source, boolean isBorrow
     }
     try {
       var source = beans.getBean(DataSource.class);
-      if (hasRouter(beans)) {
-        LOG.warn(
-            "Seafoam uses one database for all targets of a routing DataSource. If each tenant must"
-                + " run a method, put the tenant into the name of its lock.");
-      }
       var hasHikari = isPresent("com.zaxxer.hikari.HikariDataSource");
       return Optional.of(new Bean(source, hasHikari ? Hikari.read(source) : Optional.empty()));
     } catch (SQLException | RuntimeException failure) {
@@ -101,6 +94,24 @@ record DataSourceArbiter(String url, JdbcSession.Source source, boolean isBorrow
               + "), and uses only properties. Put its TLS settings into spring.datasource.url.");
       return Optional.empty();
     }
+  }
+
+  /** ShedLock's JDBC provider has separate locks for each target of a routing data source. */
+  static void checkRouting(Binder binder, ListableBeanFactory beans) {
+    if (Settings.usesDataSource(binder) && hasRouter(beans)) {
+      rejectOrWarn(
+          binder,
+          "All targets of a routing DataSource share the locks of seafoam. If each tenant must run"
+              + " a method, put the tenant into the name of its lock. To confirm that, declare the"
+              + " bean `new ClusterLockProvider(cluster)`.");
+    }
+  }
+
+  private static void rejectOrWarn(Binder binder, String problem) {
+    if (Settings.hasNewDefaults(binder)) {
+      throw new IllegalStateException(problem);
+    }
+    LOG.warn(problem);
   }
 
   private static boolean hasRouter(ListableBeanFactory beans) {

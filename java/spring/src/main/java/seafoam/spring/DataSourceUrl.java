@@ -31,6 +31,17 @@ final class DataSourceUrl {
     return url != null && url.startsWith("jdbc:postgresql://");
   }
 
+  /** Returns whether the properties neither have this schema, nor choose one for seafoam alone. */
+  static boolean ignoresSchema(Pool declared, String schema) {
+    if (schema == null || schema.equals(declared.schema())) {
+      return false;
+    }
+    var parameters =
+        SCHEMA_PARAMETER.matcher(declared.url()).results().map(found -> found.group(1));
+    return parameters.noneMatch(
+        text -> text.startsWith("schema=") || text.equals("currentSchema=" + schema));
+  }
+
   /** Returns what the engine needs if JDBC connects: the schema, and the hosts for their route. */
   static String location(Pool pool) {
     if (pool.url() != null && !pool.url().contains("postg")) {

@@ -29,7 +29,6 @@ final class JdbcSession implements SqlRelay.Session {
 
   private final Source source;
   private final boolean isBorrowed;
-  private final DatabaseWatch watch;
 
   /** Limits the logins of a node that hang, because JDBC cannot cancel them. */
   private final Semaphore logins;
@@ -38,15 +37,14 @@ final class JdbcSession implements SqlRelay.Session {
   private final ReentrantLock inUse = new ReentrantLock();
 
   private volatile Connection connection;
-  private String database;
+  private long queries;
   private boolean hadAutoCommit = true;
   private boolean isClosed;
 
-  JdbcSession(Source source, boolean isBorrowed, Semaphore logins, DatabaseWatch watch) {
+  JdbcSession(Source source, boolean isBorrowed, Semaphore logins) {
     this.source = source;
     this.isBorrowed = isBorrowed;
     this.logins = logins;
-    this.watch = watch;
   }
 
   @Override
@@ -67,7 +65,6 @@ final class JdbcSession implements SqlRelay.Session {
             "with preferQueryMode=simple or prepareThreshold=-1, pgjdbc splits the transactions of"
                 + " seafoam. Set seafoam.arbiter to the database's URL");
       }
-      database = watch.identify(connection);
       return isBorrowed ? 0 : driver.getBackendPID();
     } catch (SQLException | RuntimeException failure) {
       throw describe(failure);
@@ -82,10 +79,7 @@ final class JdbcSession implements SqlRelay.Session {
     inUse.lock();
     try {
       checkNotClosed();
-      if (watch.isOutdated(database)) {
-        abort(); // a pool must not lend it again
-        throw new SQLException("the data source leads to another database now");
-      }
+      queries++;
       return execute(sql, values);
     } catch (SQLException failure) {
       throw describe(failure);
@@ -138,6 +132,10 @@ final class JdbcSession implements SqlRelay.Session {
       inUse.lock();
     }
     isClosed = true;
+    // The pool could not replace it while the node kept it, so it may lead to a former database.
+    if (isBorrowed && queries > 1) {
+      abort();
+    }
     try (var closing = connection) {
       if (closing != null) {
         closing.setAutoCommit(hadAutoCommit);

@@ -41,7 +41,7 @@ final class OpenLocks {
     holders.remove(lock);
   }
 
-  /** Releases a lock. A shutdown waits until that is recorded, in an outage for 2 s. */
+  /** Releases a lock. In an outage, this returns after 2 s, and the cluster keeps trying. */
   void release(ClusterLock lock) {
     releases.incrementAndGet();
     try (lock) {

@@ -65,8 +65,10 @@ public final class SeafoamAutoConfiguration {
   static final class ShedLock {
     @Bean
     @ConditionalOnMissingBean(LockProvider.class)
-    ClusterLockProvider seafoamLockProvider(Cluster cluster, Environment environment) {
-      return Settings.lockTimeout(Binder.get(environment))
+    ClusterLockProvider seafoamLockProvider(Cluster cluster, ApplicationContext context) {
+      var binder = Binder.get(context.getEnvironment());
+      DataSourceArbiter.checkRouting(binder, context);
+      return Settings.lockTimeout(binder)
           .map(timeout -> new ClusterLockProvider(cluster, timeout))
           .orElseGet(() -> new ClusterLockProvider(cluster));
     }

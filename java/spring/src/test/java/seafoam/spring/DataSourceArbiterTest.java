@@ -11,6 +11,7 @@ import org.springframework.beans.factory.support.DefaultListableBeanFactory;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.test.system.CapturedOutput;
 import org.springframework.boot.test.system.OutputCaptureExtension;
+import org.springframework.jdbc.datasource.lookup.IsolationLevelDataSourceRouter;
 import org.springframework.mock.env.MockEnvironment;
 
 @ExtendWith(OutputCaptureExtension.class)
@@ -56,8 +57,23 @@ class DataSourceArbiterTest {
   @Test
   void theSchemaOfTheBeanDoesNotMoveTheTable(CapturedOutput log) {
     pool.setSchema("billing");
-    assertThat(read("0.3")).isEqualTo(BY_JDBC);
-    assertThat(log).contains("ignores the schema billing");
+    assertThat(read("0.2")).isEqualTo(URL);
+    assertThat(log).contains("Add schema=billing");
+    assertThatThrownBy(() -> read("0.3")).hasMessageContaining("Add schema=billing");
+    pool.setJdbcUrl(URL + "?schema=public");
+    properties.setProperty("spring.datasource.url", pool.getJdbcUrl());
+    assertThat(read("0.3")).isEqualTo(BY_JDBC + "?schema=public");
+  }
+
+  @Test
+  void tenantsShareNoLocksByAccident(CapturedOutput log) {
+    beans.registerSingleton("router", new IsolationLevelDataSourceRouter());
+    properties.setProperty("seafoam.arbiter", "datasource");
+    DataSourceArbiter.checkRouting(Binder.get(properties), beans);
+    assertThat(log).contains("routing DataSource");
+    properties.setProperty("seafoam.defaults", "0.3");
+    assertThatThrownBy(() -> DataSourceArbiter.checkRouting(Binder.get(properties), beans))
+        .hasMessageContaining("routing DataSource");
   }
 
   @Test
@@ -73,6 +89,9 @@ class DataSourceArbiterTest {
     pool.setJdbcUrl("jdbc:aws-wrapper:postgresql://db.invalid/shop?wrapperPlugins=iam");
     properties.setProperty("spring.datasource.url", pool.getJdbcUrl());
     assertThat(read("")).isEqualTo(BY_JDBC);
+    pool.setSchema("billing");
+    assertThat(read("")).isEqualTo(BY_JDBC + "?schema=billing");
+    pool.setSchema(null);
     properties.setProperty("spring.datasource.url", "");
     assertThat(read("")).isEqualTo(BY_JDBC);
     pool.setJdbcUrl("jdbc:h2:a");
