@@ -12,7 +12,7 @@ export interface MapOptions {
   evict?: boolean | undefined
   /** Whether this process keeps a copy, which local reads and watches need. Default: true. */
   copy?: boolean | undefined
-  /** Time for which the map works without the arbiter or the voters: 1 s to 1 h. Default: 90 s. */
+  /** The map works for four fifths of this time without the arbiter or the voters: 1 s to 1 h. Default: 90 s. */
   leaseMillis?: number | undefined
   /** Timeout of each call through this object: 1 ms to 60 s. Default: 10 s. */
   timeoutMillis?: number | undefined

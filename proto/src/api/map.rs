@@ -17,8 +17,8 @@ pub struct MapOptions {
     pub evict: bool,
     /// Whether this process keeps a copy, which local reads and watches need. Default: true.
     pub copy: bool,
-    /// Time for which the map works without the arbiter or the voters, and for which its successor waits if all
-    /// copies fall silent: 1 s to 1 h. Default: 90 s.
+    /// Time until the map starts empty if all copies fall silent: 1 s to 1 h. It works for four fifths of that
+    /// without the arbiter or the voters. Default: 90 s.
     pub lease: Duration,
     /// Timeout of each call through this handle: 1 ms to 60 s. Default: 10 s.
     pub timeout: Duration,

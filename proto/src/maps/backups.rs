@@ -28,7 +28,8 @@ impl Backups {
         self.wanted.iter().any(|copy| copy.id == id)
     }
 
-    /// Prefers other machines, then other IP addresses, and then the youngest processes, which a deployment stops last.
+    /// Prefers other machines, then other IP addresses, and then the youngest and the oldest process. A deployment
+    /// stops the one last, and a rollback or a scale-in the other.
     pub(super) fn choose_among(&mut self, io: &Io<'_>, feeds: &BTreeMap<u32, Feed>, peers: &Peers) {
         self.probation_until.retain(|_, until| io.now < *until);
         let mut candidates = Vec::new();
@@ -50,11 +51,12 @@ impl Backups {
             candidates.sort_by_key(|member| {
                 let has_own_machine = !machines.contains(&peers.machine_of(member.short_id));
                 let has_own_ip = !ips.contains(&member.address().ip());
+                let started = member.identity.generation;
                 (
                     is_trusted(member.short_id),
                     has_own_machine,
                     has_own_ip,
-                    member.identity.generation,
+                    if self.wanted.is_empty() { started } else { u64::MAX - started },
                 )
             });
             let Some(best) = candidates.pop() else { return };

@@ -48,6 +48,7 @@ pub(super) struct Feed {
     /// When it has last acknowledged something new.
     pub(super) progress_at: Time,
     pub(super) responses: VecDeque<Response>,
+    pub(super) has_diverged: bool,
     sent_version: u64,
     sent_commit: u64,
     sent_bytes: u64,
@@ -140,11 +141,12 @@ impl Feed {
         if !self.report.wants_copy {
             return false;
         }
-        if replica.has_gap_after(self.sent_version) || self.sent_version > replica.last_version() {
+        if replica.has_gap_after(self.sent_version) {
             (self.snapshot, self.sent_version) =
                 (Some(Snapshot::Row(Vec::new())), replica.committed());
             items.push(item::SNAPSHOT);
             items.put_varint(self.sent_version);
+            items.put_varint(replica.epoch_at(self.sent_version));
         }
         let before = self.sent_version;
         while items.len() < PACKET_BYTES

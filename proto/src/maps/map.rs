@@ -178,6 +178,10 @@ impl OpenMap {
                 }
             },
             Packet::FromPrimary(head, items) if is_of_primary => {
+                if head.standing.has_diverged && self.session.is_first_packet(&head) {
+                    let what = "has lost writes: the store had lost its record, and an outdated copy took over";
+                    self.reset(io, what);
+                }
                 self.session.on_items(io, head, items)?;
                 if head.standing.is_serving {
                     self.worked_at = io.now;
@@ -215,18 +219,15 @@ impl OpenMap {
             return;
         }
         let before = std::mem::replace(&mut self.register.record, record);
+        if self.register.record.generation != before.generation && before.generation != 0 {
+            self.reset(
+                io,
+                "has started empty, because all of its listed copies were lost or have left",
+            );
+        }
         let MapRegister { record, name, .. } = &self.register;
         self.succession = Succession::default();
         self.peers.end_poll();
-        if record.generation != before.generation && before.generation != 0 {
-            let text = format!(
-                "the map {name:?} has started empty, because all of its listed copies were lost or have left"
-            );
-            self.session.calls.fail_sent_writes(io, &text);
-            self.session.forget_generation(io);
-            self.resets += 1;
-            io.ctx.log(LogLevel::Warn, text);
-        }
         let leads = record.primary() == Some(io.ctx.short_id());
         if leads || self.primary.is_some() {
             self.peers.send_status_to_all(io, record, false);
@@ -241,7 +242,7 @@ impl OpenMap {
                 let replica = self
                     .session
                     .replica
-                    .get_or_insert_with(|| Replica::empty_at(record.generation));
+                    .get_or_insert_with(|| Replica::empty_at(record.generation, 0));
                 Primary::promote(io.now, clock, record, self.options, replica)
             });
             self.session.follow_primary(
@@ -252,6 +253,14 @@ impl OpenMap {
             );
         }
         self.review_members(io, &[]);
+    }
+
+    fn reset(&mut self, io: &mut Io<'_>, what: &str) {
+        let text = format!("the map {:?} {what}", self.register.name);
+        self.session.calls.fail_sent_writes(io, &text);
+        self.session.forget_generation(io);
+        self.resets += 1;
+        io.ctx.log(LogLevel::Warn, text);
     }
 
     /// Does everything that is due.
@@ -286,7 +295,12 @@ impl OpenMap {
         if let Some((replica, clock)) =
             self.session.replica.as_ref().zip(self.session.map_clock(io.now))
         {
-            self.watches.report_changes(io, replica, self.register.record.generation, clock);
+            self.watches.report_changes(
+                io,
+                replica,
+                self.register.record.generation + self.resets,
+                clock,
+            );
         }
         if !self.ready_calls.is_empty() {
             self.complete_ready_calls(io);
@@ -316,7 +330,7 @@ impl OpenMap {
             return;
         }
         if self.decider != MapDecider::ArbiterOrVoters
-            && io.now + TICK >= self.next_tick + io.ctx.settings.hung_patience() / 2
+            && io.now + TICK >= self.next_tick + io.ctx.settings.hung_patience() * 9 / 10
         {
             (self.doubtful_since, self.succession.next_read) = (Some(io.now), io.now);
         }
@@ -401,11 +415,9 @@ impl OpenMap {
 
     /// Fails all calls, because the node has left.
     pub(super) fn end_map(mut self, io: &mut Io<'_>) {
-        if self.register.record.copies.len() == 1
-            && self.primary.is_some_and(|primary| primary.expects_successor(io, &self.peers))
-        {
+        if self.primary.is_some_and(|primary| primary.expects_successor(io, &self.peers)) {
             let text = format!(
-                "this node has left with the only listed copy of the map {:?}. Let new replicas wait for the map's ready, or \
+                "this node has left before it could hand over the map {:?}, which is lost unless a backup stays. Let new replicas wait for the map's ready, or \
                  give leave a longer timeout",
                 self.register.name
             );

@@ -4,7 +4,7 @@
 //! | kind | packet | fields |
 //! | --- | --- | --- |
 //! | 1 | status | 1 as u8 to ask for the receiver's, machine u64, [record](crate::coordination::map_record) |
-//! | 2 | to the primary | session, epoch, index of the packet, received bytes, round, matched version, flags u8; calls |
+//! | 2 | to the primary | session, epoch, index of the packet, received bytes, round, matched version, first epoch, flags u8; calls |
 //! | 3 | from the primary | session, offset in bytes, clock, round, entries, bytes, capacity, flags u8; items |
 //! | 4 | unknown session | session |
 //!
@@ -30,7 +30,7 @@ pub(super) mod item {
     pub(crate) const COMMIT: u8 = 2;
     /// The number of a call, and its outcome.
     pub(crate) const RESPONSE: u8 = 3;
-    /// The version at which a snapshot begins. Later changes arrive between its parts.
+    /// The version at which a snapshot begins, and its epoch. Later changes arrive between its parts.
     pub(crate) const SNAPSHOT: u8 = 4;
     pub(crate) const SNAPSHOT_ROW: u8 = 5;
     pub(crate) const SNAPSHOT_RESULT: u8 = 6;
@@ -46,6 +46,8 @@ pub(super) struct ToPrimary {
     pub(super) round: u64,
     /// The version up to which the member's log equals the primary's, or 0 without a complete copy.
     pub(super) matched: u64,
+    /// In the first packet: the epoch of that version.
+    pub(super) first_epoch: u64,
     pub(super) wants_copy: bool,
     pub(super) is_leaving: bool,
 }
@@ -58,6 +60,8 @@ pub(super) struct Standing {
     pub(super) is_ready: bool,
     /// Whether a backup should take over.
     pub(super) wants_successor: bool,
+    /// Whether the receiver began this session with committed changes that the primary lacks.
+    pub(super) has_diverged: bool,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -118,6 +122,7 @@ impl<'a> Packet<'a> {
                     head.received_bytes,
                     head.round,
                     head.matched,
+                    head.first_epoch,
                 ];
                 put_fields(&mut out, 2, &numbers, &[head.wants_copy, head.is_leaving]);
                 out.put(calls);
@@ -126,13 +131,14 @@ impl<'a> Packet<'a> {
                 let FromPrimary {
                     session, offset, clock, round, entries, bytes, max_bytes, ..
                 } = *head;
-                let Standing { is_serving, is_ready, wants_successor } = head.standing;
+                let Standing { is_serving, is_ready, wants_successor, has_diverged } =
+                    head.standing;
                 let numbers = [session, offset, clock.0, round, entries, bytes, max_bytes];
                 put_fields(
                     &mut out,
                     3,
                     &numbers,
-                    &[head.wants_ack, is_serving, is_ready, wants_successor],
+                    &[head.wants_ack, is_serving, is_ready, wants_successor, has_diverged],
                 );
                 out.put(items);
             }
@@ -155,7 +161,8 @@ impl<'a> Packet<'a> {
                 record: MapRecord::decode(fields)?,
             },
             2 => {
-                let [session, epoch, index, received_bytes, round, matched] = take_numbers(fields)?;
+                let [session, epoch, index, received_bytes, round, matched, first_epoch] =
+                    take_numbers(fields)?;
                 let [wants_copy, is_leaving] = take_flags(fields)?;
                 let head = ToPrimary {
                     session,
@@ -164,6 +171,7 @@ impl<'a> Packet<'a> {
                     received_bytes,
                     round,
                     matched,
+                    first_epoch,
                     wants_copy,
                     is_leaving,
                 };
@@ -172,9 +180,10 @@ impl<'a> Packet<'a> {
             3 => {
                 let [session, offset, clock, round, entries, bytes, max_bytes] =
                     take_numbers(fields)?;
-                let [wants_ack, is_serving, is_ready, wants_successor] = take_flags(fields)?;
+                let [wants_ack, is_serving, is_ready, wants_successor, has_diverged] =
+                    take_flags(fields)?;
                 let (clock, standing) =
-                    (Time(clock), Standing { is_serving, is_ready, wants_successor });
+                    (Time(clock), Standing { is_serving, is_ready, wants_successor, has_diverged });
                 let head = FromPrimary {
                     session,
                     offset,

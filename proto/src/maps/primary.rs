@@ -7,12 +7,13 @@ use super::backups::{Backups, responds};
 use super::change::{CallHead, Change, MapOperation};
 use super::executor::{Executor, Uncommitted};
 use super::feed::{Due, Feed, Occasion, PATIENCE, Response};
-use super::io::{Io, is_healthy};
+use super::io::{Io, member};
 use super::packet::{FromPrimary, Packet, Standing, ToPrimary};
 use super::peers::Peers;
 use super::register::MapRegister;
 use super::replica::Replica;
 use crate::api::map::MapOptions;
+use crate::coordination::claims::has_exited;
 use crate::coordination::map_record::{Intent, ListedCopy, MapRecord};
 use crate::limits::map::{CALLS, SLICE};
 use crate::time::Time;
@@ -140,12 +141,15 @@ impl Primary {
             }
             feed if report.index == 0 => {
                 let progress_at = feed.map_or(io.now, |feed| feed.progress_at);
-                let matched =
-                    if replica.has_gap_after(report.matched) { 0 } else { report.matched };
-                self.feeds.insert(
-                    from,
-                    Feed::starting_with(ToPrimary { matched, ..report }, progress_at),
-                );
+                let has_diverged = replica.contradicts(report.matched, report.first_epoch);
+                let matched = if has_diverged || replica.has_gap_after(report.matched) {
+                    0
+                } else {
+                    report.matched
+                };
+                let mut feed = Feed::starting_with(ToPrimary { matched, ..report }, progress_at);
+                feed.has_diverged = has_diverged;
+                self.feeds.insert(from, feed);
                 self.queue.retain(|call| call.head.caller != from);
                 (self.barrier, self.needs_review) = (replica.last_version(), true);
             }
@@ -209,6 +213,7 @@ impl Primary {
             let is_placed =
                 feed.has_copy() && (register.record.lists(id) || !self.backups.includes(id));
             let standing = Standing {
+                has_diverged: feed.has_diverged,
                 is_serving,
                 is_ready: is_serving && (is_placed || !feed.report.wants_copy),
                 wants_successor: (is_leaving || is_cut_off) && self.backups.includes(id),
@@ -321,9 +326,13 @@ impl Primary {
 
     /// Returns whether a member that stays has a copy, or may be about to load one.
     pub(super) fn expects_successor(&self, io: &Io<'_>, peers: &Peers) -> bool {
-        peers.peer_ids().filter(|id| is_healthy(io.ctx, *id)).any(|id| match self.feeds.get(&id) {
-            Some(feed) if feed.has_session() => feed.report.wants_copy && !feed.report.is_leaving,
-            Some(_) | None => io.now < self.since + PATIENCE,
-        })
+        // A member that is DEAD without having exited may return before the leave times out.
+        let may_run = |id| member(io.ctx, id).is_some_and(|member| !has_exited(member));
+        let has_session = |id| self.feeds.get(&id).is_some_and(Feed::has_session);
+        self.feeds
+            .iter()
+            .any(|(id, feed)| feed.report.wants_copy && !feed.report.is_leaving && may_run(*id))
+            || (io.now < self.since + PATIENCE
+                && peers.peer_ids().any(|id| may_run(id) && !has_session(id)))
     }
 }

@@ -20,14 +20,15 @@ pub(super) struct Replica {
     log: VecDeque<Change>,
     /// The version before the first change of the log.
     forgotten: u64,
+    forgotten_epoch: u64,
     committed: u64,
     backlog_bytes: usize,
     uncommitted_bytes: usize,
 }
 
 impl Replica {
-    pub(super) fn empty_at(version: u64) -> Self {
-        Self { forgotten: version, committed: version, ..Self::default() }
+    pub(super) fn empty_at(version: u64, epoch: u64) -> Self {
+        Self { forgotten: version, forgotten_epoch: epoch, committed: version, ..Self::default() }
     }
 
     pub(super) const fn committed(&self) -> u64 {
@@ -49,6 +50,18 @@ impl Replica {
 
     pub(super) fn change_at(&self, version: u64) -> Option<&Change> {
         self.log.get(usize::try_from(version.checked_sub(self.forgotten + 1)?).ok()?)
+    }
+
+    /// The version must be in the log, or directly precede it.
+    pub(super) fn epoch_at(&self, version: u64) -> u64 {
+        self.change_at(version).map_or(self.forgotten_epoch, |change| change.epoch)
+    }
+
+    /// Returns whether another copy has committed a change that this one provably lacks. Only a store that has lost
+    /// writes can cause that.
+    pub(super) fn contradicts(&self, version: u64, epoch: u64) -> bool {
+        version > self.last_version()
+            || (!self.has_gap_after(version) && self.epoch_at(version) != epoch)
     }
 
     pub(super) fn append_change(&mut self, change: Change) {
@@ -89,7 +102,7 @@ impl Replica {
             && let Some(oldest) = self.log.pop_front()
         {
             self.backlog_bytes -= oldest.cost();
-            self.forgotten += 1;
+            (self.forgotten, self.forgotten_epoch) = (self.forgotten + 1, oldest.epoch);
         }
     }
 

@@ -54,7 +54,11 @@ impl Session {
         self.latest.session == self.report.session
     }
 
-    /// Discards everything of a generation that has ended.
+    pub(super) const fn is_first_packet(&self, head: &FromPrimary) -> bool {
+        head.session == self.report.session && !self.is_confirmed()
+    }
+
+    /// Discards everything of a history that has ended.
     pub(super) fn forget_generation(&mut self, io: &mut Io<'_>) {
         discard(io, self.replica.take());
         (self.sample, self.latest) = (None, FromPrimary::default());
@@ -79,6 +83,8 @@ impl Session {
         self.report = ToPrimary { session, index: 0, received_bytes: 0, round: 0, ..self.report };
         self.position =
             self.replica.as_ref().filter(|_| self.report.wants_copy).map_or(0, Replica::committed);
+        self.report.first_epoch =
+            self.replica.as_ref().map_or(0, |replica| replica.epoch_at(self.position));
         (self.owes_report, self.latest.standing) = (true, Standing::default());
         self.calls.send_all_again();
     }
@@ -107,7 +113,7 @@ impl Session {
         if std::mem::take(&mut self.owes_report) || !calls.is_empty() {
             self.report.matched = if self.is_loading() { 0 } else { self.position };
             io.send_packet(primary, &Packet::ToPrimary(self.report, &calls));
-            self.report.index += 1;
+            (self.report.index, self.report.first_epoch) = (self.report.index + 1, 0);
         }
     }
 
@@ -166,7 +172,10 @@ impl Session {
             }
             (item::SNAPSHOT, _) => {
                 self.position = fields.counter()?;
-                discard(io, self.loading.replace(Replica::empty_at(self.position)));
+                discard(
+                    io,
+                    self.loading.replace(Replica::empty_at(self.position, fields.counter()?)),
+                );
             }
             (item::SNAPSHOT_ROW, Some(replica)) if is_loading => {
                 replica.table.put_row(Row::decode(fields)?)

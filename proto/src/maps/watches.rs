@@ -16,7 +16,7 @@ const STEP: usize = 16 * SLICE;
 
 #[derive(Default)]
 struct Cursor {
-    /// 0 at the start.
+    /// Changes with each reset. 0 at the start.
     generation: u64,
     /// The last change that the watch has passed.
     version: u64,

@@ -155,3 +155,49 @@ fn a_successor_does_not_wait_for_the_lease_of_a_process_that_has_provably_exited
     assert!(map.ready(node).unwrap() < seconds(1));
     assert_eq!(map.count(node), Ok(1));
 }
+
+#[test]
+fn old_replicas_survive_the_kill_of_all_new_ones() {
+    let map = &mut counting(2);
+    let new = [(); 3].map(|()| {
+        map.world.run(seconds(5));
+        map.start()
+    });
+    map.ready(new[2]).unwrap();
+    map.leave(0);
+    map.world.run(seconds(2));
+    new.into_iter().for_each(|node| map.world.crash(node));
+    assert_eq!(map.count(1), Ok(2));
+}
+
+#[test]
+fn a_leave_waits_for_a_copy_that_was_briefly_cut_off() {
+    let map = &mut counting(2);
+    map.world.network.partition(&[0], &[1]);
+    map.world.run(seconds(4));
+    let primary = map.copies(0)[0];
+    map.world.command(primary, |engine, now| engine.leave_within(now, seconds(10)));
+    map.world.run(millis(200));
+    map.world.network.heal();
+    assert!(map.world.run_until(seconds(10), |world| world.has_left(primary)));
+    assert_eq!(map.count(1 - primary), Ok(2));
+}
+
+#[test]
+fn a_copy_whose_writes_were_lost_by_a_failover_reports_that_and_converges() {
+    for later_writes in [0, 5] {
+        let map = &mut counting(2);
+        map.world.store().replicate();
+        map.world.store().unreachable_from.insert(1);
+        map.world.network.partition(&[0], &[1]);
+        map.call(0, "lost", INCREMENT).unwrap();
+        map.world.store().promote();
+        map.world.store().unreachable_from = [0].into();
+        map.world.run(seconds(2));
+        map.ready(1).unwrap();
+        map.fill(1, later_writes, INCREMENT);
+        map.world.network.heal();
+        map.world.run(seconds(40));
+        assert_eq!((map.info(0).resets, map.local(0, "")), (1, map.local(1, "")));
+    }
+}

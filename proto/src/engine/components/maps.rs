@@ -101,7 +101,7 @@ impl Engine {
             }
         }
         let decider = self.machine.as_ref().map_or(MapDecider::ArbiterOrVoters, |machine| {
-            MapDecider::Members { are_found: machine.assigner(&self.ctx).is_some() }
+            MapDecider::Members { are_found: machine.leader(&self.ctx).is_some() }
         });
         loop {
             while let Some((map, response)) = self.tasks.poll_map_response() {

@@ -17,7 +17,7 @@ use crate::world::World;
 /// Time in which all entries with a `ttl` expire, and all changes reach each copy.
 const CONVERGENCE: Duration = Duration::from_secs(20);
 /// On one machine, a copy needs another listed one as its witness after such a pause.
-const LONG_PAUSE: Duration = Duration::from_secs(4);
+const LONG_PAUSE: Duration = Duration::from_secs(8);
 
 #[derive(Default)]
 pub(super) struct Observations {
