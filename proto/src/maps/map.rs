@@ -174,7 +174,7 @@ impl OpenMap {
                 }
                 Some(_) | None if from == io.ctx.short_id() => {}
                 Some(_) | None => {
-                    self.peers.send_status(io, from, &self.register.record, report.epoch > epoch)
+                    self.peers.send_status(io, from, &self.register.record, report.epoch > epoch);
                 }
             },
             Packet::FromPrimary(head, items) if is_of_primary => {
@@ -188,7 +188,7 @@ impl OpenMap {
                 }
             }
             Packet::UnknownSession(session) if is_of_primary => {
-                self.session.on_unknown_session(io, session)
+                self.session.on_unknown_session(io, session);
             }
             Packet::FromPrimary(..) | Packet::UnknownSession(_) => {}
         }

@@ -168,7 +168,7 @@ impl Session {
                 self.position += 1;
             }
             (item::COMMIT, Some(replica)) => {
-                replica.commit_up_to(fields.varint()?.min(self.position))
+                replica.commit_up_to(fields.varint()?.min(self.position));
             }
             (item::SNAPSHOT, _) => {
                 self.position = fields.counter()?;
@@ -178,13 +178,13 @@ impl Session {
                 );
             }
             (item::SNAPSHOT_ROW, Some(replica)) if is_loading => {
-                replica.table.put_row(Row::decode(fields)?)
+                replica.table.put_row(Row::decode(fields)?);
             }
             (item::SNAPSHOT_RESULT, Some(replica)) if is_loading => {
-                replica.store_result(WriteResult::decode(fields)?)
+                replica.store_result(WriteResult::decode(fields)?);
             }
             (item::SNAPSHOT_END, _) if is_loading => {
-                discard(io, std::mem::replace(&mut self.replica, self.loading.take()))
+                discard(io, std::mem::replace(&mut self.replica, self.loading.take()));
             }
             _ => return Err(DecodeError::UnknownKind(kind)),
         }

@@ -78,7 +78,7 @@ impl Shared {
             Vec::from_iter(self.world.running().filter(|node| !self.world.is_held_up(*node)))
         {
             self.world.command(node, |engine, _| {
-                self.results.extend(std::iter::from_fn(|| engine.poll_map_result()))
+                self.results.extend(std::iter::from_fn(|| engine.poll_map_result()));
             });
         }
     }

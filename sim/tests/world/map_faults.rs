@@ -43,8 +43,8 @@ fn ready_replicas_survive_the_kill_of_all_their_predecessors() {
 
 #[test]
 fn an_addition_counts_once_whenever_the_primary_fails() {
-    let faults: [(fn(&mut World, usize), _); 2] = [(World::crash, 500), (World::vanish, 3000)];
-    for (fail, most_millis) in faults {
+    let crash: fn(&mut World, usize) = World::crash;
+    for (fail, most_millis) in [(crash, 500), (World::vanish, 3000)] {
         for delay in 0..6 {
             let map = &mut Shared::new(
                 if delay % 2 == 0 { store() } else { voters() },

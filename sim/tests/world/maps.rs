@@ -137,7 +137,7 @@ fn a_watch_reproduces_the_entries_even_if_it_falls_behind() {
         for event in changes.events {
             match (event.kind, event.entry) {
                 (MapEventKind::Set, Some(entry)) => {
-                    assert!(seen.insert(entry.key, entry.version) < Some(entry.version))
+                    assert!(seen.insert(entry.key, entry.version) < Some(entry.version));
                 }
                 (_, Some(entry)) => assert!(seen.remove(&entry.key).is_some()),
                 (kind, None) => marks.push(kind),

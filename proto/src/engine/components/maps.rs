@@ -111,10 +111,10 @@ impl Engine {
             let Some((map, key, access)) = maps.out.accesses.pop_front() else { break };
             self.with_tasks(now, |tasks, io| match access {
                 RegisterAccess::Submit { request, has_written } => {
-                    tasks.submit_for_map(io, map.0, key, request, has_written)
+                    tasks.submit_for_map(io, map.0, key, request, has_written);
                 }
                 RegisterAccess::Explain => {
-                    maps.set_trouble(map, io.registers.explain(io.ctx, now, key))
+                    maps.set_trouble(map, io.registers.explain(io.ctx, now, key));
                 }
             });
         }

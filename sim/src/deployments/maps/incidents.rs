@@ -141,9 +141,9 @@ impl Platform {
                         self.map_victim().filter(|node| self.pods[node].role == Role::Replica);
                     let Some(node) = victim else { continue };
                     if choice == 1 {
-                        self.remove(node)
+                        self.remove(node);
                     } else {
-                        self.terminate(node)
+                        self.terminate(node);
                     }
                     self.create(Role::Replica);
                 }
