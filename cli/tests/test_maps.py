@@ -1,22 +1,30 @@
-"""`seafoam map`, `seafoam maps`, and the metrics of maps."""
+"""`seafoam map`, `seafoam maps`, the metrics of maps, and a paused process."""
 
 from __future__ import annotations
 
 import json
+import signal
+import subprocess
+import sys
 import urllib.request
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
 
 import pytest
 from program import environment, run, running, until
-from seafoam import blocking
+from seafoam import SeafoamError, blocking
 
 from stores import free_port
 
+Application = tuple[blocking.Map, dict[str, str]]
+
 
 @pytest.fixture
-def application():
+def application() -> Iterator[Application]:
     """Return a map, and the environment of commands in its cluster."""
     port = free_port()
-    settings = {
+    settings: dict[str, Any] = {
         "cluster_name": f"maps-{port}",
         "arbiter": "none",
         "admin_address": f"127.0.0.1:{free_port()}",
@@ -33,13 +41,13 @@ def application():
         )
 
 
-def test_the_command_reads_and_changes_entries(application):
+def test_the_command_reads_and_changes_entries(application: Application) -> None:
     shop, env = application
 
-    def call(*arguments):
+    def call(*arguments: str) -> tuple[int, str]:
         return run("map", "shop", *arguments, env=env)[:2]
 
-    assert call("set", "user:1", "a\x1b", "--ttl", "600") == (0, f"{shop.get('user:1').version}\n")
+    assert call("set", "user:1", "a\x1b", "--ttl", "600") == (0, f"{shop.entries()[0].version}\n")
     assert call("set", "user:1", "b", "--if-version", "0") == (1, "")
     assert call("add", "count", "-2") == (0, "-2\n")
     assert call("add", "user:1") == (4, "")
@@ -51,7 +59,7 @@ def test_the_command_reads_and_changes_entries(application):
     assert run("map", "typo", "list", "--timeout", "1", env=env)[0] == 4
 
 
-def test_a_watching_command_is_no_backup(application, tmp_path):
+def test_a_watching_command_is_no_backup(application: Application, tmp_path: Path) -> None:
     shop, env = application
     log = tmp_path / "watch.log"
     with running("map", "shop", "watch", log=log, env=env):
@@ -62,3 +70,33 @@ def test_a_watching_command_is_no_backup(application, tmp_path):
     assert (info["name"], info["entries"], len(info["copies"])) == ("shop", 1, 1)
     with urllib.request.urlopen(f"http://{env['SEAFOAM_ADMIN_ADDRESS']}/metrics") as response:
         assert 'seafoam_map_bytes{map="shop"} 114\n' in response.read().decode()
+
+
+HOLDER = """
+from seafoam import blocking
+with blocking.Cluster() as cluster:
+    print(cluster.map("shop").add("count").value, flush=True)
+    input()
+"""
+
+
+@pytest.mark.slow
+def test_a_process_that_starts_during_a_pause_does_not_create_the_map_again() -> None:
+    name = f"paused-{free_port()}"
+    env = environment(SEAFOAM_CLUSTER_NAME=name, SEAFOAM_MULTICAST_ENABLED="true")
+    with subprocess.Popen(
+        [sys.executable, "-c", HOLDER], env=env, stdin=subprocess.PIPE, stdout=subprocess.PIPE
+    ) as holder:
+        try:
+            assert holder.stdout
+            assert holder.stdout.readline() == b"1\n"
+            holder.send_signal(signal.SIGSTOP)
+            with blocking.Cluster(cluster_name=name) as cluster:
+                shop = cluster.map("shop")
+                with pytest.raises(SeafoamError, match="lock of this machine"):
+                    shop.ready(8)
+                holder.send_signal(signal.SIGCONT)
+                shop.ready()
+                assert shop.add("count").value == 2
+        finally:
+            holder.kill()

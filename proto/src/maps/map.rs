@@ -25,6 +25,10 @@ use crate::wire::DecodeError;
 /// Longer than a failover. After that, the node warns, and calls with a shorter timeout fail immediately.
 const OUTAGE: Duration = Duration::from_secs(5);
 
+/// If the machine has had no leader for this long, its holder is probably paused. That process releases the lock when
+/// it resumes, before it has met this node, and then gets as long to report its map.
+const MEETING_TIME: Duration = Duration::from_secs(2);
+
 /// Who keeps the register.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) enum MapDecider {
@@ -394,8 +398,11 @@ impl OpenMap {
         if !is_listed && (has_primary || !needs_map) {
             return None;
         }
-        let may_restart =
-            self.can_be_listed() && self.decider != MapDecider::Members { are_found: false };
+        let is_searching = self.decider == MapDecider::Members { are_found: false };
+        if is_searching && io.now > self.worked_at + MEETING_TIME {
+            self.succession.creates_from = io.now + MEETING_TIME;
+        }
+        let may_restart = self.can_be_listed() && !is_searching;
         let restart = may_restart.then(|| {
             self.succession.restart(io, record, self.decider != MapDecider::ArbiterOrVoters)
         });

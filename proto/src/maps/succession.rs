@@ -26,6 +26,8 @@ pub(super) struct Succession {
     due_since: Option<Time>,
     first_read: Option<Time>,
     pub(super) next_read: Time,
+    /// The earliest time at which this node creates a map of which it knows no record.
+    pub(super) creates_from: Time,
     /// The rest of the lease at the last read.
     pub(super) held: Option<Duration>,
     /// For how long the register has responded with an expired lease, and when it last did.
@@ -94,7 +96,7 @@ impl Succession {
         record: &MapRecord,
         is_one_machine: bool,
     ) -> Option<Intent> {
-        if record.serial == 0 && !self.may_create(io) {
+        if record.serial == 0 && !(self.may_create(io) && io.has_come(self.creates_from)) {
             return None;
         }
         self.probe_copies(io, record);

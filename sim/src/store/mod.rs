@@ -117,6 +117,7 @@ impl Store {
     }
 
     /// Returns whether the store responds, and has the record `leader`.
+    #[cfg(feature = "command")]
     pub(crate) fn is_in_use(&self, now: Time) -> bool {
         now >= self.down_until.max(self.stalls_until) && self.records.contains_key(LEADER)
     }
