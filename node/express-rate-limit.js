@@ -59,7 +59,8 @@ class RateLimitStore {
   /** Hashes a key that the map would reject. With `passOnStoreError`, such a key would have no limit. */
   #stored(key) {
     const whole = `${this.prefix}${key}`
-    if (whole !== '' && whole.isWellFormed() && Buffer.byteLength(whole) <= KEY_BYTES) return whole
+    const isText = whole !== '' && whole.isWellFormed() && !whole.includes('\0')
+    if (isText && Buffer.byteLength(whole) <= KEY_BYTES) return whole
     return `${this.prefix}sha256:${createHash('sha256').update(whole, 'utf16le').digest('hex')}`
   }
 }

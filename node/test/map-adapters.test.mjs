@@ -35,7 +35,7 @@ test('members count requests together, whatever the key', async (t) => {
   const [first, second] = await cluster(t, 2, PATIENT)
   const stores = [limitStore(first, 5), limitStore(second, 5)]
   const other = limitStore(first, 6)
-  for (const key of ['203.0.113.7', 'x'.repeat(2000), '\ud800']) {
+  for (const key of ['203.0.113.7', 'x'.repeat(2000), '\ud800', 'a\0']) {
     await stores[0].decrement(key)
     const windows = await Promise.all([...stores, ...stores, other].map((store) => store.increment(key)))
     assert.deepEqual(windows.map(({ totalHits }) => totalHits).sort(), [1, 1, 2, 3, 4])

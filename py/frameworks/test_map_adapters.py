@@ -47,6 +47,7 @@ def test_only_a_value_that_is_signed_for_its_key_is_unpickled(
     for value in (signed.value, unsigned, signed.value[:33] + unsigned, b""):
         raw.set(":1:b", value)
         assert cache.get_many(["a", "b"]) == {"a": ["signed"]}
+    assert (cache.get_or_set("b", "new"), cache.get("b")) == ("new", "new")
     settings.SECRET_KEY = "second"
     assert cache.get("a") is None
     settings.SECRET_KEY_FALLBACKS = ["first"]
@@ -55,7 +56,7 @@ def test_only_a_value_that_is_signed_for_its_key_is_unpickled(
 
 @pytest.mark.filterwarnings("ignore:Cache key")
 def test_the_cache_takes_any_key_integer_and_timeout(cache: Cache) -> None:
-    values = {"x" * 2000: True, "x" * 2001: 2**63, "\ud800": -(2**63), "none": None}
+    values = {"x" * 2000: True, "x" * 2001: 2**63, "\ud800": -(2**63), "\0": None}
     cache.set_many(values, timeout=1e12)
     assert repr(cache.get_many(values)) == repr(values)
     cache.clear()

@@ -1,4 +1,4 @@
-module seafoam.internal/histories
+module seafoam-histories
 
 go 1.23
 

@@ -12,8 +12,8 @@ use crate::limits;
 pub struct MapOptions {
     /// Capacity in bytes: 4 KiB to 16 GiB. An entry counts as its key, its value and 112 bytes. Default: 64 MiB.
     pub max_bytes: u64,
-    /// Whether a full map removes entries instead of rejecting writes: those that expire first, and then those
-    /// that were written first. Default: false.
+    /// Whether a full map removes entries instead of rejecting writes: those that were written first.
+    /// Default: false.
     pub evict: bool,
     /// Whether this process keeps a copy, which local reads and watches need. Default: true.
     pub copy: bool,

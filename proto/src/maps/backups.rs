@@ -46,7 +46,11 @@ impl Backups {
             (vec![Some(peers.own_machine)], vec![ListedCopy::local(io.ctx).address.ip()]);
         self.wanted.clear();
         while self.wanted.len() < BACKUPS {
-            let is_trusted = |id| !self.probation_until.contains_key(&id);
+            // The exit of a script would delay all calls.
+            let is_lasting = |feed: &Feed| feed.report.is_lasting || !feed.has_session();
+            let is_trusted = |id| {
+                !self.probation_until.contains_key(&id) && feeds.get(&id).is_some_and(is_lasting)
+            };
             candidates.retain(|member| self.wanted.is_empty() || is_trusted(member.short_id));
             candidates.sort_by_key(|member| {
                 let has_own_machine = !machines.contains(&peers.machine_of(member.short_id));

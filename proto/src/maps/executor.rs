@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::change::{CallHead, Change, Effect, MapOperation, Outcome, WriteResult};
 use super::replica::Replica;
 use super::row::Row;
+use super::table::Order;
 use crate::api::map::MapOptions;
 use crate::limits::map::{ENTRY_BYTES, SLICE, UNCOMMITTED_BYTES};
 use crate::time::Time;
@@ -17,14 +18,14 @@ pub(super) struct Uncommitted {
     effects: BTreeMap<Row, Effect>,
     /// The cost of all entries after these effects, if there are any.
     total_cost: Option<u64>,
-    /// All rows that are evicted before this one have an effect.
-    next_victim: Option<Row>,
+    /// For each [`Order`], a row before which all have an effect.
+    next_victim: [Option<Row>; 2],
 }
 
 impl Uncommitted {
     pub(super) fn on_commit(&mut self, version: u64) {
         self.effects.retain(|_, effect| effect.row.version() > version);
-        self.next_victim = None;
+        self.next_victim = [None, None];
     }
 }
 
@@ -99,7 +100,7 @@ impl Executor<'_> {
     /// Removes expired entries. Returns whether more may remain.
     pub(super) fn remove_expired(&mut self) -> bool {
         while self.can_continue() {
-            match self.victim(&[]).filter(|row| row.expires() <= self.clock) {
+            match self.expired(&[]) {
                 Some(row) => self.evict(&row),
                 None => return false,
             }
@@ -134,7 +135,10 @@ impl Executor<'_> {
         while cost > replaced
             && self.total_cost() + (cost - replaced) as u64 > self.options.max_bytes
         {
-            match self.victim(key).filter(|row| self.options.evict || row.expires() <= self.clock) {
+            match self
+                .expired(key)
+                .or_else(|| self.victim(Order::Age, key).filter(|_| self.options.evict))
+            {
                 Some(row) if self.can_continue() => self.evict(&row),
                 None if !self.options.evict => return Some((None, Outcome::Full)),
                 Some(_) | None => return None,
@@ -144,10 +148,15 @@ impl Executor<'_> {
         Some((Some(Effect { row: row.clone(), is_removal: false }), outcome(row)))
     }
 
-    /// Returns the committed row that is evicted next, other than that of `spared`.
-    fn victim(&mut self, spared: &[u8]) -> Option<Row> {
+    fn expired(&mut self, spared: &[u8]) -> Option<Row> {
+        self.victim(Order::Expiry, spared).filter(|row| row.expires() <= self.clock)
+    }
+
+    /// Returns the first committed row in an order, other than that of `spared`.
+    fn victim(&mut self, order: Order, spared: &[u8]) -> Option<Row> {
         let Uncommitted { effects, next_victim, .. } = &mut *self.uncommitted;
-        let rows = self.replica.table.by_expiry(next_victim.clone());
+        let next_victim = &mut next_victim[order as usize];
+        let rows = self.replica.table.in_order(order, next_victim.clone());
         let mut unchanged = rows.filter(|row| !effects.contains_key(row.key())).peekable();
         *next_victim = Some(Row::clone(unchanged.peek()?));
         unchanged.find(|row| row.key() != spared).cloned()

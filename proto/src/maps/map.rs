@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::arguments::{MapCall, check_key, check_operation, check_prefix};
 use super::io::{Io, MapReply, TICK, is_healthy};
-use super::packet::Packet;
+use super::packet::{FromPrimary, Packet};
 use super::peers::Peers;
 use super::primary::Primary;
 use super::register::MapRegister;
@@ -28,6 +28,9 @@ const OUTAGE: Duration = Duration::from_secs(5);
 /// If the machine has had no leader for this long, its holder is probably paused. That process releases the lock when
 /// it resumes, before it has met this node, and then gets as long to report its map.
 const MEETING_TIME: Duration = Duration::from_secs(2);
+
+/// Age from which a process that has not called `ready` is as good a backup as any other.
+const LASTING: Duration = Duration::from_secs(30);
 
 /// Who keeps the register.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
@@ -63,6 +66,7 @@ pub(super) struct OpenMap {
     /// The deadlines of the calls of `ready`, by ticket.
     ready_calls: BTreeMap<u64, Time>,
     stage: LeaveStage,
+    opened: Time,
     next_tick: Time,
     /// When the map last worked, was opened, or this process resumed.
     worked_at: Time,
@@ -80,7 +84,15 @@ impl OpenMap {
     pub(super) fn opened_at(now: Time, name: &str, options: MapOptions, machine: u64) -> Self {
         let (register, peers) =
             (MapRegister::named(name, options.lease), Peers::on_machine(machine));
-        Self { options, register, peers, next_tick: now, worked_at: now, ..Self::default() }
+        Self {
+            options,
+            register,
+            peers,
+            opened: now,
+            next_tick: now,
+            worked_at: now,
+            ..Self::default()
+        }
     }
 
     pub(super) const fn is_primary(&self) -> bool {
@@ -118,6 +130,7 @@ impl OpenMap {
                 Err(Error::new(ErrorCode::Busy, text))
             }
             MapCall::Ready { timeout } => {
+                self.session.announce_lasting();
                 self.ready_calls.insert(ticket, io.now + timeout);
                 Ok(())
             }
@@ -186,6 +199,7 @@ impl OpenMap {
                     let what = "has lost writes: the store had lost its record, and an outdated copy took over";
                     self.reset(io, what);
                 }
+                self.check_capacity(io, &head);
                 self.session.on_items(io, head, items)?;
                 if head.standing.is_serving {
                     self.worked_at = io.now;
@@ -233,6 +247,13 @@ impl OpenMap {
         self.succession = Succession::default();
         self.peers.end_poll();
         let leads = record.primary() == Some(io.ctx.short_id());
+        let entries = self.session.latest.entries;
+        if self.primary.is_some() && record.copies.is_empty() && entries > 0 {
+            let text = format!(
+                "this node leaves with the last copy of the map {name:?}, so its entries ({entries}) are lost"
+            );
+            io.ctx.log(LogLevel::Warn, text);
+        }
         if leads || self.primary.is_some() {
             self.peers.send_status_to_all(io, record, false);
         }
@@ -257,6 +278,16 @@ impl OpenMap {
             );
         }
         self.review_members(io, &[]);
+    }
+
+    fn check_capacity(&self, io: &mut Io<'_>, head: &FromPrimary) {
+        let (own, other, name) = (self.options.max_bytes, head.max_bytes, &self.register.name);
+        if own != other && self.session.is_first_packet(head) && self.can_be_listed() {
+            let text = format!(
+                "the map {name:?} has max_bytes {other}, but will have {own} if this process becomes its primary"
+            );
+            io.ctx.log(LogLevel::Warn, text);
+        }
     }
 
     fn reset(&mut self, io: &mut Io<'_>, what: &str) {
@@ -347,6 +378,9 @@ impl OpenMap {
         // All maps of a node tick together, which saves wake-ups and packets.
         self.next_tick = Time((io.now.0 + 1).next_multiple_of(TICK.as_micros() as u64));
         self.peers.forget_departed(io);
+        if io.now >= self.opened + LASTING {
+            self.session.announce_lasting();
+        }
         self.register.check_open_request(io);
         self.primary.iter_mut().for_each(|primary| primary.begin_heartbeat(io.now, &self.register));
         if let Some((clock, replica)) =

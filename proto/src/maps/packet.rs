@@ -50,6 +50,8 @@ pub(super) struct ToPrimary {
     pub(super) first_epoch: u64,
     pub(super) wants_copy: bool,
     pub(super) is_leaving: bool,
+    /// Whether the member is probably no short script: it has called `ready`, or has run for a while.
+    pub(super) is_lasting: bool,
 }
 
 /// What the primary reports about itself and the receiver.
@@ -124,7 +126,12 @@ impl<'a> Packet<'a> {
                     head.matched,
                     head.first_epoch,
                 ];
-                put_fields(&mut out, 2, &numbers, &[head.wants_copy, head.is_leaving]);
+                put_fields(
+                    &mut out,
+                    2,
+                    &numbers,
+                    &[head.wants_copy, head.is_leaving, head.is_lasting],
+                );
                 out.put(calls);
             }
             Self::FromPrimary(head, items) => {
@@ -163,7 +170,7 @@ impl<'a> Packet<'a> {
             2 => {
                 let [session, epoch, index, received_bytes, round, matched, first_epoch] =
                     take_numbers(fields)?;
-                let [wants_copy, is_leaving] = take_flags(fields)?;
+                let [wants_copy, is_leaving, is_lasting] = take_flags(fields)?;
                 let head = ToPrimary {
                     session,
                     epoch,
@@ -174,6 +181,7 @@ impl<'a> Packet<'a> {
                     first_epoch,
                     wants_copy,
                     is_leaving,
+                    is_lasting,
                 };
                 Self::ToPrimary(head, fields.rest())
             }

@@ -135,9 +135,10 @@ impl Primary {
                     && report.index == feed.report.index + 1
                     && feed.responses.len() <= CALLS =>
             {
-                let before = (feed.has_copy(), feed.report.is_leaving);
+                let before = (feed.has_copy(), feed.report.is_leaving, feed.report.is_lasting);
                 feed.note_report(io.now, report);
-                self.needs_review |= before != (feed.has_copy(), report.is_leaving);
+                self.needs_review |=
+                    before != (feed.has_copy(), report.is_leaving, report.is_lasting);
             }
             feed if report.index == 0 => {
                 let progress_at = feed.map_or(io.now, |feed| feed.progress_at);
@@ -210,8 +211,9 @@ impl Primary {
             .is_some_and(|since| io.now >= since + REGISTER_PATIENCE.min(self.options.lease / 4));
         let mut feeds = std::mem::take(&mut self.feeds);
         for (&id, feed) in &mut feeds {
-            let is_placed =
-                feed.has_copy() && (register.record.lists(id) || !self.backups.includes(id));
+            let is_placed = feed.has_copy()
+                && feed.report.is_lasting
+                && (register.record.lists(id) || !self.backups.includes(id));
             let standing = Standing {
                 has_diverged: feed.has_diverged,
                 is_serving,

@@ -127,7 +127,7 @@ impl OpenMap {
         let (session, copies) = (&self.session, &self.register.record.copies);
         let primary = copies.first().map(|copy| name_of(ctx, copy)).unwrap_or_default();
         if self.works(now) {
-            match session.latest.standing.is_ready {
+            match !session.awaits_listing() {
                 _ if session.is_loading() => {
                     format!("this process is loading its {} bytes", session.latest.bytes)
                 }
@@ -136,6 +136,11 @@ impl OpenMap {
                 ),
                 true => format!("its primary {primary} or a backup is slow, or has just failed"),
             }
+        } else if self.register.record.serial == 0
+            && self.succession.held.is_some()
+            && !self.can_be_listed()
+        {
+            "no process has opened it with a copy".into()
         } else if let Some(trouble) = &self.register.trouble {
             format!("its copies cannot be changed or confirmed: {trouble}")
         } else if self.doubtful_since.is_some() {

@@ -100,6 +100,14 @@ impl Session {
         self.owes_report = true;
     }
 
+    pub(super) const fn announce_lasting(&mut self) {
+        self.owes_report |= !std::mem::replace(&mut self.report.is_lasting, true);
+    }
+
+    pub(super) const fn awaits_listing(&self) -> bool {
+        self.report.is_lasting && !self.latest.standing.is_ready
+    }
+
     pub(super) const fn announce_leave(&mut self) {
         (self.report.is_leaving, self.owes_report) = (true, true);
     }

@@ -1,4 +1,4 @@
-//! The committed entries of a map, by key and by expiry. Trees never need a pause for rehashing.
+//! The committed entries of a map, by key, by age and by expiry. Trees never need a pause for rehashing.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -6,34 +6,53 @@ use std::ops::Bound;
 
 use super::row::Row;
 use crate::limits::map::SLICE;
+use crate::time::Time;
 
-/// Compares by expiry, and then by version.
-struct ByExpiry(Row);
+/// An order in which entries are removed.
+#[derive(Clone, Copy)]
+pub(super) enum Order {
+    /// It leaves out those that never expire.
+    Expiry = 0,
+    Age = 1,
+}
 
-impl Ord for ByExpiry {
-    fn cmp(&self, Self(other): &Self) -> Ordering {
-        (self.0.expires(), self.0.version()).cmp(&(other.expires(), other.version()))
+/// Compares by version, or first by expiry.
+struct Ranked<const BY_EXPIRY: bool>(Row);
+
+impl<const BY_EXPIRY: bool> Ord for Ranked<BY_EXPIRY> {
+    fn cmp(&self, other: &Self) -> Ordering {
+        let rank = |row: &Row| (BY_EXPIRY.then(|| row.expires()), row.version());
+        rank(&self.0).cmp(&rank(&other.0))
     }
 }
 
-impl PartialOrd for ByExpiry {
+impl<const BY_EXPIRY: bool> PartialOrd for Ranked<BY_EXPIRY> {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl PartialEq for ByExpiry {
+impl<const BY_EXPIRY: bool> PartialEq for Ranked<BY_EXPIRY> {
     fn eq(&self, other: &Self) -> bool {
         self.cmp(other).is_eq()
     }
 }
 
-impl Eq for ByExpiry {}
+impl<const BY_EXPIRY: bool> Eq for Ranked<BY_EXPIRY> {}
+
+fn rows_from<const BY_EXPIRY: bool>(
+    index: &BTreeSet<Ranked<BY_EXPIRY>>,
+    from: Option<Row>,
+) -> impl Iterator<Item = &Row> {
+    let start = from.map_or(Bound::Unbounded, |row| Bound::Included(Ranked(row)));
+    index.range((start, Bound::Unbounded)).map(|Ranked(row)| row)
+}
 
 #[derive(Default)]
 pub(super) struct Table {
     by_key: BTreeSet<Row>,
-    by_expiry: BTreeSet<ByExpiry>,
+    by_age: BTreeSet<Ranked<false>>,
+    by_expiry: BTreeSet<Ranked<true>>,
     cost: u64,
 }
 
@@ -63,17 +82,26 @@ impl Table {
             .take_while(move |row| row.key().starts_with(prefix))
     }
 
-    /// Returns the rows in the order of eviction, from this one on.
-    pub(super) fn by_expiry(&self, from: Option<Row>) -> impl Iterator<Item = &Row> {
-        let start = from.map_or(Bound::Unbounded, |row| Bound::Included(ByExpiry(row)));
-        self.by_expiry.range((start, Bound::Unbounded)).map(|ByExpiry(row)| row)
+    /// Returns the rows in an order, from this one on.
+    pub(super) fn in_order(
+        &self,
+        order: Order,
+        from: Option<Row>,
+    ) -> Box<dyn Iterator<Item = &Row> + '_> {
+        match order {
+            Order::Expiry => Box::new(rows_from(&self.by_expiry, from)),
+            Order::Age => Box::new(rows_from(&self.by_age, from)),
+        }
     }
 
     pub(super) fn put_row(&mut self, row: Row) {
         let replaced = self.by_key.replace(row.clone());
         self.unindex(replaced);
         self.cost += row.cost() as u64;
-        self.by_expiry.insert(ByExpiry(row));
+        if row.expires() != Time::NEVER {
+            self.by_expiry.insert(Ranked(row.clone()));
+        }
+        self.by_age.insert(Ranked(row));
     }
 
     pub(super) fn remove(&mut self, key: &[u8]) {
@@ -84,7 +112,8 @@ impl Table {
     fn unindex(&mut self, row: Option<Row>) {
         if let Some(row) = row {
             self.cost -= row.cost() as u64;
-            self.by_expiry.remove(&ByExpiry(row));
+            self.by_expiry.remove(&Ranked(row.clone()));
+            self.by_age.remove(&Ranked(row));
         }
     }
 
@@ -92,6 +121,7 @@ impl Table {
     pub(super) fn free_slice(&mut self) {
         for _ in 0..SLICE {
             self.by_key.pop_first();
+            self.by_age.pop_first();
             self.by_expiry.pop_first();
         }
     }

@@ -129,7 +129,11 @@ async def run_async(steps: Steps[T]) -> T:
 def fitted_key(key: str) -> str:
     """Return the key, or its hash if a map would reject it. Clients can choose parts of keys."""
     encoded = key.encode(errors="surrogatepass")
-    if 0 < len(encoded) <= _KEY_BYTES and encoded == key.encode(errors="ignore"):
+    if (
+        0 < len(encoded) <= _KEY_BYTES
+        and "\0" not in key
+        and encoded == key.encode(errors="ignore")
+    ):
         return key
     return f"sha256:{hashlib.sha256(encoded).hexdigest()}"
 

@@ -103,6 +103,21 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
             self._link.open().set(stored, _encode(stored, value), ttl=ttl, if_version=0) is not None
         )
 
+    def get_or_set(
+        self,
+        key: object,
+        default: object,
+        timeout: float | None = DEFAULT_TIMEOUT,
+        version: int | None = None,
+    ) -> Any:  # noqa: ANN401
+        """Return the value, or store the default. It also replaces a value that is not signed."""
+        entry = self._link.open().get(self._key(key, version))
+        if (value := self._decode(entry)) is not _MISSING:
+            return value
+        if entry is not None:
+            self._link.open().delete(entry.key, if_version=entry.version)
+        return super().get_or_set(key, default, timeout, version)
+
     def touch(
         self, key: object, timeout: float | None = DEFAULT_TIMEOUT, version: int | None = None
     ) -> bool:

@@ -163,7 +163,7 @@ fn old_replicas_survive_the_kill_of_all_new_ones() {
         map.world.run(seconds(5));
         map.start()
     });
-    map.ready(new[2]).unwrap();
+    assert!(new.iter().all(|node| map.ready(*node).is_ok()));
     map.leave(0);
     map.world.run(seconds(2));
     new.into_iter().for_each(|node| map.world.crash(node));

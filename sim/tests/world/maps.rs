@@ -78,17 +78,14 @@ fn no_map_opens_where_nobody_decides() {
 }
 
 #[test]
-fn eviction_takes_what_expires_first_and_then_the_oldest() {
+fn eviction_takes_the_oldest_entries_however_soon_others_expire() {
     for count in [1, 2] {
         let map =
             &mut Shared::new(store(), count, MapOptions::default().max_bytes(300_000).evict(true));
         map.call(0, "lasting", set(b"x")).unwrap();
         map.fill(count - 1, 2000, expiring(b"x", seconds(600)));
         map.call(0, "large", set(&vec![0; 299_600])).unwrap();
-        assert_eq!(
-            Vec::from_iter(map.local(0, "").unwrap().keys()),
-            ["k01999", "large", "lasting"]
-        );
+        assert_eq!(Vec::from_iter(map.local(0, "").unwrap().keys()), ["k01998", "k01999", "large"]);
         map.fill(count - 1, 20, set(&vec![0; 100_000]));
         assert_eq!(Vec::from_iter(map.local(0, "").unwrap().keys()), ["k00018", "k00019"]);
     }
@@ -149,4 +146,14 @@ fn a_watch_reproduces_the_entries_even_if_it_falls_behind() {
     }
     assert_eq!(marks, [MapEventKind::Synced, MapEventKind::Reload, MapEventKind::Synced]);
     assert_eq!(map.local(1, "k"), Ok(seen));
+}
+
+#[test]
+fn a_script_is_no_backup_if_there_is_another() {
+    let map = &mut Shared::new(store(), 2, MapOptions::default());
+    let script = map.start();
+    map.world.run(seconds(20));
+    assert_eq!((map.count(script), map.copies(0)), (Ok(1), vec![0, 1]));
+    map.world.run(seconds(20));
+    assert!(map.copies(0).contains(&script));
 }

@@ -38,6 +38,9 @@ export function streamParser(report) {
   }
 }
 
+/** @type {(name: string) => string} */
+const path = (name) => `members/${encodeURIComponent(name)}`
+
 /** @type {(base: string) => Source} */
 export function httpSource(base) {
   /** @type {(path: string, options?: RequestInit) => Promise<Response>} */
@@ -62,8 +65,6 @@ export function httpSource(base) {
     (await ask(path, { signal: AbortSignal.timeout(ANSWER_MILLIS), ...options })).json()
   /** @type {(path: string, body?: string) => Promise<any>} */
   const post = (path, body = '') => json(path, { method: 'POST', body })
-  /** @type {(name: string) => string} */
-  const path = (name) => `members/${encodeURIComponent(name)}`
 
   return {
     async snapshot() {
