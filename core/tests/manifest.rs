@@ -271,6 +271,7 @@ fn the_tables_list_every_public_method() {
         "settled",
         "group_for_sending",
         "group_for_observing",
+        "map_for_observing",
         "group_with_all_subjects",
         "table_revision",
     ];
