@@ -31,7 +31,7 @@ test('clear removes what another member has written, in its namespace only', asy
   assert.deepEqual((await nested.iterator().next()).value, ['0', 'kept'])
 })
 
-test('members count requests together, whatever the key', async (t) => {
+test('members share the count, also for keys that a map rejects', async (t) => {
   const [first, second] = await cluster(t, 2, PATIENT)
   const stores = [limitStore(first, 5), limitStore(second, 5)]
   const other = limitStore(first, 6)

@@ -150,7 +150,7 @@ class Cache(BaseCache):  # type: ignore[misc]  # Django has no types
         run_blocking(self._link.delete_all([self._key(key, version) for key in keys]))
 
     def clear(self) -> None:
-        """Remove all entries of the map, whatever their `KEY_PREFIX`."""
+        """Remove all entries of the map, including those with another `KEY_PREFIX`."""
         run_blocking(self._link.clear())
 
     def _key(self, key: object, version: int | None) -> str:
