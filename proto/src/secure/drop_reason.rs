@@ -26,6 +26,8 @@ pub(crate) enum DropReason {
     SessionsFull,
     /// The session sent too many packets, or this node sent too many challenges.
     RateLimited,
+    /// The sender was challenged a moment ago, as when two nodes meet over a slow link.
+    Challenged,
 }
 
 impl DropReason {
@@ -41,7 +43,7 @@ impl DropReason {
             Self::Replayed => &mut stats.dropped_replayed,
             Self::UnknownSession => &mut stats.dropped_unknown_session,
             Self::SessionsFull => &mut stats.dropped_sessions_full,
-            Self::RateLimited => &mut stats.dropped_rate_limited,
+            Self::RateLimited | Self::Challenged => &mut stats.dropped_rate_limited,
         }
     }
 
@@ -64,6 +66,7 @@ impl DropReason {
             Self::UnknownSession => (Debug, "its session is unknown"),
             Self::SessionsFull => (Warn, "its session is new, and the table of sessions is full"),
             Self::RateLimited => (Warn, "it exceeds the rate limit"),
+            Self::Challenged => (Debug, "its sender has not answered the last challenge yet"),
         }
     }
 }

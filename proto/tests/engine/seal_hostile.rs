@@ -7,7 +7,7 @@ use seafoam_proto::hash;
 use seafoam_proto::secure::{
     CHALLENGE_BYTES, Entropy, Key, KeyList, Nonce, Seeded, open_long, seal_long, seal_short,
 };
-use seafoam_proto::{Config, limits};
+use seafoam_proto::{Config, LogLevel, limits};
 
 fn key(seed: u64) -> Key {
     Key::generate(&mut Seeded::new(seed)).unwrap()
@@ -178,6 +178,21 @@ fn the_number_of_challenges_is_limited() {
     );
     assert_eq!(stats.sessions, 0);
     assert_eq!(stats.dropped_rate_limited + stats.challenges_sent, 20_000);
+}
+
+#[test]
+fn a_second_packet_before_the_answer_to_a_challenge_causes_no_warning() {
+    let mut bench = bench();
+    bench.logged.clear();
+    for counter in 1..=2 {
+        let nonce = Nonce { session: 77, counter, fresh: [1; 8] };
+        let mut bytes = Vec::new();
+        assert!(seal_long(&key(1), cluster(), &nonce, 0, None, &[41; 22], &mut bytes));
+        bench.hear_bytes(PEER, &bytes);
+    }
+    let stats = bench.engine.stats();
+    assert_eq!((stats.challenges_sent, stats.dropped_rate_limited), (1, 1));
+    assert!(bench.logged.iter().all(|(level, _)| *level != LogLevel::Warn), "{:?}", bench.logged);
 }
 
 /// The failure detector must still receive the PINGs of a member that sends very many messages.

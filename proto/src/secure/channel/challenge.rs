@@ -39,9 +39,11 @@ impl SecureChannel {
         if self.challenged.len() >= limits::CHALLENGED {
             self.challenged.retain(|_, at| is_recent(*at));
         }
-        let is_early = self.challenged.get(&from).is_some_and(|at| is_recent(*at));
+        if self.challenged.get(&from).is_some_and(|at| is_recent(*at)) {
+            return Err(DropReason::Challenged);
+        }
         let is_full = self.challenged.len() >= limits::CHALLENGED;
-        if is_early || is_full || !self.challenge_limit.take(now) {
+        if is_full || !self.challenge_limit.take(now) {
             return Err(DropReason::RateLimited);
         }
         let Some(own) = self.nonce() else { return Ok(()) };
