@@ -514,7 +514,7 @@ _NIGHTLY = (
     ),
     *_part(
         "models",
-        _long("models", "-p seafoam-model", *_ENGINE, "testing/model/*"),
+        _long("models", "-p seafoam-model -- --include-ignored", *_ENGINE, "testing/model/*"),
         _target("all states of the models", "model", (*_ENGINE, "testing/model/*")),
     ),
     *_part(
