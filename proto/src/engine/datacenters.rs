@@ -349,7 +349,7 @@ impl Engine {
     /// member gets. The consequences are larger, and bridges there that have died must have been
     /// replaced.
     pub(super) fn check_silence_across(&mut self, now: Time, number: u8) {
-        if self.ctx.members.groups.healthy(number) < 2 || now < self.no_verdicts_until {
+        if self.ctx.members.groups.healthy(number) < 2 {
             return;
         }
         let heartbeat = Duration::from_millis(u64::from(self.ctx.settings.heartbeat_millis));
@@ -365,7 +365,8 @@ impl Engine {
         let view = self.datacenters.view(number);
         let since = view.heard.max(view.bridge_since.unwrap_or(now));
         let silent = now.since(since) >= patience && view.failed >= TRIES;
-        if !silent || now.since(self.newest_of(number)) < patience {
+        let is_postponed = now < self.no_verdict_until(since);
+        if !silent || is_postponed || now.since(self.newest_of(number)) < patience {
             return;
         }
         let view = self.datacenters.view(number);

@@ -26,6 +26,7 @@ mod local_node;
 mod merge;
 mod multicast;
 mod name_conflict;
+mod pauses;
 mod pending_leaves;
 mod probe;
 mod reap;
@@ -96,6 +97,7 @@ use heartbeat::Heartbeats;
 use join_wave::JoinWave;
 use leave::Leaving;
 use name_conflict::OwnName;
+use pauses::{PAUSE_DETECTED, Pauses};
 use pending_leaves::PendingLeaves;
 use probe::Probing;
 use reconnect::Reconnection;
@@ -104,8 +106,6 @@ use tcp_probe::TcpProbes;
 use voter_change::VoterRequests;
 use watch_connection::WatchConnections;
 
-/// Delay of a call after its deadline from which the process counts as paused.
-const PAUSE_DETECTED: Duration = Duration::from_millis(100);
 /// Number of notices for which the engine keeps the memory.
 const FEW_NOTICES: usize = 4;
 
@@ -171,8 +171,9 @@ pub struct Engine {
     /// The two members that were heard last, newest first, and when. Two are enough to tell when
     /// any member other than a given one was heard.
     heard: [(MemberId, Time); 2],
-    /// No member is declared dead before this time, because this process was paused or isolated.
-    no_verdicts_until: Time,
+    /// When a member was last heard after a time of isolation.
+    isolation_ended: Option<Time>,
+    pauses: Option<Pauses>,
     /// Whether other nodes may know this instance. From then on, its generation is fixed.
     established: bool,
     name_taken: bool,
@@ -255,7 +256,8 @@ impl Engine {
             arbiter: None,
             election,
             heard: [(SELF, Time::ZERO); 2],
-            no_verdicts_until: Time::ZERO,
+            isolation_ended: None,
+            pauses: None,
             established: false,
             name_taken: false,
             own_name: OwnName::default(),
@@ -297,8 +299,9 @@ impl Engine {
             channel.set_time(now);
         }
         self.join_wave.note_timers(now, self.ctx.timers.next());
-        if now.since(self.ctx.timers.next()) > PAUSE_DETECTED {
-            self.detect_pause(now);
+        let late = now.since(self.ctx.timers.next());
+        if late > PAUSE_DETECTED {
+            self.note_pause(now, late);
         }
         while let Some(timer) = self.ctx.timers.pop_due(now) {
             match timer {
@@ -380,15 +383,6 @@ impl Engine {
                 Timer::JobNominations => self.nominate_for_jobs(now),
             }
         }
-    }
-
-    /// Reacts to a pause of this process: packets that were not read meanwhile prove nothing about
-    /// other members.
-    fn detect_pause(&mut self, now: Time) {
-        self.ctx.stats.stalls += 1;
-        self.awareness.worse();
-        self.no_verdicts_until = now + self.ctx.settings.suspicion_floor();
-        self.drop_own_probes();
     }
 
     /// Returns when [`handle_timeout`](Self::handle_timeout) is to be called next.

@@ -554,11 +554,17 @@ impl Engine {
         }
     }
 
-    /// Drops the failure detector's probes after a process pause: their answers may have arrived
-    /// meanwhile.
-    pub(super) fn drop_own_probes(&mut self) {
-        self.links.restart();
-        self.drop_probes(|probe| probe.kind.judges());
+    /// Gives the failure detector's probes the time back that a pause has taken.
+    pub(super) fn extend_own_probes(&mut self, pause: Duration) {
+        for sequence in self.probing.waiting.keys_of(|probe| probe.kind.judges()) {
+            let timer = Timer::ProbeTimeout(sequence);
+            if let Some(probe) = self.probing.waiting.get_mut(sequence)
+                && let Some(due) = self.ctx.timers.when(timer)
+            {
+                probe.begun = probe.begun + pause;
+                self.ctx.timers.arm(due + pause, timer);
+            }
+        }
     }
 
     pub(super) fn drop_probes(&mut self, which: impl Fn(&Probe) -> bool) {

@@ -126,8 +126,7 @@ impl Engine {
     /// node raised alone, and declares nobody dead until the others had time to answer.
     pub(super) fn end_isolation(&mut self, now: Time) {
         self.restart_probes(now);
-        self.no_verdicts_until =
-            self.no_verdicts_until.max(now + self.ctx.settings.suspicion_floor());
+        self.isolation_ended = Some(now);
         let private = |held: Suspicion| held.private;
         let withdrawn: Vec<_> = self
             .ctx
@@ -490,8 +489,9 @@ impl Engine {
         if self.leaving.is_some() {
             return Some(now + LONGEST); // whoever knows that it left answers it no more
         }
-        if now < self.no_verdicts_until {
-            return Some(self.no_verdicts_until);
+        let postponed = self.no_verdict_until(held.since);
+        if now < postponed {
+            return Some(postponed);
         }
         // In a cluster of two, no third member could be heard.
         let alone = self.running_beside(id) <= 2;

@@ -250,6 +250,60 @@ fn a_process_that_was_paused_is_declared_dead_as_fast_as_others() {
     }
 }
 
+/// Lets each of `nodes` run for 20 ms in each `period`, in turns, until `done` holds or `most` has passed.
+fn starve(
+    world: &mut World,
+    nodes: &[usize],
+    (period, most): (u64, Duration),
+    done: impl Fn(&World) -> bool,
+) -> Duration {
+    let since = world.now;
+    while !done(world) && world.now.since(since) < most {
+        for node in nodes {
+            world.pause(*node, millis(period - 20));
+            world.run(millis(period) / nodes.len() as u32);
+        }
+    }
+    world.now.since(since)
+}
+
+#[test]
+fn nodes_that_all_lack_processor_time_report_a_death_and_no_other() {
+    for (count, period) in [(2, 300), (3, 500), (5, 200), (5, 300), (5, 1000), (12, 500)] {
+        for is_silent in [false, true] {
+            let times = (0..3).map(|seed| {
+                let mut world = in_some_phase(seed, count);
+                let (others, gone) = split(count, count - 1);
+                starve(&mut world, &others, (period, seconds(60)), |_| false);
+                assert_eq!(deaths(&world), 0, "{world:?}");
+                if is_silent {
+                    world.vanish(count - 1);
+                } else {
+                    world.crash(count - 1);
+                }
+                let is_known = |world: &World| all_dead(world, &gone, &others);
+                let time = starve(&mut world, &others, (period, seconds(60)), is_known);
+                assert!(is_known(&world), "{world:?}: period {period}, silent: {is_silent}");
+                assert_eq!(deaths(&world), others.len(), "{world:?}");
+                time
+            });
+            print(&format!("1 of {count}, period {period}, silent: {is_silent}"), times.collect());
+        }
+    }
+}
+
+#[test]
+fn a_node_that_lacks_processor_time_suspects_nobody() {
+    for period in [200, 500, 1000, 2500] {
+        for seed in 0..3 {
+            let mut world = in_some_phase(seed, 5);
+            starve(&mut world, &[0], (period, seconds(120)), |_| false);
+            let raised = world.stats(0).map(|stats| stats.suspicions_raised);
+            assert_eq!((raised, deaths(&world)), (Some(0), 0), "seed {seed}, period {period}");
+        }
+    }
+}
+
 /// Ping times on a link that became slower exceed the ping timeout at first.
 #[test]
 fn a_link_that_becomes_slow_is_learned_after_a_few_pings() {
