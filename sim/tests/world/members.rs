@@ -31,6 +31,14 @@ fn no_member_in_trouble_harms_another() {
     assert!(lagged > 0, "some members were cut off for long");
 }
 
+/// In the first seed, the mark of the end is a moment late. In the second, its datagram is lost.
+#[test]
+fn a_hanging_program_that_leaves_causes_no_report_of_a_loss() {
+    for seed in [80, 127] {
+        assert_eq!(run(seed, "").violations, Vec::<String>::new(), "seed {seed}");
+    }
+}
+
 #[test]
 fn a_seed_repeats_its_run() {
     for seed in [3, 4] {

@@ -14,7 +14,7 @@ use crate::context::Context;
 use crate::limits;
 use crate::messaging::groups::group::{Group, Io};
 use crate::messaging::groups::last_state::LastState;
-use crate::messaging::groups::peer::Peer;
+use crate::messaging::groups::peer::{END_PATIENCE, Peer};
 use crate::messaging::groups::questions::{Purpose, Question};
 use crate::support::invariant::Invariant;
 use crate::time::Time;
@@ -165,7 +165,7 @@ impl Group {
             return false;
         }
         self.leaving.iter_mut().for_each(|leaving| leaving.is_sealed = true);
-        !(may_deliver && is_delivering(self, now))
+        !(may_deliver && is_delivering(self, now) || is_ending(self, now))
     }
 
     /// Returns whether the application is still handling events, or members lack its responses.
@@ -185,6 +185,13 @@ impl Group {
 fn is_delivering(group: &Group, now: Time) -> bool {
     let Some(leaving) = &group.leaving else { return false };
     group.peers.values().any(|peer| leaving.delivers_to(peer, now))
+}
+
+/// Returns whether a member has all messages, and can still get the mark of their end.
+fn is_ending(group: &Group, now: Time) -> bool {
+    let Some(leaving) = &group.leaving else { return false };
+    now < leaving.since + limits::GROUP_LEAVE + END_PATIENCE
+        && group.peers.values().any(|peer| !lacks_messages(peer) && leaving.delivers_to(peer, now))
 }
 
 /// Marks the end of this node's messages for the members that stay.

@@ -30,6 +30,8 @@ const LAST_LONG_ANSWER_TIME: Duration = Duration::from_secs(1);
 /// Maximum time for which a datagram makes its sender a member of the group, although its record says
 /// otherwise.
 const RECORD_PATIENCE: Duration = Duration::from_secs(2);
+/// Time for the last frame of a member that has used all its time to leave.
+pub(super) const END_PATIENCE: Duration = Duration::from_secs(1);
 /// Time after which calls no longer wait at all for a member whose program has no room for messages,
 /// or that is suspected.
 pub(super) const STUCK_AFTER: Duration = Duration::from_secs(1);
@@ -153,8 +155,10 @@ impl Peer {
     pub(super) fn is_needed(&self, now: Time) -> bool {
         let Some(left) = self.left else { return true };
         if left.is_running && self.channel.has_newer_frames {
-            return now < left.at + limits::GROUP_LEAVE
-                || self.lacks_end && self.channel.is_receiving();
+            // A member whose application hangs marks the end only when its time is up.
+            let deadline = left.at + limits::GROUP_LEAVE;
+            let may_end = now < deadline + END_PATIENCE || self.channel.is_receiving();
+            return now < deadline || self.lacks_end && may_end;
         }
         let is_open = self.channel.sending.is_connected();
         let patience = if is_open { LAST_LONG_ANSWER_TIME } else { LAST_ANSWER_TIME };
