@@ -27,6 +27,17 @@ updates:
     cooldown: { default-days: 7 }
     groups:
       compatible: { update-types: [minor, patch] }
+  # Only patches, because the starter is compiled against the oldest versions that it supports.
+  - package-ecosystem: maven
+    directories: [/java/spring]
+    schedule: { interval: weekly }
+    cooldown: { default-days: 7 }
+    ignore:
+      - dependency-name: "*:seafoam"
+      - dependency-name: "*"
+        update-types: ["version-update:semver-major", "version-update:semver-minor"]
+    groups:
+      compatible: { update-types: [patch] }
   - package-ecosystem: github-actions
     directories: [/, /.github/actions/linux]
     schedule: { interval: weekly }

@@ -120,6 +120,15 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/rust
       - run: make deny
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        if: success() || failure()
+        with:
+          go-version: stable # the check includes the standard library
+          cache: false
+      - name: Check the Go module, which uses its dependency only without cgo
+        if: success() || failure()
+        run: CGO_ENABLED=0 go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
+        working-directory: go
 
   fuzz:
     runs-on: ubuntu-24.04

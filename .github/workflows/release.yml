@@ -201,10 +201,12 @@ jobs:
         env:
           CARGO_REGISTRY_TOKEN: ${{ steps.registry.outputs.token }}
 
+  # Independent of the registries, two of which reject this workflow for the first version.
   github:
-    needs: [pypi, npm, crates]
+    needs: [test, try, attest]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
+    environment: release
     permissions:
       contents: write
     steps:

@@ -33,6 +33,11 @@ def test_nothing_is_published_before_the_tests_and_the_trials_pass() -> None:
     assert all({"test", "try"} <= set(job["needs"]) for job in publishing)
 
 
+def test_the_page_of_a_release_needs_the_approval_but_no_registry() -> None:
+    page = jobs("release.yml")["github"]
+    assert (page["needs"], page["environment"]) == (["test", "try", "attest"], "release")
+
+
 def test_every_scenario_with_checkers_runs_each_night() -> None:
     source = (TREE / "sim" / "src" / "command" / "workloads.rs").read_text(encoding="utf-8")
     scenarios = {"matrix", *re.findall(r'^ +\("(\w+)", \d+, ', source, re.MULTILINE)}
