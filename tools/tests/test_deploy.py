@@ -79,6 +79,14 @@ def test_compose_has_a_service_and_a_volume_for_each_voter() -> None:
         assert services[name]["volumes"] == [f"{name}:{services[name]['command'][-1]}"]
 
 
+def test_every_node_of_the_examples_with_voters_has_job_leases() -> None:
+    (compose,) = documents("compose-voters.yaml")
+    for service in compose["services"].values():
+        assert service["environment"]["SEAFOAM_JOB_LEASES"] == "true"
+    (container,) = documents("kubernetes.yaml")[1]["spec"]["template"]["spec"]["containers"]
+    assert {"name": "SEAFOAM_JOB_LEASES", "value": "true"} in container["env"]
+
+
 def test_the_examples_with_an_arbiter_set_it_and_a_key() -> None:
     account, _, binding, pods = documents("deployment.yaml")
     pod = pods["spec"]["template"]["spec"]
