@@ -25,13 +25,11 @@ public class FencedJob {
   public static void main(String[] arguments) throws SQLException, InterruptedException {
     try (var database = connect();
         var cluster = Seafoam.start()) {
-      // snippet
       while (true) {
         try (var tenure = cluster.leadership()) { // until this node leads
           lead(tenure, database); // until tenure.awaitEnd(timeout) or !tenure.isHeld()
         }
       }
-      // end
     }
   }
 
