@@ -104,11 +104,14 @@ impl Engine {
     pub(super) fn spread_join(&mut self, now: Time, id: MemberId, gossips: bool) {
         let Some(member) = self.ctx.members.existing(id) else { return };
         let (generation, is_near) = (member.identity.generation, self.is_near(member));
-        let is_recent = generation.saturating_add(RECENT_MILLIS) >= self.ctx.wall_millis(now);
-        if is_near && (gossips || is_recent) {
+        let age_millis = self.ctx.wall_millis(now).saturating_sub(generation);
+        if is_near && (gossips || age_millis <= RECENT_MILLIS) {
             self.join_wave.count(now, generation, self.ctx.members.len());
         }
         if gossips && is_near && self.waits_for_wave(now) {
+            // The seed has known it since its start, so the broadcasts from then on are meant for it.
+            let hidden_millis = u16::try_from(age_millis).unwrap_or(u16::MAX);
+            self.ctx.members.update(id, |member| member.hidden_millis = hidden_millis);
             self.pass_across(id);
         } else if gossips {
             self.enqueue_update(now, id);

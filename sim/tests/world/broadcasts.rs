@@ -112,6 +112,28 @@ fn a_newcomer_does_not_receive_a_broadcast_that_is_still_spreading() {
     }
 }
 
+/// Most relays learn of the last newcomers only after the broadcast.
+#[test]
+#[ignore = "long"]
+fn a_broadcast_during_a_wave_of_joins_reaches_the_members_that_its_origin_lists() {
+    const NODES: usize = 400;
+    for seed in 0..3 {
+        let mut world = World::new(seed, plain());
+        for _ in 0..NODES {
+            world.start(&[0]);
+            world.run(millis(1));
+        }
+        while (1..NODES).any(|node| world.status(node, 0).is_none()) {
+            world.run(millis(2));
+        }
+        broadcast(&mut world, 0, "go");
+        world.run(millis(2000));
+        world.start(&[0]);
+        world.run(millis(1000));
+        assert_eq!(deliveries(&world, "go"), once_each(1..NODES), "seed {seed}");
+    }
+}
+
 #[test]
 fn a_network_without_loss_needs_almost_no_repair() {
     let mut world = joined(9, plain(), 30);

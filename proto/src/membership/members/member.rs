@@ -47,6 +47,8 @@ pub(crate) struct Member {
     pub(crate) since: Time,
     /// Start of the time for which the member has been healthy without interruption.
     pub(crate) healthy_since: Time,
+    /// For how long before that a wave of joins may have hidden the member from this node.
+    pub(crate) hidden_millis: u16,
     /// Wall clock time of the last ping or status change.
     pub(crate) timestamp_millis: u64,
     /// Last ping time, or one of the constants above.
@@ -133,6 +135,7 @@ impl Member {
             direct: Time::ZERO,
             since: now,
             healthy_since: now,
+            hidden_millis: 0,
             timestamp_millis: wall_millis,
             ping_millis: NO_DATA,
             history: PeerTimes::default(),
@@ -244,10 +247,11 @@ impl Member {
         matches!(self.status, Status::Alive | Status::Suspected)
     }
 
-    /// When this node learned of this instance, or [`Time::ZERO`] if it was DEAD since then: that
+    /// When this instance joined, as far as this node knows, or [`Time::ZERO`] if it was DEAD since then: that
     /// takes longer than any broadcast spreads.
-    pub(crate) const fn joined(&self) -> Time {
-        if self.has_returned { Time::ZERO } else { self.healthy_since }
+    pub(crate) fn joined(&self) -> Time {
+        let hidden = Duration::from_millis(self.hidden_millis.into());
+        if self.has_returned { Time::ZERO } else { self.healthy_since - hidden }
     }
 
     pub(crate) fn record(&self) -> MemberRecord {
