@@ -86,6 +86,7 @@ impl Platform {
             leader.map(|node| self.world.command(node, |engine, now| engine.resign(now, 0)));
             self.wait_up_to(600);
         }
+        self.leaders.has_lost_record = true;
         let lost_writes = self.random.place(4);
         if admits && self.random.chance(500) {
             self.note("the record is deleted");

@@ -89,7 +89,7 @@ pub(super) struct Platform {
     pub(super) outnumbers_voters: bool,
     next_tick: Time,
     pub(super) report: Report,
-    leaders: Leaders,
+    pub(super) leaders: Leaders,
     pub(super) work: Work,
     pub(super) claims: Claims,
     pub(super) schedule: Schedule,
@@ -323,7 +323,10 @@ impl Platform {
         let lacks_store =
             self.world.engine(node).is_some_and(|it| it.all_stats().arbiter_failing > 0);
         let has_old_list = self.pods.get(&node).is_some_and(|pod| pod.list != self.list);
-        if lacks_store || has_old_list && !self.drawn.changes_by_call {
+        let has_voters = matches!(self.drawn.mode, Mode::Disks | Mode::Memory);
+        let mut voters = self.pods.iter().filter(|(_, pod)| pod.role == Role::Voter);
+        let lacks_voters = has_voters && !voters.any(|(voter, _)| self.world.runs(*voter));
+        if lacks_store || lacks_voters || has_old_list && !self.drawn.changes_by_call {
             self.claims.exited_unheard(node);
         }
         self.work.exited(node);
@@ -411,7 +414,9 @@ impl Platform {
         if self.maps.has_new_record(&self.world) {
             self.observe_map();
         }
-        let has_skew = self.drawn.has_tasks && self.drawn.mode != Mode::Disks;
+        let keeps_terms = self.drawn.mode == Mode::Disks
+            || self.drawn.mode == Mode::Arbiter && !self.leaders.has_lost_record;
+        let has_skew = self.drawn.has_tasks && !keeps_terms;
         self.leaders.check(&self.world, has_skew, &mut self.report);
         for seen in std::mem::take(&mut self.world.seen_in_groups) {
             self.read_group_event(&seen);

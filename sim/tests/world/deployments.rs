@@ -25,6 +25,7 @@ const CEILINGS: &[(Mode, Check, &str, u64)] = &[
     (Mode::NoVoters, Check::RunTokensRise, "stale seed", 7),
     (Mode::NoVoters, Check::NoGap, "all members had left", 9),
     (Mode::NoVoters, Check::NoGap, "got an error", 20),
+    (Mode::Arbiter, Check::TermsRise, "clocks differ", 3),
     (Mode::Arbiter, Check::OneWorker, "was paused", 6),
     (Mode::Arbiter, Check::NoGap, "got an error", 7),
 ];

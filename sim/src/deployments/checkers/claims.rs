@@ -78,7 +78,7 @@ impl Claims {
     }
 
     /// Records that a process exits while it cannot withdraw its failed calls: the arbiter fails, or the
-    /// voters have another list.
+    /// voters have all exited or have another list.
     pub(crate) fn exited_unheard(&mut self, node: usize) {
         for name in self.names.values_mut().filter(|name| name.failed_at.contains(&node)) {
             name.is_abandoned = true;

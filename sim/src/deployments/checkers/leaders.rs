@@ -17,6 +17,8 @@ pub(crate) struct Leaders {
     checked: usize,
     highest_term: u64,
     highest_since: Time,
+    /// Whether the arbiter has lost its record or some writes.
+    pub(crate) has_lost_record: bool,
 }
 
 impl Leaders {
