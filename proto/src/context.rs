@@ -101,6 +101,8 @@ pub(crate) struct Context {
     /// Why this node must not decide with its voter list now: other voters may decide without it.
     /// The election sets it.
     pub(crate) list_conflict: Option<Arc<str>>,
+    /// Whether a voter of this node's configured list has a list without this node. The election sets it.
+    pub(crate) is_unlisted_by_voter: bool,
 }
 
 impl Context {
@@ -138,6 +140,7 @@ impl Context {
             has_job_leases: false,
             unreached_seeds: None,
             list_conflict: None,
+            is_unlisted_by_voter: false,
         }
     }
 

@@ -105,9 +105,9 @@ const CHANGES: &[Change] = &[
         text: "a task's call that waits for a retry fails with `closed` when its node leaves",
     },
     Change {
-        applies: |settings| settings.arbiter.is_some(),
+        applies: has_arbiter_or_voters,
         effect: Effect::Behaviour,
-        text: "during an outage, `leave` waits for the release of a lock with `at_most`",
+        text: "during an outage, `leave` waits until the end of a task's run, or of a long lock or job, is stored",
     },
     Change {
         applies: |settings| settings.arbiter.is_some() && settings.peers_enabled,

@@ -108,6 +108,17 @@ impl LeaderAnnouncements {
         self.own_lease.max(Duration::from_secs(self.lease_seconds.unwrap_or(0).into()))
     }
 
+    /// Returns the longest lease that an announcement does not distinguish from that of this node.
+    pub(crate) fn longest_similar_lease(&self) -> Duration {
+        let own_seconds = self.own_lease.as_millis().div_ceil(1000) as u64;
+        Duration::from_secs(own_seconds.max(u64::from(ANNOUNCED_LEASES.start() - 1)))
+    }
+
+    /// Returns whether the announced leader is known to have a longer lease than this node.
+    pub(crate) fn has_longer_lease(&self) -> bool {
+        self.lease() > self.longest_similar_lease()
+    }
+
     /// Returns the time for which the latest announcement counts. The leader sends the next one with
     /// the renewal of its own lease.
     pub(crate) fn lifetime(&self) -> Duration {

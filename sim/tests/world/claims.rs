@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
+use crate::arbiter::leave;
 use crate::support::{millis, seconds};
+use crate::task_calls::{Call, timed};
 use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Config, ErrorCode, LogLevel, Result, limits};
 use seafoam_sim::cluster::Ticket;
@@ -381,32 +383,73 @@ fn thirty_thousand_claims_survive_the_replacement_of_all_voters() {
     assert_eq!(wins_after_replacing_all_voters(30_000), 0);
 }
 
+fn listing(voters: usize) -> Config {
+    let list: Vec<_> = (0..voters).map(|node| World::address(node).to_string()).collect();
+    Config::new().insecure(true).listen_ip("10.0.0.0").lighthouses(list)
+}
+
+fn wins_of_node_0(world: &mut World, count: usize) -> usize {
+    for number in 0..count as u64 {
+        let (name, times) = (format!("job {number}"), (seconds(3600), seconds(10)));
+        world.command(0, |engine, now| engine.claim(now, &name, times, number)).unwrap().unwrap();
+    }
+    assert!(world.run_until(seconds(11), |world| world.claimed.len() == count));
+    let results = std::mem::take(&mut world.claimed).into_iter();
+    results.map(|(_, result)| usize::from(result.unwrap())).sum()
+}
+
 #[test]
 fn voters_without_disks_keep_claims_when_their_configuration_changes() {
-    let config = |voters: usize| {
-        let list: Vec<_> = (0..voters).map(|node| World::address(node).to_string()).collect();
-        Config::new().insecure(true).listen_ip("10.0.0.0").lighthouses(list)
-    };
-    let wins = |world: &mut World| {
-        for number in 0..40 {
-            let (name, times) = (format!("job {number}"), (seconds(3600), seconds(10)));
-            world.command(0, |it, now| it.claim(now, &name, times, number)).unwrap().unwrap();
-        }
-        world.run(seconds(11));
-        let results = std::mem::take(&mut world.claimed).into_iter();
-        results.map(|(_, result)| usize::from(result.unwrap())).sum::<usize>()
-    };
     for (before, after, order) in [(3, 4, [3, 2, 1, 0]), (3, 4, [0, 1, 2, 3]), (4, 3, [3, 0, 1, 2])]
     {
-        let mut world = World::new(1, config(before));
+        let mut world = World::new(1, listing(before));
         world.start_many(4);
-        assert_eq!(wins(&mut world), 40);
-        world.configure(config(after));
+        assert_eq!(wins_of_node_0(&mut world, 40), 40);
+        world.run(seconds(10));
+        world.configure(listing(after));
         for node in order {
             world.restart(node, &[0, 1, 2, 3]);
             world.run(seconds(5));
         }
-        assert_eq!(wins(&mut world), 0, "{before} to {after} voters in the order {order:?}");
+        assert_eq!(
+            wins_of_node_0(&mut world, 40),
+            0,
+            "{before} to {after} voters in the order {order:?}"
+        );
+    }
+}
+
+#[test]
+fn new_voters_without_disks_copy_the_claims_of_a_list_that_lacks_them() {
+    for (before, after) in [(1, 2), (1, 3), (2, 5)] {
+        let world = &mut World::new(1, listing(before));
+        world.start_many(before);
+        assert_eq!(wins_of_node_0(world, 40), 40);
+        world.configure(listing(after));
+        (before..after).for_each(|_| _ = world.start(&[0]));
+        world.run(seconds(5));
+        (0..before).for_each(|node| world.restart(node, &[before]));
+        world.run(seconds(5));
+        assert_eq!(wins_of_node_0(world, 41), 1, "{before} to {after} voters");
+    }
+}
+
+#[test]
+fn a_sole_voter_without_a_disk_hands_its_latest_claims_and_locks_to_a_new_voter() {
+    for wait in [millis(300), seconds(5), seconds(15)] {
+        let world = &mut World::new(1, listing(1));
+        world.start(&[]);
+        assert_eq!(wins_of_node_0(world, 20), 20);
+        world.configure(listing(2));
+        world.start(&[0]);
+        world.run(wait);
+        assert_eq!(wins_of_node_0(world, 40), 20);
+        Call::lock(world, 0, "report", timed()).held(world);
+        leave(world, 0);
+        world.restart(0, &[1]);
+        world.run(seconds(5));
+        assert_eq!(wins_of_node_0(world, 41), 1, "{wait:?}");
+        assert_eq!(Call::lock(world, 1, "report", timed()).run(world), Ok(None), "{wait:?}");
     }
 }
 

@@ -292,6 +292,31 @@ fn a_leader_with_a_shorter_lease_waits_for_the_permits_of_its_predecessor() {
 }
 
 #[test]
+fn voters_without_disks_wait_for_the_leader_and_the_permits_of_a_longer_lease() {
+    for (seed, (before, after)) in (0..).zip([(10_000, 3000), (10_000, 500), (3000, 500)]) {
+        for is_cut_off in [false, true] {
+            let before = millis(before);
+            let mut workers = Workers::new(seed, 3, before);
+            workers.add(4);
+            run(&mut workers, before * 5);
+            let old = leader(&workers);
+            let voters: Vec<_> = (0..3).filter(|node| *node != old).collect();
+            workers.set_lease(millis(after));
+            workers.restart(voters[0]);
+            run(&mut workers, before * 2);
+            if is_cut_off {
+                workers.world.network.partition(&[old, 3], &voters);
+            }
+            workers.restart(voters[1]);
+            run(&mut workers, before * 5);
+            assert_eq!(workers.world.leader_violations(), [""; 0], "{before:?} to {after} ms");
+            assert!(voters.contains(&leader(&workers)));
+            assert_eq!(workers.idle(), []);
+        }
+    }
+}
+
+#[test]
 fn each_key_goes_to_a_worker_that_lists_it() {
     let mut workers = working(8);
     let keys = workers.keys.clone();

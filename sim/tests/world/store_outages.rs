@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use seafoam_proto::api::task::TaskOptions;
-use seafoam_proto::unstable::{EngineExt, RunStatus};
+use seafoam_proto::unstable::{EngineExt, HoldKey, RunStatus, WorkState};
 use seafoam_proto::{Config, Result};
 use seafoam_sim::World;
 
 use crate::arbiter::{JOB, LEASE, start, term_of_job, time_until, worker};
 use crate::support::{millis, plain, seconds};
-use crate::task_calls::{Call, running, timed, voters};
+use crate::task_calls::{Call, leased, running, timed, voters};
 
 fn postgres() -> Config {
     plain().arbiter("postgres://database.invalid/shop").defaults("0.3").peers_enabled(false)
@@ -152,6 +152,104 @@ fn a_shutdown_waits_for_the_release_of_a_timed_lock_as_long_as_for_work() {
                 Call::lock(world, 1, "report", timed()).run(world).unwrap().is_some(),
                 is_released
             );
+        }
+    }
+}
+
+/// Shuts a node down, and ends its process as soon as it has left. Returns how long that took.
+fn stop(world: &mut World, node: usize) -> Duration {
+    world.command(node, |engine, now| engine.shut_down(now, seconds(5)));
+    let time = time_until(world, |world| world.has_left(node));
+    world.crash(node);
+    time
+}
+
+#[test]
+fn a_shutdown_during_an_outage_records_the_success_of_a_run() {
+    let retried = TaskOptions::default().retries(2);
+    for options in [retried, retried.lease(LEASE)] {
+        for world in &mut worlds() {
+            let scheduled = world.wall_millis();
+            let run = Call::report(world, 0, scheduled, options).held(world);
+            world.run(millis(100));
+            world.store().down_until = world.now + seconds(8);
+            run.release(world);
+            assert!(stop(world, 0) < seconds(10));
+            assert_eq!(Call::report(world, 1, scheduled, options).run(world), Ok(None));
+            Call::report(world, 1, scheduled + 1, options).held(world);
+        }
+    }
+}
+
+#[test]
+fn a_shutdown_during_an_outage_waits_only_for_the_release_of_a_long_lease() {
+    for lease in [LEASE, seconds(600)] {
+        for world in &mut worlds() {
+            let lock = Call::lock(world, 0, "report", leased().lease(lease)).held(world);
+            world.store().down_until = world.now + seconds(15);
+            lock.release(world);
+            assert_eq!(stop(world, 0) > seconds(10), lease > LEASE);
+            world.run(seconds(15));
+            Call::waiter(world, 1, "report", Some(seconds(30))).held(world);
+        }
+    }
+}
+
+#[test]
+fn a_shutdown_during_an_outage_withdraws_a_run_that_has_not_started() {
+    for world in &mut worlds() {
+        let offered = Call::task(world, 0, "report");
+        world.run(millis(200));
+        assert_eq!(offered.status(world), RunStatus::Offered);
+        world.store().down_until = world.now + seconds(8);
+        stop(world, 0);
+        Call::task(world, 1, "report").held(world);
+    }
+}
+
+#[test]
+fn a_shutdown_releases_a_job_with_a_long_lease() {
+    for outage in [Duration::ZERO, seconds(8)] {
+        let world = &mut World::new(1, postgres().leader_lease_millis(50_000_u32));
+        world.uses_holds = true;
+        let key = HoldKey::Job(JOB.into());
+        world.start(&[]);
+        world.run(seconds(60));
+        for node in [world.start(&[]), 0] {
+            world.command(node, |engine, now| engine.want_hold(now, &key, true)).unwrap().unwrap();
+            time_until(world, |world| worker(world) == Some(1));
+        }
+        let token = term_of_job(world, 1, JOB).unwrap();
+        world.command(1, |engine, _| engine.report_work(&key, token, WorkState::Running));
+        world.run(seconds(5));
+        world.store().down_until = world.now + outage;
+        world.command(1, |engine, now| engine.shut_down(now, seconds(5)));
+        world.command(1, |engine, _| engine.report_work(&key, token, WorkState::Returned));
+        assert!(stop(world, 1) < outage * 2 + seconds(1));
+        assert!(time_until(world, |world| worker(world) == Some(0)) < seconds(15));
+    }
+}
+
+#[test]
+fn a_shutdown_waits_for_the_voters_to_record_a_run_unless_they_have_left() {
+    for have_left in [false, true] {
+        let world = &mut World::new(1, voters().defaults("0.3"));
+        world.uses_holds = true;
+        world.start_many(4);
+        world.run(seconds(20));
+        let run = Call::task(world, 3, "report").held(world);
+        world.run(millis(100));
+        for voter in [0, 1] {
+            if have_left {
+                stop(world, voter);
+            } else {
+                world.pause(voter, seconds(12));
+            }
+        }
+        run.release(world);
+        assert_eq!(stop(world, 3) < seconds(8), have_left);
+        if !have_left {
+            Call::task(world, 2, "report").held(world);
         }
     }
 }

@@ -85,6 +85,8 @@ impl CatchUp {
             self.expects_earlier_claims = true;
             self.is_needed = true; // by the time of the first claim, a voter may be down
         }
+        // A voter offers nothing to those that its list lacks, and forgets its claims when it restarts with this list.
+        self.is_needed |= io.ctx.is_unlisted_by_voter && kept.is_blank();
         if !self.is_needed || !kept.must_copy(io.voters) {
             return;
         }

@@ -6,6 +6,9 @@
 //!
 //! A member that is leaving too rejects the rows. The next round sends them to the members that follow
 //! it in the ranking, so any number of members can leave together while one stays.
+//!
+//! A sole voter without a disk does the same if its list is about to grow. It pushes to the new voters, whose
+//! own copies lack its latest decisions.
 
 use std::time::Duration;
 
@@ -83,10 +86,14 @@ impl Handover {
 
     /// Sends the next rows to the members that wait for some.
     pub(super) fn push_rows(&mut self, io: &mut Io<'_>, table: &ClaimTable) {
-        if io.voters.exist() {
+        let ranked = if !io.voters.exist() {
+            candidates_without(io.ctx, &self.excluded)
+        } else if table.has_disk() {
             return;
-        }
-        let ranked = candidates_without(io.ctx, &self.excluded);
+        } else {
+            let successors = io.voters.successors(io.ctx).into_iter();
+            successors.filter(|voter| !self.excluded.contains(voter)).collect()
+        };
         if ranked != self.ranked {
             let before = std::mem::replace(&mut self.ranked, ranked);
             self.pushes.retain(|to, _| self.ranked.contains(to));

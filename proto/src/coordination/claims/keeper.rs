@@ -25,6 +25,10 @@ const WARNING_PERCENT: usize = 80;
 /// Interval between two such warnings.
 const WARNING_INTERVAL: Duration = Duration::from_secs(3600);
 
+const MUST_LEAVE: &str = "this node is the only voter of its list and has no state_dir: to add a \
+    voter, stop this node with `leave` while the new voter runs. Otherwise its claims, tasks and \
+    locks can be granted again";
+
 /// A response that waits for the disk.
 struct PendingVote {
     /// The revision of the table that must be written first.
@@ -40,6 +44,7 @@ pub(super) struct Keeper {
     pending_votes: Vec<PendingVote>,
     /// Earliest time of the next warning that the table is nearly full.
     next_warning: Time,
+    has_warned_of_successors: bool,
     offers: Offers,
     pub(super) pulls: Pulls,
     catch_up: CatchUp,
@@ -57,6 +62,11 @@ impl Keeper {
     pub(super) fn tick(&mut self, io: &mut Io<'_>) {
         self.kept.table.sweep(io.now);
         self.warn_of_limit(io);
+        let may_warn = !self.has_warned_of_successors && !self.kept.table.is_empty();
+        if may_warn && self.kept.relies_on_successors(io) {
+            self.has_warned_of_successors = true;
+            io.ctx.log(LogLevel::Warn, MUST_LEAVE.to_owned());
+        }
         self.offers.send_offers(io, &self.kept);
         self.catch_up.advance(io, &mut self.kept, &mut self.pulls);
     }
@@ -117,6 +127,9 @@ impl Keeper {
     fn is_ready(&mut self, io: &mut Io<'_>, sender: MemberId, key: &ClaimKey) -> bool {
         if !io.voters.exist() {
             return self.may_vote_as_member(io, sender, key);
+        }
+        if self.kept.is_leaving && self.kept.relies_on_successors(io) {
+            return false; // the handover would lack this vote
         }
         self.catch_up.require(io, &mut self.kept, &mut self.pulls);
         !self.kept.must_copy(io.voters)
@@ -325,7 +338,7 @@ impl Keeper {
                 self.page(io, from, round, start, PageSize::STREAM)?.encode()
             }
             RowsRequest::Push(rows, registers) => {
-                vec![self.kept.accept_handover(io, &rows, &registers).into()]
+                vec![self.kept.accept_handover(io, from, &rows, &registers).into()]
             }
             RowsRequest::Registers { voters, start } => {
                 io.ctx

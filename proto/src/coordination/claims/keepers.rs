@@ -70,6 +70,21 @@ impl Voters {
         self.names.iter().filter_map(|name| ctx.members.by_name(name))
     }
 
+    /// Returns whether so many voters have left that the others are no majority.
+    pub(super) fn have_left(&self, ctx: &Context) -> bool {
+        let voters = self.members(ctx).filter_map(|id| ctx.members.get(id));
+        let left = voters.filter(|voter| voter.status == Status::Left).count();
+        self.exist() && self.names.len() - left < self.majority()
+    }
+
+    /// Returns the sorted short ids of the voters of other lists, if this node is the only voter of its own.
+    pub(super) fn successors(&self, ctx: &Context) -> Vec<u32> {
+        if !self.includes_self || self.names.len() > 1 {
+            return Vec::new();
+        }
+        healthy(ctx, |member| member.is_lighthouse && member.short_id != ctx.short_id())
+    }
+
     /// Returns the members that a caller asks.
     pub(super) fn keepers(&self, ctx: &Context, key: &ClaimKey) -> Vec<MemberId> {
         if self.exist() {

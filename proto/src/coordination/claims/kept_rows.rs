@@ -66,6 +66,11 @@ impl KeptRows {
         voters.includes_self && !self.must_copy(voters)
     }
 
+    /// Returns whether this node is a sole voter whose rows outlast it only in the voters of another list.
+    pub(super) fn relies_on_successors(&self, io: &Io<'_>) -> bool {
+        !self.table.has_disk() && !io.voters.successors(io.ctx).is_empty()
+    }
+
     pub(super) fn may_copy_at(&self, voters: &Voters) -> Time {
         if voters.exist() && self.is_blank() { voters.started + QUIET } else { Time::ZERO }
     }
@@ -101,11 +106,16 @@ impl KeptRows {
     pub(super) fn accept_handover(
         &mut self,
         io: &Io<'_>,
+        sender: u32,
         rows: &[ClaimRow],
         registers: &[RegisterRow],
     ) -> bool {
+        let sender = io.ctx.members.by_short_id(sender);
+        let is_successor = io.voters.includes_self
+            && self.is_blank()
+            && io.voters.members(io.ctx).any(|voter| Some(voter) == sender);
         !self.is_leaving
-            && !io.voters.exist()
+            && (!io.voters.exist() || is_successor)
             && self.merge_copied(io, rows)
             && self.merge_registers(io.now, registers)
     }

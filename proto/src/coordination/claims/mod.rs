@@ -307,6 +307,10 @@ impl Claims {
         self.keeper.kept.is_leaving
     }
 
+    pub(crate) fn have_voters_left(&self, ctx: &Context) -> bool {
+        self.network.voters.have_left(ctx)
+    }
+
     pub(crate) fn votes(&self) -> bool {
         self.keeper.kept.votes(&self.network.voters)
     }

@@ -111,6 +111,10 @@ impl ClaimTable {
         self.disk = Some(TableFile { written: self.revision, ..TableFile::default() });
     }
 
+    pub(super) const fn has_disk(&self) -> bool {
+        self.disk.is_some()
+    }
+
     pub(crate) fn len(&self) -> usize {
         self.rows.len()
     }

@@ -71,6 +71,7 @@ impl Conflicts {
     /// Begins or ends the conflict, according to the lists that healthy members have published.
     pub(super) fn check_lists(&mut self, io: &mut Io<'_>, peers: &mut Peers) {
         self.unknown_list = find_unknown_list(io.ctx, peers);
+        io.ctx.is_unlisted_by_voter = is_unlisted_by_voter(io.ctx, peers);
         let was_stopped = self.is_stopped();
         match (find_conflict(io.ctx, peers), &mut self.conflict) {
             (Some(found), before) => {
@@ -92,6 +93,15 @@ impl Conflicts {
         }
         io.effects.stop_changed |= was_stopped != self.is_stopped();
     }
+}
+
+fn is_unlisted_by_voter(ctx: &Context, peers: &Peers) -> bool {
+    let own_name = ctx.me().identity.name;
+    peers.published(ctx).any(|(member, peer)| {
+        peer.list.version == 0
+            && peers.own.names.contains(&member.identity.name)
+            && !peer.list.names.contains(&own_name)
+    })
 }
 
 /// Returns whether this list stops this node.

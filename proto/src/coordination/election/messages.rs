@@ -5,7 +5,7 @@ use super::list_proposer::ListReply;
 use super::list_store::ListProposal;
 use super::owners::owner_of;
 use super::participant::Participant;
-use super::peers::ListHead;
+use super::peers::{ListHead, Publication};
 use crate::membership::members::{Member, MemberId, SELF};
 use crate::wire::ElectionMessage;
 
@@ -53,6 +53,7 @@ impl Participant {
         if publication.is_from_voter {
             self.conflicts.check_lists(io, &mut self.peers);
         }
+        self.compare_leases(io, sender, &publication);
         if publication.wants_response {
             self.peers.publish(io, sender, self.own_state(io.now, io.local), false);
         }
@@ -60,6 +61,27 @@ impl Participant {
             self.ignored.on_other_configuration(io, &mut self.peers, sender, head.configuration);
         }
         io.rearm();
+    }
+
+    /// Lets a voter that has restarted with a shorter lease learn of the longer one before its silence ends.
+    fn compare_leases(&mut self, io: &mut Io<'_>, sender: MemberId, publication: &Publication) {
+        let announcements = &self.campaign.leadership.announcements;
+        // A worker with a wrong setting must not delay the others.
+        let may_be_granted = publication.is_from_voter
+            || io.ctx.members.get(sender).is_some_and(|member| member.is_leader);
+        if publication.has_other_lease
+            && may_be_granted
+            && let Some(voter) = &mut self.voter
+        {
+            voter.on_other_lease(io.ctx, io.now, announcements.longest_similar_lease());
+        }
+        // Gossip may bring the announcement only after the next renewal.
+        if publication.is_from_voter
+            && (publication.has_other_lease || announcements.has_longer_lease())
+            && let Some(address) = io.ctx.members.get(sender).map(Member::address)
+        {
+            io.ctx.send_records(address, announcements.records());
+        }
     }
 
     /// Handles the messages that this node has sent to itself, and arms the timer if a role has asked for it.

@@ -175,9 +175,22 @@ impl Election {
     }
 
     /// Stores the lease that came with an announcement, if that is of the latest tenure.
-    pub(crate) fn note_announced_lease(&mut self, announcement: LeaderAnnouncement, seconds: u32) {
-        if announcement.scope == self.voters.scope {
-            self.node.campaign.leadership.announcements.note_lease(announcement.term, seconds);
+    pub(crate) fn note_announced_lease(
+        &mut self,
+        ctx: &mut Context,
+        announcement: LeaderAnnouncement,
+        seconds: u32,
+    ) {
+        if announcement.scope != self.voters.scope {
+            return;
+        }
+        let announcements = &mut self.node.campaign.leadership.announcements;
+        announcements.note_lease(announcement.term, seconds);
+        if announcements.has_longer_lease()
+            && let Some(voter) = &mut self.node.voter
+            && let Some((_, received)) = announcements.latest()
+        {
+            voter.on_other_lease(ctx, received, announcements.lease());
         }
     }
 

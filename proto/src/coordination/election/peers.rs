@@ -151,6 +151,8 @@ pub(super) struct Publication {
     /// Only the list of a voter can cause a conflict.
     pub(super) is_from_voter: bool,
     pub(super) wants_response: bool,
+    /// Whether the member is in the same scope, and has another `leader_lease_millis`.
+    pub(super) has_other_lease: bool,
 }
 
 /// The lists and states of other members.
@@ -354,6 +356,9 @@ impl Peers {
         };
         let list = PeerList::new(&entries, version, scope, configuration);
         let list = if list == self.own { Arc::clone(&self.own) } else { list };
+        let has_other_lease = scope == self.own.scope
+            && configuration != self.own.configuration
+            && !io.voters.has_own_lease(io.ctx, &list.electors, version, configuration);
         let state = VoteState::from_number(state);
         let has_claims = flags & HAS_CLAIMS != 0;
         let is_voter = self.is_voter(member);
@@ -369,7 +374,11 @@ impl Peers {
         if is_voter || (member.candidacy.seeks && configuration != self.own.configuration) {
             self.next = self.next.min(io.now + ROUND);
         }
-        Some(Publication { is_from_voter: is_voter, wants_response: flags & REQUESTS != 0 })
+        Some(Publication {
+            is_from_voter: is_voter,
+            wants_response: flags & REQUESTS != 0,
+            has_other_lease,
+        })
     }
 }
 

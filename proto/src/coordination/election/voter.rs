@@ -59,6 +59,8 @@ pub(crate) struct Voter {
     legacy: Legacy,
     /// The silence in the file, if it is longer than that of the present lease.
     longer_silence: Duration,
+    /// The start of this process, unless it knows the length of the leases that were granted under its name before.
+    blank_since: Option<Time>,
 }
 
 impl Voter {
@@ -78,6 +80,7 @@ impl Voter {
             has_list_doubled: false,
             legacy: Legacy::default(),
             longer_silence: Duration::ZERO,
+            blank_since: Some(now),
         }
     }
 
@@ -85,6 +88,7 @@ impl Voter {
     pub(super) fn added(now: Time, index: u8, voters: &VoterList) -> Self {
         Self {
             has_disk: true,
+            blank_since: None,
             acceptor: Acceptor::new(now, &voters.timing, Some(HighestTerm::default())),
             recovery: Some(Recovery::after_change(voters.len(), None)),
             ..Self::new(now, index, &voters.timing)
@@ -112,6 +116,7 @@ impl Voter {
                 Some(HighestTerm::default())
             }
             StoredTerm::Found(file) => {
+                self.blank_since = None;
                 // A file of the present configuration exists only after the recovery that follows a
                 // change of the list.
                 if list_changed && !voters.is_of_present_list(ctx, &file) {
@@ -149,6 +154,25 @@ impl Voter {
     pub(super) fn on_foreign_candidate(&mut self, ctx: &Context, now: Time) {
         if ctx.has_job_leases {
             self.expect_permits(now + self.timing.record + hold_of(self.timing.lease));
+        }
+    }
+
+    /// Notes that a node had a lease of up to this length at the time `seen`. The previous process of this voter
+    /// may have granted it, so a voter without a file waits as it would with the file of that process.
+    pub(super) fn on_other_lease(&mut self, ctx: &mut Context, seen: Time, lease: Duration) {
+        let Some(started) = self.blank_since.filter(|_| lease > self.timing.lease) else { return };
+        let silence = Timing::of(lease).silence;
+        self.longer_silence = self.longer_silence.max(silence);
+        self.expect_permits(seen + silence + hold_of(silence));
+        if started + silence > self.acceptor.silent_until().max(seen) {
+            self.acceptor.extend_silence(started + silence);
+            let text = format!(
+                "another node has a leader_lease_millis of up to {}, and this voter has no stored \
+                 term: it does not vote for that long after its start. Two nodes can lead if a \
+                 voter restarts with a shorter lease while it is cut off",
+                lease.as_millis()
+            );
+            ctx.log(LogLevel::Warn, text);
         }
     }
 

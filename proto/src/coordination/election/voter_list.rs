@@ -120,6 +120,20 @@ impl VoterList {
         })
     }
 
+    /// Returns whether the digest of a list in this scope was computed with the lease of this node.
+    pub(super) fn has_own_lease(
+        &self,
+        ctx: &Context,
+        names: &[Arc<str>],
+        version: u32,
+        digest: u64,
+    ) -> bool {
+        [false, true].into_iter().any(|for_jobs| {
+            let leases = Leases { millis: ctx.settings.leader_lease_millis, for_jobs };
+            configuration(&ctx.settings, leases, self.scope, names, version) == digest
+        })
+    }
+
     /// Returns the number of voters that must grant a lease.
     pub(super) fn quorum(&self) -> usize {
         majority(self.names.len())

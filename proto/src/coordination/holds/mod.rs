@@ -65,7 +65,7 @@ pub(crate) struct Holds {
     leave_timeout: Option<Duration>,
     /// The holds that existed when the shutdown began.
     before_shutdown: Vec<HoldKey>,
-    /// Whether the shutdown waits until the store has recorded the release of a lock.
+    /// Whether the shutdown waits until the end of a run, lock or job is recorded.
     awaits_releases: bool,
 }
 

@@ -24,6 +24,8 @@ use crate::wire::ClaimKey;
 
 /// Time for which the end of a run, or a withdrawal, is retried in the background.
 const BACKGROUND: Duration = Duration::from_secs(3600);
+/// A shutdown leaves a lease of up to this length to expire. It is the longest default of `leader_lease_millis`.
+const BRIEF_LEASE: Duration = Duration::from_secs(10);
 /// The rates of two clocks differ by less than one part in this many.
 const RATE_MARGIN: u32 = 500;
 
@@ -85,6 +87,8 @@ pub(super) struct Call {
     search: Search,
     /// The step that waits for its result, and since when.
     pub(super) request: Option<(Step, Time)>,
+    /// Whether a request that was replaced by that one may have changed the register.
+    has_written: bool,
     /// Time of the next request, or the end of an offer or of the wait for an extension.
     due: Time,
     grant: Option<Grant>,
@@ -117,6 +121,7 @@ impl Call {
             status: RunStatus::Waiting,
             search,
             request: None,
+            has_written: false,
             due,
             grant: None,
             valid_until: Time::ZERO,
@@ -176,9 +181,18 @@ impl Call {
         self.is_working() && (self.has_lease() || (self.is_waiting_lock() && !self.is_dropped))
     }
 
-    /// Returns whether an exit would leave a released lock held for its maximum hold time.
-    pub(super) const fn has_open_release(&self) -> bool {
-        !self.has_lease() && matches!(self.request, Some((Step::End(..), _)))
+    /// Returns whether an exit would lose the outcome of a run, or leave an unused hold that blocks others for long.
+    pub(super) fn has_open_release(&self) -> bool {
+        let is_long = !self.has_lease() || self.lease > BRIEF_LEASE;
+        let is_job = matches!(self.subject, Subject::Lock(LockRequest { job: Some(_), .. }));
+        match self.request {
+            Some((Step::End(..), _)) => is_long || self.is_task(),
+            Some((Step::Withdraw { .. }, since)) => {
+                is_long && (self.has_written || since < self.expires_at)
+            }
+            // A shutdown releases each job, but that request follows only in a later step.
+            Some(_) | None => is_long && is_job && self.is_working(),
+        }
     }
 
     /// Returns whether the call uses the register at regular intervals.
@@ -221,6 +235,7 @@ impl Call {
     fn send(&mut self, io: &mut Io<'_>, step: Step, has_written: bool) {
         let has_written = self.cancel(io) || has_written;
         self.request = Some((step.clone(), io.now));
+        self.has_written = has_written;
         let operation = self.operation(io.now, step);
         io.registers.submit(io.ctx, io.now, self.key, Request { operation, has_written });
     }

@@ -93,9 +93,6 @@ impl Tasks {
         self.reports_retries = settings.has_defaults_0_3();
         if settings.has_defaults_0_3() && has_arbiter_or_voters(settings) {
             self.extra_lease = OUTAGE_ALLOWANCE;
-        }
-        // Voters may be leaving too, whereas a store returns.
-        if settings.has_defaults_0_3() && settings.arbiter.is_some() {
             self.open_releases.get_or_insert_default();
         }
     }

@@ -363,7 +363,7 @@ impl Engine {
     ) {
         self.on_announcement(now, announcement, piece);
         if let Some(election) = &mut self.election {
-            election.note_announced_lease(announcement, lease_seconds);
+            election.note_announced_lease(&mut self.ctx, announcement, lease_seconds);
         }
         if let Some(arbiter) = &mut self.arbiter {
             arbiter.announcements_mut().note_lease(announcement.term, lease_seconds);

@@ -61,7 +61,9 @@ impl Engine {
         while let Some(id) = self.tasks.poll_change() {
             self.holds.on_run_changed(HoldKey::Run(id), self.tasks.is_working(id));
         }
-        self.holds.on_releases(&mut self.ctx, now, self.tasks.has_open_releases());
+        // If the voters have left, the whole cluster is probably shutting down.
+        let are_open = self.tasks.has_open_releases() && !self.claims.have_voters_left(&self.ctx);
+        self.holds.on_releases(&mut self.ctx, now, are_open);
     }
 
     /// Sets whether the application waits for the lead or a job.

@@ -88,6 +88,11 @@ impl Acceptor {
         self.silent_until = self.silent_until.max(now + timing.silence);
     }
 
+    /// Stops answering until this time at least.
+    pub(crate) fn extend_silence(&mut self, until: Time) {
+        self.silent_until = self.silent_until.max(until);
+    }
+
     /// Returns true while the lighthouse answers no message of a candidate.
     #[must_use]
     pub fn is_silent(&self, now: Time) -> bool {
