@@ -283,7 +283,7 @@ impl Model for JobLocks {
             }
             JobLocksStep::Read => self.read(&mut state),
             JobLocksStep::Lose(is_stale) => {
-                state.store(last.record.found.entry.filter(|_| is_stale), is_stale)?
+                state.store(last.record.found.entry.filter(|_| is_stale), is_stale)?;
             }
         }
         if state.lock == Lock::Nominee && state.now >= state.nominated_until {
