@@ -129,6 +129,14 @@ def test_the_timeout_counts_again_after_a_loss_of_the_lead(tmp_path: Path) -> No
         assert process.poll() is None, log.read_text()
 
 
+@pytest.mark.slow
+def test_a_job_lease_causes_no_warning_about_its_permit() -> None:
+    code, _, errors = run(
+        *only_voter(lease_millis=3000), "--job-leases=true", "--job=mailer", "--", "true"
+    )
+    assert (code, "the permit for the job" in errors) == (0, False), errors
+
+
 def test_a_job_runs_beside_the_leader_and_ends_before_a_short_permit(tmp_path: Path) -> None:
     voter = only_voter(lease_millis=2000)
     _, _, voters, _ = voter

@@ -117,7 +117,8 @@ impl Lead {
         let settings = config.resolve_all()?;
         let lease = settings.leader_lease();
         let mut times = Times::of(lease, self.grace)?;
-        if settings.arbiter.is_some() && self.job.is_some() && self.grace.is_none() {
+        let has_job_lease = settings.arbiter.is_some() || settings.job_leases;
+        if has_job_lease && self.job.is_some() && self.grace.is_none() {
             times = times.within(lease * 3 / 5); // the shortest permit while all is well
         }
         let mut signals = Signals::open(&PASSED_ON)?;
