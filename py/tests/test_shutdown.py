@@ -135,6 +135,8 @@ import json, sys
 from seafoam import blocking
 cluster = blocking.Cluster.start(**json.loads(sys.argv[1]))
 cluster.leadership(job="mailer").__enter__()
+while not cluster.stats()["will_deposited"]:
+    cluster.ping_node("n0")
 cluster.ping_node("n0")
 raise RuntimeError("intended")
 """
