@@ -1,7 +1,6 @@
 """One wheel for every Python: what it holds, and that it works.
 
-SEAFOAM_WHEEL names the one that is tried (`make wheels`); without it the module as it is built for
-these tests is packed into one, which differs in how old a system it works on.
+SEAFOAM_WHEEL names the one that is tried. `make nightly PART=fresh-clone` builds and passes it.
 """
 
 from __future__ import annotations
@@ -23,28 +22,15 @@ from support import SECONDS, TREE, interpreter
 PACKAGE = TREE / "py" / "python" / "seafoam"
 VERSIONS = ("3.10", "3.11", "3.12", "3.13", "3.14")
 GIVEN = os.environ.get("SEAFOAM_WHEEL")
-# Packing a wheel and starting pip for each Python waits for nothing but the processor, which other
-# tests keep busy.
+# Starting pip for each Python waits for nothing but the processor, which other tests keep busy.
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(240)]
 
 
 @pytest.fixture(scope="module")
-def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    if GIVEN:
-        return Path(GIVEN)
-    into = tmp_path_factory.mktemp("wheel")
-    command = [
-        "maturin",
-        "build",
-        "--quiet",
-        "--release",
-        "--locked",
-        "-m",
-        str(TREE / "py" / "Cargo.toml"),
-    ]
-    subprocess.run([*command, "--out", str(into)], check=True, cwd=TREE)
-    (made,) = into.glob("*.whl")
-    return made
+def wheel() -> Path:
+    if not GIVEN:
+        pytest.skip("SEAFOAM_WHEEL is not set; the part fresh-clone runs these tests")
+    return Path(GIVEN)
 
 
 PROGRAM = """

@@ -37,7 +37,7 @@ class LeftOut:
 
 
 LEFT_OUT: tuple[LeftOut, ...] = (
-    LeftOut("python", "test_wheel.py", "builds a wheel of its own from the sources"),
+    LeftOut("python", "test_wheel.py", "installs a wheel itself"),
     LeftOut("python", "test_examples.py", "starts services on Unix sockets", ("windows",)),
     LeftOut("python", "test_process.py", "needs fork and signals", ("windows",)),
     LeftOut("python", "test_pythons.py", "needs several versions of Python", ("windows",)),
