@@ -161,7 +161,8 @@ impl<'a> Converter<'a> {
             tables.records
         );
         let names = Vec::from_iter(record_names()).join(",");
-        pool.write(&fill, &[&records.cluster, EMPTY_RECORD, &names]).await?;
+        // With the default isolation of the database, which `write` uses, a concurrent update could fail this.
+        pool.write_in_line(&[(&fill, &[&records.cluster, EMPTY_RECORD, &names])]).await?;
         pool.close_idle();
         let session = pool.connector.connect().await?;
         Ok(Self { session, cluster: &records.cluster, schema, tables, target, lease })
