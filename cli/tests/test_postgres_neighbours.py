@@ -142,16 +142,21 @@ def test_the_search_path_of_a_pooled_connection_never_selects_a_second_table(
     postgres.ask("CREATE SCHEMA reports AUTHORIZATION shop")
     pooled = postgres.pooler("default_pool_size = 1\n")
     leak = (f"{POSTGRES}/psql", pooled.partition("?")[0], "-c", "SET search_path TO reports")
-    until("the pooler runs", lambda: succeeds(*leak))
-    fails_with("Add schema=NAME", pooled, **NEW)
-    assert "Add schema=NAME" in once(pooled, SEAFOAM_LOG_LEVEL="warn")
+
+    def leaking() -> str:
+        """Set the path anew, because the pooler drops a connection whose client exits mid-query."""
+        until("the pooler runs", lambda: succeeds(*leak))
+        return pooled
+
+    fails_with("Add schema=NAME", leaking(), **NEW)
+    assert "Add schema=NAME" in once(leaking(), SEAFOAM_LOG_LEVEL="warn")
     postgres.ask("DROP TABLE reports.seafoam_records")
     assert once(postgres.url(), "invoices") == "ran"
-    assert once(pooled, "invoices") == ""
+    assert once(leaking(), "invoices") == ""
     assert postgres.ask(SCHEMAS) == "public"
     # Version 0.2.0 creates the table there, if the pooler always sets that path.
     postgres.ask("ALTER TABLE seafoam_records SET SCHEMA reports")
-    assert once(pooled, "invoices") == ""
+    assert once(leaking(), "invoices") == ""
     fails_with('has records in the schema "reports"', postgres.url(), **NEW)
     assert postgres.ask(SCHEMAS) == "reports"
 
