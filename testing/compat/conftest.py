@@ -55,6 +55,13 @@ def released(release: Release) -> Path:
 
 
 @pytest.fixture(scope="session")
+def compiled_packages(release: Release) -> None:
+    """Compile the released packages and the command before the timeout of a test begins."""
+    if release in WITH_CLAIMS:
+        release.packages()
+
+
+@pytest.fixture(scope="session")
 def current(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return the folder of today's library."""
     return current_library(tmp_path_factory.mktemp("current") / "lib")

@@ -491,7 +491,14 @@ RELEASES = (
                 "the last messages of a sender that was declared dead were lost without `lagged`",
             ),
         },
-        adapted={**_NAMED_CLUSTER},
+        adapted={
+            **_NAMED_CLUSTER,
+            # The test removes the optional dependencies from its class path. There is a new one.
+            "java/spring/src/test/java/seafoam/spring/BareTest.java": (
+                "(spring-boot-actuator|",
+                "(HikariCP|spring-boot-actuator|",
+            ),
+        },
         replaced={
             "node/test/callbacks.test.mjs": "it makes every call of today's manifest",
             **dict.fromkeys(

@@ -87,6 +87,7 @@ def get(address: str, path: str) -> str:
 
 
 @pytest.mark.parametrize("asked", ["a", "b"], ids=["released", "current"])
+@pytest.mark.usefixtures("compiled_packages")
 def test_documented_requests_get_the_documented_answers(
     program: Path, release: Release, current: Path, tmp_path: Path, asked: str
 ) -> None:

@@ -114,6 +114,7 @@ def test_both_versions_read_the_claims_file_of_the_other(
 
 
 @pytest.mark.parametrize("options", ["", "--cluster-name shop"], ids=["default", "named"])
+@pytest.mark.usefixtures("compiled_packages")
 def test_both_versions_of_once_share_their_directory(
     release: Release, tmp_path: Path, options: str
 ) -> None:

@@ -15,6 +15,7 @@ pytestmark = pytest.mark.with_claims
 
 
 @pytest.mark.parametrize("has_disks", [True, False], ids=["disks", "no disks"])
+@pytest.mark.usefixtures("compiled_packages")
 def test_a_job_has_one_holder_while_job_leases_are_rolled_out_and_back(
     program: Path, tmp_path: Path, release: Release, has_disks: bool
 ) -> None:

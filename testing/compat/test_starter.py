@@ -47,6 +47,7 @@ def test_the_starter_has_all_released_members(classes: Classes) -> None:
     assert promised - java.facts(jdk(), classes.current, "seafoam/spring") == set()
 
 
+@pytest.mark.usefixtures("released")
 def test_replicas_share_their_table_locks_and_invalidations(
     release: Release, classes: Classes, current: Path, postgres: Postgres, defaults: dict[str, str]
 ) -> None:

@@ -61,6 +61,7 @@ def test_tasks_run_once_from_the_moment_when_most_voters_are_upgraded(
 
 @pytest.mark.with_arbiter
 @pytest.mark.parametrize("store", ["voters", "granted", "kubernetes"])
+@pytest.mark.usefixtures("compiled_packages")
 def test_both_versions_share_tasks_and_locks(
     request: pytest.FixtureRequest, release: Release, store: str, defaults: dict[str, str]
 ) -> None:
@@ -93,6 +94,7 @@ def test_both_versions_share_tasks_and_locks(
 
 
 @pytest.mark.with_arbiter
+@pytest.mark.usefixtures("compiled_packages")
 def test_a_released_node_gets_no_row_and_finds_everything_after_the_way_back(
     release: Release, postgres: Postgres
 ) -> None:
