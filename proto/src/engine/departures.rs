@@ -123,6 +123,12 @@ impl Engine {
             let exchange = self.departures.exchanges.get(member);
             exchange.filter(|exchange| exchange.at >= ended).and_then(|exchange| exchange.started)
         };
+        let lacks_statement = returned.iter().any(|member| unwitnessed_until(member).is_none());
+        // A node that lacks processor time needs longer for the exchanges.
+        if lacks_statement && self.has_paused_since(ended) && now.since(ended) < EXCHANGE_KEPT {
+            self.departures.cut = Some(Cut { ended, returned });
+            return self.ctx.timers.arm(now + losses::REPORT_DELAY, Timer::Departures);
+        }
         let is_missing = |status| matches!(status, Status::Suspected | Status::Dead);
         let lacks_member = self.ctx.members.iter().any(|(_, member)| is_missing(member.status));
         let departure = returned

@@ -39,10 +39,15 @@ impl Engine {
         let series = Pauses { first: series.map_or(now, |series| series.first), last: now };
         self.pauses = Some(series);
         if series.is_starved_since(series.first) {
-            self.extend_own_probes(late);
+            self.extend_own_probes(now, late);
         } else {
             self.drop_probes(|probe| probe.kind.judges());
         }
+    }
+
+    /// Returns whether a pause has ended after this time.
+    pub(super) fn has_paused_since(&self, since: Time) -> bool {
+        self.pauses.is_some_and(|series| series.last > since)
     }
 
     /// Returns until when pauses and isolation postpone the verdict on a silence that began at `since`.

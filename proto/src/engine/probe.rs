@@ -554,15 +554,18 @@ impl Engine {
         }
     }
 
-    /// Gives the failure detector's probes the time back that a pause has taken.
-    pub(super) fn extend_own_probes(&mut self, pause: Duration) {
+    /// Gives the failure detector's probes the time back that a pause has taken. Their pings are repeated, or
+    /// this node would fall silent.
+    pub(super) fn extend_own_probes(&mut self, now: Time, pause: Duration) {
         for sequence in self.probing.waiting.keys_of(|probe| probe.kind.judges()) {
             let timer = Timer::ProbeTimeout(sequence);
             if let Some(probe) = self.probing.waiting.get_mut(sequence)
                 && let Some(due) = self.ctx.timers.when(timer)
             {
                 probe.begun = probe.begun + pause;
+                let probe = *probe;
                 self.ctx.timers.arm(due + pause, timer);
+                self.send_ping(now, sequence, &probe);
             }
         }
     }

@@ -7,7 +7,7 @@ use crate::groups::{chat, join};
 use crate::support::{millis, plain, seconds};
 use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Event, GroupEvent};
-use seafoam_sim::World;
+use seafoam_sim::{Random, World};
 
 fn post(world: &mut World, node: usize, group: u64, count: usize, length: usize) {
     let payloads = vec![Arc::from(vec![0; length]); count];
@@ -41,6 +41,31 @@ fn leave_and_exit(world: &mut World, node: usize) {
     world.command(node, |engine, now| engine.leave(now));
     assert!(world.run_until(seconds(15), |world| world.has_left(node)));
     world.crash(node);
+}
+
+/// The first long silence can count as a cut in which a sender departed.
+#[test]
+fn members_that_lack_processor_time_do_not_keep_reporting_losses() {
+    for seed in 0..5 {
+        let (mut world, groups) = chat(seed, 2);
+        (0..2).for_each(|node| post(&mut world, node, groups[node], 1, 10));
+        world.run(seconds(6));
+        let (mut random, mut pauses) = (Random::new(seed), [world.now; 2]);
+        for _ in 0..1200 {
+            for (node, next) in pauses.iter_mut().enumerate() {
+                if *next <= world.now {
+                    let pause = random.span(millis(1500), millis(2500));
+                    world.pause(node, pause);
+                    *next = world.now + pause + millis(20);
+                }
+            }
+            world.run(millis(100));
+        }
+        for node in 0..2 {
+            let reports = (received(&world, node), heard(&world, node));
+            assert!(matches!(reports, ((1, 0..=1), (0, 0))), "seed {seed}: {reports:?}");
+        }
+    }
 }
 
 #[test]
