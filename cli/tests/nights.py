@@ -35,10 +35,12 @@ class Hosts:
         self._ports = {name: free_port() for name in NAMES}
         self._started: list[Process] = []
 
-    def start(self, host: str, job: str, *options: str, name: str = "") -> Process:
+    def start(
+        self, host: str, job: str, *options: str, name: str = "", work: str = "true"
+    ) -> Process:
         """Start the command on a host. It claims `name`, or else the name of the job."""
         voters = ",".join(f"{name}=127.0.0.1:{port}" for name, port in self._ports.items())
-        script = f"echo {job} >> {self.folder / 'runs'}"
+        script = f"{work} && echo {job} >> {self.folder / 'runs'}"
         process = Process(
             [
                 PROGRAM,

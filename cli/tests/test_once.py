@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import contextlib
 import signal
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -39,6 +40,15 @@ def test_late_hosts_learn_that_two_jobs_have_run(hosts: Hosts) -> None:
     [(code, errors)] = ends([hosts.start("c", "cleanup", "--timeout=0.2")])
     assert (code, "a was not found" in errors, "did not run" in errors) == (124, True, True), errors
     assert [hosts.runs(job) for job in (*jobs, "cleanup")] == [1, 1, 0]
+
+
+@pytest.mark.slow
+def test_hosts_that_vote_stay_until_a_task_has_ended(hosts: Hosts) -> None:
+    options = ("--task", "--lease=1h", f"--at={int(time.time())}")
+    started = [hosts.start(host, "report", *options, work="sleep 6") for host in NAMES]
+    until("a host has exited", lambda: any(host.poll() is not None for host in started))
+    assert hosts.runs("report") == 1
+    assert [code for code, _ in ends(started)] == [0] * 3
 
 
 def test_one_machine_remembers_without_a_member_that_stays(tmp_path: Path) -> None:

@@ -13,6 +13,7 @@ x-voter: &voter
   image: shop # the Python package contains the command
   command: [seafoam, agent, --state-dir, /var/lib/seafoam]
   restart: unless-stopped
+  stop_grace_period: 30s
 
 services:
   shop:
@@ -22,6 +23,7 @@ services:
     environment:
       <<: *cluster
       SEAFOAM_FORGET_DEAD_AFTER_SECONDS: 3600
+    depends_on: [a, b, c] # so that the replicas stop first, and can record the end of their work
     stop_grace_period: 30s
   a: { <<: *voter, environment: { <<: *cluster, SEAFOAM_NAME: a }, volumes: ["a:/var/lib/seafoam"] }
   b: { <<: *voter, environment: { <<: *cluster, SEAFOAM_NAME: b }, volumes: ["b:/var/lib/seafoam"] }

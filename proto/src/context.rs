@@ -103,6 +103,8 @@ pub(crate) struct Context {
     pub(crate) list_conflict: Option<Arc<str>>,
     /// Whether a voter of this node's configured list has a list without this node. The election sets it.
     pub(crate) is_unlisted_by_voter: bool,
+    /// Whether so many voters have another configured list that this node can record nothing. The election sets it.
+    pub(crate) is_list_rejected: bool,
 }
 
 impl Context {
@@ -141,6 +143,7 @@ impl Context {
             unreached_seeds: None,
             list_conflict: None,
             is_unlisted_by_voter: false,
+            is_list_rejected: false,
         }
     }
 

@@ -46,7 +46,8 @@ configuration key.
 That member stores claims in state_dir, by default ~/.local/state/seafoam. Give each host one \
 directory for all users and its agent, or a voter forgets votes. Across hosts, voters or another \
 member must keep running. If the hosts themselves are the voters, a majority of them must run this \
-command within --timeout. Further calls on a host join on free ports, which a firewall must allow.
+command within --timeout, and they stay until no host runs a task. \
+Further calls on a host join on free ports, which a firewall must allow.
 
 Without any configuration, the command runs once for this user on this machine. If the node at the \
 default address listens beyond loopback, the name must also be free in its cluster, so the command \
@@ -139,7 +140,10 @@ impl Once {
                 let own_lease = self.task.task().and_then(|task| task.options.lease);
                 let lease = member.lease()?.min(own_lease.unwrap_or(Duration::MAX));
                 let (words, secrets) = (&self.command, self.secrets);
-                task::run(&Attempts { runner, lease, words, secrets }, &mut signals).await
+                let attempts = Attempts { runner, lease, words, secrets };
+                let outcome = task::run(&attempts, &mut signals).await;
+                member.end_runs();
+                outcome
             }
             None => self.act(won?, &mut signals).await,
         };

@@ -22,6 +22,8 @@ const COMMAND: &str = "once";
 /// Tag of each member that this command starts, with one of the following values.
 const TAG: &str = "seafoam.once";
 const WAITING: &str = "waiting";
+/// The member has a run of a task, and needs the voters to renew its lease and to record its end.
+const RUNNING: &str = "running";
 const DECIDED: &str = "decided";
 /// File of `state_dir` with the addresses that a member contacts at its start.
 const PEERS_FILE: &str = "peers";
@@ -161,8 +163,8 @@ fn short_lived(mut config: Config, settings: &Settings) -> Outcome<Config> {
     Ok(config.leader_eligible(false).admin_address("").admin_token_file(""))
 }
 
-fn is_waiting(node: &Arc<Node>) -> bool {
-    node.is_healthy() && node.tags.get(TAG).is_some_and(|state| state == WAITING)
+fn has_state(node: &Node, state: &str) -> bool {
+    node.is_healthy() && node.tags.get(TAG).is_some_and(|value| value == state)
 }
 
 impl OwnMember {
@@ -190,9 +192,14 @@ impl OwnMember {
         } else {
             self.cluster.claim_with(claim.name, claim.remember, Some(left)).await?
         };
-        // Nothing may keep a winner from its command. With the old tag, voters only stay longer.
-        let _ = self.cluster.set_tag(TAG, DECIDED);
+        // Nothing may keep a winner from its command. No value is longer than the first, so each fits.
+        let _ = self.cluster.set_tag(TAG, if self.runner.is_some() { RUNNING } else { DECIDED });
         Ok(has_won)
+    }
+
+    /// Lets the voters exit after the last attempt of this member.
+    pub fn end_runs(&self) {
+        let _ = self.cluster.set_tag(TAG, DECIDED); // fails only if the member has closed
     }
 
     pub fn lease(&self) -> Outcome<Duration> {
@@ -205,16 +212,21 @@ impl OwnMember {
     }
 
     /// Returns a future that completes when no caller needs this voter any more: all voters have
-    /// appeared, or `time` has passed from now, and no member waits for a decision.
+    /// appeared, or `time` has passed from now, and no member waits for a decision or runs a task.
     pub fn linger(&self, time: Duration) -> impl Future<Output = ()> + use<> {
         let cluster = self.cluster.clone();
         // A task, because voters come and go while the command runs.
         let voters = tokio::spawn(tokio::time::timeout(time, all_voters_decided(cluster.clone())));
         async move {
             let _either_way = voters.await;
-            let deadline = Instant::now() + LAST_CALLERS;
-            let is_needed = || cluster.all_nodes().is_ok_and(|all| all.iter().any(is_waiting));
-            while is_needed() && Instant::now() < deadline {
+            let mut deadline = Instant::now() + LAST_CALLERS;
+            while let Ok(nodes) = cluster.all_nodes() {
+                let is_any = |state| nodes.iter().any(|node| has_state(node, state));
+                if is_any(RUNNING) {
+                    deadline = Instant::now() + LAST_CALLERS;
+                } else if !is_any(WAITING) || Instant::now() >= deadline {
+                    return;
+                }
                 sleep(LOOK).await;
             }
         }
@@ -230,7 +242,7 @@ async fn all_voters_decided(cluster: Cluster) {
     let entries = cluster.settings().map(|settings| settings.lighthouse_entries());
     let mut missing: BTreeSet<_> = entries.into_iter().flatten().map(|entry| entry.name).collect();
     while let Ok(nodes) = cluster.all_nodes() {
-        for node in nodes.iter().filter(|node| node.is_lighthouse && !is_waiting(node)) {
+        for node in nodes.iter().filter(|node| node.is_lighthouse && !has_state(node, WAITING)) {
             missing.remove(&*node.name);
         }
         if missing.is_empty() {

@@ -112,7 +112,13 @@ impl Shared {
 
     /// Passes the engine which work cannot stop, and postpones the timeouts of `leave` while other work runs.
     pub(crate) fn continue_leaving(&self) {
-        if !self.leaving.awaits_work.load(Ordering::Acquire) || self.check().is_err() {
+        if !self.waiters.leaves() || self.check().is_err() {
+            return;
+        }
+        // A voter can begin to wait again, for the work of other members.
+        let now = self.now();
+        if !self.leaving.awaits_work.load(Ordering::Acquire) && !self.engine.lock().awaits_work(now)
+        {
             return;
         }
         self.feed(|engine, now| {

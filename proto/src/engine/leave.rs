@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use super::Engine;
 use super::probe::{Probe, ProbeKind};
+use crate::api::level::LogLevel;
 use crate::coordination::tasks::Tasks;
+use crate::limits;
 use crate::membership::members::SELF;
 use crate::messaging::groups::Group;
 use crate::output::Notice;
@@ -26,6 +28,13 @@ const TIMEOUT: Duration = Duration::from_millis(250);
 /// Time for which the node waits for table exchanges, which can add a member that must be told. It equals the
 /// time for a silent member. Seeds and stored peers often name hosts that no longer exist.
 const SYNC_TIMEOUT: Duration = TIMEOUT.saturating_mul(2 * TRIES as u32);
+/// Interval at which a voter that has left checks whether other members still need it.
+const HOLDERS_INTERVAL: Duration = Duration::from_millis(100);
+
+const UNRECORDED: &str = "this node leaves before the end of a run, lock or job is recorded: it \
+    stays held until its lease or at_most has passed, and a run with retries can be repeated";
+const STAYS: &str = "most voters have left: this voter stays until the other members have ended \
+    their runs and locks, within work_timeout_millis";
 
 /// A leave in progress.
 #[derive(Debug, Default)]
@@ -33,6 +42,10 @@ pub(super) struct Leaving {
     /// Number of failed attempts by short id, or `None` after an acknowledgement.
     told: SortedMap<u32, Option<u8>>,
     awaits_syncs_until: Time,
+    /// When the other members remove this node from their tables, and stop asking for its votes.
+    listed_until: Time,
+    /// Whether this voter delays its exit for the runs and locks of other members.
+    pub(super) stays_for_holders: bool,
     done: bool,
 }
 
@@ -51,6 +64,9 @@ impl Leaving {
 impl Engine {
     pub(super) fn leave_now(&mut self, now: Time) {
         self.end_maps(now);
+        if self.tasks.has_open_releases() {
+            self.ctx.log(LogLevel::Warn, UNRECORDED.to_owned());
+        }
         self.with_tasks(now, Tasks::leave);
         self.with_claims(now, |claims, ctx| claims.end_handover(ctx, now));
         if let Some(arbiter) = &mut self.arbiter {
@@ -61,7 +77,8 @@ impl Engine {
         self.set_status(now, SELF, Status::Left, incarnation, 0);
         self.emit_status(SELF, crate::api::node::NodeStatus::Alive);
         let awaits_syncs_until = now + SYNC_TIMEOUT;
-        self.leaving = Some(Leaving { awaits_syncs_until, ..Leaving::default() });
+        let listed_until = now + limits::LEFT_LISTED;
+        self.leaving = Some(Leaving { awaits_syncs_until, listed_until, ..Leaving::default() });
         self.ctx.timers.arm(awaits_syncs_until, Timer::Leave);
         self.watch_connections.end();
         self.candidacy_changed(now);
@@ -93,7 +110,9 @@ impl Engine {
         let mut others: Vec<_> = others
             .filter(|(_, other)| !told.contains(&other.short_id))
             .filter_map(|(id, other)| {
-                let turn = (leaving.tries(other.short_id)?, !self.is_near(other));
+                // Voters that leave together must learn of each other before they exit.
+                let is_urgent = other.is_lighthouse && self.may_stay_for_holders(now);
+                let turn = (leaving.tries(other.short_id)?, !is_urgent, !self.is_near(other));
                 Some((turn, id, other.short_id, other.address()))
             })
             .collect();
@@ -132,6 +151,30 @@ impl Engine {
         self.announce_leaving_to(now, 1);
     }
 
+    fn may_stay_for_holders(&self, now: Time) -> bool {
+        self.tasks.awaits_releases()
+            && self.holds.has_shutdown_time(now)
+            && self.claims.can_stay_for_holders()
+    }
+
+    /// Delays the exit of a voter while the whole cluster shuts down, so that the other members can record
+    /// the end of their work. A voter that has left still votes on registers. Returns whether it stays.
+    fn stay_for_holders(&mut self, now: Time) -> bool {
+        let may_stay = self.may_stay_for_holders(now) && self.claims.have_voters_left(&self.ctx);
+        let leaving =
+            self.leaving.as_mut().filter(|leaving| may_stay && now < leaving.listed_until);
+        let Some(leaving) = leaving else { return false };
+        let owes_votes = leaving.stays_for_holders && self.claims.pending_votes() > 0;
+        if !owes_votes && !self.claims.has_active_holder(&self.ctx, now) {
+            return false;
+        }
+        if !std::mem::replace(&mut leaving.stays_for_holders, true) {
+            self.ctx.log(LogLevel::Info, STAYS.to_owned());
+        }
+        self.ctx.timers.arm(now + HOLDERS_INTERVAL, Timer::Leave);
+        true
+    }
+
     /// Completes the leave if enough members have acknowledged it, or no further acknowledgement is
     /// expected. If all members leave at once, the last ones have no member to wait for.
     pub(super) fn check_leave_progress(&mut self, now: Time) {
@@ -147,7 +190,9 @@ impl Engine {
             !is_late && self.syncs.any_under_way() && now < leaving.awaits_syncs_until;
         let all = !open && (heard > 0 || !awaits_syncs);
         if heard >= HEARD || all {
-            if self.arbiter.as_ref().is_some_and(|arbiter| arbiter.has_unfinished_writes()) {
+            if self.arbiter.as_ref().is_some_and(|arbiter| arbiter.has_unfinished_writes())
+                || self.stay_for_holders(now)
+            {
                 return;
             }
             self.leaving = Some(Leaving { done: true, ..Leaving::default() });

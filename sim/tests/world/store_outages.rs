@@ -253,3 +253,79 @@ fn a_shutdown_waits_for_the_voters_to_record_a_run_unless_they_have_left() {
         }
     }
 }
+
+/// Returns three voters with disks, and further members.
+fn voters_with_disks(members: usize) -> World {
+    let mut world = World::new(1, voters().defaults("0.3"));
+    world.uses_holds = true;
+    world.give_disks();
+    world.start_many(members);
+    world.run(seconds(20));
+    world
+}
+
+/// Runs the world, and ends the process of each voter as soon as it has left.
+fn run_with_exits(world: &mut World, time: Duration) {
+    for _ in 0..time.as_millis() / 10 {
+        world.run(millis(10));
+        for voter in 0..3 {
+            if world.has_left(voter) && world.engine(voter).is_some() {
+                world.crash(voter);
+            }
+        }
+    }
+}
+
+#[test]
+fn voters_that_stop_with_the_whole_cluster_record_the_end_of_its_work() {
+    let retried = TaskOptions::default().retries(2);
+    for (members, gap) in [(4, millis(0)), (4, millis(500)), (16, millis(0))] {
+        let world = &mut voters_with_disks(members);
+        let scheduled = world.wall_millis();
+        let run = Call::report(world, 3, scheduled, retried).held(world);
+        let lock = Call::lock(world, 3, "timed", timed()).held(world);
+        let renewed = Call::lock(world, 3, "renewed", leased()).held(world);
+        for node in 0..4 {
+            world.command(node, |engine, now| engine.shut_down(now, seconds(5)));
+            run_with_exits(world, gap);
+        }
+        run_with_exits(world, seconds(12));
+        assert_eq!(renewed.status(world), RunStatus::Running, "{members} members, {gap:?}");
+        for call in [lock, renewed, run] {
+            call.release(world);
+        }
+        run_with_exits(world, seconds(2));
+        assert!((0..3).all(|voter| world.engine(voter).is_none()));
+        (0..4).for_each(|node| world.restart(node, &[0, 1, 2]));
+        world.run(seconds(5));
+        assert_eq!(Call::report(world, 3, scheduled, retried).run(world), Ok(None));
+        Call::lock(world, 3, "timed", timed()).held(world);
+    }
+}
+
+#[test]
+fn a_voter_stays_only_if_the_majority_ends_and_only_as_long_as_for_work() {
+    let world = &mut voters_with_disks(4);
+    Call::lock(world, 3, "report", timed()).held(world);
+    assert!(stop(world, 0) < seconds(3));
+    assert!((seconds(19)..seconds(21)).contains(&stop(world, 1)));
+}
+
+#[test]
+fn a_shutdown_warns_and_does_not_wait_if_the_voters_have_another_list() {
+    let world = &mut World::new(1, voters().defaults("0.3"));
+    world.uses_holds = true;
+    world.start_many(5);
+    world.run(seconds(20));
+    let run = Call::task(world, 4, "report").held(world);
+    let longer = Vec::from_iter((0..4).map(|node| World::address(node).to_string()));
+    world.configure(plain().lighthouses(longer).defaults("0.3"));
+    for voter in [3, 0, 1] {
+        world.restart(voter, &[4]);
+        world.run(seconds(6));
+    }
+    world.log.get_or_insert_default();
+    run.release(world);
+    assert!(stop(world, 4) < seconds(8));
+    assert!(world.log.iter().flatten().any(|(.., text)| text.contains("leaves before the end")));
+}

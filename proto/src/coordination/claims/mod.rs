@@ -32,11 +32,12 @@ use std::time::Duration;
 
 use crate::api::error::Result;
 use crate::context::Context;
+use crate::coordination::tasks::encoding::active_holder_of;
 use crate::coordination::tasks::registers::{
     Finding, Inspection, Inventory, Registers, Request, Response,
 };
 use crate::ids::Ticket;
-use crate::membership::members::{MemberId, SELF};
+use crate::membership::members::{Member, MemberId, SELF};
 use crate::time::Time;
 use crate::wire::claims::{HAS_REGISTERS, Page, RowsRequest, SERVES_STREAMS};
 use crate::wire::registers::{Body, RegisterMessage};
@@ -309,6 +310,24 @@ impl Claims {
 
     pub(crate) fn have_voters_left(&self, ctx: &Context) -> bool {
         self.network.voters.have_left(ctx)
+    }
+
+    /// Returns whether this voter can stay for the work of others when most voters have left.
+    ///
+    /// The lock of its directory keeps a successor from voting meanwhile. Of fewer than three voters, each
+    /// restart ends the majority, and staying would prolong the time without a leader.
+    pub(crate) fn can_stay_for_holders(&self) -> bool {
+        let voters = &self.network.voters;
+        voters.includes_self && voters.names.len() > voters.majority() && self.table().has_disk()
+    }
+
+    /// Returns whether a healthy member has a run or lock whose end this keeper has not stored.
+    pub(crate) fn has_active_holder(&self, ctx: &Context, now: Time) -> bool {
+        let rows = self.table().registers.rows_from(now, ClaimKey::default());
+        rows.filter(|row| !row.state.content.held.is_zero())
+            .filter_map(|row| active_holder_of(&row.state.content.value))
+            .filter_map(|caller| ctx.members.get(ctx.members.by_short_id(caller as u32)?))
+            .any(Member::is_healthy)
     }
 
     pub(crate) fn votes(&self) -> bool {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::io::Io;
 use super::overlap::{self, Runs};
 use super::peers::{ListSource, PeerList, Peers};
+use super::rules::majority;
 use super::vote_state::VoteState;
 use crate::api::level::LogLevel;
 use crate::context::Context;
@@ -72,6 +73,7 @@ impl Conflicts {
     pub(super) fn check_lists(&mut self, io: &mut Io<'_>, peers: &mut Peers) {
         self.unknown_list = find_unknown_list(io.ctx, peers);
         io.ctx.is_unlisted_by_voter = is_unlisted_by_voter(io.ctx, peers);
+        io.ctx.is_list_rejected = is_list_rejected(io.ctx, peers);
         let was_stopped = self.is_stopped();
         match (find_conflict(io.ctx, peers), &mut self.conflict) {
             (Some(found), before) => {
@@ -102,6 +104,18 @@ fn is_unlisted_by_voter(ctx: &Context, peers: &Peers) -> bool {
             && peers.own.names.contains(&member.identity.name)
             && !peer.list.names.contains(&own_name)
     })
+}
+
+/// Lists of later versions do not count, because nodes adopt them without a restart.
+fn is_list_rejected(ctx: &Context, peers: &Peers) -> bool {
+    let own = &peers.own;
+    let rejecting = peers.published(ctx).filter(|(member, peer)| {
+        peer.list.version == 0
+            && peer.list.names != own.names
+            && own.names.contains(&member.identity.name)
+    });
+    own.version == 0
+        && rejecting.count() > own.names.len().saturating_sub(majority(own.names.len()))
 }
 
 /// Returns whether this list stops this node.

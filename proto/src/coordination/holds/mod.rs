@@ -99,6 +99,11 @@ impl Holds {
         self.leave_timeout.is_some()
     }
 
+    /// Returns whether the node shuts down, and has time left to wait for work.
+    pub(crate) fn has_shutdown_time(&self, now: Time) -> bool {
+        self.shutdown_deadline.is_some_and(|deadline| now < deadline)
+    }
+
     /// Returns whether a shutdown waits only for locks that were acquired after it began.
     pub(crate) fn awaits_only_later_work(&self) -> bool {
         let mut earlier = self.before_shutdown.iter().filter_map(|key| self.holds.get(key));

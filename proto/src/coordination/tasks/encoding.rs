@@ -37,6 +37,16 @@ pub(crate) fn holder_of(value: &[u8]) -> Option<u64> {
     Reader::new(value.get(1..)?).u64().ok()
 }
 
+/// Returns the call that has yet to record the end of a run or the release of a lock.
+pub(crate) fn active_holder_of(value: &[u8]) -> Option<u64> {
+    if let Ok(lock) = LockEntry::decode(value) {
+        let is_active =
+            matches!(lock.state, LockState::Leased | LockState::Overdue | LockState::Timed);
+        return is_active.then_some(lock.holder);
+    }
+    TaskEntry::decode(value).ok().filter(TaskEntry::has_lease).map(|task| task.holder)
+}
+
 /// Returns the last token of a task or lock.
 pub(crate) fn token_of(value: &[u8]) -> Option<u64> {
     take_head(*value.first()?, value).ok()?.map(|(_, token, _)| token)

@@ -370,6 +370,11 @@ impl Tasks {
         self.calls.get(&id).is_some_and(Call::delays_shutdown)
     }
 
+    /// Returns whether a shutdown waits until the ends of runs and locks are recorded.
+    pub(crate) const fn awaits_releases(&self) -> bool {
+        self.open_releases.is_some()
+    }
+
     pub(crate) fn has_open_releases(&self) -> bool {
         self.open_releases.as_ref().is_some_and(|open| !open.is_empty())
     }

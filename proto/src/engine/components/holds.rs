@@ -62,7 +62,9 @@ impl Engine {
             self.holds.on_run_changed(HoldKey::Run(id), self.tasks.is_working(id));
         }
         // If the voters have left, the whole cluster is probably shutting down.
-        let are_open = self.tasks.has_open_releases() && !self.claims.have_voters_left(&self.ctx);
+        let are_open = self.tasks.has_open_releases()
+            && !self.claims.have_voters_left(&self.ctx)
+            && !self.ctx.is_list_rejected;
         self.holds.on_releases(&mut self.ctx, now, are_open);
     }
 
@@ -207,8 +209,10 @@ impl Engine {
         self.with_groups(now, |groups, env| groups.each(env, Group::stop_work));
     }
 
-    /// Returns whether a shutdown, or the leave of a group, waits for the application's work.
+    /// Returns whether a shutdown, or the leave of a group, waits for the work of this or another member.
     pub(crate) fn awaits_work(&self, now: Time) -> bool {
-        self.holds.delays_leave() || self.work.is_any_stopping(now)
+        self.holds.delays_leave()
+            || self.work.is_any_stopping(now)
+            || self.leaving.as_ref().is_some_and(|leaving| leaving.stays_for_holders)
     }
 }
