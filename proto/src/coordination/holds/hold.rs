@@ -212,12 +212,12 @@ impl Hold {
 
     /// Returns when [`advance`](Self::advance) must run next.
     pub(super) fn next_deadline(&self, now: Time) -> Time {
-        let stop = self.stopping.as_ref().map(|stopping| match now < stopping.earliest {
-            true => stopping.earliest,
-            false => stopping.latest,
-        });
-        let expiry = self.lease.map(|lease| lease.until);
-        [stop, expiry, self.unused_until].into_iter().flatten().min().unwrap_or(Time::NEVER)
+        // Given options, the optimiser compares their values before it checks for `None`, which valgrind reports.
+        let limits = self.stopping.as_ref().map(|stopping| (stopping.earliest, stopping.latest));
+        let (earliest, latest) = std::hint::black_box(limits.unwrap_or((Time::NEVER, Time::NEVER)));
+        let stop = if now < earliest { earliest } else { latest };
+        let expiry = self.lease.map_or(Time::NEVER, |lease| lease.until);
+        stop.min(expiry).min(self.unused_until.unwrap_or(Time::NEVER))
     }
 }
 
