@@ -482,6 +482,9 @@ RELEASES = (
         "ea68ba843da1f64628d3050db462efec1ce76685",
         corrected={
             **_PAGE_SCRIPT,
+            "proto/tests/engine/group_revision.rs::a_tight_loop_of_posts_is_written_when_it_pauses_or_reaches_a_limit": (  # noqa: E501
+                "posts to subjects were held for up to 30 ms"
+            ),
             **dict.fromkeys(
                 (
                     "sim/tests/world/subjects.rs::an_observer_gets_messages_and_lagged_but_no_requests",
