@@ -8,6 +8,7 @@ now and then is often a race.
 from __future__ import annotations
 
 import re
+import shlex
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -78,6 +79,8 @@ def only(reads: Reader, command: Sequence[str], names: Sequence[str]) -> list[st
         return [*command, f"ONLY={'|'.join(name.partition('::')[2] for name in names)}"]
     if reads is junit:
         return [*command, "ARGS=" + " ".join(f"--select-method '{name}'" for name in names)]
+    if command[0] == "make":
+        return [*command, f"TESTS={shlex.join(names)}"]
     # The paths of the command stand for all tests below them.
     paths = {name.partition("::")[0] for name in names}
     kept = [word for word in command if not any(path.startswith(word) for path in paths)]

@@ -97,6 +97,7 @@ def test_the_command_is_for_the_failed_tests_alone() -> None:
     assert only(counts.cargo, command, ["a::b"]) == [*command, "--", "--exact", "a::b"]
     threads = [*command, "--", "--test-threads=8"]
     assert only(counts.cargo, threads, ["a::b"]) == [*threads, "--exact", "a::b"]
+    assert only(counts.pytest, ["make"], ["a.py::b[c]"]) == ["make", "TESTS='a.py::b[c]'"]
     assert only(counts.pytest, ["pytest", "py/tests"], ["py/tests/a.py::b"]) == [
         "pytest",
         "py/tests/a.py::b",
