@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use super::Engine;
 use super::probe::ProbeKind;
-use crate::membership::members::{MemberId, SELF};
+use crate::membership::members::{HeadStart, MemberId, SELF};
 use crate::time::Time;
 use crate::timers::Timer;
 
@@ -110,8 +110,8 @@ impl Engine {
         }
         if gossips && is_near && self.waits_for_wave(now) {
             // The seed has known it since its start, so the broadcasts from then on are meant for it.
-            let hidden_millis = u16::try_from(age_millis).unwrap_or(u16::MAX);
-            self.ctx.members.update(id, |member| member.hidden_millis = hidden_millis);
+            let head_start = HeadStart::from_millis(age_millis);
+            self.ctx.members.update(id, |member| member.head_start = head_start);
             self.pass_across(id);
         } else if gossips {
             self.enqueue_update(now, id);

@@ -12,7 +12,7 @@ use super::Engine;
 use crate::api::event::Event;
 use crate::api::node::NodeStatus;
 use crate::limits;
-use crate::membership::members::{Member, MemberId, SELF, public_status};
+use crate::membership::members::{HeadStart, Member, MemberId, SELF, public_status};
 use crate::support::invariant::Invariant;
 use crate::time::Time;
 use crate::wire::{Identity, MemberRecord, Status};
@@ -215,7 +215,7 @@ impl Engine {
         };
         debug_assert_ne!(id, SELF, "no record replaces the local node");
         let (was, old_address) = (public_status(old.status), old.address());
-        let before = (old.healthy_since, old.has_returned);
+        let before = (old.healthy_since, old.head_start);
         // The process has only raised its generation, to override an earlier instance. It keeps
         // running.
         let goes_on = old.identity.instance == record.identity.instance;
@@ -232,7 +232,7 @@ impl Engine {
         self.forget_probes(id);
         let mut fresh = self.member_of(now, record);
         if goes_on {
-            (fresh.healthy_since, fresh.has_returned) = before;
+            (fresh.healthy_since, fresh.head_start) = before;
         }
         self.broadcasts.on_new_member(&self.ctx, fresh.short_id);
         fresh.status = Status::Alive;
@@ -420,7 +420,7 @@ impl Engine {
         };
         self.ctx.members.update(id, |member| {
             if !member.is_healthy() {
-                (member.healthy_since, member.has_returned) = (now, true);
+                (member.healthy_since, member.head_start) = (now, HeadStart::RETURNED);
             }
             debug_assert!(incarnation >= member.incarnation, "an incarnation never falls");
             member.status = status;

@@ -47,8 +47,6 @@ pub(crate) struct Member {
     pub(crate) since: Time,
     /// Start of the time for which the member has been healthy without interruption.
     pub(crate) healthy_since: Time,
-    /// For how long before that a wave of joins may have hidden the member from this node.
-    pub(crate) hidden_millis: u16,
     /// Wall clock time of the last ping or status change.
     pub(crate) timestamp_millis: u64,
     /// Last ping time, or one of the constants above.
@@ -63,8 +61,23 @@ pub(crate) struct Member {
     pub(crate) lost: bool,
     /// Whether this process itself has sent anything.
     pub(crate) spoke: bool,
-    /// Whether this instance has returned after it was DEAD.
-    pub(crate) has_returned: bool,
+    pub(crate) head_start: HeadStart,
+}
+
+/// How long before `healthy_since` an instance has joined, in one byte.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) struct HeadStart(u8);
+
+impl HeadStart {
+    /// It has returned after it was DEAD, which takes longer than any broadcast spreads.
+    pub(crate) const RETURNED: Self = Self(u8::MAX);
+    const STEP_MILLIS: u64 = 50;
+
+    /// Rounds up, to at most 12.7 s. Broadcasts are not kept for that long.
+    pub(crate) fn from_millis(millis: u64) -> Self {
+        let steps = u8::try_from(millis.div_ceil(Self::STEP_MILLIS)).unwrap_or(u8::MAX);
+        Self(steps.min(Self::RETURNED.0 - 1))
+    }
 }
 
 /// State of members that are suspected or dead, or were reported as such by others.
@@ -135,7 +148,6 @@ impl Member {
             direct: Time::ZERO,
             since: now,
             healthy_since: now,
-            hidden_millis: 0,
             timestamp_millis: wall_millis,
             ping_millis: NO_DATA,
             history: PeerTimes::default(),
@@ -143,7 +155,7 @@ impl Member {
             fault: None,
             lost: false,
             spoke: false,
-            has_returned: false,
+            head_start: HeadStart::default(),
         }
     }
 
@@ -247,11 +259,14 @@ impl Member {
         matches!(self.status, Status::Alive | Status::Suspected)
     }
 
-    /// When this instance joined, as far as this node knows, or [`Time::ZERO`] if it was DEAD since then: that
-    /// takes longer than any broadcast spreads.
+    /// When this instance joined, as far as this node knows, or [`Time::ZERO`] if it was DEAD since then.
     pub(crate) fn joined(&self) -> Time {
-        let hidden = Duration::from_millis(self.hidden_millis.into());
-        if self.has_returned { Time::ZERO } else { self.healthy_since - hidden }
+        let earlier = Duration::from_millis(u64::from(self.head_start.0) * HeadStart::STEP_MILLIS);
+        if self.head_start == HeadStart::RETURNED {
+            Time::ZERO
+        } else {
+            self.healthy_since - earlier
+        }
     }
 
     pub(crate) fn record(&self) -> MemberRecord {

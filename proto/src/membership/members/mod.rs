@@ -16,7 +16,9 @@ use crate::hash::{self, TableDigest};
 use crate::limits;
 use crate::membership::members::groups::Groups;
 use crate::membership::members::hash_index::{HashIndex, Slots};
-pub(crate) use crate::membership::members::member::{Member, public_status, snapshot_of};
+pub(crate) use crate::membership::members::member::{
+    HeadStart, Member, public_status, snapshot_of,
+};
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
