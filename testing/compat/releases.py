@@ -243,6 +243,33 @@ _NAMED_CLUSTER = {
     "core/tests/net/hosts/role.rs": ('[("listen_ip"', '[("cluster_name", "seafoam"), ("listen_ip"')
 }
 
+# The simulator of 0.2.0 uses `seafoam_proto::unstable`, which any release can change.
+_UNSTABLE = {
+    "sim/src/deployments/application.rs": (
+        "|engine, now| engine.leave_all_groups(now)",
+        "|_, _| ()",
+    ),
+    "sim/src/deployments/platform.rs": ("EngineExt::drain_tasks", "|_, _| ()"),
+    "sim/src/store.rs": (
+        "StoreRequest { name, write, .. }: StoreRequest,",
+        "access: seafoam_proto::unstable::Access,",
+        "let record = self.records.get(&name);",
+        """use seafoam_proto::unstable::Access;
+        let mut one = |name, write| self.serve(Access::Record { name, write }, clock);
+        let (name, write) = match access {
+            Access::Record { name, write } => (name, write),
+            Access::ReadEach(all) => return StoreResponse::Each(
+                all.into_iter().map(|name| one(name, None)).collect()),
+            Access::WriteEach(all) => return StoreResponse::Each(
+                all.into_iter().map(|(name, write)| one(name, Some(write))).collect()),
+            Access::Rows(_) => unreachable!(),
+        };
+        let record = self.records.get(&name);""",
+        "serve(request, clock)",
+        "serve(request.access, clock)",
+    ),
+}
+
 RELEASES = (
     Release(
         "0.1.0",
@@ -488,6 +515,7 @@ RELEASES = (
             **dict.fromkeys(
                 (
                     "sim/tests/world/subjects.rs::an_observer_gets_messages_and_lagged_but_no_requests",
+                    "sim/tests/world/members.rs::no_member_in_trouble_harms_another",
                     "sim/tests/world/subject_faults.rs::deployments_lose_no_message",
                     "sim/tests/world/subject_faults.rs::the_guarantees_hold_for_many_seeds",
                 ),
@@ -496,6 +524,7 @@ RELEASES = (
         },
         adapted={
             **_NAMED_CLUSTER,
+            **_UNSTABLE,
             # The test removes the optional dependencies from its class path. There is a new one.
             "java/spring/src/test/java/seafoam/spring/BareTest.java": (
                 "(spring-boot-actuator|",
@@ -504,6 +533,7 @@ RELEASES = (
         },
         replaced={
             "node/test/callbacks.test.mjs": "it makes every call of today's manifest",
+            "testing/fuzz/src/watch.rs": "it counts each `lagged` as a received message",
             **dict.fromkeys(
                 ("py/frameworks/test_caches.py", "py/frameworks/test_projects.py"),
                 "they read private state of the caches, which is now in the core",
