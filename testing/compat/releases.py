@@ -243,6 +243,15 @@ _NAMED_CLUSTER = {
     "core/tests/net/hosts/role.rs": ('[("listen_ip"', '[("cluster_name", "seafoam"), ("listen_ip"')
 }
 
+# The last messages of a dead sender were lost without `lagged`. A receiver cannot know whether
+# there were any, so that event is wrong only if no process was killed or cut off.
+_LAGGED_AFTER_A_CRASH = {
+    "sim/src/swarm_groups/promises/delivery.rs": (
+        "if !facts.had_trouble(by) && !self.misses_any(",
+        "if facts.is_calm_since(deed.at) && !facts.had_trouble(by) && !self.misses_any(",
+    )
+}
+
 # The simulator of 0.2.0 uses `seafoam_proto::unstable`, which any release can change.
 _UNSTABLE = {
     "sim/src/deployments/application.rs": (
@@ -472,6 +481,7 @@ RELEASES = (
         },
         adapted={
             **_NAMED_CLUSTER,
+            **_LAGGED_AFTER_A_CRASH,
             # The test that is left out must still compile.
             "go/ending_test.go": (
                 "seafoam.AwaitCondition(",
@@ -515,7 +525,6 @@ RELEASES = (
             **dict.fromkeys(
                 (
                     "sim/tests/world/subjects.rs::an_observer_gets_messages_and_lagged_but_no_requests",
-                    "sim/tests/world/members.rs::no_member_in_trouble_harms_another",
                     "sim/tests/world/subject_faults.rs::deployments_lose_no_message",
                     "sim/tests/world/subject_faults.rs::the_guarantees_hold_for_many_seeds",
                 ),
@@ -524,6 +533,7 @@ RELEASES = (
         },
         adapted={
             **_NAMED_CLUSTER,
+            **_LAGGED_AFTER_A_CRASH,
             **_UNSTABLE,
             # The test removes the optional dependencies from its class path. There is a new one.
             "java/spring/src/test/java/seafoam/spring/BareTest.java": (
