@@ -169,7 +169,10 @@ def test_hanging_commits_stay_within_the_budget(orders: Orders, pool: str) -> No
         hanging = f"SELECT 1 {SESSIONS} AND wait_event = 'SyncRep'"
         until("a commit hangs", lambda: orders.database.ask(hanging))
         assert "synchronous standby" in locks.ask("lock seafoam during")
-        assert int(orders.database.ask(f"SELECT count(*) {SESSIONS}")) <= 3
+        assert len(orders.database.ask(hanging).split()) <= 2
+        # A pool can open the application's connection at any time. Now it is certainly open.
+        locks.do("borrow")
+        assert int(orders.database.ask(f"SELECT count(*) - 1 {SESSIONS}")) <= 3
         await_standby("")
         locks.do("lock seafoam after")
 
