@@ -36,7 +36,7 @@ class-path: binding
 	  -DexcludeArtifactIds=seafoam -Dmdep.outputFile=$(TARGET)/java/spring/class-path
 
 example: install
-	@JAVA_HOME=$(JDK) MAVEN_REPOSITORY=$(TOP)/.tools/maven pytest $(or $(TESTS),tests) $(ARGS)
+	@JAVA_HOME=$(JDK) MAVEN_REPOSITORY=$(TOP)/.tools/maven pytest -n 3 $(or $(TESTS),tests) $(ARGS)
 
 faults: install
 	@JAVA_HOME=$(JDK) MAVEN_REPOSITORY=$(TOP)/.tools/maven pytest tests/compare_faults.py -s -k 3.5 $(ARGS)

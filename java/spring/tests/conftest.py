@@ -1,5 +1,6 @@
 """Builds and runs the applications of this directory, whose arbiter is their database."""
 
+import fcntl
 import os
 import re
 import subprocess
@@ -33,7 +34,16 @@ def element(name: str, coordinates: str) -> str:
     return f"<{name}>{''.join(f'<{tag}>{text}</{tag}>' for tag, text in parts)}</{name}>"
 
 
-@pytest.fixture(scope="module", params=BY_VERSION)
+def maven(project: Path, *arguments: str) -> None:
+    repository = Path(os.environ["MAVEN_REPOSITORY"])
+    command = ["mvn", "-B", "-q", f"-Dmaven.repo.local={repository}", *arguments]
+    # The workers of pytest would download the same files at once.
+    with (repository / "tests.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        subprocess.run(command, cwd=project, env={**os.environ, "MAVEN_OPTS": QUICK}, check=True)
+
+
+@pytest.fixture(scope="session", params=BY_VERSION)
 def class_path(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> str:
     project = tmp_path_factory.mktemp("orders")
     pom = (HERE.parent / "pom.xml").read_text()
@@ -44,9 +54,7 @@ def class_path(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPath
         + element("parent", f"{STARTER}-parent:{request.param}")
         + f"<dependencies>{''.join(needed)}</dependencies></project>"
     )
-    maven = ["mvn", "-B", "-q", f"-Dmaven.repo.local={os.environ['MAVEN_REPOSITORY']}"]
-    maven += ["dependency:build-classpath", "-Dmdep.outputFile=path"]
-    subprocess.run(maven, cwd=project, env={**os.environ, "MAVEN_OPTS": QUICK}, check=True)
+    maven(project, "dependency:build-classpath", "-Dmdep.outputFile=path")
     (project / MIGRATION).parent.mkdir(parents=True)
     (project / MIGRATION).write_text("CREATE TABLE orders (id int);")
     path = f"{project}:{(project / 'path').read_text()}"

@@ -5,7 +5,6 @@ import json
 import os
 import re
 import shutil
-import subprocess
 import time
 import urllib.request
 import uuid
@@ -14,6 +13,7 @@ from pathlib import Path
 
 import pytest
 
+from conftest import maven
 from harness import Process, free_port, until
 from stores import PASSWORD, Postgres, servers
 
@@ -33,9 +33,7 @@ def build(boot: str, directory: Path) -> Path:
     )
     assert count == 1
     (project / "pom.xml").write_text(pom)
-    repository = f"-Dmaven.repo.local={os.environ['MAVEN_REPOSITORY']}"
-    quick = {**os.environ, "MAVEN_OPTS": "-XX:TieredStopAtLevel=1"}
-    subprocess.run(["mvn", "-B", "-q", repository, "package"], cwd=project, env=quick, check=True)
+    maven(project, "package")
     return project / "target" / "shop.jar"
 
 
