@@ -81,10 +81,11 @@ def session(postgres: Postgres) -> Iterator[Callable[[str], None]]:
         yield execute
 
 
-def leading(made: Agents, url: str, name: str = "north", **more: str) -> None:
-    made.start(name, **settings(url, **more))
+def leading(made: Agents, url: str, name: str = "north", **more: str) -> Process:
+    process = made.start(name, **settings(url, **more))
     made.addresses.clear()
     until("it leads", lambda: name in made.ask("leader", node=name)[1])
+    return process
 
 
 def reports(made: Agents, text: str, node: str = "north") -> None:

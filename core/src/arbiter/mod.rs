@@ -102,9 +102,14 @@ pub trait Store: Send + Sync + 'static {
         Box::pin(async move { Ok(access::one_by_one(self, access).await) })
     }
 
-    /// Follows each request that has succeeded. Only for the built-in stores: any release can change it.
+    /// Follows each request. Only for the built-in stores: any release can change it.
     #[doc(hidden)]
-    fn maintain(&self, _request_timeout: Duration, _may_have_moved: bool) -> StoreFuture<'_, ()> {
+    fn maintain(
+        &self,
+        _request_timeout: Duration,
+        _has_failed: bool,
+        _may_have_moved: bool,
+    ) -> StoreFuture<'_, ()> {
         Box::pin(std::future::ready(Ok(())))
     }
 }

@@ -30,7 +30,7 @@ pub(super) async fn run(shared: Arc<Shared>, store: Arc<dyn Store>) {
             let is_search = std::mem::take(&mut is_first);
             super::spawn(&shared, async move {
                 let response = perform(&*store, &request).await;
-                let has_succeeded = response.failure().is_none();
+                let has_failed = response.failure().is_some();
                 let mut may_have_moved = false;
                 of.feed(|engine, now| {
                     engine.handle_store(now, request.token, response);
@@ -41,9 +41,7 @@ pub(super) async fn run(shared: Arc<Shared>, store: Arc<dyn Store>) {
                     of.check_waiters().deliver();
                 }
                 of.seeds.evidence_changed.notify_one();
-                if has_succeeded {
-                    let _ = store.maintain(request.timeout, may_have_moved).await; // it logs its failures
-                }
+                let _ = store.maintain(request.timeout, has_failed, may_have_moved).await; // it logs its failures
                 drop(count);
             });
             let pause = closed_at.take().map(|closed_at| idle + closed_at.elapsed());

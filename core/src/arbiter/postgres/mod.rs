@@ -14,6 +14,7 @@ mod pool;
 mod records;
 pub(crate) mod rows;
 mod session;
+mod stalled;
 mod table;
 mod url;
 pub(crate) mod with_driver;
@@ -32,6 +33,7 @@ pub(super) use connector::Connector;
 pub use migration::{Table, migration};
 use records::{Records, explain};
 use rows::{Rows, count_moved};
+use stalled::StalledSessions;
 
 const MISSING_PRIVILEGES: &str = "SELECT privilege FROM unnest(string_to_array($2::text, ', ')) privilege \
     WHERE NOT has_table_privilege($1, privilege) \
@@ -43,11 +45,13 @@ const MISSING_PRIVILEGES: &str = "SELECT privilege FROM unnest(string_to_array($
 pub(super) struct Postgres {
     records: Records,
     rows: Rows,
+    stalled: StalledSessions,
 }
 
 impl Postgres {
     pub(super) fn new(settings: &AllSettings, url: &str) -> Result<Self, String> {
-        Ok(Self { records: Records::new(settings, url)?, rows: Rows::default() })
+        let records = Records::new(settings, url)?;
+        Ok(Self { records, rows: Rows::default(), stalled: StalledSessions::default() })
     }
 
     /// Finds out whether a node could work, and changes nothing.
@@ -130,10 +134,20 @@ impl Store for Postgres {
         Box::pin(async move { self.serve(access).await.map_err(explain) })
     }
 
-    fn maintain(&self, request_timeout: Duration, may_have_moved: bool) -> StoreFuture<'_, ()> {
+    fn maintain(
+        &self,
+        request_timeout: Duration,
+        has_failed: bool,
+        may_have_moved: bool,
+    ) -> StoreFuture<'_, ()> {
         Box::pin(async move {
-            let _ = timeout(request_timeout, self.rows.sweep(&self.records)).await; // a later one catches up
-            self.records.pool.check_database(may_have_moved).await;
+            let pool = &self.records.pool;
+            // After a timeout, a later call catches up.
+            let _ = timeout(request_timeout, self.stalled.end(pool, has_failed)).await;
+            if !has_failed {
+                let _ = timeout(request_timeout, self.rows.sweep(&self.records)).await;
+                pool.check_database(may_have_moved).await;
+            }
             Ok(())
         })
     }

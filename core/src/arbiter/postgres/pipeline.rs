@@ -24,6 +24,11 @@ impl Transaction {
         Self(statements.iter().map(|(sql, values)| ((*sql).to_owned(), owned(values))).collect())
     }
 
+    /// Returns the rows of the last statement.
+    pub(super) async fn run(&self, session: &mut Session, tag: &str) -> Result<Vec<Row>, Failure> {
+        session.query(&borrowed(&self.tagged(tag))).await
+    }
+
     /// Returns the statements with a comment by which `pg_stat_activity` shows them.
     fn tagged(&self, tag: &str) -> Vec<(String, Vec<&str>)> {
         let statements = self.0.iter().map(|(sql, values)| {
@@ -90,7 +95,7 @@ impl Line {
     pub(super) async fn run(&mut self, own: &Transaction) -> Result<Vec<Row>, Failure> {
         let tag = &self.sent.tag;
         let Some(connection) = self.session.direct() else {
-            return self.session.query(&borrowed(&own.tagged(tag))).await;
+            return own.run(&mut self.session, tag).await;
         };
         if !self.is_sent {
             connection.enqueue(&borrowed(&own.tagged(tag)))?;

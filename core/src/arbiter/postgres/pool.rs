@@ -42,9 +42,10 @@ pub(super) const WRITE_SETTINGS: &str = "SELECT set_config('tcp_keepalives_idle'
     CASE WHEN current_setting('synchronous_commit') = 'off' \
     THEN set_config('synchronous_commit', 'on', true) END";
 /// A role that the login has switched to cannot see the statements of that login.
-const LOGIN_ROLE: &str = "SELECT set_config('role', 'none', true)";
-/// Lists the tags of seafoam's running writes, and that of this statement.
-const RUNNING_WRITES: &str = "/* seafoam self */ SELECT split_part(query, ' ', 3), \
+pub(super) const LOGIN_ROLE: &str = "SELECT set_config('role', 'none', true)";
+/// Lists the tags of seafoam's running statements, with `self` for this one.
+const RUNNING_WRITES: &str = "SELECT \
+    CASE WHEN pid = pg_catalog.pg_backend_pid() THEN 'self' ELSE split_part(query, ' ', 3) END, \
     wait_event = 'SyncRep' AND query_start < now() - interval '3 seconds' \
     FROM pg_catalog.pg_stat_activity WHERE state = 'active' AND query LIKE '/* seafoam %'";
 
@@ -82,6 +83,14 @@ impl Pool {
         }
     }
 
+    pub(super) fn has_idle(&self) -> bool {
+        !self.idle.lock().is_empty()
+    }
+
+    pub(super) fn has_abandoned_writes(&self) -> bool {
+        !self.abandoned.lock().is_empty()
+    }
+
     pub(super) fn close_idle(&self) {
         self.idle.lock().clear();
         if let Some(driver) = &self.connector.driver {
@@ -92,7 +101,7 @@ impl Pool {
     /// Logs in once more if that is due, which ends the connections to a [replaced database](super::database).
     pub(super) async fn check_database(&self, may_have_moved: bool) {
         let Ok(_permit) = self.connections.try_acquire() else { return };
-        if !self.abandoned.lock().is_empty()
+        if self.has_abandoned_writes()
             || !self.connector.last_login.lock().begin_check(may_have_moved)
         {
             return;
@@ -105,11 +114,11 @@ impl Pool {
 
     /// Runs a transaction that changes nothing. Returns the rows of its last statement.
     pub(super) async fn read(&self, statements: &[Statement<'_>]) -> Result<Vec<Row>, Failure> {
-        let statements = [&[(TIMEOUTS, &[][..])], statements].concat();
+        let transaction = Transaction::new(&[&[(TIMEOUTS, &[][..])], statements].concat());
         let _permit = self.connections.acquire().await.map_err(io::Error::other)?;
         loop {
             let (mut connection, was_idle) = self.take().await?;
-            let result = connection.query(&statements).await;
+            let result = transaction.run(&mut connection, "read").await;
             self.put_back(connection, &result);
             match result {
                 Err(Failure::Connection(_)) if was_idle => self.close_idle(),
@@ -134,7 +143,7 @@ impl Pool {
         let (turn, handed_over) = oneshot::channel();
         let follower = Follower { transaction: Arc::clone(&transaction), turn };
         // Beside an abandoned write, a line that never ends would keep the last permit.
-        let open = self.line.lock().clone().filter(|_| self.abandoned.lock().is_empty());
+        let open = self.line.lock().clone().filter(|_| !self.has_abandoned_writes());
         if open.is_some_and(|line| line.send(follower).is_ok()) {
             let broken = |_| io::Error::other("an earlier request on the connection has failed");
             return self.run(handed_over.await.map_err(broken)?, &transaction).await;
@@ -146,7 +155,7 @@ impl Pool {
 
     /// Returns whether such writes are sent without waiting for each other.
     pub(super) fn pipelines(&self) -> bool {
-        self.is_direct.load(Ordering::Relaxed) && self.abandoned.lock().is_empty()
+        self.is_direct.load(Ordering::Relaxed) && !self.has_abandoned_writes()
     }
 
     async fn open_line(
@@ -214,7 +223,7 @@ impl Pool {
 
     /// Takes back the permits of the abandoned writes that have ended. Fails if another write would hang too.
     async fn check_earlier_writes(&self) -> Result<(), Failure> {
-        if self.has_checked.load(Ordering::Relaxed) && self.abandoned.lock().is_empty() {
+        if self.has_checked.load(Ordering::Relaxed) && !self.has_abandoned_writes() {
             return Ok(());
         }
         let began = Instant::now();
