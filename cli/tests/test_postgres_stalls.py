@@ -67,6 +67,7 @@ def test_another_node_ends_the_session(made: Agents, statement: bytes) -> None:
         until("the application waits too", lambda: "COPY" in postgres.ask(WAITING))
 
         lost += [statement, b"leader"]
+        postgres.ask("UPDATE seafoam_records SET value = value")  # a leader reads after a conflict
         until("a request stalls", lambda: postgres.ask(STALLED))
         north.kill()
         leading(made, pooled, "south")
