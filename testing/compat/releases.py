@@ -243,14 +243,12 @@ _NAMED_CLUSTER = {
     "core/tests/net/hosts/role.rs": ('[("listen_ip"', '[("cluster_name", "seafoam"), ("listen_ip"')
 }
 
-# The last messages of a dead sender were lost without `lagged`. A receiver cannot know whether
-# there were any, so that event is wrong only if no process was killed or cut off.
-_LAGGED_AFTER_A_CRASH = {
-    "sim/src/swarm_groups/promises/delivery.rs": (
-        "if !facts.had_trouble(by) && !self.misses_any(",
-        "if facts.is_calm_since(deed.at) && !facts.had_trouble(by) && !self.misses_any(",
-    )
-}
+# A receiver cannot know whether a lost sender had more to say. Today's checkers differ only in
+# allowing `lagged` then.
+_LAGGED_AFTER_A_CRASH = dict.fromkeys(
+    ("sim/src/swarm_groups/promises/broadcasts.rs", "sim/src/swarm_groups/promises/delivery.rs"),
+    "the last messages of a sender that was killed or cut off were lost without `lagged`",
+)
 
 # The simulator of 0.2.0 uses `seafoam_proto::unstable`, which any release can change.
 _UNSTABLE = {
@@ -481,7 +479,6 @@ RELEASES = (
         },
         adapted={
             **_NAMED_CLUSTER,
-            **_LAGGED_AFTER_A_CRASH,
             # The test that is left out must still compile.
             "go/ending_test.go": (
                 "seafoam.AwaitCondition(",
@@ -510,6 +507,7 @@ RELEASES = (
             "proto/tests/engine/wire_support/json.rs": _with_last_arm("    }\n}\n\nfn elect("),
         },
         replaced={
+            **_LAGGED_AFTER_A_CRASH,
             "core/tests/net/ciphers.rs": "it imports a cipher library, a private dependency",
             "node/test/callbacks.test.mjs": "it makes every call of today's manifest",
         },
@@ -533,7 +531,6 @@ RELEASES = (
         },
         adapted={
             **_NAMED_CLUSTER,
-            **_LAGGED_AFTER_A_CRASH,
             **_UNSTABLE,
             # The test removes the optional dependencies from its class path. There is a new one.
             "java/spring/src/test/java/seafoam/spring/BareTest.java": (
@@ -543,6 +540,7 @@ RELEASES = (
         },
         replaced={
             "node/test/callbacks.test.mjs": "it makes every call of today's manifest",
+            **_LAGGED_AFTER_A_CRASH,
             "testing/fuzz/src/watch.rs": "it counts each `lagged` as a received message",
             **dict.fromkeys(
                 ("py/frameworks/test_caches.py", "py/frameworks/test_projects.py"),
