@@ -9,7 +9,7 @@ const LEAVES: Maps = Maps { resignations: 2, ..RESETS };
 
 fn assert_safe(model: Maps) {
     let (states, violated) = model.explore();
-    println!("{model:?}: {states} states");
+    eprintln!("{model:?}: {states} states");
     assert!(violated.is_empty(), "{model:?}: {violated:?}");
 }
 
