@@ -5,7 +5,7 @@ use seafoam_model::{BrokenUpgradeRule, JobLocks};
 fn assert_safe(ticks: u32, writes: u8) {
     for is_legacy in [[false, true], [false, false]] {
         let (states, violated) = JobLocks { is_legacy, ticks, writes, broken: None }.explore();
-        println!("{is_legacy:?}: {states} states");
+        eprintln!("{is_legacy:?}: {states} states");
         assert!(violated.is_empty(), "{is_legacy:?}: {violated:?}");
     }
 }
