@@ -350,6 +350,8 @@ RELEASES = (
             "py/tests/test_refused.py": ("takes 1 to 64 bytes", "takes 1 to 253 bytes"),
             # After 40 clusters the allocator still grows, which looks like a leak.
             "py/tests/test_lifecycle.py": ("cycles(40)", "cycles(1000)"),
+            # The response to an announcement from the same host no longer waits for a timer.
+            "fuzz/src/watch.rs": ("per_waiting: 0, others: 0 }", "per_waiting: 0, others: 1 }"),
             # No program can set tags with these names. They hold groups and metadata now.
             "fuzz/src/tags.rs": (
                 "    Some(pairs)\n",
