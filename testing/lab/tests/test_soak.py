@@ -101,6 +101,14 @@ def test_descriptors_during_faults_do_not_count() -> None:
     assert problems(record) == []
 
 
+def test_a_connection_that_reopens_after_a_fault_is_no_growth() -> None:
+    record = good()
+    begins = {span.begin for span in record.spans if span.begin < at(15)}
+    assert any(it.at in begins for it in record.samples)
+    record.samples = [replace(it, fds=it.fds - (it.at in begins)) for it in record.samples]
+    assert problems(record) == []
+
+
 def test_a_late_recovery_is_found() -> None:
     record = good()
     record.recoveries.append(Recovery("SIGSTOP", RECOVERY_S + 1, "a sees b as dead"))

@@ -120,9 +120,12 @@ def warm(record: Record, samples: Sequence[Sample]) -> list[Sample]:
 
 
 def at_rest(record: Record, at: int) -> bool:
-    """Return whether the cluster was healthy and under its usual load at that time."""
+    """Return whether that time is in the second half of a calm phase.
+
+    Earlier, a node can still lack a watch connection that a fault has closed.
+    """
     span = within(record.spans, at)
-    return span is not None and span.what == "calm"
+    return span is not None and span.what == "calm" and at >= (span.begin + span.end) / 2
 
 
 def lows(samples: Sequence[Sample], value: Callable[[Sample], float]) -> list[tuple[int, float]]:
