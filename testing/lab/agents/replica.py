@@ -13,7 +13,9 @@ import asyncio
 import contextlib
 import itertools
 import json
+import logging
 import os
+import re
 import signal
 import sys
 import time
@@ -52,6 +54,26 @@ def report(record: str, **fields: object) -> None:
     print(json.dumps({"record": record, **fields}), flush=True)
 
 
+class LostTerms(logging.Filter):
+    """Collects the terms of whose loss the node warns. Work that is stopping gets no other sign."""
+
+    def __init__(self) -> None:
+        """Begin to read the node's log."""
+        super().__init__()
+        self.terms: set[int] = set()
+        logging.getLogger("seafoam").addFilter(self)
+
+    def filter(self, record: logging.LogRecord) -> bool:
+        """Let every record pass."""
+        found = re.search(r"(?:stopped leading \(|must stop: )term (\d+)", record.getMessage())
+        if found and record.levelno >= logging.WARNING:
+            self.terms.add(int(found[1]))
+        return True
+
+
+LOST = LostTerms()
+
+
 class Hold:
     """Work under one token."""
 
@@ -72,6 +94,9 @@ class Hold:
             self._reported = now
             # Only the new defaults give a leader time to stop after an expiry or its own `resign`.
             end = now if HAS_NEW_DEFAULTS or self.kind != "lead" else self._held_until
+            # A lease that is lost during a voluntary stop protects only a part of it.
+            if is_last and self._fields["token"] in LOST.terms:
+                end = min(end, self._held_until + LEASE_S / 5)
             report("hold", **self._fields, held_until=self._held_until, worked_until=end)
         return is_held
 
