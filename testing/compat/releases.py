@@ -431,6 +431,11 @@ RELEASES = (
             ),
             # A node that leaves waits longer for a silent member, to which it owes an answer.
             "sim/tests/world/groups.rs": ("from_millis(200), is_left", "from_secs(2), is_left"),
+            # Two tests search the warnings for "multicast". A missing cluster name causes one now.
+            "py/tests/test_hosts.py": (
+                'in told["warnings"] if all(',
+                'in told["warnings"] if "cluster_name is not set" not in text and all(',
+            ),
             # No version promises the words of a docstring.
             "py/tests/test_subclass.py": ("join the others", "the cluster"),
             "model/src/lib.rs": ("mod work;", "", "pub use work::", "// "),
