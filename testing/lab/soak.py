@@ -102,10 +102,10 @@ async def _run(cluster: SoakCluster, arguments: argparse.Namespace) -> None:
         await cluster.open()
         cluster.record.begin = now()
         end = cluster.record.begin + int(arguments.minutes * 60 * SECOND)
-        beside = [
+        sampling = asyncio.create_task(cluster.watch())
+        beside = [sampling] + [
             asyncio.create_task(run)
             for run in (
-                cluster.watch(),
                 cluster.work(random.Random(chance.random())),
                 _tell(cluster, end),
                 _keep(cluster, arguments.out),
@@ -113,6 +113,7 @@ async def _run(cluster: SoakCluster, arguments: argparse.Namespace) -> None:
         ]
         cluster.works = True
         await asyncio.wait_for(_rounds(cluster, chance, end), arguments.minutes * 60 + END_S)
+        sampling.cancel()  # it would report each process that quits as gone
         cluster.record.failures += await cluster.fleet.quit()
     except asyncio.TimeoutError:
         cluster.fail(f"not finished in time: {cluster.word}")
