@@ -119,7 +119,8 @@ def _ciphers(name: str, triple: str, emulator: str) -> Step:
     target = f"CARGO_TARGET_{triple.upper().replace('-', '_')}"
     # The emulator cannot follow a test into a new process.
     env = {f"{target}_RUNNER": emulator, "TEST_HAS_OWN_PROCESS": "1"}
-    command = "cargo test --locked -p seafoam -p seafoam-proto"
+    # These tests take far longer to optimise than to run.
+    command = "cargo test --locked --profile quick -p seafoam -p seafoam-proto"
     needs: tuple[Need, ...] = (tool(emulator.split()[0]), rust_target(triple))
     if triple.endswith("musl"):
         env[f"{target}_LINKER"] = "rust-lld"
