@@ -18,6 +18,7 @@ import os
 import re
 import signal
 import sys
+import threading
 import time
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Sequence
@@ -43,6 +44,7 @@ RETRIED_TASKS = 64
 HAS_NEW_DEFAULTS = os.environ.get("SEAFOAM_DEFAULTS") == "0.3"
 DEFECT = os.environ.get("RIG_DEFECT")
 """A control: `hides success`, `hides failure`, `never stops`, or one of `messenger.py`."""
+OUTPUT_LOCK = threading.Lock()
 
 
 class AttemptError(Exception):
@@ -50,28 +52,17 @@ class AttemptError(Exception):
 
 
 def report(record: str, **fields: object) -> None:
-    """Print one record."""
-    print(json.dumps({"record": record, **fields}), flush=True)
+    """Print one record. Any thread may call this."""
+    with OUTPUT_LOCK:
+        print(json.dumps({"record": record, **fields}), flush=True)
 
 
-class LostTerms(logging.Filter):
-    """Collects the terms of whose loss the node warns. Work that is stopping gets no other sign."""
-
-    def __init__(self) -> None:
-        """Begin to read the node's log."""
-        super().__init__()
-        self.terms: set[int] = set()
-        logging.getLogger("seafoam").addFilter(self)
-
-    def filter(self, record: logging.LogRecord) -> bool:
-        """Let every record pass."""
-        found = re.search(r"(?:stopped leading \(|must stop: )term (\d+)", record.getMessage())
-        if found and record.levelno >= logging.WARNING:
-            self.terms.add(int(found[1]))
-        return True
-
-
-LOST = LostTerms()
+def report_lost_term(record: logging.LogRecord) -> bool:
+    """Report a warning of a lost term, and let it pass. Stopping work gets no other sign."""
+    found = re.search(r"(?:stopped leading \(|must stop: )term (\d+)", record.getMessage())
+    if found and record.levelno >= logging.WARNING:
+        report("lost term", term=int(found[1]), at=time.monotonic(), lease_s=LEASE_S)
+    return True
 
 
 class Hold:
@@ -94,9 +85,6 @@ class Hold:
             self._reported = now
             # Only the new defaults give a leader time to stop after an expiry or its own `resign`.
             end = now if HAS_NEW_DEFAULTS or self.kind != "lead" else self._held_until
-            # A lease that is lost during a voluntary stop protects only a part of it.
-            if is_last and self._fields["token"] in LOST.terms:
-                end = min(end, self._held_until + LEASE_S / 5)
             report("hold", **self._fields, held_until=self._held_until, worked_until=end)
         return is_held
 
@@ -310,6 +298,7 @@ async def follow_input(replica: Replica) -> None:
 
 async def main(keys: Sequence[str]) -> None:
     """Work until it is time to leave. An error of a workload makes the process fail."""
+    logging.getLogger("seafoam").addFilter(report_lost_term)
     async with seafoam.Cluster() as cluster:
         replica = Replica(cluster)
         parts = [follow_input(replica)]

@@ -17,6 +17,7 @@ from rig.production.history import (
     Excuse,
     History,
     Hold,
+    LostTerm,
     MapCall,
     Operation,
     Record,
@@ -47,6 +48,7 @@ LOSS, EARLIER_LOSS = Window(Excuse.LOST_WRITES, 4, 6), Window(Excuse.LOST_WRITES
 FAILED_LOGIN = Operation("login", 5, 5.1, "too many connections")
 STALLED = Stall("a", 0, 9)
 """It excuses the work of the first holder, but not what seafoam confirms to it."""
+SLOW_KEY = [*handover("key", worked_until=6), Hold("c", "lead", "lead", 3, 1, 2, 2)]
 STARTED, SUCCEEDED = Step("a", "attempt", 1, 4), Step("a", "success", 1, 5)
 RETRIED, RETURNED = Step("b", "attempt", 1, 8), Step("b", "return", 1, 9)
 REPEATED = [STARTED, SUCCEEDED, RETRIED]
@@ -70,6 +72,12 @@ CASES: dict[str, tuple[list[Record], str | None]] = {
     "a leader stops late": ([*handover("lead", worked_until=6), LOSS], "one_worker"),
     "a run stops late": ([*handover("run", worked_until=6), CutOff("a", 0, 9)], "one_worker"),
     "a lock's work stops late": ([*handover("lock", worked_until=6), EARLIER_LOSS], "one_worker"),
+    "a lease ends in a stop": ([*handover("lead", worked_until=6), LostTerm("a", 7, 5, 4)], None),
+    "a permit ends in a stop": ([*SLOW_KEY, LostTerm("c", 3, 5, 4)], None),
+    "within a fifth of the lease": ([*SLOW_KEY, LostTerm("c", 3, 5, 6)], "one_worker"),
+    "the lead was lost earlier": ([*SLOW_KEY, LostTerm("c", 3, 3, 4)], "one_worker"),
+    "the lead is lost later": ([*SLOW_KEY, LostTerm("c", 3, 9, 4)], "one_worker"),
+    "another job is lost": ([*SLOW_KEY, LostTerm("c", 4, 5, 4)], "one_worker"),
     "a retry": ([STARTED, RETRIED, Step("b", "success", 1, 8.5), RETURNED], None),
     "a success in an outage": ([*REPEATED, Window(Excuse.OUTAGE, 0, 9)], "one_success"),
     "a success is lost": ([*REPEATED, LOSS], None),

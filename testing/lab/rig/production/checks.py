@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections import defaultdict
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 
 from rig.periods import WAKING_S, Period, awake, violations
 from rig.production.conditions import CONNECTION_BUDGET
@@ -16,6 +17,7 @@ from rig.production.history import (
     Finding,
     History,
     Hold,
+    LostTerm,
     Operation,
     Stall,
     Step,
@@ -27,6 +29,7 @@ from rig.production.message_checks import MESSAGE_CHECKS
 
 NEED_ALL_WRITES = {"claim", "occurrence", "run", "lock"}
 """The manual promises nothing about these kinds if the store loses writes."""
+NEED_PERMITS = {"job", "key"}
 RECORDING_S = 2.0
 """Longest time for which a call waits until its success is recorded."""
 SLOW_OPERATION_S = 30.0
@@ -53,13 +56,39 @@ def one_holder(history: History) -> Iterator[Finding]:
 
 
 def one_worker(history: History) -> Iterator[Finding]:
-    """Work has really stopped before its successor begins, unless its process was stalled."""
+    """Work has really stopped before its successor begins, unless its process was stalled.
+
+    If a lease is lost during a slow stop, only the first fifth of a lease is guaranteed.
+    """
     stalls = defaultdict(list)
     for stall in history.all(Stall):
         stalls[stall.process].append((stall.begin, stall.end))
-    return _conflicts(
-        history, lambda hold: awake(period(hold, hold.worked_until), stalls[hold.process])
-    )
+    losses = history.all(LostTerm)
+    leaders_terms = {hold.token for hold in history.all(Hold) if hold.kind == "lead"}
+
+    def guaranteed_until(hold: Hold) -> float:
+        for loss in losses:
+            # A leader's permits end with its lease. It can warn a little later.
+            ends_permit = (
+                hold.kind in NEED_PERMITS
+                and loss.term in leaders_terms
+                and hold.held_until <= loss.at <= hold.worked_until + loss.lease_s / 2
+            )
+            if ends_permit or loss.term == hold.token:
+                return min(hold.worked_until, hold.held_until + loss.lease_s / 5)
+        return hold.worked_until
+
+    def overlaps(end: Callable[[Hold], float]) -> Iterator[Finding]:
+        return _conflicts(
+            history, lambda hold: awake(period(hold, end(hold)), stalls[hold.process])
+        )
+
+    findings = list(overlaps(guaranteed_until))
+    yield from findings
+    times = {finding.at for finding in findings}
+    for finding in overlaps(lambda hold: hold.worked_until):
+        if finding.at not in times:
+            yield replace(finding, is_excused=True)
 
 
 def one_winner(history: History) -> Iterator[Finding]:

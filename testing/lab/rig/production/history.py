@@ -38,6 +38,16 @@ class Hold:
 
 
 @dataclass(frozen=True)
+class LostTerm:
+    """A process warned that it has lost the lead or a job against its will."""
+
+    process: str
+    term: int
+    at: float
+    lease_s: float
+
+
+@dataclass(frozen=True)
 class Win:
     """A process did something that must happen only once for each number."""
 
@@ -160,6 +170,7 @@ class Finding:
 
 Record = (
     Hold
+    | LostTerm
     | Win
     | Step
     | Traffic

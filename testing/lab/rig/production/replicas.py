@@ -16,6 +16,7 @@ from rig.production.history import (
     Breakdown,
     History,
     Hold,
+    LostTerm,
     MapCall,
     MapState,
     Record,
@@ -29,6 +30,7 @@ AGENT = Path(__file__).resolve().parents[2] / "agents" / "replica.py"
 KEYS = tuple(f"account {number}" for number in range(24))
 REPORTS: dict[str, type[Record]] = {
     "hold": Hold,
+    "lost term": LostTerm,
     "win": Win,
     "step": Step,
     "stall": Stall,
