@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 import itertools
+import os
 import shutil
+import socket
+import sys
 
 import pytest
 
+from rig.production.census import has_port
 from rig.production.checks import CHECKS
 from rig.production.conditions import Conditions
 from rig.production.faults import Fault, possible, schedule
@@ -131,6 +135,14 @@ def test_a_history_violates_only_the_expected_check(case: str) -> None:
 
 def test_each_check_has_a_control() -> None:
     assert {check.__name__ for check in CHECKS} <= {check for _, check in CASES.values()}
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs /proc")
+def test_a_connection_counts_only_for_its_own_process() -> None:
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        port = server.getsockname()[1]
+        assert has_port(os.getpid(), port)
+        assert not has_port(os.getppid(), port)
 
 
 def test_the_seed_decides_the_order_of_a_round_of_all_faults() -> None:

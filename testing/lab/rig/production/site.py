@@ -16,7 +16,7 @@ from pathlib import Path
 from harness import LONG_S, StuckError, until
 from rig import netns
 from rig.production.application import Application
-from rig.production.census import keep_counting
+from rig.production.census import has_port, keep_counting
 from rig.production.conditions import DATABASES, Conditions
 from rig.production.database import Database
 from rig.production.history import Breakdown, Excuse, History, Window
@@ -132,11 +132,17 @@ class Site:
         self._stack.callback(thread.join, THREAD_STOP_S)
         self._stack.callback(stopping.set)
 
-    def _owner(self, ip: str, at: float) -> str:
-        for replica in reversed(self.all):
-            if replica.started <= at and self.network.ip(replica.host) == ip:
+    def _owner(self, ip: str, port: int, at: float) -> str:
+        on_host = [
+            replica
+            for replica in self.all
+            if replica.started <= at and self.network.ip(replica.host) == ip
+        ]
+        # A replica can share its address with a neighbour that has started later.
+        for replica in on_host[:-1]:
+            if replica.process.returncode is None and has_port(replica.process.pid, port):
                 return replica.name
-        return ip
+        return on_host[-1].name if on_host else ip
 
     def _identity(self, host: str, name: str, port: int) -> dict[str, str]:
         return {
