@@ -102,8 +102,12 @@ def test_encrypted_messages_of_all_sizes_arrive_in_both_directions(
         join(fleet, "b", current)
         for one, other in ("ab", "ba"):
             begin = len(fleet.history)
-            for payload in payloads:
+            for payload in payloads[:-1]:
                 assert fleet.members[one].ask("publish", payload) == "1 0", (one, payload)
+            # On a busy machine, `publish` stops waiting for 64 MiB. The message must still arrive.
+            if fleet.members[one].ask("publish", payloads[-1]) != "1 0":
+                fleet.wait("the sender warns", lambda: "is slow" in str(complaints(fleet.history)))
+                fleet.members[one].until("request", f"{other} room", "room*1")
             assert fleet.members[one].ask("request", f"{other} end") == "end*1"
             assert received(fleet, other, begin) == payloads
         assert fleet.unreadable() == {}
