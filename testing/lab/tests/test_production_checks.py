@@ -77,6 +77,7 @@ CASES: dict[str, tuple[list[Record], str | None]] = {
     "a run stops late": ([*handover("run", worked_until=6), CutOff("a", 0, 9)], "one_worker"),
     "a lock's work stops late": ([*handover("lock", worked_until=6), EARLIER_LOSS], "one_worker"),
     "a lease ends in a stop": ([*handover("lead", worked_until=6), LostTerm("a", 7, 5, 4)], None),
+    "lost work goes on": ([*handover("job", worked_until=9), LostTerm("a", 7, 4, 4)], "one_worker"),
     "a permit ends in a stop": ([*SLOW_KEY, LostTerm("c", 3, 5, 4)], None),
     "within a fifth of the lease": ([*SLOW_KEY, LostTerm("c", 3, 5, 6)], "one_worker"),
     "the lead was lost earlier": ([*SLOW_KEY, LostTerm("c", 3, 3, 4)], "one_worker"),

@@ -74,7 +74,8 @@ def one_worker(history: History) -> Iterator[Finding]:
                 and loss.term in leaders_terms
                 and hold.held_until <= loss.at <= hold.worked_until + loss.lease_s / 2
             )
-            if ends_permit or loss.term == hold.token:
+            has_stopped = hold.worked_until <= hold.held_until + loss.lease_s
+            if has_stopped and (ends_permit or loss.term == hold.token):
                 return min(hold.worked_until, hold.held_until + loss.lease_s / 5)
         return hold.worked_until
 
