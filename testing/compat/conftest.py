@@ -15,6 +15,7 @@ from releases import (
     WITH_ARBITER,
     WITH_CLAIMS,
     WITH_GROUPS,
+    WITH_ROWS,
     Release,
     current_library,
 )
@@ -25,6 +26,8 @@ MARKERS = {
     "with_claims": WITH_CLAIMS,
     "with_arbiter": WITH_ARBITER,
     "before_arbiter": tuple(release for release in RELEASES if release not in WITH_ARBITER),
+    "with_rows": WITH_ROWS,
+    "before_rows": tuple(release for release in RELEASES if release not in WITH_ROWS),
 }
 
 

@@ -555,6 +555,7 @@ RELEASES = (
             ),
         },
     ),
+    Release("0.3.0", "e82fdf1eba7520139625a8eec86bbf8e63a1558c"),
 )
 # The releases that have groups, the admin endpoint and the command `seafoam`.
 WITH_GROUPS = RELEASES[1:]
@@ -562,6 +563,8 @@ WITH_GROUPS = RELEASES[1:]
 WITH_CLAIMS = RELEASES[2:]
 # The releases that have the arbiter, tasks, locks, subjects and the starter for Spring Boot.
 WITH_ARBITER = RELEASES[3:]
+# The releases that have rows, maps and `udp = false`.
+WITH_ROWS = RELEASES[4:]
 
 
 def current_library(folder: Path) -> Path:

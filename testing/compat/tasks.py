@@ -3,12 +3,13 @@
 Commands: `members`, `claim NAME`, `task NAME SCHEDULED` (the attempt that ran here, or 0),
 `hang NAME SCHEDULED` (reports `running`, and never returns), `lock NAME [AT_MOST]` (the token, or
 `held by HOLDER`), `unlock NAME`, `lead` (the term), `holds NAME`, `error COMMAND...` (the
-code with which that fails), and in the current version
-`await NAME` (the token).
+code with which that fails), and from version 0.3.0 `await NAME` (the token) and `add KEY` (the new
+count in a map).
 """
 
 from __future__ import annotations
 
+import functools
 import shlex
 import sys
 import threading
@@ -61,6 +62,14 @@ def lead() -> int:
         return tenure.term
 
 
+@functools.cache
+def shared_map() -> seafoam.blocking.Map:
+    """Open the map, and wait for its copy."""
+    opened = cluster.map("shop")
+    opened.ready()
+    return opened
+
+
 def error_of(command: str, *arguments: str) -> object:
     """Return the code of a command's error, or else its result."""
     try:
@@ -80,6 +89,7 @@ COMMANDS: dict[str, Callable[..., object]] = {
     "unlock": lambda name: locks.pop(name).release(),
     "holds": lambda name: locks[name].held(),
     "await": await_lock,
+    "add": lambda key: shared_map().add(key).value,
 }
 
 print("started", seafoam.__file__, flush=True)

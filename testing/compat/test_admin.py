@@ -16,7 +16,7 @@ from jsonschema import ValidationError, validate
 
 from members import KEYS, SECONDS, Fleet
 from names.manifest import flatten
-from releases import WITH_ARBITER, Release
+from releases import WITH_ARBITER, WITH_ROWS, Release
 
 pytestmark = pytest.mark.with_groups
 
@@ -113,6 +113,12 @@ def test_documented_requests_get_the_documented_answers(
             use_subjects(fleet, client, release)
             use_records(fleet, client, release)
             change_voters(fleet, client, released)
+        if release in WITH_ROWS:
+            for request in ("GET /config/defaults", "GET /maps", "GET /locks"):
+                client.ask(request)
+            client.ask("GET /status", "cached=false")
+            client.ask("DELETE /locks", "name=compat")
+            client.ask("DELETE /tasks", "name=report")
         act(client, other)
         documented = {
             f"{method.upper()} {path}"

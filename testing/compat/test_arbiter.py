@@ -120,6 +120,7 @@ def test_each_version_follows_the_other_and_takes_over_after_its_crash(
         assert wrong_leaders(fleet.history) == []
 
 
+@pytest.mark.before_rows
 @pytest.mark.parametrize("old_leads", ["true", "false"])
 def test_a_job_passes_between_permits_and_a_node_without_peers(
     program: Path, released: Path, current: Path, granted: Postgres, old_leads: str
@@ -142,6 +143,7 @@ def test_a_job_passes_between_permits_and_a_node_without_peers(
         assert wrong_leaders(line for line in fleet.history if line.member != "c") == []
 
 
+@pytest.mark.before_rows
 @pytest.mark.parametrize("old_leads", [True, False])
 def test_the_conversion_to_rows_is_rejected_while_a_released_node_runs(
     program: Path, released: Path, current: Path, postgres: Postgres, *, old_leads: bool

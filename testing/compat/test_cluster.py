@@ -31,6 +31,24 @@ def test_versions_form_one_cluster(
         assert len(wrong_deaths(fleet.history)) >= len(fleet.members)
 
 
+@pytest.mark.with_rows
+@pytest.mark.parametrize("without_udp", ["abcd", "ac", "bd"])
+def test_versions_form_one_cluster_with_tcp_alone(
+    *, program: Path, released: Path, current: Path, tmp_path: Path, keys: str, without_udp: str
+) -> None:
+    with Fleet(program, tmp_path, lighthouses="abc", keys=keys) as fleet:
+        for name, library in zip("abcd", [released, current] * 2, strict=True):
+            fleet.start(name, library, udp=str(name not in without_udp).lower())
+        fleet.settle()
+        first = fleet.leader()
+        talk(fleet, "a", "b")
+        fleet.members[first.member].kill()
+        fleet.settle()
+        fleet.leader(above=first.term)
+        assert wrong_leaders(fleet.history) == []
+        assert fleet.unreadable() == {}
+
+
 def talk(fleet: Fleet, one: str, other: str) -> None:
     """Let two members send a broadcast and a message each."""
     begin = len(fleet.history)

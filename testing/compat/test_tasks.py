@@ -1,4 +1,4 @@
-"""Tasks and locks in clusters with two versions, and in the records that a release has stored."""
+"""Tasks, locks and maps in clusters with two versions, and in what a release has stored."""
 
 from __future__ import annotations
 
@@ -70,6 +70,42 @@ def test_both_versions_share_tasks_and_locks(
         settings["lighthouses"] = "ab"
     else:
         settings["arbiter"] = request.getfixturevalue(store).url()
+    share_tasks_and_locks(release, settings, defaults)
+
+
+@pytest.mark.with_rows
+@pytest.mark.usefixtures("compiled_packages")
+def test_both_versions_share_rows(
+    release: Release, postgres: Postgres, defaults: dict[str, str]
+) -> None:
+    convert_store("rows", SEAFOAM_ARBITER=postgres.url(), SEAFOAM_CLUSTER_NAME="shop")
+    settings = {"keys": KEYS[0], "leader_lease_millis": "3000", "cluster_name": "shop"}
+    share_tasks_and_locks(release, {**settings, "arbiter": postgres.url()}, defaults)
+    assert int(postgres.ask("SELECT count(*) FROM seafoam_names")) > 3
+
+
+@pytest.mark.with_rows
+@pytest.mark.parametrize("udp", ["true", "false"])
+@pytest.mark.usefixtures("compiled_packages")
+def test_a_map_keeps_its_entries_through_an_upgrade_and_a_rollback(
+    release: Release, postgres: Postgres, udp: str
+) -> None:
+    settings = {"keys": KEYS[0], "arbiter": postgres.url(), "defaults": "0.3", "udp": udp}
+    old, new, count = release.packages(), CURRENT_PACKAGES, 0
+    with Fleet(Path(), Path(), **settings) as fleet:
+        for name, packages in zip("abcdea", (old, old, new, new, old, old), strict=True):
+            fleet.members[name] = start(fleet, name, packages)
+            for member in fleet.members.values():
+                count += 1
+                assert member.ask("add", "visits") == str(count)
+            if len(fleet.members) > 2:
+                next(iter(fleet.members.values())).leave()
+
+
+def share_tasks_and_locks(
+    release: Release, settings: dict[str, str], defaults: dict[str, str]
+) -> None:
+    """Let two nodes of each version take turns, and take over after a crash of the other."""
     now = int(time.time())
     with Fleet(Path(), Path(), **settings) as fleet:
         old, doomed_old = (start(fleet, name, release.packages()) for name in "ac")
@@ -94,6 +130,7 @@ def test_both_versions_share_tasks_and_locks(
 
 
 @pytest.mark.with_arbiter
+@pytest.mark.before_rows
 @pytest.mark.usefixtures("compiled_packages")
 def test_a_released_node_gets_no_row_and_finds_everything_after_the_way_back(
     release: Release, postgres: Postgres
