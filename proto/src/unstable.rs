@@ -33,6 +33,7 @@ pub use crate::membership::links::LinkFault;
 pub use crate::membership::owners::owner_indexes;
 pub use crate::membership::seed_evidence::SeedEvidence;
 pub use crate::messaging::groups::{SubjectCall, SubjectMessage};
+pub use crate::support::compact_sort::CompactSort;
 pub use crate::wire::registers::RegisterRow;
 pub use crate::wire::voter_change::{VoterChange, VoterProgress};
 use crate::{AllSettings, AllStats, Engine, GroupRun, Lease, Node, Result, Time};

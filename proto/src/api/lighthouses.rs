@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 
 use crate::api::text::bare;
 use crate::api::value::{is_node_name, split_host};
+use crate::support::compact_sort::CompactSort;
 
 /// One entry of the configuration key `lighthouses`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -54,7 +55,7 @@ impl LighthouseEntry {
     pub fn parse_all<T: AsRef<str>>(items: &[T]) -> Option<Vec<Self>> {
         let mut entries: Vec<_> =
             items.iter().map(|item| Self::parse(item.as_ref())).collect::<Option<_>>()?;
-        entries.sort();
+        entries.compact_sort();
         let twice = entries.windows(2).any(|pair| pair[0].name == pair[1].name);
         (!twice).then_some(entries)
     }

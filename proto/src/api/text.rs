@@ -1,6 +1,8 @@
 //! Normalisation of text that people write: quotes and white space around values, and misspelled
 //! names.
 
+use crate::support::compact_sort::CompactSort;
+
 /// Invisible characters that editors and web pages add to text. `char::is_whitespace` does not
 /// include them.
 const INVISIBLE: [char; 2] = ['\u{feff}', '\u{200b}'];
@@ -61,7 +63,7 @@ pub fn closest(name: &str, names: &[&'static str]) -> Vec<&'static str> {
     }
     let costs = names.iter().filter_map(|known| Some((cost(&wanted, &words(known))?, *known)));
     let mut costs: Vec<_> = costs.collect();
-    costs.sort_unstable();
+    costs.compact_sort();
     let least = costs.first().map(|(cost, _)| *cost);
     let best = costs.iter().filter(|(cost, _)| Some(*cost) == least).map(|(_, name)| *name);
     Some(best.collect()).filter(|best: &Vec<_>| best.len() <= 2).unwrap_or_default()

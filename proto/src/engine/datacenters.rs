@@ -50,6 +50,7 @@ use crate::api::level::LogLevel;
 use crate::hash;
 use crate::membership::members::{Member, MemberId, SELF, public_status};
 use crate::support::gossip_queue::{GossipQueue, retransmit_limit};
+use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -57,7 +58,6 @@ use crate::wire::{
     DatacenterRecord, Evidence, Message, NO_DATACENTER, PacketWriter, Record, Status, WitnessSet,
 };
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 /// Number of bridges from one datacenter to another.
@@ -581,7 +581,7 @@ impl Engine {
     /// there monitor them, but a member that was removed from their tables is neither monitored nor
     /// gossiped, and could be dead without any node here learning of it. If the whole datacenter is
     /// silent, the members are not suspected one by one.
-    pub(super) fn look_at_unlisted(&mut self, now: Time, listed: &BTreeSet<u32>) {
+    pub(super) fn look_at_unlisted(&mut self, now: Time, listed: &PagedSet<u32>) {
         let unlisted = self.ctx.members.healthy_others().filter(|(_, member)| {
             !self.is_near(member)
                 && self.silence_of(member.datacenter) != Some(false)

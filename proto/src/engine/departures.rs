@@ -10,12 +10,12 @@
 //! | of a dead or suspected member | that status |
 //! | 0 | the last other departure |
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::Engine;
 use crate::membership::members::{MemberId, SELF};
 use crate::messaging::groups::losses;
+use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -35,7 +35,7 @@ struct Exchange {
 struct Cut {
     ended: Time,
     /// The short ids of the members that have returned.
-    returned: BTreeSet<u32>,
+    returned: PagedSet<u32>,
 }
 
 #[derive(Default)]
@@ -109,7 +109,7 @@ impl Engine {
             return;
         }
         let (short_id, address) = (member.short_id, member.address());
-        let cut = self.departures.cut.get_or_insert(Cut { ended: now, returned: BTreeSet::new() });
+        let cut = self.departures.cut.get_or_insert(Cut { ended: now, returned: PagedSet::new() });
         if cut.returned.insert(short_id) {
             self.ctx.timers.arm_by(now + losses::REPORT_DELAY, Timer::Departures);
             self.sync_with(now, address);

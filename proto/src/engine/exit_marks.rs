@@ -7,12 +7,12 @@
 //! A member that leaves also gives up its mark, possibly before its LEFT arrives. So the mark is checked
 //! only after a lost watch connection or a DEAD record, neither of which follows from a leave.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::Engine;
 use crate::api::validity::Hint;
 use crate::membership::members::{Member, MemberId, SELF};
+use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::wire::{Evidence, Message};
@@ -51,13 +51,13 @@ pub(super) struct ExitMarks {
     is_enabled: bool,
     /// The marks of the healthy members that may be on this host.
     known: SortedMap<MemberId, ExitMark>,
-    due: BTreeSet<MemberId>,
+    due: PagedSet<MemberId>,
     /// Further members that may be on this host. Their lookups begin at `calm_from` or `overdue_from`.
-    deferred: BTreeSet<MemberId>,
+    deferred: PagedSet<MemberId>,
     calm_from: Time,
     overdue_from: Time,
     /// Members whose marks are gone, but whose last messages may still be unread.
-    draining: BTreeSet<MemberId>,
+    draining: PagedSet<MemberId>,
     /// The member whose watch connection was lost last. This node reports its exit to the whole host.
     pub(super) watched: Option<MemberId>,
 }
@@ -69,7 +69,7 @@ impl ExitMarks {
 
     /// Must be called when the connection of a group has ended.
     pub(super) fn on_disconnected(&mut self) {
-        self.due.append(&mut self.draining);
+        self.due.extend(std::mem::take(&mut self.draining));
     }
 
     /// Looks for the mark of a member again, if it was there.

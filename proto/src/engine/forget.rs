@@ -12,6 +12,7 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::node::Node;
 use crate::limits;
 use crate::membership::members::{Member, MemberId};
+use crate::support::compact_sort::CompactSort;
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
@@ -92,7 +93,7 @@ impl Forgotten {
     pub(super) fn records(&self, now: Time) -> impl Iterator<Item = Record> {
         let entries = self.entries.values();
         let mut valid: Vec<_> = entries.filter(|it| it.age(now) < limits::TOMBSTONE_AGE).collect();
-        valid.sort_by_key(|entry| entry.age(now));
+        valid.compact_sort_by_key(|entry| entry.age(now));
         valid.into_iter().take(limits::TOMBSTONES_EXCHANGED).map(move |entry| entry.record(now))
     }
 
@@ -167,7 +168,7 @@ impl Engine {
         let mut far: Vec<_> =
             far.map(|(_, member)| (member.datacenter, member.address())).collect();
         self.ctx.shuffle(&mut far);
-        far.sort_by_key(|(datacenter, _)| *datacenter);
+        far.compact_sort_by_key(|(datacenter, _)| *datacenter);
         let datacenters = far.chunk_by(|one, other| one.0 == other.0);
         datacenters
             .flat_map(|all| all.iter().take(TOLD_PER_DATACENTER))

@@ -10,6 +10,7 @@ use crate::limits;
 use crate::membership::members::SELF;
 use crate::messaging::groups::Group;
 use crate::output::Notice;
+use crate::support::compact_sort::CompactSort;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -117,7 +118,7 @@ impl Engine {
             })
             .collect();
         self.ctx.shuffle(&mut others);
-        others.sort_by_key(|(turn, ..)| *turn);
+        others.compact_sort_by_key(|(turn, ..)| *turn);
         for (_, id, short_id, address) in others.into_iter().take(most) {
             self.send_last_broadcasts(address);
             let timeout = self.timeout_of(Some(id)).min(TIMEOUT);

@@ -18,6 +18,7 @@ use crate::membership::members::{MemberId, SELF};
 use crate::membership::rtt::PingHistory;
 use crate::membership::turns::Turns;
 use crate::output::Notice;
+use crate::support::compact_sort::CompactSort;
 use crate::support::ordered::Ordered;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -516,7 +517,7 @@ impl Engine {
         };
         let mut helpers: Vec<_> = others.map(|(_, m)| (rank(m), m.short_id, m.address())).collect();
         self.ctx.shuffle(&mut helpers);
-        helpers.sort_by_key(|(rank, ..)| *rank);
+        helpers.compact_sort_by_key(|(rank, ..)| *rank);
         let from = self.ctx.short_id();
         let message =
             Message::PingReq { sequence, from, to: probe.short_id, target: probe.address };

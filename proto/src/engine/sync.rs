@@ -1,7 +1,6 @@
 //! Anti-entropy: two members exchange their whole tables over TCP when a node joins, and when the
 //! digests of their tables differ.
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -13,6 +12,7 @@ use crate::membership::members::SELF;
 use crate::messaging::transport::is_opening;
 use crate::output::{StreamFailure, StreamKind, Transmit};
 use crate::secure::Greeting;
+use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::wire::{
@@ -57,7 +57,7 @@ enum Offer {
 pub(super) struct Syncs {
     pub(super) under_way: SortedMap<u64, SocketAddr>,
     /// The tokens of those that offer only the id of the store.
-    queries: BTreeSet<u64>,
+    queries: PagedSet<u64>,
     /// Earliest time of the next exchange caused by a digest.
     not_before: Time,
     pause: Duration,
@@ -70,7 +70,7 @@ impl Syncs {
         let (not_before, pause) = (now, LEAST_PAUSE);
         Self {
             under_way: SortedMap::new(),
-            queries: BTreeSet::new(),
+            queries: PagedSet::new(),
             not_before,
             pause,
             alike: now,
@@ -310,7 +310,7 @@ impl Engine {
         let before = self.ctx.members.digest();
         // All members already know what a joining node learns, so there is nothing to gossip.
         let joins = self.ctx.members.len() == 1;
-        let mut listed = self.is_split().then(BTreeSet::new);
+        let mut listed = self.is_split().then(PagedSet::new);
         self.own_name.reads_answer = true;
         let taken = self.take_frames(now, answer, !joins, listed.as_mut());
         self.own_name.reads_answer = false;
@@ -346,7 +346,7 @@ impl Engine {
         now: Time,
         mut bytes: &[u8],
         gossips: bool,
-        mut listed: Option<&mut BTreeSet<u32>>,
+        mut listed: Option<&mut PagedSet<u32>>,
     ) -> Result<(u32, u8), DecodeError> {
         self.check_name_first(now, bytes);
         let mut reader = FrameReader::new();

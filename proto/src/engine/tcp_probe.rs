@@ -4,14 +4,13 @@
 //! paused. No answer means a dead host or a broken network. Each of the three has its own suspicion
 //! timeout.
 
-use std::collections::BTreeSet;
-
 use super::Engine;
 use super::probe::Probe;
 use crate::api::validity::Hint;
 use crate::limits;
 use crate::membership::members::MemberId;
 use crate::output::{TcpProbeResult, Transmit};
+use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -27,7 +26,7 @@ pub(super) struct TcpProbes {
     pub(super) answered: Time,
     /// Suspected members whose hosts refused a connection of this node. They cannot confirm
     /// suspicions of others.
-    pub(super) refused: BTreeSet<MemberId>,
+    pub(super) refused: PagedSet<MemberId>,
 }
 
 impl Engine {

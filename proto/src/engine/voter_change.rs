@@ -13,6 +13,7 @@ use crate::coordination::election::refused;
 use crate::limits;
 use crate::membership::members::{Member, SELF};
 use crate::output::{StreamFailure, StreamKind, Transmit};
+use crate::support::compact_sort::CompactSort;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::wire::report::{from_stream, to_stream};
@@ -174,7 +175,7 @@ fn changed(list: &[LighthouseEntry], change: &VoterChange) -> Result<Vec<Lightho
             }
         },
     }
-    list.sort();
+    list.compact_sort();
     Ok(list)
 }
 

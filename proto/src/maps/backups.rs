@@ -1,6 +1,5 @@
 //! The members that a primary wants as its backups.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::feed::{Feed, PATIENCE};
@@ -8,6 +7,8 @@ use super::io::{Io, is_healthy, member};
 use super::peers::Peers;
 use crate::coordination::map_record::ListedCopy;
 use crate::limits::map::BACKUPS;
+use crate::support::compact_sort::CompactSort;
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 
 /// Time for which a backup that has delayed all calls is chosen only if there is no other.
@@ -16,7 +17,7 @@ const PROBATION: Duration = Duration::from_secs(10);
 #[derive(Default)]
 pub(super) struct Backups {
     pub(super) wanted: Vec<ListedCopy>,
-    probation_until: BTreeMap<u32, Time>,
+    probation_until: PagedMap<u32, Time>,
 }
 
 pub(super) fn responds(io: &Io<'_>, id: u32, feed: &Feed) -> bool {
@@ -30,7 +31,7 @@ impl Backups {
 
     /// Prefers other machines, then processes that have called `ready`, other IP addresses, and the youngest and the oldest
     /// process. A deployment stops the one last, and a rollback or a scale-in the other.
-    pub(super) fn choose_among(&mut self, io: &Io<'_>, feeds: &BTreeMap<u32, Feed>, peers: &Peers) {
+    pub(super) fn choose_among(&mut self, io: &Io<'_>, feeds: &PagedMap<u32, Feed>, peers: &Peers) {
         self.probation_until.retain(|_, until| io.now < *until);
         let mut candidates = Vec::new();
         for (&id, feed) in feeds {
@@ -52,7 +53,7 @@ impl Backups {
                 !self.probation_until.contains_key(&id) && feeds.get(&id).is_some_and(is_lasting)
             };
             candidates.retain(|member| self.wanted.is_empty() || is_trusted(member.short_id));
-            candidates.sort_by_key(|member| {
+            candidates.compact_sort_by_key(|member| {
                 let has_own_machine = !machines.contains(&peers.machine_of(member.short_id));
                 let has_own_ip = !ips.contains(&member.address().ip());
                 let started = member.identity.generation;

@@ -1,6 +1,5 @@
 //! Turns calls, expiry and eviction into changes. It sees the map as it will be when the whole log is committed.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::change::{CallHead, Change, Effect, MapOperation, Outcome, WriteResult};
@@ -9,13 +8,14 @@ use super::row::Row;
 use super::table::Order;
 use crate::api::map::MapOptions;
 use crate::limits::map::{ENTRY_BYTES, SLICE, UNCOMMITTED_BYTES};
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 
 /// What the uncommitted changes of this primary do to the table.
 #[derive(Default)]
 pub(super) struct Uncommitted {
     /// The last effect on each key.
-    effects: BTreeMap<Row, Effect>,
+    effects: PagedMap<Row, Effect>,
     /// The cost of all entries after these effects, if there are any.
     total_cost: Option<u64>,
     /// For each [`Order`], a row before which all have an effect.

@@ -1,6 +1,6 @@
 //! What the parts of a map use, and their outputs.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::packet::Packet;
@@ -10,6 +10,7 @@ use crate::api::map::{MapChanges, MapCounter, MapEntry};
 use crate::context::Context;
 use crate::coordination::map_record::MapRequest;
 use crate::membership::members::Member;
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::wire::ClaimKey;
 
@@ -56,7 +57,7 @@ pub(crate) struct Outputs {
     /// The packets of a primary's session with itself.
     pub(super) local_packets: VecDeque<Vec<u8>>,
     /// For each member that a map does not reach directly, the one that forwards its packets.
-    pub(super) relays: BTreeMap<(MapId, u32), u32>,
+    pub(super) relays: PagedMap<(MapId, u32), u32>,
     /// Outdated tables, which are freed in slices.
     pub(super) discarded: Vec<Table>,
     /// When all maps advance next.

@@ -1,6 +1,5 @@
 //! One map on this node: its inputs, and the role that follows from its record.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::arguments::{MapCall, check_key, check_operation, check_prefix};
@@ -19,6 +18,7 @@ use crate::api::map::MapOptions;
 use crate::coordination::map_record::{Intent, MapRecord};
 use crate::coordination::tasks::registers::Response;
 use crate::limits::map::WAITERS;
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::wire::DecodeError;
 
@@ -71,7 +71,7 @@ pub(super) struct OpenMap {
     pub(super) peers: Peers,
     watches: Watches,
     /// The deadlines of the calls of `ready`, by ticket.
-    ready_calls: BTreeMap<u64, Time>,
+    ready_calls: PagedMap<u64, Time>,
     stage: LeaveStage,
     opened: Time,
     next_tick: Time,

@@ -23,8 +23,6 @@ mod succession;
 mod table;
 mod watches;
 
-use std::collections::BTreeMap;
-
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::map::{MapEntry, MapInfo, MapOptions};
 use crate::context::Context;
@@ -32,6 +30,8 @@ use crate::coordination::tasks::registers::Response;
 use crate::hash;
 use crate::ids::GroupId;
 use crate::limits::map::MAPS;
+use crate::support::compact_sort::CompactSort;
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::timers::Timer;
 use io::{Io, Outputs};
@@ -55,7 +55,7 @@ const LOCAL_TURNS: usize = 4;
 pub(crate) struct Maps {
     pub(crate) group: GroupId,
     pub(crate) out: Outputs,
-    open: BTreeMap<MapId, OpenMap>,
+    open: PagedMap<MapId, OpenMap>,
     /// The short ids of the other members of the group, sorted.
     members: Vec<u32>,
     /// The time of [`Timer::Maps`].
@@ -67,7 +67,7 @@ impl Maps {
         Self {
             group,
             out: Outputs::default(),
-            open: BTreeMap::new(),
+            open: PagedMap::new(),
             members: Vec::new(),
             armed: Time::NEVER,
         }
@@ -91,7 +91,7 @@ impl Maps {
         now: Time,
         mut input: impl FnMut(&mut OpenMap, &mut Io<'_>),
     ) {
-        for (id, map) in &mut self.open {
+        for (id, map) in self.open.iter_mut() {
             map.is_due = true;
             input(map, &mut Io { ctx, now, map: *id, out: &mut self.out });
         }
@@ -165,7 +165,7 @@ impl Maps {
 
     pub(crate) fn infos(&self, ctx: &Context, now: Time) -> Vec<MapInfo> {
         let mut infos: Vec<_> = self.open.values().map(|map| map.map_info(ctx, now)).collect();
-        infos.sort_by(|one, other| one.name.cmp(&other.name));
+        infos.compact_sort_by(|one, other| one.name.cmp(&other.name));
         infos
     }
 
@@ -175,7 +175,7 @@ impl Maps {
 
     /// Call this after any change of a member, with the short ids of those in the group.
     pub(crate) fn set_members(&mut self, ctx: &mut Context, now: Time, mut members: Vec<u32>) {
-        members.sort_unstable();
+        members.compact_sort();
         let met: Vec<_> =
             members.iter().copied().filter(|id| self.members.binary_search(id).is_err()).collect();
         self.members = members;

@@ -1,11 +1,11 @@
 //! The other members that have opened a map, and whether this node is on the larger side of a partition.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::io::{Io, is_healthy, member};
 use super::packet::{Abilities, Packet};
 use crate::coordination::map_record::MapRecord;
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::wire::Status;
 
@@ -29,7 +29,7 @@ pub(super) struct Peers {
     /// Equal for the processes of one kernel, or 0 if that is unknown.
     pub(super) own_machine: u64,
     own_abilities: Abilities,
-    peers: BTreeMap<u32, Peer>,
+    peers: PagedMap<u32, Peer>,
     /// When this node began to ask who responds.
     polled_at: Option<Time>,
 }

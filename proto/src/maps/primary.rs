@@ -1,6 +1,6 @@
 //! The member that orders the calls of a map during one epoch.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::backups::{Backups, responds};
@@ -16,6 +16,7 @@ use crate::api::map::MapOptions;
 use crate::coordination::claims::has_exited;
 use crate::coordination::map_record::{Intent, ListedCopy, MapRecord};
 use crate::limits::map::{CALLS, SLICE};
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::wire::DecodeError;
 use crate::wire::fields::Reader;
@@ -50,7 +51,7 @@ pub(super) struct Primary {
     is_leaving: bool,
     has_released: bool,
     has_resigned: bool,
-    feeds: BTreeMap<u32, Feed>,
+    feeds: PagedMap<u32, Feed>,
     backups: Backups,
     /// Whether the choice of the backups may be outdated.
     pub(super) needs_review: bool,
@@ -246,7 +247,7 @@ impl Primary {
             .open_since()
             .is_some_and(|since| io.now >= since + REGISTER_PATIENCE.min(self.options.lease / 4));
         let mut feeds = std::mem::take(&mut self.feeds);
-        for (&id, feed) in &mut feeds {
+        for (&id, feed) in feeds.iter_mut() {
             let is_placed = feed.has_copy()
                 && feed.report.is_lasting
                 && (register.record.lists(id) || !self.backups.includes(id));

@@ -64,7 +64,7 @@ impl OpenMap {
     pub(super) fn on_relay_offer(&mut self, io: &mut Io<'_>, relay: u32) {
         if let Some(primary) = self.silent_primary(io) {
             self.next_route_search = io.now + SILENCE;
-            io.out.relays.entry((io.map, primary)).or_insert(relay);
+            io.out.relays.get_or_insert_with((io.map, primary), || relay);
             self.session.probe_primary();
         }
     }

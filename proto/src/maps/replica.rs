@@ -1,11 +1,12 @@
 //! One copy of a map: the committed entries and results, and the end of the log.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::change::{Change, Effect, WriteResult};
 use super::table::Table;
 use crate::limits::map::BACKLOG_BYTES;
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 
 /// Time for which a result outlives the deadline of its call. A retry estimates that deadline anew.
@@ -15,7 +16,7 @@ const RESULT_MARGIN: Duration = Duration::from_secs(60);
 pub(super) struct Replica {
     pub(super) table: Table,
     /// By caller and number.
-    pub(super) results: BTreeMap<(u32, u64), WriteResult>,
+    pub(super) results: PagedMap<(u32, u64), WriteResult>,
     /// The backlog, and then the uncommitted changes.
     log: VecDeque<Change>,
     /// The version before the first change of the log.

@@ -1,6 +1,5 @@
 //! What a member other than the primary asks of the register: when it takes over, and when it starts the map empty.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::io::{Io, TICK, is_healthy, member};
@@ -10,6 +9,7 @@ use crate::context::Context;
 use crate::coordination::map_record::{Intent, ListedCopy, MapReading, MapRecord};
 use crate::limits::map::BACKUPS;
 use crate::output::Transmit;
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::wire::Status;
 
@@ -35,7 +35,7 @@ pub(super) struct Succession {
     expired_for: Duration,
     expired_at: Option<Time>,
     /// The last TCP probe of each copy.
-    probes: BTreeMap<u32, u64>,
+    probes: PagedMap<u32, u64>,
     /// The copies whose ports have refused a connection.
     refused: Vec<u32>,
 }

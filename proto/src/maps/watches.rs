@@ -3,7 +3,7 @@
 //! Between two calls, a watch reads ahead by up to one batch. Otherwise the changes to other keys would push its cursor
 //! out of the backlog while the application handles events.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::io::{Io, MapReply};
@@ -12,6 +12,7 @@ use super::row::Row;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::map::{MapChanges, MapEvent, MapEventKind};
 use crate::limits::map::{KEY_BYTES, SLICE, WINDOW_BYTES};
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::wire::fields::{Reader, Sink};
 
@@ -141,7 +142,7 @@ impl Watch {
 #[derive(Default)]
 pub(super) struct Watches {
     /// The calls that wait for events, by ticket.
-    waiting: BTreeMap<u64, Watch>,
+    waiting: PagedMap<u64, Watch>,
     /// The watches that read ahead, each with the end of its last call. The oldest is first.
     idle: VecDeque<(Time, Watch)>,
     /// The generation and the committed version that all of them have reached.
@@ -194,7 +195,7 @@ impl Watches {
             return;
         }
         let (mut work, mut completed) = (0, Vec::new());
-        for (&ticket, watch) in &mut self.waiting {
+        for (&ticket, watch) in self.waiting.iter_mut() {
             if work >= STEP {
                 break;
             }

@@ -15,6 +15,7 @@ use crate::limits;
 use crate::membership::members::{Member, MemberId, SELF};
 use crate::output::Notice;
 use crate::secure::{KeyId, KeyRing};
+use crate::support::compact_sort::CompactSort;
 use crate::support::retransmit::Retransmit;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
@@ -245,7 +246,7 @@ impl Survey {
                 }
             })
             .collect();
-        report.sort_by(|one, other| one.name.cmp(&other.name));
+        report.compact_sort_by(|one, other| one.name.cmp(&other.name));
         report
     }
 

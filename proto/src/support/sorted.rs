@@ -2,7 +2,7 @@
 //!
 //! Most tables of the engine hold a few entries. Here a `BTreeMap` costs more than it saves: it compiles
 //! to ten times as much code for each pair of types, and allocates room for eleven entries for the
-//! first one. Large tables whose entries come and go in any order keep theirs.
+//! first one. Large tables whose entries come and go in any order use `PagedMap`.
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;
@@ -13,7 +13,7 @@ const KEPT_CAPACITY: usize = 8;
 /// A map in the order of its keys. A lookup takes logarithmic time, a change moves the later entries.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct SortedMap<K, V> {
-    row: Vec<(K, V)>,
+    pub(super) row: Vec<(K, V)>,
 }
 
 impl<K, V> Default for SortedMap<K, V> {
@@ -86,14 +86,14 @@ impl<K, V> SortedMap<K, V> {
         if self.row.is_empty() { None } else { Some(self.take(0)) }
     }
 
-    fn take(&mut self, place: usize) -> (K, V) {
+    pub(super) fn take(&mut self, place: usize) -> (K, V) {
         let entry = self.row.remove(place);
         self.shrink();
         entry
     }
 
     /// Grows by a quarter, so that a table that has reached its size wastes little.
-    fn put(&mut self, place: usize, entry: (K, V)) {
+    pub(super) fn put(&mut self, place: usize, entry: (K, V)) {
         if self.row.len() == self.row.capacity() {
             self.row.reserve_exact(self.row.len() / 4 + 2);
         }
@@ -109,7 +109,7 @@ impl<K, V> SortedMap<K, V> {
 }
 
 impl<K: Ord, V> SortedMap<K, V> {
-    fn find<Q: Ord + ?Sized>(&self, wanted: &Q) -> Result<usize, usize>
+    pub(super) fn find<Q: Ord + ?Sized>(&self, wanted: &Q) -> Result<usize, usize>
     where
         K: Borrow<Q>,
     {

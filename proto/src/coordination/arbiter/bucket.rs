@@ -1,13 +1,13 @@
 //! A record with claims. The hash of a name selects one of 64 such records, so their number stays
 //! constant, and each write removes the expired claims of its record.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use base64ct::{Base64Unpadded, Encoding};
 
 use super::budget::Account;
 use super::record::field;
+use crate::support::paged::PagedMap;
 use crate::wire::ClaimKey;
 
 pub(super) const BUCKETS: u8 = 64;
@@ -42,7 +42,7 @@ pub(super) struct Bucket {
     /// Number of writes. It makes each value differ from the previous one.
     pub(super) writes: u64,
     pub(super) account: Account,
-    pub(super) rows: BTreeMap<ClaimKey, Row>,
+    pub(super) rows: PagedMap<ClaimKey, Row>,
 }
 
 pub(super) const fn index_of(key: &ClaimKey) -> u8 {
@@ -89,7 +89,7 @@ mod tests {
 
     #[test]
     fn format_1_has_the_documented_text_and_a_part_of_it_is_rejected() {
-        let rows = BTreeMap::from([([1; 16], Row { expires: 2, caller: Some(3) })]);
+        let rows = PagedMap::from_iter([([1; 16], Row { expires: 2, caller: Some(3) })]);
         let bucket = Bucket { writes: 9, rows, ..Bucket::default() };
         let text = "format=1 writes=9 count=1 rows=AQEBAQEBAQEBAQEBAQEBAQIAAAAAAAAAAwAAAAAAAAA";
         assert_eq!((&*bucket.encode(), Bucket::decode(text)), (text, Some(bucket)));

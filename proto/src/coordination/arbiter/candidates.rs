@@ -8,6 +8,7 @@ use crate::coordination::election::candidate_key;
 use crate::coordination::will::Will;
 use crate::limits;
 use crate::membership::members::{Member, MemberId, SELF};
+use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 use crate::wire::Status;
 
@@ -76,7 +77,7 @@ impl<'a> StoreCandidates<'a> {
         let mut first = Vec::with_capacity(STANDBYS + 1);
         for (id, member) in self.successors() {
             first.push((candidate_key(self.ctx, member), id));
-            first.sort();
+            first.compact_sort();
             first.truncate(STANDBYS);
         }
         first.into_iter().map(|(_, id)| id).collect()

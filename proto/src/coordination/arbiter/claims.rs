@@ -9,7 +9,7 @@
 //! only the age of the row suggests a crash. All calls of a node that concern one record share its reads and
 //! writes, and so do all that concern rows.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,7 +28,9 @@ use crate::coordination::claims::{
 use crate::coordination::tasks::registers::Finding;
 use crate::hash;
 use crate::ids::Ticket;
+use crate::support::compact_sort::CompactSort;
 use crate::support::invariant::Invariant;
+use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::ClaimKey;
@@ -90,7 +92,7 @@ struct Lookup {
 /// Everything that concerns one record, or all rows.
 #[derive(Default)]
 struct Queue {
-    calls: BTreeMap<u64, Call>,
+    calls: PagedMap<u64, Call>,
     settlements: Vec<Settlement>,
     lookups: Vec<Lookup>,
     not_before: Time,
@@ -146,11 +148,11 @@ impl Draft {
     }
 
     /// Returns the keys for which the write has failed, or `None` if it has written nothing for certain.
-    fn on_written(&mut self, response: StoreResponse) -> Option<BTreeSet<ClaimKey>> {
+    fn on_written(&mut self, response: StoreResponse) -> Option<PagedSet<ClaimKey>> {
         match (&mut self.source, response) {
             (Source::Record(version), StoreResponse::Written(new)) => {
                 *version = Some(new);
-                Some(BTreeSet::new())
+                Some(PagedSet::new())
             }
             (Source::Rows(excerpt), StoreResponse::Rows(response)) => excerpt.on_written(response),
             _ => None,
@@ -178,7 +180,7 @@ struct Operation {
 pub(crate) struct StoreClaims {
     pub(super) lane: Lane,
     /// Only records with calls or settlements have a queue.
-    queues: BTreeMap<u8, Queue>,
+    queues: PagedMap<u8, Queue>,
     operations: Vec<Operation>,
     /// Number of records that were due at the last turn, but had to wait.
     backlog: usize,
@@ -205,7 +207,7 @@ impl StoreClaims {
     /// A new queue takes its turn after those that have been due before `now`.
     fn queue_for(&mut self, now: Time, key: ClaimKey) -> &mut Queue {
         let index = self.queue_of(bucket::index_of(&key));
-        self.queues.entry(index).or_insert_with(|| Queue { not_before: now, ..Queue::default() })
+        self.queues.get_or_insert_with(index, || Queue { not_before: now, ..Queue::default() })
     }
 
     pub(crate) fn poll_result(&mut self) -> Option<(Ticket, Result<bool>)> {
@@ -386,7 +388,7 @@ impl StoreClaims {
             self.budget.count_read(ctx, now);
         }
         turns.retain(|(due, _, index)| *due <= now && ![first, ALL_ROWS].contains(index));
-        turns.sort_unstable();
+        turns.compact_sort();
         let mut indices = vec![first];
         if ctx.store_policy.batches && self.lane.failures == 0 && first != ALL_ROWS {
             indices.extend(turns.iter().take(WIDTH - 1).map(|(.., index)| *index));
@@ -417,7 +419,7 @@ impl StoreClaims {
                     records.push((bucket::name_of(*index), write));
                 }
                 Source::Rows(excerpt) => {
-                    let queue = self.queues.entry(*index).or_default();
+                    let queue = self.queues.get_or_default(*index);
                     let names = queue.calls.values().map(|call| (call.key, Arc::clone(&call.name)));
                     let (names, holder) = (names.collect(), ctx.me().identity.name);
                     rows = Some(excerpt.write(bucket, queue.settled_keys(), &names, &holder));
@@ -576,7 +578,9 @@ impl StoreClaims {
                 Source::Rows(_) => true,
             };
         if draft.bucket.rows == found && !must_fence && now < self.lane.probe_at() {
-            self.queues.entry(index).and_modify(|queue| queue.settlements.clear());
+            if let Some(queue) = self.queues.get_mut(&index) {
+                queue.settlements.clear();
+            }
             return self.back_off(ctx, now, index);
         }
         self.operations.push(Operation { index, write: Some((draft, settled)) });
@@ -602,7 +606,7 @@ impl StoreClaims {
         // The calls share their writes, so only the first one pays.
         let mut admission = None;
         let mut results = Vec::new();
-        for (caller, call) in &mut queue.calls {
+        for (caller, call) in queue.calls.iter_mut() {
             call.delay = call.delay.map(Delay::ended);
             let row = bucket.rows.get(&call.key).copied();
             let result = match row.map(|row| row.caller) {

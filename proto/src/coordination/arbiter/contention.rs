@@ -3,7 +3,6 @@
 //! The distant node loses each conditional write, and cannot report that. But the others see that its renewal is
 //! overdue, and then leave gaps between their new calls.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::shelf::Shelf;
@@ -12,6 +11,7 @@ use crate::context::Context;
 use crate::coordination::tasks::encoding::holder_of;
 use crate::coordination::tasks::summary::Summary;
 use crate::coordination::times::working_part_of;
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::wire::ClaimKey;
 
@@ -21,7 +21,7 @@ pub(super) struct Contention {
     /// When this node last wrote the record.
     pub(super) wrote_at: Time,
     /// For the key and the end of each hold of another node: when its renewal is overdue, but still useful.
-    overdue: BTreeMap<(ClaimKey, u64), Range<Time>>,
+    overdue: PagedMap<(ClaimKey, u64), Range<Time>>,
 }
 
 impl Contention {

@@ -1,7 +1,6 @@
 //! The record `leader`, as text: `name=value` pairs that are separated by spaces. Readers ignore unknown
 //! names. `docs/internals/arbiter.md` lists the fields.
 
-use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::net::SocketAddr;
 use std::str::FromStr;
@@ -12,6 +11,7 @@ use base64ct::{Base64Unpadded, Encoding};
 
 use super::job_rules::JobTerms;
 use super::rules::{Entry, Expiry};
+use crate::support::paged::PagedSet;
 use crate::wire::is_valid_name;
 
 /// Maximum number of members that a record lists.
@@ -112,7 +112,7 @@ pub(super) fn has_later_format(value: &str) -> bool {
 impl LeaderRecord {
     /// Returns the number of different hosts among the listed members.
     pub(super) fn hosts(&self) -> usize {
-        self.addresses.iter().map(SocketAddr::ip).collect::<BTreeSet<_>>().len()
+        self.addresses.iter().map(SocketAddr::ip).collect::<PagedSet<_>>().len()
     }
 
     /// Returns the writer's name, with its host if the record has one.

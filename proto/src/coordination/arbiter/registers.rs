@@ -3,7 +3,7 @@
 //!
 //! Holds expire by the store's clock. A holder counts from the moment at which it sent the read of that clock.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::budget::{Budget, Delay, first_due};
@@ -20,7 +20,9 @@ use crate::context::Context;
 use crate::coordination::tasks::operation::Verdict;
 use crate::coordination::tasks::registers::{Finding, Listed, Request, Response};
 use crate::ids::Ticket;
+use crate::support::compact_sort::CompactSort;
 use crate::support::invariant::Invariant;
+use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
 use crate::wire::ClaimKey;
 
@@ -99,7 +101,7 @@ struct ShelfRead {
 struct ShelfWrite {
     index: u8,
     /// By caller.
-    results: BTreeMap<u64, Result<Verdict>>,
+    results: PagedMap<u64, Result<Verdict>>,
     /// The start of its read.
     basis: Time,
     seen: Seen,
@@ -107,7 +109,7 @@ struct ShelfWrite {
 
 /// The request to the store that is in flight.
 enum InFlight {
-    Read(BTreeSet<u8>),
+    Read(PagedSet<u8>),
     /// The read of the record `leader`, which shows whether a missing or stale record needs a [`recovery`].
     Doubt {
         reads: Vec<ShelfRead>,
@@ -122,15 +124,15 @@ enum InFlight {
 pub(super) struct StoreRegisters {
     pub(super) lane: Lane,
     /// Only records with requests have a queue.
-    queues: BTreeMap<u8, Queue>,
+    queues: PagedMap<u8, Queue>,
     in_flight: Option<InFlight>,
     /// The record of the last request that has not succeeded.
     last_index: u8,
     /// Number of turns in a row that urgent requests have had.
     urgent_turns: u32,
     pub(super) budget: Budget,
-    seen: BTreeMap<u8, Seen>,
-    contention: BTreeMap<u8, Contention>,
+    seen: PagedMap<u8, Seen>,
+    contention: PagedMap<u8, Contention>,
     /// Number of records that were due at the last turn, but had to wait.
     backlog: usize,
     moved: Moved,
@@ -145,7 +147,7 @@ impl StoreRegisters {
         if self.moved.contains(index_of(key)) {
             return self.rows.submit(now, key, request);
         }
-        let queue = self.queues.entry(index_of(key)).or_default();
+        let queue = self.queues.get_or_default(index_of(key));
         if queue.requests.is_empty() || request.operation.is_urgent() {
             (queue.not_before, queue.pause) = (now, Duration::ZERO);
         }
@@ -157,7 +159,7 @@ impl StoreRegisters {
         self.responses.append(&mut self.rows.responses);
         for (key, request) in std::mem::take(&mut self.rows.returned) {
             // All records exist before the first one moves, so a missing one was lost.
-            let seen = self.seen.entry(index_of(key)).or_default();
+            let seen = self.seen.get_or_default(index_of(key));
             seen.writes = seen.writes.max(1);
             seen.token = seen.token.max(self.rows.highest_token());
             self.moved.remove(index_of(key));
@@ -265,7 +267,7 @@ impl StoreRegisters {
             turns.extend(indices.map(|index| (due, !renewals_yield, *read_at, index)));
         }
         turns.push((self.lane.probe_at().max(now), true, Time::NEVER, self.last_index));
-        turns.sort_unstable();
+        turns.compact_sort();
         let due = turns.first().map_or(Time::NEVER, |(due, ..)| ready_at.max(*due));
         if now < due {
             let is_barred = !may_decide && !self.queues.is_empty();
@@ -279,13 +281,13 @@ impl StoreRegisters {
         Time::NEVER
     }
 
-    fn read(&mut self, ctx: &mut Context, now: Time, indices: BTreeSet<u8>) {
+    fn read(&mut self, ctx: &mut Context, now: Time, indices: PagedSet<u8>) {
         if indices.contains(&SHELVES) {
             let page = self.listing.next_page();
             return self.send(ctx, now, Access::Rows(RowRequest::List(page)), InFlight::List);
         }
         self.urgent_turns = self.urgent_turns.saturating_add(1);
-        for index in &indices {
+        for index in indices.iter() {
             if !self.queues.get(index).is_some_and(Queue::is_urgent) {
                 self.urgent_turns = 0;
                 self.budget.count_read(ctx, now);
@@ -341,7 +343,7 @@ impl StoreRegisters {
                 for ShelfWrite { index, results, basis, seen } in writes {
                     if let Some(StoreResponse::Written(_)) = parts.next() {
                         self.seen.insert(index, seen);
-                        self.contention.entry(index).or_default().wrote_at = now;
+                        self.contention.get_or_default(index).wrote_at = now;
                         self.complete(now, index, results, basis);
                     } else {
                         self.back_off(ctx, now, index);
@@ -376,7 +378,7 @@ impl StoreRegisters {
         &mut self,
         now: Time,
         index: u8,
-        mut results: BTreeMap<u64, Result<Verdict>>,
+        mut results: PagedMap<u64, Result<Verdict>>,
         basis: Time,
     ) {
         let Some(queue) = self.queues.get_mut(&index) else { return };
@@ -416,7 +418,9 @@ impl StoreRegisters {
             );
             self.lane.fail(&reason, false);
             self.back_off(ctx, now, index);
-            self.queues.entry(index).and_modify(|queue| queue.not_before = now + DAMAGED_PAUSE);
+            if let Some(queue) = self.queues.get_mut(&index) {
+                queue.not_before = now + DAMAGED_PAUSE;
+            }
             return None;
         };
         let time = ReadTime::of(ctx, began, now, &snapshot);
@@ -427,7 +431,7 @@ impl StoreRegisters {
         }
         let may_be_stale = record.is_some_and(|record| record.may_be_stale);
         let is_reliable = record.is_some() && !may_be_stale;
-        let seen = self.seen.entry(index).or_default();
+        let seen = self.seen.get_or_default(index);
         shelf.token = shelf.token.max(seen.token);
         if is_reliable {
             *seen = Seen { writes: shelf.writes, token: shelf.token };
@@ -477,14 +481,15 @@ impl StoreRegisters {
     ) -> Option<(RecordWrite, ShelfWrite)> {
         let ShelfRead { index, mut shelf, version: expected, may_be_stale, began, time, .. } = read;
         let recovery = read.recovery.unwrap_or(ctx.settings.leader_lease());
-        let yields_until =
-            self.contention.entry(index).or_default().observe(ctx, now, &shelf, time);
-        self.queues.entry(index).and_modify(|queue| queue.yields_until = yields_until);
+        let yields_until = self.contention.get_or_default(index).observe(ctx, now, &shelf, time);
+        if let Some(queue) = self.queues.get_mut(&index) {
+            queue.yields_until = yields_until;
+        }
         let may_still_write = self.lane.may_still_write(&name_of(index), expected.as_deref());
         // Only a write can show that writes work again.
         let mut writes = now >= self.lane.probe_at();
         writes |= shelf.recover(time, recovery, ctx.wall_micros(now)) || may_be_stale;
-        let mut results = BTreeMap::new();
+        let mut results = PagedMap::new();
         let queue = self.queues.get_mut(&index).filter(|_| may_decide);
         for Pending { key, request, delay } in
             queue.into_iter().flat_map(|queue| &mut queue.requests)
@@ -507,8 +512,10 @@ impl StoreRegisters {
                 Outcome::Delayed(new) => *delay = Some(new),
             }
         }
-        let mut errors = results.values().filter_map(|result| result.as_ref().err());
-        if errors.any(|error| error.code() == ErrorCode::Busy) {
+        if results
+            .values()
+            .any(|it| it.as_ref().is_err_and(|error| error.code() == ErrorCode::Busy))
+        {
             self.budget.full_at = Some(now);
         }
         // A full record may get no other write.

@@ -1,7 +1,6 @@
 //! A record with registers. The hash of a name selects one of 32 such records, and each write removes the expired
 //! registers of its record.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -19,6 +18,7 @@ use crate::coordination::tasks::entry::LockEntry;
 use crate::coordination::tasks::lock_rules::awaits_holder;
 use crate::coordination::tasks::operation::{Found, Operation, Verdict};
 use crate::coordination::tasks::registers::{Usage, full};
+use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
 use crate::wire::ClaimKey;
 use crate::wire::registers::VALUE_BYTES;
@@ -52,7 +52,7 @@ pub(super) struct Shelf {
     pub(super) token: u64,
     pub(super) recovery: Recovery,
     pub(super) account: Account,
-    pub(super) rows: BTreeMap<ClaimKey, Row>,
+    pub(super) rows: PagedMap<ClaimKey, Row>,
 }
 
 /// What an operation has done to a record.
@@ -199,7 +199,7 @@ impl Shelf {
     fn holders_with(&self, caller: u64, time: ReadTime) -> usize {
         let now_millis = time.earliest.as_millis() as u64;
         let held = self.rows.values().filter(|row| row.held_until > now_millis);
-        let mut nodes = BTreeSet::from([caller as u32]);
+        let mut nodes = PagedSet::from_iter([caller as u32]);
         nodes.extend(held.filter_map(|row| holder_of(&row.value)).map(|holder| holder as u32));
         nodes.len()
     }
@@ -224,7 +224,7 @@ impl Shelf {
     pub(super) fn decode(text: &str) -> Option<Self> {
         field(text, "format").filter(|format| *format == "1")?;
         let bytes = Base64Unpadded::decode_vec(field(text, "rows")?).ok()?;
-        let (mut rest, mut rows) = (&*bytes, BTreeMap::new());
+        let (mut rest, mut rows) = (&*bytes, PagedMap::new());
         while let Some((key, row)) = rest.split_first_chunk() {
             let (held_until, row) = row.split_first_chunk()?;
             let (kept_until, row) = row.split_first_chunk()?;
@@ -252,7 +252,8 @@ mod tests {
     #[test]
     fn format_1_has_the_documented_text_and_a_part_of_it_is_rejected() {
         let row = Row { held_until: 2, kept_until: 3, value: [4, 5].into() };
-        let shelf = Shelf { writes: 9, rows: BTreeMap::from([([1; 16], row)]), ..Shelf::default() };
+        let shelf =
+            Shelf { writes: 9, rows: PagedMap::from_iter([([1; 16], row)]), ..Shelf::default() };
         let text =
             "format=1 writes=9 count=1 rows=AQEBAQEBAQEBAQEBAQEBAQIAAAAAAAAAAwAAAAAAAAACAAQF";
         assert_eq!((&*shelf.encode(), Shelf::decode(text)), (text, Some(shelf)));

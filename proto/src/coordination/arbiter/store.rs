@@ -1,11 +1,12 @@
 //! What the engine asks of a store, and the state of one sequence of such requests.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::rows::table::{RowRequest, RowResponse};
 use crate::context::Context;
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 
 /// Upper bound for a request's timeout, unless the lease is longer. A database that has scaled to zero
@@ -203,7 +204,7 @@ pub(super) struct Lane {
     /// The requests that the driver has yet to take.
     pub(super) output: VecDeque<StoreRequest>,
     /// By token.
-    in_flight: BTreeMap<u64, Sent>,
+    in_flight: PagedMap<u64, Sent>,
     /// Why the last request failed, and whether it was a write.
     failure: Option<(Arc<str>, bool)>,
     /// Number of failures since the last success.
@@ -213,7 +214,7 @@ pub(super) struct Lane {
     pub(super) ended: Time,
     failed_at: Time,
     /// The version that the last write of each record has expected.
-    expected: BTreeMap<Arc<str>, Option<String>>,
+    expected: PagedMap<Arc<str>, Option<String>>,
 }
 
 impl Lane {

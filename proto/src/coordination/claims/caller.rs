@@ -13,7 +13,7 @@
 //! A vote counts for 1 s from the question, and only within half of `remember` from the start of
 //! the attempt. The caller asks again to keep it valid.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -28,6 +28,7 @@ use crate::ids::Ticket;
 use crate::limits;
 use crate::membership::members::{Member, MemberId};
 use crate::support::invariant::Invariant;
+use crate::support::paged::PagedMap;
 use crate::support::retransmit::Retransmit;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
@@ -90,7 +91,7 @@ struct ClaimCall {
 #[derive(Default)]
 pub(super) struct ClaimCalls {
     /// By the number of the caller.
-    calls: BTreeMap<u64, ClaimCall>,
+    calls: PagedMap<u64, ClaimCall>,
     queued: VecDeque<u64>,
     active: usize,
     pub(super) results: VecDeque<(Ticket, Result<bool>)>,

@@ -4,13 +4,13 @@
 //! It does not wait for members that join later. They copy for themselves, and no member removes a row
 //! because it is no longer a keeper.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::copying::Pulls;
 use super::io::{Io, RESEND};
 use super::keepers::{SEARCH_INTERVALS, candidates};
 use crate::membership::members::Member;
+use crate::support::paged::PagedSet;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::Status;
@@ -23,7 +23,7 @@ pub(super) enum FirstCopy {
     Running {
         /// Members that are healthy by this time are copied.
         cutoff: Time,
-        copied: BTreeSet<u32>,
+        copied: PagedSet<u32>,
         /// The members that were missing at the last check.
         awaited: Vec<u32>,
     },
@@ -43,7 +43,7 @@ impl FirstCopy {
     fn restart(&mut self, io: &Io<'_>, pulls: &mut Pulls) {
         let interval = Duration::from_millis(io.ctx.settings.heartbeat_millis.into());
         let cutoff = io.now.max(io.voters.started + interval * SEARCH_INTERVALS);
-        *self = Self::Running { cutoff, copied: BTreeSet::new(), awaited: Vec::new() };
+        *self = Self::Running { cutoff, copied: PagedSet::new(), awaited: Vec::new() };
         *pulls = Pulls::default(); // their earlier pages may lack rows
     }
 

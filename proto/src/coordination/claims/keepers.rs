@@ -9,6 +9,7 @@ use crate::context::Context;
 use crate::coordination::election::rules::majority;
 use crate::hash;
 use crate::membership::members::{Member, MemberId, SELF};
+use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 use crate::wire::{ClaimKey, Evidence, Status};
 
@@ -93,7 +94,7 @@ impl Voters {
         let mut asked = best(key, &candidates(ctx));
         // Callers of version 0.1.0 rank short-lived members too, and must share a keeper with this one.
         asked.extend(best(key, &healthy(ctx, |_| true)));
-        asked.sort_unstable();
+        asked.compact_sort();
         asked.dedup();
         let others = asked.into_iter().filter_map(|short_id| ctx.members.by_short_id(short_id));
         others.filter(|id| *id != SELF).chain([SELF]).collect()
@@ -190,7 +191,7 @@ pub(super) fn healthy(ctx: &Context, is_selected: impl Fn(&Member) -> bool) -> V
     let healthy =
         ctx.members.iter().filter(|(_, member)| member.is_healthy() && is_selected(member));
     let mut short_ids: Vec<u32> = healthy.map(|(_, member)| member.short_id).collect();
-    short_ids.sort_unstable();
+    short_ids.compact_sort();
     short_ids
 }
 

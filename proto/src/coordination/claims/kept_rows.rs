@@ -1,6 +1,6 @@
 //! The claims and registers of this keeper: whether they are complete, and which copied rows it takes.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::io::{Io, STREAM_ROWS, VOTE_VALID};
@@ -8,6 +8,7 @@ use super::keepers::{Voters, best, candidates};
 use super::table::{ClaimTable, Memory};
 use crate::context::Context;
 use crate::limits;
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::wire::registers::RegisterRow;
 use crate::wire::{Bid, ClaimKey, ClaimRow, RowId};
@@ -23,7 +24,7 @@ const QUIET: Duration = VOTE_VALID.saturating_add(Duration::from_millis(20));
 #[derive(Default)]
 pub(super) struct ReturnedVotes {
     /// The highest returned attempt of each caller.
-    attempts: BTreeMap<RowId, u32>,
+    attempts: PagedMap<RowId, u32>,
     /// The keys of `attempts`, the oldest first.
     order: VecDeque<RowId>,
 }
@@ -31,7 +32,7 @@ pub(super) struct ReturnedVotes {
 impl ReturnedVotes {
     pub(super) fn insert(&mut self, key: ClaimKey, bid: Bid) {
         let id = RowId { key, caller: bid.caller };
-        let attempt = self.attempts.entry(id).or_insert_with(|| {
+        let attempt = self.attempts.get_or_insert_with(id, || {
             self.order.push_back(id);
             bid.attempt
         });

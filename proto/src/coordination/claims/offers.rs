@@ -1,7 +1,6 @@
 //! The source of a copy: a keeper offers its rows to each keeper that may lack them, and sends the
 //! pages that are requested. A cluster that has never had a claim sends no offers.
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
 use super::io::{Io, STREAM_ROWS};
@@ -9,6 +8,7 @@ use super::keepers::{best, candidates, healthy};
 use super::kept_rows::KeptRows;
 use crate::context::Context;
 use crate::membership::members::SELF;
+use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
 use crate::wire::claims::{HAS_REGISTERS, Page, SERVES_STREAMS};
 use crate::wire::{ClaimMessage, ClaimRow, MAX_PIECE_BYTES, Message, RowId};
@@ -63,7 +63,7 @@ impl Offers {
     }
 
     /// Returns the members that have become keepers of a row since the last call.
-    fn new_keepers(&mut self, io: &Io<'_>, kept: &KeptRows) -> BTreeSet<u32> {
+    fn new_keepers(&mut self, io: &Io<'_>, kept: &KeptRows) -> PagedSet<u32> {
         let current = if io.voters.exist() {
             healthy(io.ctx, |member| io.voters.names.contains(&member.identity.name))
         } else {
@@ -78,7 +78,7 @@ impl Offers {
                 .copied()
                 .collect();
         }
-        let mut new = BTreeSet::new();
+        let mut new = PagedSet::new();
         for key in kept.table.keys(io.now) {
             let earlier = best(&key, &before);
             new.extend(best(&key, current).into_iter().filter(|id| !earlier.contains(id)));

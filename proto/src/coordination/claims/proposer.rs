@@ -4,7 +4,7 @@
 //! anything. A node that has made the last change skips the prepares. As with claims, a response counts for 1 s
 //! from its request, so a keeper that has lost its memory knows how long to wait before it copies.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::io::{Io, KeeperMessage, RESEND, VOTE_RESEND, VOTE_VALID};
@@ -18,6 +18,7 @@ use crate::coordination::tasks::registers::{Request, Response, full};
 use crate::limits;
 use crate::membership::members::{Member, MemberId, SELF};
 use crate::support::invariant::Invariant;
+use crate::support::paged::PagedMap;
 use crate::support::retransmit::Retransmit;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
@@ -99,11 +100,11 @@ struct RegisterQueue {
 
 #[derive(Default)]
 pub(super) struct Proposer {
-    queues: BTreeMap<ClaimKey, RegisterQueue>,
+    queues: PagedMap<ClaimKey, RegisterQueue>,
     /// The registers that wait until fewer are active.
     waiting: VecDeque<ClaimKey>,
     active: usize,
-    written: BTreeMap<ClaimKey, LastWrite>,
+    written: PagedMap<ClaimKey, LastWrite>,
     releases: Releases,
     /// The highest counter that this node has used or seen.
     counter: u64,
@@ -122,7 +123,7 @@ impl Proposer {
     }
 
     pub(super) fn enqueue(&mut self, io: &mut Io<'_>, key: ClaimKey, request: Request) {
-        let queue = self.queues.entry(key).or_default();
+        let queue = self.queues.get_or_default(key);
         if request.operation.is_urgent() {
             queue.requests.push_front(request); // the interrupted request begins anew later
             self.begin_turn(io, key);

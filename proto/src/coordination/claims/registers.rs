@@ -1,6 +1,5 @@
 //! The registers that a keeper stores.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::io::STREAM_ROWS;
@@ -9,6 +8,7 @@ use crate::coordination::tasks::encoding::is_vacant;
 use crate::coordination::tasks::entry::LockEntry;
 use crate::coordination::tasks::registers::Usage;
 use crate::limits;
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::wire::ClaimKey;
 use crate::wire::registers::{Proposal, RegisterRow};
@@ -19,7 +19,7 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Default)]
 pub(super) struct RegisterTable {
     /// Each register, with the revision of the table in which it last changed.
-    registers: BTreeMap<ClaimKey, (Register, u64)>,
+    registers: PagedMap<ClaimKey, (Register, u64)>,
     /// The highest promise of a register that has expired. It stands for the promises of all missing ones.
     floor: Ballot,
     /// The numbers of the registers that are not vacant.

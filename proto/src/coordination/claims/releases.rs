@@ -4,14 +4,13 @@
 //! hold back. Once *all* voters have accepted the release, its proposer sends it again with a shorter time. For
 //! version 0.2.0, that is a retransmission without effect. Without voters, any former keeper may still have the hold.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use super::io::{Io, KeeperMessage};
 use crate::coordination::register::{Ballot, Content, LINGER};
 use crate::coordination::tasks::encoding::is_vacant;
 use crate::coordination::tasks::entry::LockEntry;
 use crate::limits;
 use crate::membership::members::MemberId;
+use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
 use crate::wire::ClaimKey;
 use crate::wire::registers::{Body, Proposal, RegisterMessage};
@@ -32,12 +31,12 @@ pub(super) struct LockRelease {
     /// The digest of the voter list.
     voters: u64,
     /// Short ids of the voters that have accepted it.
-    accepted_by: BTreeSet<u32>,
+    accepted_by: PagedSet<u32>,
     began: Time,
 }
 
 #[derive(Default)]
-pub(super) struct Releases(BTreeMap<ClaimKey, LockRelease>);
+pub(super) struct Releases(PagedMap<ClaimKey, LockRelease>);
 
 impl Releases {
     pub(super) fn sweep(&mut self, now: Time) {
@@ -64,7 +63,7 @@ impl Releases {
                 ballot,
                 content: Content { kept, ..content.clone() },
                 voters: io.voters.digest,
-                accepted_by: BTreeSet::new(),
+                accepted_by: PagedSet::new(),
                 began: io.now,
             };
             self.0.insert(round.key, release);

@@ -4,13 +4,14 @@
 //! votes last: a win until a quorum has recorded it, because other callers wait for it, and a failure
 //! until every keeper has removed its vote, so that a failed call does not take the name.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::io::{ClaimAttempt, Io, RESEND};
 use super::keepers::{candidates, has_exited, healthy, highest};
 use crate::limits;
 use crate::membership::members::Member;
+use crate::support::compact_sort::CompactSort;
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::{Bid, ClaimKey, ClaimMessage, Status};
@@ -46,7 +47,7 @@ struct OutcomeReport {
 
 /// By the number of the caller.
 #[derive(Default)]
-pub(super) struct Reports(BTreeMap<u64, OutcomeReport>);
+pub(super) struct Reports(PagedMap<u64, OutcomeReport>);
 
 impl Reports {
     pub(super) fn contains(&self, caller: u64) -> bool {
@@ -149,7 +150,7 @@ impl OutcomeReport {
             let heirs = self.heirs(io).into_iter();
             all.extend(heirs.filter_map(|short_id| io.ctx.members.by_short_id(short_id)));
         }
-        all.sort_unstable();
+        all.compact_sort();
         all.dedup();
         let all = all.into_iter().filter_map(|id| io.ctx.members.get(id));
         all.filter(|member| !self.acknowledged.contains(&member.short_id)).collect()

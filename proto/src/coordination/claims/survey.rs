@@ -1,7 +1,7 @@
 //! Requests of an operator: the list of tasks or locks, and the lookup or release of a claim. Each asks all keepers over
 //! streams.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::io::{Io, request};
@@ -15,6 +15,7 @@ use crate::coordination::tasks::registers::{Finding, Inspection, Inventory};
 use crate::ids::Ticket;
 use crate::limits;
 use crate::support::invariant::Invariant;
+use crate::support::paged::PagedMap;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::wire::ClaimKey;
@@ -35,7 +36,7 @@ struct KeeperSurvey {
     needed: usize,
     /// Names of the keepers that have not responded.
     silent: Vec<String>,
-    registers: BTreeMap<ClaimKey, Register>,
+    registers: PagedMap<ClaimKey, Register>,
     remaining: Duration,
 }
 
@@ -85,7 +86,7 @@ impl Surveys {
             responses: 0,
             needed,
             silent: silent.collect(),
-            registers: BTreeMap::new(),
+            registers: PagedMap::new(),
             remaining: Duration::ZERO,
         };
         if asked.len() < needed {
@@ -155,7 +156,7 @@ impl KeeperSurvey {
         if matches!(self.inspection, Inspection::List(_)) {
             let rows = RegisterRow::take_all(payload).ok()?;
             for row in &rows {
-                self.registers.entry(row.key).or_default().merge(now, &row.state);
+                self.registers.get_or_default(row.key).merge(now, &row.state);
             }
             if let Some(start) = next_page(&rows) {
                 self.unasked.push((member, start));

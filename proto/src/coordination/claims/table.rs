@@ -4,12 +4,13 @@
 //! during a write share the next one. The node replaces the file at its first write, and when more
 //! than half of the lines are outdated. It ignores a last line that a crash has cut.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::registers::RegisterTable;
 use crate::coordination::register::Register;
 use crate::limits;
+use crate::support::compact_sort::CompactSort;
+use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
 use crate::wire::registers::RegisterRow;
 use crate::wire::{Bid, ClaimAnswer, ClaimKey, ClaimRow, RowId};
@@ -60,8 +61,8 @@ struct TableRow {
 /// The state of the file.
 #[derive(Default)]
 struct TableFile {
-    changed: BTreeSet<RowId>,
-    changed_registers: BTreeSet<ClaimKey>,
+    changed: PagedSet<RowId>,
+    changed_registers: PagedSet<ClaimKey>,
     /// The registers of the write in progress, until the driver takes them.
     register_write: Vec<RegisterRow>,
     /// The revision that is on disk.
@@ -87,7 +88,7 @@ impl<T> AfterWrite<T> {
 
 #[derive(Default)]
 pub(crate) struct ClaimTable {
-    rows: BTreeMap<RowId, TableRow>,
+    rows: PagedMap<RowId, TableRow>,
     pub(super) registers: RegisterTable,
     memory: Memory,
     /// Number of changes.
@@ -322,7 +323,7 @@ impl ClaimTable {
             None => self.rows_from(now, RowId::default()).collect(),
         };
         // If a crash cuts the write, the winner's vote must not be gone before its claim is taken.
-        rows.sort_by_key(|row| row.remaining.is_zero());
+        rows.compact_sort_by_key(|row| row.remaining.is_zero());
         let claims = StoredClaims { memory: self.memory, rows };
         Some(ClaimWrite { claims, replaces: lines.is_none() })
     }

@@ -10,6 +10,7 @@ use crate::context::Context;
 use crate::hash;
 use crate::limits;
 use crate::membership::members::{Member, MemberId, SELF};
+use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 use crate::wire::{Candidacy, NO_DATACENTER, Status};
 
@@ -109,7 +110,7 @@ impl Candidates {
             .filter(|(id, _)| *id != except)
             .map(|(id, member)| (candidate_key(ctx, member), id))
             .collect();
-        all.sort();
+        all.compact_sort();
         all.into_iter().take(INFORMED_CANDIDATES).map(|(_, id)| id).collect()
     }
 

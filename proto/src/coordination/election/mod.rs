@@ -43,6 +43,7 @@ use crate::api::error::Result;
 use crate::context::{Context, LocalNode};
 use crate::coordination::announcements::LeaderAnnouncements;
 use crate::membership::members::MemberId;
+use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::LeaderAnnouncement;
@@ -208,7 +209,7 @@ impl Election {
         let leader = self.leadership().leader(ctx).and_then(|(name, _)| ctx.members.by_name(&name));
         let mut all: Vec<_> =
             voters.chain(leader).chain(self.candidates.first_in_line(ctx)).collect();
-        all.sort_unstable();
+        all.compact_sort();
         all.dedup();
         all
     }

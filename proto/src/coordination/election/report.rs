@@ -10,6 +10,7 @@ use super::vote_state::VoteState;
 use super::{Election, overlap};
 use crate::context::Context;
 use crate::membership::members::SELF;
+use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 
 /// The voters as one node sees them.
@@ -127,7 +128,7 @@ impl Election {
                 blocks,
             });
         }
-        lists.iter_mut().for_each(|list| list.members.sort());
+        lists.iter_mut().for_each(|list| list.members.compact_sort());
         lists
     }
 
@@ -157,7 +158,7 @@ impl Election {
             format!("{able} of {} voters can vote, {needed} needed: {reasons}", voters.len());
         let mut fixes: Vec<_> = unable.iter().filter_map(|voter| voter.state.fix()).collect();
         let is_lasting = voters.len() - fixes.len() < needed;
-        fixes.sort_unstable();
+        fixes.compact_sort();
         fixes.dedup();
         Some(Obstacle { cause, fix: is_lasting.then(|| fixes.join("; ")) })
     }

@@ -10,7 +10,6 @@ mod hold;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -20,6 +19,7 @@ pub use hold::{HoldKey, WorkState};
 use crate::context::Context;
 use crate::limits;
 use crate::output::GrantedLease;
+use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
 use crate::timers::Timer;
 
@@ -51,8 +51,8 @@ pub(crate) enum Order {
 
 #[derive(Default)]
 pub(crate) struct Holds {
-    holds: BTreeMap<HoldKey, Hold>,
-    due: BTreeSet<HoldKey>,
+    holds: PagedMap<HoldKey, Hold>,
+    due: PagedSet<HoldKey>,
     /// The lease of the lead as the decider has reported it, even if it has ended for the application.
     lead: Option<GrantedLease>,
     /// Time by which the tenure of the leader expires before that lease, so that its work can stop.
@@ -73,7 +73,7 @@ impl Holds {
     /// Returns a hold for a change, and marks it as due.
     fn edit(&mut self, key: &HoldKey) -> &mut Hold {
         self.due.insert(key.clone());
-        self.holds.entry(key.clone()).or_default()
+        self.holds.get_or_default(key.clone())
     }
 
     /// Returns the lease of a tenure. No tenure begins that is about to be released.

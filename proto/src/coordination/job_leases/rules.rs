@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::limits::LIGHTHOUSES;
+use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 pub use crate::wire::job_leases::Intent;
 
@@ -86,7 +87,7 @@ impl VoterTimes {
             *own = time.max(*own);
         }
         let mut sorted = self.times;
-        sorted.sort_unstable_by(|one, other| other.cmp(one));
+        sorted.compact_sort_by(|one, other| other.cmp(one));
         sorted.get(voters.quorum.saturating_sub(1)).copied().unwrap_or_default()
     }
 }

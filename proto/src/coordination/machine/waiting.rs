@@ -1,11 +1,11 @@
 //! This node while it does not have the lock: when it tries to take it, and what it logs if it cannot.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::status::Status;
 use crate::api::level::LogLevel;
 use crate::context::Context;
+use crate::support::paged::PagedSet;
 use crate::time::Time;
 
 /// Head start of a better candidate.
@@ -111,7 +111,7 @@ impl Waiting {
         let others = ctx.members.healthy_others().map(|(_, member)| member);
         let others = others.filter(|it| it.candidacy.eligible && Some(it.short_id) != last);
         let classes = others.map(|it| (it.candidacy.seeks, it.candidacy.priority));
-        let better: BTreeSet<_> = classes.filter(|it| *it > (own.seeks, own.priority)).collect();
+        let better: PagedSet<_> = classes.filter(|it| *it > (own.seeks, own.priority)).collect();
         let rank = u32::try_from(better.len().min(MAX_RANK)).unwrap_or(0);
         (free_since + RANK_DELAY * rank).max(self.held_back_until)
     }

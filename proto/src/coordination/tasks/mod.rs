@@ -16,7 +16,7 @@ pub(crate) mod summary;
 mod task_rules;
 pub(crate) mod undecided;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -31,6 +31,7 @@ use crate::coordination::map_record::MapRequest;
 use crate::hash;
 use crate::ids::Ticket;
 use crate::limits;
+use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::ClaimKey;
@@ -64,13 +65,13 @@ pub struct RunId(u64);
 /// The calls of one node.
 #[derive(Default)]
 pub(crate) struct Tasks {
-    calls: BTreeMap<RunId, Call>,
+    calls: PagedMap<RunId, Call>,
     /// The calls for which [`Call::turn`] returns a number.
-    turns: BTreeSet<(ClaimKey, u64, RunId)>,
+    turns: PagedSet<(ClaimKey, u64, RunId)>,
     /// The calls whose status has changed.
-    changed: BTreeSet<RunId>,
+    changed: PagedSet<RunId>,
     /// The calls with [`Call::has_open_release`], if a shutdown waits for them.
-    open_releases: Option<BTreeSet<RunId>>,
+    open_releases: Option<PagedSet<RunId>>,
     /// Number of calls so far.
     count: u32,
     /// Whether the node is about to leave, and starts no further tasks.
@@ -84,7 +85,7 @@ pub(crate) struct Tasks {
     extra_lease: Duration,
     repairs: Repairs,
     /// The open requests of shared maps, and their results, with the number of each map.
-    map_requests: BTreeMap<RunId, u64>,
+    map_requests: PagedMap<RunId, u64>,
     map_responses: VecDeque<(u64, Response)>,
 }
 

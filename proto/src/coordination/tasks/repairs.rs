@@ -1,6 +1,6 @@
 //! The requests by which an operator releases a lock or removes the record of a task.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use super::RunId;
 use super::call::Io;
@@ -10,6 +10,7 @@ use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::task::LockRecord;
 use crate::ids::Ticket;
 use crate::limits;
+use crate::support::paged::PagedMap;
 use crate::timers::Timer;
 use crate::wire::ClaimKey;
 
@@ -23,7 +24,7 @@ struct Repair {
 
 #[derive(Default)]
 pub(super) struct Repairs {
-    open: BTreeMap<RunId, Repair>,
+    open: PagedMap<RunId, Repair>,
     pub(super) findings: VecDeque<(Ticket, Result<Finding>)>,
 }
 

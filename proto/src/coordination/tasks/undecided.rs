@@ -8,6 +8,7 @@
 use std::cmp::Reverse;
 
 use crate::coordination::tasks::encoding::gaps_bytes;
+use crate::support::compact_sort::CompactSort;
 
 /// Maximum number of gaps.
 pub(crate) const GAPS: usize = 16;
@@ -54,7 +55,7 @@ impl Undecided {
     fn least_useful(&self) -> Option<usize> {
         let length = |index: &usize| self.gaps[*index].1 - self.gaps[*index].0;
         let mut by_length: Vec<usize> = (0..self.gaps.len()).collect();
-        by_length.sort_by_key(|index| Reverse(length(index)));
+        by_length.compact_sort_by_key(|index| Reverse(length(index)));
         let (others, shortest) = (by_length.get(LONGEST..)?, length(by_length.last()?));
         let short = others.iter().filter(|index| length(index) - shortest <= shortest / 2);
         if short.clone().count() > SHORT { short.min() } else { others.iter().min() }.copied()

@@ -8,6 +8,7 @@ use crate::context::Context;
 use crate::coordination::will::Place;
 use crate::limits;
 use crate::membership::members::{Member, MemberId, SELF};
+use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 use crate::timers::Timer;
 use crate::wire::Status;
@@ -102,7 +103,7 @@ impl OwnWill {
                 (is_far, member.identity.generation, (id, member.identity.instance))
             })
             .collect();
-        others.sort_unstable();
+        others.compact_sort();
         let tried = others.into_iter().take(limits::WITNESSES_TRIED);
         let tried: Vec<_> = tried.map(|(.., custodian)| custodian).collect();
         if !tried.is_empty() {

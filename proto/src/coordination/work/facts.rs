@@ -1,6 +1,5 @@
 //! What this node reports about work: its own keys and jobs, and what it assigns as the leader.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,6 +13,8 @@ use crate::coordination::work::key_lists::MAX_LISTS;
 use crate::coordination::work::{KeyWork, Work};
 use crate::coordination::work_report::{Coverage, LastCandidate, Subject, WorkGauges};
 use crate::hash::score;
+use crate::support::compact_sort::CompactSort;
+use crate::support::paged::PagedSet;
 use crate::time::Time;
 use crate::wire::report::{Assigning, Fact, Held, Permit, Share, Statement, digest};
 
@@ -52,7 +53,7 @@ impl Work {
             return Vec::new();
         };
         let mut keys: Vec<_> = group.listed_keys(now).map(|(hash, key, _)| (hash, key)).collect();
-        keys.sort_unstable_by_key(|(hash, _)| *hash);
+        keys.compact_sort_by_key(|(hash, _)| *hash);
         let find = |hash| keys.get(keys.binary_search_by_key(hash, |(hash, _)| *hash).ok()?);
         hashes.iter().filter_map(find).map(|(_, key)| Arc::clone(key)).collect()
     }
@@ -186,7 +187,7 @@ impl KeyWork {
         let hashes = self.lists().map(|lists| lists.hashes()).filter(|it| !it.is_empty())?;
         let digest = digest(hashes);
         let mut listed = if known.contains(&digest) { Vec::new() } else { hashes.to_vec() };
-        listed.sort_unstable();
+        listed.compact_sort();
         let work = self.exclusive.as_ref();
         let state = if work.map_or(self.weight, |work| work.weight) == 0 {
             WorkerState::Leaving
@@ -207,7 +208,7 @@ impl KeyWork {
 fn has_too_many_lists(ctx: &Context, group: &str) -> bool {
     let members = ctx.members.iter().filter(|(_, member)| member.is_healthy());
     let lists = members.filter_map(|(id, _)| ctx.roles_of(id).get(group)?.list);
-    are_too_many_lists(lists.collect::<BTreeSet<_>>().len())
+    are_too_many_lists(lists.collect::<PagedSet<_>>().len())
 }
 
 /// Returns the time since the last question of a worker, if it has missed one.

@@ -1,11 +1,11 @@
 //! The permits of this node, as leadership without voters needs them. There, each worker lists its own
 //! permits, and the leader makes the handover note from these lists.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::coordination::work::Work;
 use crate::coordination::work::handover::{Holders, Note, name_hash};
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 
 /// The permits that one worker may hold.
@@ -19,10 +19,10 @@ pub(crate) struct Permits {
 
 /// Returns the handover note that lists these workers, given by their short ids.
 pub(crate) fn note_of(now: Time, workers: &[(u32, Permits)]) -> Vec<u8> {
-    let mut groups = BTreeMap::<u64, Holders>::new();
+    let mut groups = PagedMap::<u64, Holders>::new();
     for (short_id, permits) in workers {
         for name in &permits.names {
-            groups.entry(*name).or_default().push((*short_id, now + permits.hold));
+            groups.get_or_default(*name).push((*short_id, now + permits.hold));
         }
     }
     Note { ready: now, groups: groups.into_iter().collect(), is_for_locks: false }

@@ -15,6 +15,7 @@ use crate::hash::score;
 use crate::limits;
 use crate::membership::members::MemberId;
 use crate::membership::roles::{GroupMember, Role};
+use crate::support::compact_sort::CompactSort;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -220,7 +221,7 @@ pub(super) fn checked_keys(texts: Vec<Arc<str>>) -> Result<Vec<Arc<str>>> {
         return refuse(format!("key {short:?} is refused: it takes 1 to {most} bytes in one line"));
     }
     let mut texts = texts;
-    texts.sort_unstable();
+    texts.compact_sort();
     texts.dedup();
     Ok(texts)
 }

@@ -3,12 +3,12 @@
 //! The leader's table forgets a job with its last candidate. That is right if the application has ended the
 //! job or has left. After a crash, it would hide the job just when it needs attention.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use crate::context::Context;
 use crate::limits;
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::wire::Status;
 use crate::wire::report::{Assigning, Fact, Permit, Statement};
@@ -46,7 +46,7 @@ struct WatchedJob {
 
 /// The last candidate of each job, for at most [`limits::JOB_RECORDS`] jobs.
 #[derive(Default)]
-pub(crate) struct Orphans(BTreeMap<Arc<str>, WatchedJob>);
+pub(crate) struct Orphans(PagedMap<Arc<str>, WatchedJob>);
 
 impl Orphans {
     /// Forgets everything, because this node does not lead.

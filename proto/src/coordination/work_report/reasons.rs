@@ -1,11 +1,11 @@
 //! Explains why a key or a job has no worker.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::api::work::{Idle, IdleReason, WorkerState};
 use crate::coordination::work::are_too_many_lists;
 use crate::coordination::work::assignment::SLOTS;
+use crate::support::paged::PagedSet;
 use crate::wire::report::{Assigning, Permit, Share};
 
 /// Number of members that a reason names.
@@ -113,7 +113,7 @@ impl<'a> GroupFacts<'a> {
 }
 
 /// Returns why none of the candidates has reported a job as its own.
-pub(super) fn explain_job(leader: Leader<'_>, unanswered: &BTreeSet<Arc<str>>) -> Idle {
+pub(super) fn explain_job(leader: Leader<'_>, unanswered: &PagedSet<Arc<str>>) -> Idle {
     let has_expired = |permit: &&Permit| permit.silent_millis > 0 && permit.remaining_millis == 0;
     if let Some(Permit { member, silent_millis, .. }) = permits(leader, 0).find(has_expired) {
         let text = format!(

@@ -1,6 +1,6 @@
 //! One survey: which member is asked what, and when. The caller carries the questions and answers.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,6 +9,7 @@ use super::tally::{Selection, Tally};
 use crate::api::work::WorkReport;
 use crate::limits;
 use crate::membership::roles::MemberRoles;
+use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::wire::DecodeError;
@@ -35,7 +36,7 @@ pub(crate) struct Survey {
     /// The member that the asking node regards as the leader.
     leader: Option<Arc<str>>,
     /// Members that are asked only if they may want a job.
-    others: BTreeSet<Arc<str>>,
+    others: PagedSet<Arc<str>>,
     /// Members to ask for their facts, each with the name after which the facts begin.
     waiting: VecDeque<(Arc<str>, Arc<str>)>,
     /// Questions of the second round that have not been sent.
@@ -58,7 +59,7 @@ impl Survey {
         peers: Vec<Peer>,
     ) -> Self {
         let is_wanted = |group: &str| query.name.as_deref().is_none_or(|name| name == group);
-        let (mut waiting, mut others) = (VecDeque::new(), BTreeSet::new());
+        let (mut waiting, mut others) = (VecDeque::new(), PagedSet::new());
         for Peer { name, roles } in &peers {
             if leader.as_ref() == Some(name) {
                 waiting.push_front((Arc::clone(name), Arc::default()));

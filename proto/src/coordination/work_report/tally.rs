@@ -1,6 +1,5 @@
 //! Merges the facts of the members into a report.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::reasons::{GroupFacts, Leader, Lister, explain_job};
@@ -8,6 +7,8 @@ use super::{Peer, WorkQuery};
 use crate::api::work::{GroupWork, Holder, JobWork, KeyWork, WorkReport, Worker};
 use crate::coordination::work::key_hash;
 use crate::membership::roles::Role;
+use crate::support::compact_sort::CompactSort;
+use crate::support::paged::{PagedMap, PagedSet};
 use crate::wire::report::{Assigning, Fact, Held, Question, Share};
 
 /// Maximum number of digests in a question.
@@ -16,13 +17,13 @@ const MAX_DIGESTS: usize = 64;
 #[derive(Default)]
 struct Group {
     /// By the name of the member. Their lists are in [`Tally::lists`].
-    shares: BTreeMap<Arc<str>, Share>,
+    shares: PagedMap<Arc<str>, Share>,
     assigning: Assigning,
 }
 
 #[derive(Default)]
 struct Job {
-    candidates: BTreeMap<Arc<str>, Option<Held>>,
+    candidates: PagedMap<Arc<str>, Option<Held>>,
     assigning: Assigning,
 }
 
@@ -33,11 +34,11 @@ pub(super) struct Tally {
     /// The member that has answered as the leader.
     leader: Option<Arc<str>>,
     /// The members that did not answer.
-    silent: BTreeSet<Arc<str>>,
+    silent: PagedSet<Arc<str>>,
     /// The lists of keys by their digests. Most members of a group have the same one.
-    lists: BTreeMap<u64, Vec<u64>>,
-    groups: BTreeMap<Arc<str>, Group>,
-    jobs: BTreeMap<Arc<str>, Job>,
+    lists: PagedMap<u64, Vec<u64>>,
+    groups: PagedMap<Arc<str>, Group>,
+    jobs: PagedMap<Arc<str>, Job>,
 }
 
 /// A report whose keys still lack their names.
@@ -45,13 +46,13 @@ pub(super) struct Selection {
     report: WorkReport,
     /// For each group, the hash of each listed key and a member that has its name.
     hashes: Vec<Vec<(u64, Arc<str>)>>,
-    keys: BTreeMap<u64, Arc<str>>,
+    keys: PagedMap<u64, Arc<str>>,
 }
 
 impl Tally {
     pub(super) fn new(announced_leader: Option<Arc<str>>, peers: Vec<Peer>) -> Self {
-        let (lists, groups, jobs) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-        Self { peers, announced_leader, leader: None, silent: BTreeSet::new(), lists, groups, jobs }
+        let (lists, groups, jobs) = (PagedMap::new(), PagedMap::new(), PagedMap::new());
+        Self { peers, announced_leader, leader: None, silent: PagedSet::new(), lists, groups, jobs }
     }
 
     pub(super) fn has_leader(&self) -> bool {
@@ -71,15 +72,16 @@ impl Tally {
         let member = Arc::clone(member);
         match fact {
             Fact::Share(mut share) => {
-                self.lists.entry(share.digest).or_insert(std::mem::take(&mut share.listed));
-                self.groups.entry(name).or_default().shares.insert(member, share);
+                let listed = std::mem::take(&mut share.listed);
+                self.lists.get_or_insert_with(share.digest, || listed);
+                self.groups.get_or_default(name).shares.insert(member, share);
             }
             Fact::Job(held) => {
-                self.jobs.entry(name).or_default().candidates.insert(member, held);
+                self.jobs.get_or_default(name).candidates.insert(member, held);
             }
             Fact::Leads => self.leader = Some(member),
-            Fact::Group(assigning) => self.groups.entry(name).or_default().assigning = assigning,
-            Fact::Candidates(assigning) => self.jobs.entry(name).or_default().assigning = assigning,
+            Fact::Group(assigning) => self.groups.get_or_default(name).assigning = assigning,
+            Fact::Candidates(assigning) => self.jobs.get_or_default(name).assigning = assigning,
             Fact::Key(_) | Fact::More => {}
         }
     }
@@ -91,7 +93,7 @@ impl Tally {
         let jobs = self.jobs.iter().map(|(name, job)| self.job(name, job)).collect();
         let unanswered = self.unanswered(query.name.as_deref());
         let report = WorkReport { leader: self.leader.clone(), groups, jobs, unanswered };
-        Selection { report, hashes, keys: BTreeMap::new() }
+        Selection { report, hashes, keys: PagedMap::new() }
     }
 
     fn silent_peers(&self) -> impl Iterator<Item = &Peer> {
@@ -111,7 +113,7 @@ impl Tally {
         let candidates = self.jobs.values().flat_map(|job| &job.assigning.permits);
         let others = candidates.map(|permit| &permit.member).chain(&self.announced_leader);
         let all = workers.chain(others.filter(|name| self.silent.contains(*name)));
-        all.cloned().collect::<BTreeSet<_>>().into_iter().collect()
+        all.cloned().collect::<PagedSet<_>>().into_iter().collect()
     }
 
     fn leader<'a>(&'a self, assigning: &'a Assigning) -> Leader<'a> {
@@ -127,7 +129,7 @@ impl Tally {
         let holders: Vec<_> = job.candidates.iter().filter_map(held).collect();
         let explain = || explain_job(self.leader(&job.assigning), &self.silent);
         let permits = job.assigning.permits.iter().map(|permit| &permit.member);
-        let candidates: BTreeSet<_> = job.candidates.keys().chain(permits).cloned().collect();
+        let candidates: PagedSet<_> = job.candidates.keys().chain(permits).cloned().collect();
         let (candidates, idle) =
             (candidates.into_iter().collect(), holders.is_empty().then(explain));
         JobWork { name: Arc::clone(name), candidates, holders, idle }
@@ -136,7 +138,8 @@ impl Tally {
     /// Returns the members of a group by their lists, in the order of the peers.
     fn listers<'a>(&'a self, group: &'a Group) -> Vec<Lister<'a>> {
         let mut listers: Vec<Lister<'a>> = Vec::new();
-        for (name, share) in self.peers.iter().filter_map(|it| group.shares.get_key_value(&it.name))
+        for (name, share) in
+            self.peers.iter().filter_map(|it| Some((&it.name, group.shares.get(&it.name)?)))
         {
             match listers.iter_mut().find(|lister| lister.digest == share.digest) {
                 Some(lister) => lister.members.push((name, share)),
@@ -158,13 +161,13 @@ impl Tally {
     ) -> (GroupWork, Vec<(u64, Arc<str>)>) {
         let listers = self.listers(group);
         let mut all: Vec<u64> = listers.iter().flat_map(|lister| lister.hashes).copied().collect();
-        all.sort();
+        all.compact_sort();
         all.dedup();
         let mut held = Vec::new();
         for (member, share) in &group.shares {
             held.extend(share.held.iter().map(|(hash, it)| (*hash, member, *it)));
         }
-        held.sort_by_key(|(hash, ..)| *hash);
+        held.compact_sort_by_key(|(hash, ..)| *hash);
         // Keys without a holder, with several, and with one.
         let mut parts = [Vec::new(), Vec::new(), Vec::new()];
         let mut rest = &held[..];
@@ -220,10 +223,8 @@ impl Selection {
     pub(super) fn questions(&self) -> Vec<(Arc<str>, Question)> {
         let mut questions = Vec::new();
         for (group, hashes) in self.report.groups.iter().zip(&self.hashes) {
-            let mut by_member: BTreeMap<&Arc<str>, Vec<u64>> = BTreeMap::new();
-            hashes
-                .iter()
-                .for_each(|(hash, member)| by_member.entry(member).or_default().push(*hash));
+            let mut by_member: PagedMap<&Arc<str>, Vec<u64>> = PagedMap::new();
+            hashes.iter().for_each(|(hash, member)| by_member.get_or_default(member).push(*hash));
             questions.extend(by_member.into_iter().map(|(member, hashes)| {
                 (Arc::clone(member), Question::Keys { group: Arc::clone(&group.name), hashes })
             }));
@@ -243,7 +244,7 @@ impl Selection {
                 Some(KeyWork { key: Arc::clone(self.keys.get(&hash)?), ..work })
             });
             group.keys = named.collect();
-            group.keys.sort_by(|one, other| {
+            group.keys.compact_sort_by(|one, other| {
                 let parts = part_of(one.holders.len()).cmp(&part_of(other.holders.len()));
                 parts.then_with(|| one.key.cmp(&other.key))
             });

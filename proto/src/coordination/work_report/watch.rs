@@ -3,7 +3,6 @@
 //! The leader's table only suggests that work is idle, and it lacks the names of keys. The watch
 //! therefore asks for a survey, and logs its result.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,6 +10,7 @@ use super::WorkQuery;
 use crate::api::level::LogLevel;
 use crate::api::work::{GroupWork, WorkReport};
 use crate::context::Context;
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 
 /// Minimum interval between two looks at the leader's table.
@@ -57,7 +57,7 @@ struct IdlePeriod {
 #[derive(Default)]
 pub(crate) struct Watch {
     next_look: Time,
-    idle_periods: BTreeMap<Subject, IdlePeriod>,
+    idle_periods: PagedMap<Subject, IdlePeriod>,
 }
 
 impl Watch {
@@ -77,14 +77,14 @@ impl Watch {
         &mut self,
         ctx: &mut Context,
         now: Time,
-        subjects: &BTreeMap<Subject, Coverage>,
+        subjects: &PagedMap<Subject, Coverage>,
         may_survey: bool,
     ) -> Option<WorkQuery> {
         self.next_look = now + LOOK_INTERVAL;
         for (subject, _) in subjects.iter().filter(|(_, coverage)| coverage.may_be_idle) {
-            self.idle_periods.entry(subject.clone()).or_default().since.get_or_insert(now);
+            self.idle_periods.get_or_default(subject.clone()).since.get_or_insert(now);
         }
-        for (subject, period) in &mut self.idle_periods {
+        for (subject, period) in self.idle_periods.iter_mut() {
             let is_idle = subjects.get(subject).map(|coverage| coverage.may_be_idle);
             if is_idle != Some(true) {
                 period.since = None;
@@ -96,7 +96,7 @@ impl Watch {
         self.idle_periods.retain(|_, period| period.since.is_some() || now < period.next_survey);
         let patience = MIN_PATIENCE.max(ctx.settings.leader_lease() * 10 / 3);
         let mut names = Vec::new();
-        for (Subject::Group(name) | Subject::Job(name), period) in &mut self.idle_periods {
+        for (Subject::Group(name) | Subject::Job(name), period) in self.idle_periods.iter_mut() {
             let is_long = period.since.is_some_and(|since| now >= since + patience);
             if may_survey && is_long && now >= period.next_survey {
                 (period.is_surveyed, period.next_survey) = (true, now + WARNING_INTERVAL);
@@ -109,7 +109,7 @@ impl Watch {
 
     /// Logs the idle work that a survey has confirmed.
     pub(crate) fn on_report(&mut self, ctx: &mut Context, now: Time, report: &WorkReport) {
-        for (subject, period) in &mut self.idle_periods {
+        for (subject, period) in self.idle_periods.iter_mut() {
             let is_surveyed = std::mem::take(&mut period.is_surveyed);
             let Some(since) = period.since.filter(|_| is_surveyed) else { continue };
             if let Some((count, text)) = warning(subject, now.since(since).as_secs(), report) {

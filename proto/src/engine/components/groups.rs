@@ -22,6 +22,7 @@ use crate::messaging::transport::{
     is_opening, offers_aes, read_opening,
 };
 use crate::output::StreamFailure;
+use crate::support::compact_sort::CompactSort;
 use crate::time::Time;
 use crate::wire::Message;
 use crate::wire::roles::RoleRecord;
@@ -129,7 +130,7 @@ impl Engine {
     pub fn group_members(&self, group: u64) -> Vec<Arc<Node>> {
         let ids = std::iter::once(SELF).chain(self.other_members(GroupId(group)));
         let mut members: Vec<_> = ids.filter_map(|id| self.ctx.node(id)).collect();
-        members.sort_by(|one, other| one.name.cmp(&other.name));
+        members.compact_sort_by(|one, other| one.name.cmp(&other.name));
         members
     }
 
@@ -166,7 +167,7 @@ impl Engine {
                 groups.entry(name.to_string()).or_default().push(Arc::clone(&member.identity.name));
             }
         }
-        groups.values_mut().for_each(|members| members.sort());
+        groups.values_mut().for_each(|members| members.compact_sort());
         groups
     }
 
@@ -268,7 +269,7 @@ impl Engine {
     ) -> Result<()> {
         let mut part: Vec<_> =
             names.iter().filter_map(|name| self.ctx.members.find(name)).collect();
-        part.sort_unstable();
+        part.compact_sort();
         part.dedup();
         let call = call.map(|(ticket, timeout)| Call { ticket: Ticket(ticket), timeout });
         self.send_in_group(now, GroupId(group), |group, io| {

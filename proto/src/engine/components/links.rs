@@ -3,7 +3,6 @@
 //!
 //! [`LinkMonitor`]: crate::membership::links::LinkMonitor
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -12,6 +11,7 @@ use crate::engine::probe::{Probe, ProbeKind};
 use crate::membership::links::LinkFault;
 use crate::membership::members::MemberId;
 use crate::messaging::groups::{Groups, reach};
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::wire::Status;
 
@@ -39,7 +39,7 @@ impl Engine {
     pub(crate) fn link_faults(&self) -> Vec<(Arc<str>, LinkFault)> {
         let members = &self.ctx.members;
         let blocked = self.tunnels.blocked().filter_map(|address| members.by_address(address));
-        let mut faults = BTreeMap::new();
+        let mut faults = PagedMap::new();
         faults.extend(blocked.map(|id| (id, LinkFault::NoUdp)));
         faults.extend(self.groups.unreachable().map(|id| (id, LinkFault::NoTcp)));
         faults.extend(self.links.cut().map(|id| (id, LinkFault::Cut)));

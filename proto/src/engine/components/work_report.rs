@@ -1,7 +1,6 @@
 //! The report on the work of the cluster: the calls of the host program, the exchanges of its
 //! surveys, and the leader's watch.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,6 +13,8 @@ use crate::limits;
 use crate::membership::members::{MemberId, SELF};
 use crate::membership::roles::is_valid_group_name;
 use crate::output::{StreamFailure, StreamKind, Transmit, WorkNotice};
+use crate::support::compact_sort::CompactSort;
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::wire::report::{Fact, Question, encode_answer, from_stream, to_stream};
 use crate::wire::roles::ROLES_REQUEST;
@@ -62,7 +63,7 @@ impl Engine {
     pub fn work_of(engines: &[(&Self, Time)], query: WorkQuery) -> WorkReport {
         let own = |engine: &Self| engine.survey_peer(SELF);
         let peers: Vec<_> = engines.iter().filter_map(|(engine, _)| own(engine)).collect();
-        let by_name: BTreeMap<_, _> = peers.iter().map(|it| it.name.clone()).zip(engines).collect();
+        let by_name: PagedMap<_, _> = peers.iter().map(|it| it.name.clone()).zip(engines).collect();
         let mut survey = Survey::new(query, Time::ZERO, Duration::ZERO, None, peers);
         while let Some(request) = survey.next_request(Time::ZERO, 0) {
             let answer =
@@ -102,11 +103,11 @@ impl Engine {
     }
 
     /// Returns what the leader's table shows, and the jobs that it has lost with their last workers.
-    fn coverages(&self, now: Time) -> BTreeMap<Subject, Coverage> {
-        let mut coverages = BTreeMap::from_iter(self.work.coverages(&self.ctx, now));
+    fn coverages(&self, now: Time) -> PagedMap<Subject, Coverage> {
+        let mut coverages = PagedMap::from_iter(self.work.coverages(&self.ctx, now));
         for job in self.work_reports.orphans.names() {
             let idle = Coverage { idle_slots: 1, may_be_idle: true };
-            coverages.entry(Subject::Job(Arc::clone(job))).or_insert(idle);
+            coverages.get_or_insert_with(Subject::Job(Arc::clone(job)), || idle);
         }
         coverages
     }
@@ -228,7 +229,7 @@ impl Engine {
                     facts.extend(self.work.leader_facts(&self.ctx, now, &is_wanted));
                     facts.extend(after.is_empty().then(|| (Arc::default(), Fact::Leads)));
                 }
-                facts.sort_by(|one, other| one.0.cmp(&other.0));
+                facts.compact_sort_by(|one, other| one.0.cmp(&other.0));
                 encode_answer(facts)
             }
             Question::Keys { group, hashes } => {

@@ -6,7 +6,7 @@ pub(crate) mod member;
 pub(crate) mod suspicion;
 pub(crate) mod tags;
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,6 +20,7 @@ pub(crate) use crate::membership::members::member::{
     HeadStart, Member, public_status, snapshot_of,
 };
 use crate::support::invariant::Invariant;
+use crate::support::paged::PagedSet;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::wire::{Identity, Status};
@@ -56,9 +57,9 @@ pub(crate) struct Members {
     pub(crate) groups: Groups,
     /// Members that claim to be lighthouses. They are few, so this saves a search through all
     /// members.
-    lighthouses: BTreeSet<MemberId>,
+    lighthouses: PagedSet<MemberId>,
     /// DEAD members. They are checked twice a second while there are any.
-    dead: BTreeSet<MemberId>,
+    dead: PagedSet<MemberId>,
     /// Members that changed since the driver last asked, each once. Some may have been removed.
     dirty: VecDeque<MemberId>,
     /// For each slot, whether its member is in `dirty`.
@@ -83,8 +84,8 @@ impl Members {
             digest: TableDigest::new(),
             counts: [0; 6],
             groups: Groups::default(),
-            lighthouses: BTreeSet::new(),
-            dead: BTreeSet::new(),
+            lighthouses: PagedSet::new(),
+            dead: PagedSet::new(),
             dirty: VecDeque::new(),
             is_dirty: Vec::new(),
             removed: Vec::new(),

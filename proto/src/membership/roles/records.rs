@@ -9,6 +9,7 @@ use crate::limits;
 use crate::membership::members::{Member, MemberId, SELF};
 use crate::membership::roles::{Role, Roles, Tag};
 use crate::output::{StreamKind, Transmit};
+use crate::support::compact_sort::CompactSort;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -110,7 +111,7 @@ impl Context {
     /// have changed. The caller then publishes it with a new version, even if its text is the same.
     pub(crate) fn set_own_roles(&mut self, roles: &[(Arc<str>, Role)]) -> Option<Tag> {
         let mut sorted = roles.to_vec();
-        sorted.sort_unstable_by(|one, other| one.0.cmp(&other.0));
+        sorted.compact_sort_by(|one, other| one.0.cmp(&other.0));
         let own = Arc::new(sorted.into_iter().collect());
         if std::mem::replace(&mut self.roles.own, own) == self.roles.own {
             return None;
@@ -160,7 +161,7 @@ impl Context {
                 .then(|| (source.next_request, *id, member.address(), member.short_id))
         });
         let mut outdated: Vec<_> = outdated.collect();
-        outdated.sort_unstable();
+        outdated.compact_sort();
         for (at, id, to, short_id) in outdated.into_iter().take(REQUESTS.saturating_sub(in_flight))
         {
             if at > now {

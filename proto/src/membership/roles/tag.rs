@@ -22,6 +22,7 @@
 use std::sync::Arc;
 
 use crate::limits::{self, GROUP_NAMES_BYTES};
+use crate::support::compact_sort::CompactSort;
 use crate::wire::roles::{Role, Roles, SharedState, is_allowed, is_valid_group_name};
 
 /// An entry of a member that understands [`GroupFrameKind::Full`](crate::GroupFrameKind::Full) and the
@@ -112,7 +113,7 @@ fn entries(all: impl Iterator<Item = String>, last: &str) -> Vec<String> {
 }
 
 fn join(mut entries: Vec<String>, marks: &[&str]) -> String {
-    entries.sort_unstable();
+    entries.compact_sort();
     entries.iter().map(String::as_str).chain(marks.iter().copied()).collect::<Vec<_>>().join(" ")
 }
 

@@ -12,6 +12,7 @@ use crate::context::Context;
 use crate::ids::{GroupId, Ticket};
 use crate::membership::members::MemberId;
 use crate::output::Notice;
+use crate::support::compact_sort::CompactSort;
 use crate::support::ordered::Ordered;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -266,7 +267,7 @@ impl Calls {
         }
         let Delivery { number, mut confirmed, mut missing, .. } = delivery;
         for nodes in [&mut confirmed, &mut missing] {
-            nodes.sort_by(|one, other| one.name.cmp(&other.name));
+            nodes.compact_sort_by(|one, other| one.name.cmp(&other.name));
         }
         ctx.notices.push_back(Notice::GroupSent { ticket: ticket.0, number, confirmed, missing });
     }

@@ -13,12 +13,13 @@
 //! Each state has an origin: an id of the member that began it, which newcomers adopt. A member exchanges its
 //! state once for each other origin that it finds, so parts that began separately merge when they meet.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::ids::{GroupId, Ticket};
 use crate::membership::members::MemberId;
 use crate::membership::roles::SharedState;
+use crate::support::compact_sort::CompactSort;
+use crate::support::paged::PagedSet;
 use crate::time::Time;
 
 /// Interval of the regular exchanges with a random member.
@@ -80,7 +81,7 @@ pub(super) struct Exchange {
     pub(super) has_state: bool,
     pub(super) origin: Option<u16>,
     /// The origins whose state the application has, as far as members still publish them.
-    pub(super) merged: BTreeSet<u16>,
+    pub(super) merged: PagedSet<u16>,
     /// Whether the program has merged the state of another member, or began when nobody had one.
     pub(super) is_current: bool,
     /// Whether an exchange is due that must not be with a newcomer: the second one after this node has
@@ -175,7 +176,7 @@ impl Exchange {
         } else {
             holders.retain(|(_, id)| !is_asked(&self.attempts, *id));
         }
-        holders.sort_unstable();
+        holders.compact_sort();
         let half = holders.len().div_ceil(2) as u64;
         let place = usize::try_from(random % half.max(1)).unwrap_or(0);
         holders.get(place).map(|(_, id)| *id)

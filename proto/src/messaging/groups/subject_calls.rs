@@ -14,6 +14,7 @@ use crate::messaging::groups::routing::{Query, Router};
 use crate::messaging::groups::sending::{Audience, Call, check_payload};
 use crate::messaging::subjects::{Slice, check_pattern, check_subject};
 use crate::messaging::transport::Extension;
+use crate::support::compact_sort::CompactSort;
 
 /// A call of the application, which `calls.md` describes.
 ///
@@ -192,7 +193,7 @@ impl Router<'_> {
                 });
             members.extend(unfiltered.filter(|peer| peer.reads()).map(Peer::id));
         }
-        members.sort_unstable();
+        members.compact_sort();
         members.dedup();
         let to = Audience::Subscribers { members: &members, includes_older };
         self.sender.send(io, to, std::slice::from_ref(&message.payload), call)

@@ -2,16 +2,17 @@
 //!
 //! A member's progress is a version in this log, so a member that does not acknowledge costs no memory.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use crate::limits;
 use crate::messaging::subjects::slice::Slice;
 use crate::messaging::subjects::update::{Change, Item};
+use crate::support::paged::PagedMap;
 
 #[derive(Default)]
 pub(super) struct Log {
-    changes: BTreeMap<u64, Change>,
-    versions: BTreeMap<Item, u64>,
+    changes: PagedMap<u64, Change>,
+    versions: PagedMap<Item, u64>,
     /// The versions of the last removals, including those that a later change has replaced.
     removals: VecDeque<u64>,
     /// Number of subscriptions and entries that exist.

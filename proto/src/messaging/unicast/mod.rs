@@ -7,7 +7,6 @@
 mod send_queues;
 mod stream;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,6 +20,7 @@ use crate::membership::members::{MemberId, SELF};
 use crate::messaging::unicast::send_queues::{PendingMessage, Receiver, SendQueues};
 use crate::output::{Notice, StreamFailure, StreamKind, Transmit};
 use crate::support::invariant::Invariant;
+use crate::support::paged::{PagedMap, PagedSet};
 use crate::support::retransmit::Retransmit;
 use crate::support::sorted::SortedMap;
 use crate::support::window::{Seen, Window};
@@ -86,7 +86,7 @@ pub(crate) struct Unicast {
     streams: SortedMap<u64, u32>,
     /// The received sequence numbers and the time of the last message, by the instance id of the
     /// sender. The instance id stays the same when a process takes a higher generation.
-    received: BTreeMap<u64, (Window, Time)>,
+    received: PagedMap<u64, (Window, Time)>,
 }
 
 impl Unicast {
@@ -175,7 +175,7 @@ impl Unicast {
         // Remove all of them before any queue continues, or the next message to the member would
         // start.
         let sequences = self.queues.messages_to(id);
-        let queues: BTreeSet<_> = sequences
+        let queues: PagedSet<_> = sequences
             .into_iter()
             .filter_map(|sequence| self.finish(ctx, sequence, false))
             .collect();
@@ -339,7 +339,7 @@ impl Unicast {
             }
         }
         let new = || (Window::new(), now);
-        let (window, last) = self.received.entry(instance_id).or_insert_with(new);
+        let (window, last) = self.received.get_or_insert_with(instance_id, new);
         if now.since(*last) >= WINDOW_LIFE {
             *window = Window::new();
         }

@@ -3,13 +3,14 @@
 //! Each queue has limits of its own, so that an address that does not answer leaves room for the
 //! others.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
 use crate::ids::Ticket;
 use crate::limits;
 use crate::membership::members::MemberId;
+use crate::support::paged::PagedMap;
 use crate::support::retransmit::Retransmit;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
@@ -52,7 +53,7 @@ struct SendQueue {
 #[derive(Default)]
 pub(super) struct SendQueues {
     last_sequence: u32,
-    messages: BTreeMap<u32, PendingMessage>,
+    messages: PagedMap<u32, PendingMessage>,
     queues: SortedMap<SocketAddr, SendQueue>,
     bytes: usize,
 }

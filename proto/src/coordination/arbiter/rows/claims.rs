@@ -1,12 +1,12 @@
 //! Claims that are rows. The rules of claims see a [`Bucket`] that has only the names of their calls.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::table::{Exchange, NewRow, RowAccess, RowOutcome, RowRequest, RowResponse};
 use crate::coordination::arbiter::bucket::{Bucket, Row, index_of, name_of};
 use crate::coordination::register::{Content, LINGER};
+use crate::support::paged::{PagedMap, PagedSet};
 use crate::wire::ClaimKey;
 
 /// Stands for a removed claim. Its row is not vacant, so a late write of a failed call cannot succeed.
@@ -16,10 +16,10 @@ const REMOVED: Row = Row { expires: 0, caller: None };
 pub(crate) struct Excerpt {
     clock: Duration,
     /// `None` for a missing row.
-    versions: BTreeMap<ClaimKey, Option<String>>,
-    claims: BTreeMap<ClaimKey, Row>,
+    versions: PagedMap<ClaimKey, Option<String>>,
+    claims: PagedMap<ClaimKey, Row>,
     /// The keys of the write in flight.
-    unconfirmed: BTreeSet<ClaimKey>,
+    unconfirmed: PagedSet<ClaimKey>,
 }
 
 pub(super) fn new_row(claim: Row, clock: Duration) -> NewRow {
@@ -30,7 +30,7 @@ pub(super) fn new_row(claim: Row, clock: Duration) -> NewRow {
 
 impl Excerpt {
     /// Without keys, it reads a row of the record `index`.
-    pub(crate) fn request(index: u8, mut keys: BTreeSet<ClaimKey>) -> RowRequest {
+    pub(crate) fn request(index: u8, mut keys: PagedSet<ClaimKey>) -> RowRequest {
         if keys.is_empty() {
             keys.insert([index; 16]); // no name has this key, which serves to test the store
         }
@@ -42,7 +42,7 @@ impl Excerpt {
 
     /// Returns `None` if a row is damaged.
     pub(crate) fn decode(response: RowResponse) -> Option<Self> {
-        let (mut versions, mut claims) = (BTreeMap::new(), BTreeMap::new());
+        let (mut versions, mut claims) = (PagedMap::new(), PagedMap::new());
         for (key, outcome) in response.rows {
             let RowOutcome::Found(row) = outcome else { return None };
             if let Some(row) = &row {
@@ -51,7 +51,7 @@ impl Excerpt {
             versions.insert(key, row.map(|row| row.version));
         }
         claims.retain(|_, claim| u128::from(claim.expires) > response.clock.as_millis());
-        Some(Self { clock: response.clock, versions, claims, unconfirmed: BTreeSet::new() })
+        Some(Self { clock: response.clock, versions, claims, unconfirmed: PagedSet::new() })
     }
 
     pub(in crate::coordination::arbiter) fn bucket(&self) -> Bucket {
@@ -68,15 +68,15 @@ impl Excerpt {
         &mut self,
         bucket: &Bucket,
         settled: impl Iterator<Item = ClaimKey>,
-        names: &BTreeMap<ClaimKey, Arc<str>>,
+        names: &PagedMap<ClaimKey, Arc<str>>,
         holder: &Arc<str>,
     ) -> RowRequest {
         let before = std::mem::replace(&mut self.claims, bucket.rows.clone());
-        let mut keys = BTreeSet::from_iter(before.keys().chain(self.claims.keys()).copied());
+        let mut keys = PagedSet::from_iter(before.keys().chain(self.claims.keys()).copied());
         keys.retain(|key| before.get(key) != self.claims.get(key));
         keys.extend(settled.filter(|key| !self.claims.contains_key(key)));
         if keys.is_empty() {
-            keys.extend(self.versions.keys().next());
+            keys.extend(self.versions.keys().next().copied());
         }
         let access = |key: ClaimKey| {
             let mut row = new_row(self.claims.get(&key).copied().unwrap_or(REMOVED), self.clock);
@@ -92,7 +92,7 @@ impl Excerpt {
     }
 
     /// Returns the keys for which the last write has failed, or `None` if it has written nothing.
-    pub(crate) fn on_written(&mut self, response: RowResponse) -> Option<BTreeSet<ClaimKey>> {
+    pub(crate) fn on_written(&mut self, response: RowResponse) -> Option<PagedSet<ClaimKey>> {
         let sent = self.unconfirmed.len();
         self.clock = response.clock;
         for (key, outcome) in response.rows {

@@ -3,12 +3,12 @@
 //! A record that begins with [`MARKER`] has *moved* its names to that table. Version 0.2.0 rejects such a record, and
 //! the store changes a row only while its record has the marker, so each name is decided in one place.
 
+use crate::support::paged::PagedSet;
+
 pub(super) mod claims;
 pub(crate) mod conversion;
 pub(super) mod registers;
 pub(crate) mod table;
-
-use std::collections::BTreeSet;
 
 /// The beginning of a record whose names are rows.
 pub const MARKER: &str = "format=2 ";
@@ -18,7 +18,7 @@ pub const MARKER: &str = "format=2 ";
 pub(super) struct Moved {
     /// Records move together, so one marker stands for all.
     has_seen_marker: bool,
-    exceptions: BTreeSet<u8>,
+    exceptions: PagedSet<u8>,
 }
 
 impl Moved {

@@ -4,7 +4,7 @@
 //! only if that guess was right, and otherwise returns the row. A result without a write needs a row that was read
 //! after the operation was submitted. A holder counts from the moment at which it sent its write.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::table::{
@@ -23,6 +23,7 @@ use crate::coordination::tasks::entry::{LockEntry, LockState};
 use crate::coordination::tasks::operation::{Found, Verdict};
 use crate::coordination::tasks::registers::{Request, Response};
 use crate::support::invariant::Invariant;
+use crate::support::paged::{PagedMap, PagedSet};
 use crate::time::Time;
 use crate::wire::ClaimKey;
 
@@ -60,7 +61,7 @@ struct Name {
 }
 
 struct Draft {
-    results: BTreeMap<u64, Result<Verdict>>,
+    results: PagedMap<u64, Result<Verdict>>,
     write: Option<NewRow>,
 }
 
@@ -84,11 +85,11 @@ struct Sample {
 #[derive(Default)]
 pub(crate) struct RowRegisters {
     pub(in crate::coordination::arbiter) lane: Lane,
-    names: BTreeMap<ClaimKey, Name>,
+    names: PagedMap<ClaimKey, Name>,
     /// The names that wait for the next exchange, and when that is due.
-    ready: BTreeSet<ClaimKey>,
+    ready: PagedSet<ClaimKey>,
     due: Time,
-    in_flight: BTreeMap<u64, InFlight>,
+    in_flight: PagedMap<u64, InFlight>,
     sample: Sample,
     sent_at: Time,
     /// The duration of a request that has not waited for another one, or zero without pipelining.
@@ -131,7 +132,7 @@ impl Sample {
         let stored = row.map(|row| row.content.clone()).filter(|content| !content.kept.is_zero());
         let mut content = stored.unwrap_or_default();
         (content.held, content.kept) = (aged(content.held, age), aged(content.kept, age));
-        let (mut results, mut writes) = (BTreeMap::new(), must_write);
+        let (mut results, mut writes) = (PagedMap::new(), must_write);
         for Request { operation, has_written } in requests {
             if let Some(row) = row.filter(|_| content.value.is_empty() && !operation.is_for_task())
             {
@@ -169,7 +170,7 @@ impl RowRegisters {
 
     pub(crate) fn submit(&mut self, now: Time, key: ClaimKey, request: Request) {
         let due = if request.operation.is_renewal() { now + GATHERING } else { now };
-        let name = self.names.entry(key).or_default();
+        let name = self.names.get_or_default(key);
         name.requests.push(request);
         if name.sent.is_none() {
             self.make_ready(key, due);
@@ -201,7 +202,7 @@ impl RowRegisters {
             return now + LONGEST_PAUSE;
         }
         if now >= self.lane.probe_at() {
-            self.names.entry(PROBE).or_default().is_unsettled = true;
+            self.names.get_or_default(PROBE).is_unsettled = true;
             self.make_ready(PROBE, now);
         }
         self.exchange(ctx, now);
@@ -309,7 +310,7 @@ impl RowRegisters {
             }
             (Some(InFlight::Exchange(keys)), _) => {
                 for key in keys {
-                    let name = self.names.entry(key).or_default();
+                    let name = self.names.get_or_default(key);
                     name.sent = None;
                     name.is_unsettled |= name.draft.take().is_some_and(|sent| sent.write.is_some());
                     if key != PROBE {
