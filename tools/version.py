@@ -27,6 +27,7 @@ PLACES = {
     "Cargo.toml": r'^version = "(.+)"$',
     "Cargo.lock": r'^name = "seafoam.*"\nversion = "(.+)"$',
     "core/Cargo.toml": r'^seafoam-.* path = .* version = "(.+?)"',
+    "core/stores/Cargo.toml": r'^seafoam-.* path = .* version = "(.+?)"',
     "sim/Cargo.toml": r'^seafoam-.* path = .* version = "(.+?)"',
     "cli/Cargo.toml": r'^seafoam.* version = "(.+?)"',
     "package.json": r'^  "version": "(.+)"',

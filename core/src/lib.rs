@@ -157,8 +157,6 @@ mod start;
 #[cfg(feature = "runtime")]
 mod subjects;
 #[cfg(feature = "runtime")]
-mod sync;
-#[cfg(feature = "runtime")]
 mod system;
 #[cfg(feature = "runtime")]
 mod tasks;
@@ -171,6 +169,9 @@ pub mod unstable;
 mod view;
 #[cfg(feature = "runtime")]
 mod wakeups;
+
+#[cfg(feature = "runtime")]
+use seafoam_os::sync;
 
 #[doc(inline)]
 pub use api::about::About;

@@ -5,11 +5,12 @@ use std::fmt;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 
+use seafoam_stores::unstable::StoreFactory;
+
 use crate::api::config::{AllSettings, Config};
 use crate::api::error::Result;
 use crate::api::event::EventKinds;
 use crate::api::node::{Node, NodeStatus};
-use crate::arbiter::open::StoreFactory;
 use crate::arbiter::{ArbiterKind, Store};
 use crate::callbacks::{Callback, CallbackHandle, broadcast_call, status_call};
 use crate::cluster::Cluster;

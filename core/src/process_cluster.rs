@@ -4,6 +4,8 @@
 //! each worker thread. It starts the cluster with [`Config::for_workers`], and passes the settings of each later
 //! call to [`Cluster::check_shared`].
 
+use seafoam_proto::unstable::CompactSort;
+
 use crate::api::config::{Config, find};
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::cluster::Cluster;
@@ -77,7 +79,7 @@ impl Cluster {
 fn is_same(key: &str, one: &[u8], other: &[u8]) -> bool {
     let [one, other] = [one, other].map(|value| {
         let mut items: Vec<_> = value.split(|byte| *byte == b',' && key != "meta").collect();
-        items.sort_unstable();
+        items.compact_sort();
         items
     });
     one == other

@@ -2,10 +2,12 @@
 
 use std::sync::Arc;
 
+use seafoam_stores::unstable::StoreFactory;
+
 use crate::api::config::{ALL_CONFIG_KEYS, AllSettings, Config};
 use crate::api::error::Result;
 use crate::arbiter::Store;
-use crate::arbiter::open::{StoreFactory, open_store};
+use crate::arbiter::open::open_store;
 use crate::callbacks::Callbacks;
 use crate::cluster::Cluster;
 use crate::fork::Home;

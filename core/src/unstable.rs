@@ -4,17 +4,16 @@ pub use crate::admin::health::{Headline, HealthState, Observation, ObservedMembe
 pub use crate::admin::key_access::{KeySource, Realm};
 pub use crate::admin::tasks::RecordRequest;
 pub use crate::admin::wording::{count, list};
-pub use crate::arbiter::check::{Readiness, check_arbiter};
+pub use crate::arbiter::open::check_arbiter;
 #[cfg(feature = "postgres")]
-pub use crate::arbiter::postgres::{
-    Table,
-    driver::{DriverAction, DriverCommand},
-    migration,
-    rows::conversion::{StoreFormat, StoreSurvey, convert_store},
-    with_driver::with_driver,
-};
+pub use crate::arbiter::postgres::{convert_store, with_driver};
 pub use crate::caches::{CacheLink, Invalidation};
 pub use crate::runtime::{choose_family, preview_defaults, setup_warnings};
 pub use crate::serve::{Concurrency, Dispatcher, Handled, serve_on_threads};
 pub use crate::wakeups::wake_soon;
 pub use seafoam_proto::unstable::{MAP_VALUE_BYTES, is_valid_map_key};
+pub use seafoam_stores::unstable::Readiness;
+#[cfg(feature = "postgres")]
+pub use seafoam_stores::unstable::{
+    DriverAction, DriverCommand, StoreFormat, StoreSurvey, Table, migration,
+};

@@ -55,8 +55,8 @@ abi:
 
 # Its own target folder: another feature makes another library.
 bench:
-	@cargo build --quiet --locked --release -p seafoam-ffi --features bench --target-dir $(TARGET)/c-bench
-	@$(MAKE) --no-print-directory OUT=$(TARGET)/c-bench/out LIBRARY_DIR=$(TARGET)/c-bench/release \
+	@cargo build --quiet --locked --profile dist -p seafoam-ffi --features bench --target-dir $(TARGET)/c-bench
+	@$(MAKE) --no-print-directory OUT=$(TARGET)/c-bench/out LIBRARY_DIR=$(TARGET)/c-bench/dist \
 	  CFLAGS='-g -O2' $(TARGET)/c-bench/out/bench
 	@$(TARGET)/c-bench/out/bench $(MEASURES)
 

@@ -4,9 +4,9 @@
 The engine's crate must not depend on packages that open sockets or read entropy. The crate with the
 runtime must depend on them; otherwise this check does not see dependencies at all.
 
-The bindings must use the engine and its dependencies with the same features, so that cargo compiles
-it once for all of them. The command is compiled with them, so it must not enable Tokio's signal
-driver, which would open descriptors in every application.
+The bindings and the command must use the engine and its dependencies with the same features, so
+that cargo compiles it once for all of them. So the command must not enable Tokio's signal driver,
+which would open descriptors in every application.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ ENGINE = "seafoam-proto"
 PACKAGE = "seafoam"
 BANNED = frozenset({"tokio", "mio", "socket2", "if-addrs", "getrandom"})
 MUST_BE_SEEN = frozenset({"tokio", "mio", "socket2"})
-BINDINGS = ("seafoam-ffi", "seafoam-py", "seafoam-node")
+BINDINGS = ("seafoam-ffi", "seafoam-py", "seafoam-node", "seafoam-cli")
 
 
 def packages(listing: str) -> set[str]:
@@ -77,7 +77,7 @@ def problems(bare: set[str], full: set[str]) -> tuple[list[str], list[str]]:
 
 def main() -> int:
     """Print each problem, then the counts."""
-    of_engine = features(tree(PACKAGE, "{p}|{f}", "--features=kubernetes,postgres"))
+    of_engine = features(tree(PACKAGE, "{p}|{f}", "--features=bindings"))
     of_bindings = {name: features(tree(name, "{p}|{f}")) for name in BINDINGS}
     verdicts = (
         *problems(dependencies(ENGINE), dependencies(PACKAGE)),

@@ -16,9 +16,12 @@ use std::time::Duration;
 
 use socket2::Socket;
 
+mod files;
 mod named;
 #[cfg(not(target_os = "linux"))]
 mod sleep;
+#[doc(hidden)]
+pub mod sync;
 #[cfg_attr(target_os = "linux", path = "linux.rs")]
 #[cfg_attr(target_vendor = "apple", path = "apple.rs")]
 #[cfg_attr(windows, path = "windows.rs")]
@@ -27,6 +30,8 @@ mod system;
 mod unix;
 pub mod will;
 
+#[doc(hidden)]
+pub use files::read_into;
 pub use named::{HAS_NAMED_SOCKETS, InheritableSocket, NamedSocket, PeerProcess, TEST_LOCK_DIR};
 pub use system::Descriptor;
 

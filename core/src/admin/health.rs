@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use seafoam_proto::unstable::CompactSort;
+
 use super::wording::{count, list};
 use crate::api::node::{DATACENTER_NONE, NodeStatus};
 use crate::api::validity::{Validity, ValidityBasis, ValidityState};
@@ -108,7 +110,7 @@ impl Observation<'_> {
             headlines.push(Headline::new("leader", HealthState::Problem, "Nobody leads", detail));
         }
         headlines.extend(self.of_members());
-        headlines.sort_by_key(|headline| headline.state);
+        headlines.compact_sort_by_key(|headline| headline.state);
         if headlines.iter().all(|headline| headline.state == HealthState::Ok) {
             let alive = self.members.iter().filter(|member| member.status == NodeStatus::Alive);
             let (check, title) = match alive.count() {

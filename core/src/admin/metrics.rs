@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 
+use seafoam_proto::unstable::CompactSort;
 use seafoam_proto::unstable::VoterReport;
 
 use super::tasks::Records;
@@ -159,7 +160,7 @@ fn put_locks(text: &mut String, locks: &[LockRecord], now_millis: u64) {
         |lock: &LockRecord| now_millis.saturating_sub(lock.acquired_millis.unwrap_or(now_millis));
     let mut oldest: Vec<_> =
         locks.iter().filter(|lock| age(lock) >= NAMED_LOCK_AGE_MILLIS).collect();
-    oldest.sort_by_key(|lock| lock.acquired_millis);
+    oldest.compact_sort_by_key(|lock| lock.acquired_millis);
     // Long names are cut, so only the id makes the labels unique.
     let samples = oldest.into_iter().take(NAMED_LOCKS).map(|lock| {
         let (name, holder) = (escaped(&lock.name), escaped(&lock.holder));

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use seafoam_proto::unstable::CompactSort;
 use seafoam_proto::unstable::{
     ArbiterTrouble, EngineExt, LinkFault, OtherList, VoteState, VoterReport, VoterStatus,
 };
@@ -127,7 +128,7 @@ fn of_arbiter(ArbiterTrouble { title, detail, fix }: ArbiterTrouble, is_led: boo
 fn of_voters(report: &VoterReport, quorum: &Validity) -> Vec<Problem> {
     let own = Vec::from_iter(report.voters.iter().map(|voter| Arc::clone(&voter.name)));
     let mut lists = Vec::from_iter(&report.other_lists);
-    lists.sort_by_key(|list| (!list.blocks, !list.is_unsafe));
+    lists.compact_sort_by_key(|list| (!list.blocks, !list.is_unsafe));
     let mut found = Vec::from_iter(lists.iter().take(NAMED).map(|list| of_list(&own, list)));
     if lists.iter().any(|list| list.blocks) {
         return found;

@@ -2,18 +2,26 @@
 
 use std::sync::Arc;
 
+use seafoam_stores::unstable::{Clients, Host, Readiness, StoreFactory};
+
 use super::in_process::InProcess;
-#[cfg(feature = "kubernetes")]
-use super::kubernetes;
-#[cfg(feature = "postgres")]
-use super::postgres;
 use super::{ArbiterAddress, ArbiterKind, Store};
 use crate::api::config::AllSettings;
 use crate::api::error::{Error, ErrorCode, Result};
+use crate::log;
+use crate::system::executor::{waiting_for_disk, waiting_for_names};
 
-/// Creates a store of the application or a binding, from the settings and the text of `arbiter`.
-pub(crate) type StoreFactory =
-    Arc<dyn Fn(&AllSettings, &str) -> std::result::Result<Arc<dyn Store>, String> + Send + Sync>;
+pub(crate) fn clients() -> Clients {
+    Clients::new(Host {
+        log: |level, text| {
+            if log::is_logged(level) {
+                log::write(level, text.to_string());
+            }
+        },
+        waiting_for_names: |work| Box::pin(waiting_for_names(work)),
+        waiting_for_disk: |work| Box::pin(waiting_for_disk(work)),
+    })
+}
 
 /// Returns the store that the settings name. Nothing is connected yet.
 ///
@@ -41,45 +49,15 @@ fn built_in(
         ArbiterKind::Custom => {
             Err("`custom` needs a store from `Prepared::with_store` in Rust".into())
         }
-        #[cfg(feature = "postgres")]
-        ArbiterKind::Postgres => {
-            postgres::Postgres::new(settings, address.secret_text()).map(|it| Arc::new(it) as _)
-        }
-        #[cfg(feature = "kubernetes")]
-        ArbiterKind::Kubernetes => {
-            kubernetes::Kubernetes::new(address.secret_text(), cluster).map(|it| Arc::new(it) as _)
-        }
-        kind => Err(format!("enable the Cargo feature `{}` of seafoam", kind.word())),
+        ArbiterKind::Postgres | ArbiterKind::Kubernetes | _ => clients().open(settings, address),
     }
 }
 
-/// Returns the hosts and TCP ports of the store. There are none if the setting is invalid.
-pub(crate) fn servers(settings: &AllSettings) -> Vec<(String, u16)> {
-    match &settings.arbiter {
-        #[cfg(feature = "postgres")]
-        Some(address) if address.kind() == ArbiterKind::Postgres => {
-            let connector = postgres::Connector::new(settings, address.secret_text());
-            let servers = connector.iter().flat_map(postgres::Connector::servers);
-            servers.map(|server| (server.host, server.port)).collect()
-        }
-        #[cfg(feature = "kubernetes")]
-        Some(address) if address.kind() == ArbiterKind::Kubernetes => {
-            let store = kubernetes::Kubernetes::new(address.secret_text(), &settings.cluster_name);
-            store.iter().map(|store| (store.server.host.clone(), store.server.port)).collect()
-        }
-        Some(_) | None => Vec::new(),
-    }
-}
-
-/// Returns what the defaults of 0.3 would obey or reject in the setting `arbiter`.
-pub(crate) fn warnings(settings: &AllSettings) -> Vec<String> {
-    match &settings.arbiter {
-        #[cfg(feature = "postgres")]
-        Some(address) if address.kind() == ArbiterKind::Postgres => {
-            let connector = postgres::Connector::new(settings, address.secret_text());
-            let warnings = connector.iter().flat_map(postgres::Connector::warnings);
-            warnings.map(|warning| format!("arbiter: {warning}")).collect()
-        }
-        Some(_) | None => Vec::new(),
-    }
+/// Finds out whether a node with these settings could use its arbiter, and changes nothing there. The caller
+/// sets the timeout.
+///
+/// # Errors
+/// The reason why it could not, without credentials.
+pub async fn check_arbiter(settings: &AllSettings) -> std::result::Result<Readiness, String> {
+    clients().check(settings).await
 }

@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
 
+use seafoam_os::read_into;
 use tokio::task::JoinSet;
 
-use super::files::read_into;
 use super::resolve::Target;
 use super::srv;
 use crate::api::seed::{SeedSource, hosts_of_file};

@@ -56,7 +56,7 @@ pub(crate) fn prepare_settings(config: &Config, settings: &mut AllSettings) -> O
 pub fn setup_warnings(settings: &AllSettings) -> Vec<String> {
     objections(settings)
         .map(str::to_owned)
-        .chain(crate::arbiter::open::warnings(settings))
+        .chain(crate::arbiter::open::clients().warnings(settings))
         .collect()
 }
 
@@ -65,13 +65,14 @@ pub fn setup_warnings(settings: &AllSettings) -> Vec<String> {
 pub fn preview_defaults(settings: &AllSettings) -> Vec<String> {
     let changes =
         pending_changes(settings).map(|change| format!("with defaults = \"0.3\", {change}"));
-    changes.chain(crate::arbiter::open::warnings(settings)).collect()
+    changes.chain(crate::arbiter::open::clients().warnings(settings)).collect()
 }
 
-/// Variables that are not settings of a node. The Go package reads the first one, the starter for Spring
-/// Boot the second, tests set the third, and the command `seafoam` sets the others for the programs that it starts.
-const NO_SETTINGS: [&str; 6] = [
+/// Variables that are not settings of a node. They belong to the Go package, builds from source, the starter for
+/// Spring Boot, tests, and the programs that the command `seafoam` starts.
+const NO_SETTINGS: [&str; 7] = [
     "SEAFOAM_LIBRARY",
+    "SEAFOAM_BUILD_PROFILE",
     "SEAFOAM_INVALIDATE_CACHES",
     seafoam_os::TEST_LOCK_DIR,
     "SEAFOAM_EVENT",

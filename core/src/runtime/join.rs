@@ -5,6 +5,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use seafoam_proto::unstable::CompactSort;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -159,9 +160,9 @@ async fn reach_all(shared: &Arc<Shared>, seeds: Vec<(String, Seed)>, deadline: I
             }
         }
     }
-    members.sort_by(|one: &Arc<Node>, other| one.name.cmp(&other.name));
+    members.compact_sort_by(|one: &Arc<Node>, other| one.name.cmp(&other.name));
     members.dedup_by(|one, other| one.name == other.name);
-    failures.sort_by_key(|(place, _)| *place);
+    failures.compact_sort_by_key(|(place, _)| *place);
     Joined::new(members, failures.into_iter().map(|(_, failure)| failure).collect())
 }
 

@@ -8,7 +8,6 @@ mod custodian;
 mod dial;
 mod driver;
 mod exit_marks;
-pub(crate) mod files;
 mod follow;
 mod hosts;
 mod identity;

@@ -6,6 +6,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
+use seafoam_proto::unstable::CompactSort;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -124,7 +125,7 @@ impl PortSearch {
             return None;
         }
         results.retain(|(_, result)| *result == TcpProbeResult::Accepted);
-        results.sort_unstable_by_key(|(address, _)| *address);
+        results.compact_sort_by_key(|(address, _)| *address);
         Some(results.into_iter().map(|(address, _)| address).collect())
     }
 

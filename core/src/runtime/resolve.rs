@@ -4,6 +4,8 @@ use std::io;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs};
 use std::sync::Arc;
 
+use seafoam_proto::unstable::CompactSort;
+
 use super::hosts::Seed;
 use super::seeds::{FIRST_PAUSE, LONGEST_PAUSE, SeedLog};
 use crate::api::error::{Error, ErrorCode, Result};
@@ -105,7 +107,7 @@ impl Shared {
             found.iter().for_each(|addresses| self.place_seed(text, addresses, true));
             match found {
                 Ok(mut addresses) if self.waits_for(text) => {
-                    addresses.sort_unstable(); // resolvers rotate their answers, which is not a change
+                    addresses.compact_sort(); // resolvers rotate their answers, which is not a change
                     // Checked again under the engine's lock, so that it cannot undo a `remove_node`.
                     self.feed(|engine, now| {
                         if self.waits_for(text) {

@@ -28,7 +28,7 @@ pub async fn choose_family(settings: &mut AllSettings) {
 /// Returns the source address of the route to the store, if other machines can probably reach it. That
 /// excludes a store or a proxy on loopback, and one behind a bridge to containers.
 pub(super) async fn source(settings: &AllSettings, ipv4: bool) -> Option<IpAddr> {
-    let servers = crate::arbiter::open::servers(settings).into_iter();
+    let servers = crate::arbiter::open::clients().servers(settings).into_iter();
     let servers = Vec::from_iter(servers.map(|(host, port)| Target { host, port }.text()));
     let addresses = seeds::at_start(servers.iter().map(String::as_str), 1, ipv4, true).await;
     let host = host::look(ipv4, &addresses);

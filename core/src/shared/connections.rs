@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use seafoam_os::descriptor_limit;
+use seafoam_proto::unstable::CompactSort;
 use tokio::sync::Notify;
 
 use super::buffers::Buffers;
@@ -203,7 +204,7 @@ impl GroupConnections {
             open.map(|(token, it)| (Time(it.used.load(Ordering::Relaxed)), *token, Arc::clone(it)))
                 .collect()
         };
-        all.sort_unstable_by_key(|(used, token, _)| (*used, *token));
+        all.compact_sort_by_key(|(used, token, _)| (*used, *token));
         let most = all.len().div_ceil(8);
         let unused = {
             let engine = engine.lock();

@@ -6,6 +6,8 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr, SocketAddrV6};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use seafoam_proto::unstable::CompactSort;
+
 use super::host;
 use crate::api::error::{Error, ErrorCode, Result};
 
@@ -267,7 +269,7 @@ fn multicast_interfaces(all: &[Local], listen: IpAddr) -> Vec<(u32, IpAddr)> {
         let family = all.iter().filter(|one| one.ip.is_ipv4() == listen.is_ipv4());
         let found = family.filter(|one| one.is_up && one.interface != 0 && wanted(one));
         let mut found: Vec<_> = found.map(|one| (one.interface, one.ip)).collect();
-        found.sort_unstable();
+        found.compact_sort();
         found.dedup_by_key(|(number, _)| *number);
         found
     };

@@ -13,6 +13,7 @@ from builder.tree import TREE, source_files
 PUBLISHED = {
     "seafoam-proto": "proto",
     "seafoam-os": "core/os",
+    "seafoam-stores": "core/stores",
     "seafoam": "core",
     "seafoam-sim": "sim",
     "seafoam-cli": "cli",

@@ -1,0 +1,291 @@
+//! Opens connections to the server that accepts writes.
+
+use std::io;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use bytes::BytesMut;
+use postgres_protocol::message::frontend;
+use seafoam_os::sync::Mutex;
+use seafoam_proto::api::config::AllSettings;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use zeroize::Zeroizing;
+
+use super::closed::{CloseGuard, ClosedSockets};
+use super::connection::{Connection, Stream, unexpected};
+use super::database::LastLogin;
+use super::driver::Driver;
+use super::login::{Login, LoginFailure, Password};
+use super::password;
+use super::session::Session;
+use super::url::{Environment, Host, Need, Options};
+use crate::host::waiting_for_disk;
+use crate::net::{self, Rotation, Server};
+use crate::tls::{handshake, server_end_point};
+
+const SERVER_FACTS: &str = "SELECT pg_catalog.pg_is_in_recovery(), pg_catalog.current_setting('transaction_read_only'), \
+    pg_catalog.pg_backend_pid(), extract(epoch FROM pg_catalog.pg_postmaster_start_time()) || '/' || pg_catalog.current_database()";
+/// Lets the server end a session whose close was lost, which takes two hours by default. The condition leaves
+/// the shared sessions of a pooler unchanged.
+const KEEPALIVES: &str = "SELECT set_config('tcp_keepalives_idle', '10', false), \
+    set_config('tcp_keepalives_interval', '2', false) WHERE pg_catalog.pg_backend_pid() = $1::int";
+
+/// One address of a host.
+#[derive(Clone)]
+enum Endpoint {
+    Tcp { address: SocketAddr, name: String },
+    Socket(String),
+}
+
+/// A connection on which nobody has logged in yet.
+struct Transport {
+    connection: Connection,
+    is_encrypted: bool,
+    /// The data for channel binding.
+    binding: Option<Vec<u8>>,
+}
+
+impl Transport {
+    fn plain(stream: impl Stream + 'static, guard: Option<CloseGuard>) -> Self {
+        Self { connection: Connection::new(stream, guard), is_encrypted: false, binding: None }
+    }
+}
+
+pub(crate) struct Connector {
+    options: Options,
+    /// Opens the connections instead of the built-in client.
+    pub(super) driver: Option<Arc<Driver>>,
+    password_file: Option<PathBuf>,
+    /// The index of the password's spelling that has worked last.
+    spelling: AtomicUsize,
+    hosts: Rotation<Host>,
+    addresses: Rotation,
+    closed: ClosedSockets,
+    pub(super) last_login: Mutex<LastLogin>,
+}
+
+impl Connector {
+    /// Connects to nothing, and logs nothing.
+    pub(crate) fn new(settings: &AllSettings, url: &str) -> Result<Self, String> {
+        Ok(Self {
+            options: Options::parse(
+                url,
+                &Environment::of_node(settings),
+                settings.has_defaults_0_3(),
+            )?,
+            driver: None,
+            password_file: settings.arbiter_password_file.as_ref().map(PathBuf::from),
+            spelling: AtomicUsize::new(0),
+            hosts: Rotation::default(),
+            addresses: Rotation::default(),
+            closed: ClosedSockets::default(),
+            last_login: Mutex::default(),
+        })
+    }
+
+    pub(super) fn user(&self) -> &str {
+        &self.options.destination.user
+    }
+
+    /// Returns the spellings of the schema that the URL names, if it names one. That of version 0.2
+    /// precedes that of the application's driver.
+    pub(super) fn schemas(&self) -> &[String] {
+        &self.options.schemas
+    }
+
+    /// Returns the hosts that are reached by TCP.
+    pub(crate) fn servers(&self) -> Vec<Server> {
+        let servers = self.options.destination.hosts.iter().filter_map(|host| match host {
+            Host::Tcp { server, .. } => Some(server.clone()),
+            Host::Socket { .. } => None,
+        });
+        servers.collect()
+    }
+
+    /// Returns what the defaults of 0.3 would obey or reject. It can read the trusted certificates.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        let mut warnings = self.options.warnings.clone();
+        if self.options.protection.tls.trusts_an_expired_root() {
+            let text = "this node trusts an expired certificate in sslrootcert; with defaults = \"0.3\" it does not";
+            warnings.push(text.to_owned());
+        }
+        warnings
+    }
+
+    /// Connects to the first host that accepts writes. If the future is dropped, the next call begins
+    /// with another host or address.
+    pub(super) async fn connect(&self) -> io::Result<Session> {
+        if let Some(driver) = &self.driver {
+            let (connection, server_process) = driver.connect().await?;
+            return match server_process {
+                Some(process) => self.set_up(Session::Driver(connection), &process).await,
+                None => Ok(Session::Driver(connection)),
+            };
+        }
+        let attempt = |host: Host| async move {
+            let connected = self.connect_to(&host).await;
+            connected.map_err(|error| io::Error::other(format!("{host}: {error}")))
+        };
+        self.hosts.first_success(self.options.destination.hosts.clone(), attempt).await
+    }
+
+    /// Does the same, but never returns the borrowed connection that is open.
+    pub(super) async fn connect_anew(&self) -> io::Result<Session> {
+        let Some(driver) = &self.driver else { return self.connect().await };
+        let (connection, process) = driver.connect_apart().await?;
+        self.set_up(Session::Driver(connection), &process).await
+    }
+
+    async fn connect_to(&self, host: &Host) -> io::Result<Session> {
+        let Host::Tcp { server, name } = host else {
+            return self.open_writable(host, Endpoint::Socket(host.to_string())).await;
+        };
+        let attempt =
+            |address| self.open_writable(host, Endpoint::Tcp { address, name: name.clone() });
+        self.addresses.first_success(server.addresses().await?, attempt).await
+    }
+
+    async fn open_writable(&self, host: &Host, endpoint: Endpoint) -> io::Result<Session> {
+        let connection = match self.passwords(host).await {
+            Ok(passwords) => self.try_passwords(&endpoint, &passwords).await?,
+            Err(why) if self.password_file.is_some() => return Err(why),
+            Err(why) => self.try_transports(&endpoint, Err(&why)).await?,
+        };
+        let process = connection.server_process.to_string();
+        self.set_up(Session::Native(Box::new(connection)), &process).await
+    }
+
+    /// Returns one or two spellings of the password.
+    async fn passwords(&self, host: &Host) -> io::Result<Vec<Zeroizing<String>>> {
+        let Options { passwords, passfile, destination, .. } = &self.options;
+        if let Some(path) = self.password_file.clone() {
+            Ok(vec![waiting_for_disk(move || password::from_file(&path)).await?])
+        } else if !passwords.is_empty() {
+            Ok(passwords.clone())
+        } else if let Some(path) = passfile.clone() {
+            let host = host.clone();
+            let (database, user) = (destination.database.clone(), destination.user.clone());
+            let look_up = move || password::from_passfile(&path, &host, &database, &user);
+            Ok(vec![waiting_for_disk(look_up).await?])
+        } else {
+            Err(io::Error::other("the URL has no password, and arbiter_password_file is not set"))
+        }
+    }
+
+    async fn try_passwords(
+        &self,
+        endpoint: &Endpoint,
+        passwords: &[Zeroizing<String>],
+    ) -> Result<Connection, LoginFailure> {
+        let first = self.spelling.load(Ordering::Relaxed);
+        let other = (first + 1) % passwords.len();
+        let outcome = self.try_transports(endpoint, Ok(&passwords[first])).await;
+        if other == first || !matches!(outcome, Err(LoginFailure::Password(_))) {
+            return outcome;
+        }
+        self.spelling.store(other, Ordering::Relaxed);
+        self.try_transports(endpoint, Ok(&passwords[other])).await
+    }
+
+    /// `sslmode=prefer` continues without TLS if TLS fails. Unlike libpq, it does not send a rejected
+    /// password again in plain text.
+    async fn try_transports(
+        &self,
+        endpoint: &Endpoint,
+        password: Password<'_>,
+    ) -> Result<Connection, LoginFailure> {
+        let encryption = self.options.protection.encryption;
+        let with_tls = match self.log_in(endpoint, encryption, password).await {
+            Err(LoginFailure::Tls(error)) if encryption == Need::Prefer => error,
+            outcome => return outcome,
+        };
+        match self.log_in(endpoint, Need::Disable, password).await {
+            Err(LoginFailure::Other(error)) => {
+                Err(io::Error::other(format!("{with_tls}; without TLS: {error}")).into())
+            }
+            outcome => outcome,
+        }
+    }
+
+    async fn log_in(
+        &self,
+        endpoint: &Endpoint,
+        encryption: Need,
+        password: Password<'_>,
+    ) -> Result<Connection, LoginFailure> {
+        let Transport { mut connection, is_encrypted, binding } =
+            self.open(endpoint, encryption).await?;
+        let options = &self.options;
+        let login = Login { connection: &mut connection, options, password, is_encrypted, binding };
+        login.run().await?;
+        connection.is_logged_in = true;
+        Ok(connection)
+    }
+
+    async fn open(&self, endpoint: &Endpoint, encryption: Need) -> Result<Transport, LoginFailure> {
+        let (mut stream, name) = match endpoint {
+            Endpoint::Tcp { address, name } => (net::connect(*address).await?, name),
+            #[cfg(unix)]
+            Endpoint::Socket(path) => {
+                return Ok(Transport::plain(tokio::net::UnixStream::connect(path).await?, None));
+            }
+            #[cfg(not(unix))]
+            Endpoint::Socket(_path) => Err(io::Error::other("this system has no Unix sockets"))?,
+        };
+        let guard = Some(self.closed.on_connected(&stream)?);
+        if encryption == Need::Disable || !accepts_tls(&mut stream).await? {
+            if encryption == Need::Require {
+                Err(io::Error::other("the server has no TLS, which sslmode requires"))?;
+            }
+            return Ok(Transport::plain(stream, guard));
+        }
+        let config = self.options.protection.tls.load().await?;
+        let stream = handshake(config, name, stream).await.map_err(LoginFailure::Tls)?;
+        let binding = server_end_point(&stream);
+        Ok(Transport { connection: Connection::new(stream, guard), is_encrypted: true, binding })
+    }
+
+    /// Sets the keepalives, and fails unless the server accepts writes.
+    /// Of a write that a replica rejects, the caller could not tell the cause.
+    async fn set_up(&self, mut session: Session, process: &str) -> io::Result<Session> {
+        let rows = session.query(&[(KEEPALIVES, &[process]), (SERVER_FACTS, &[])]).await;
+        let row = rows.map_err(|failure| io::Error::other(failure.to_string()))?.concat();
+        let [in_recovery, read_only, backend, identity] =
+            <[String; 4]>::try_from(row).unwrap_or_default();
+        if in_recovery != "f" {
+            return Err(is_replica());
+        }
+        if read_only != "off" {
+            return Err(io::Error::other(
+                "the server is read-only, and the arbiter must accept writes",
+            ));
+        }
+        let database = self.last_login.lock().record(identity);
+        match &mut session {
+            Session::Native(connection) => {
+                connection.is_direct = backend == process;
+                connection.database = database;
+            }
+            Session::Driver(connection) => _ = connection.database.get_or_init(|| database),
+        }
+        Ok(session)
+    }
+}
+
+async fn accepts_tls(stream: &mut TcpStream) -> io::Result<bool> {
+    let mut request = BytesMut::new();
+    frontend::ssl_request(&mut request);
+    stream.write_all(&request).await?;
+    match stream.read_u8().await? {
+        b'S' => Ok(true),
+        b'N' => Ok(false),
+        _ => Err(unexpected()),
+    }
+}
+
+pub(super) fn is_replica() -> io::Error {
+    io::Error::other("the server is a replica, and the arbiter must be the primary")
+}

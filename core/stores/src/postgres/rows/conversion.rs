@@ -1,0 +1,267 @@
+//! Changes the format of a running cluster. Each record moves in one transaction, and nodes work with any mix.
+
+use std::io;
+use std::time::Duration;
+
+use seafoam_proto::api::config::AllSettings;
+use seafoam_proto::unstable::rows::{
+    Conversion, Converted, EMPTY_RECORD, Exchange, Integrity, LegacyNode, MARKER, RowAccess,
+    RowOutcome, RowRequest, record_names,
+};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::sql::{Tables, decode};
+use super::{PLANS, advisory_lock, count_moved, count_moved_sql};
+use crate::clients::Clients;
+use crate::postgres::connection::{Failure, Row};
+use crate::postgres::migration::Table;
+use crate::postgres::pool::WRITE_SETTINGS;
+use crate::postgres::records::{Records, SERVER, TRANSACTION, explain};
+use crate::postgres::session::Session;
+use crate::postgres::table::columns;
+use crate::{ArbiterKind, Record, StoreFuture};
+
+/// Time for the preparations, and for each record.
+const STEP_TIMEOUT: Duration = Duration::from_secs(30);
+/// The nodes wait during a transaction, so the server ends that of a command that has stopped.
+const TIMEOUTS: &str = "set_config('lock_timeout', '1s', true), set_config('statement_timeout', '2s', true), \
+    set_config('idle_in_transaction_session_timeout', '1s', true)";
+/// Lists the roles that can change the table `$1`, but lack a privilege on the table `$2`.
+const EXCLUDED_ROLES: &str = "SELECT DISTINCT oid::regrole \
+    FROM pg_roles, unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) privilege \
+    WHERE has_table_privilege(oid, $1, 'SELECT') AND has_table_privilege(oid, $1, 'UPDATE') \
+    AND NOT has_table_privilege(oid, $2, privilege)";
+
+/// How PostgreSQL stores the claims, tasks and locks of a cluster.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum StoreFormat {
+    /// They share 96 records, as in version 0.2.0.
+    Records,
+    /// Each has its own row.
+    Rows,
+}
+
+/// What a store has of one cluster.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct StoreSurvey {
+    /// `None` if a conversion is unfinished.
+    pub format: Option<StoreFormat>,
+    /// Whether the cluster has any record.
+    pub is_used: bool,
+}
+
+impl Clients {
+    /// Implements `convert_store` of the crate `seafoam`.
+    pub fn convert(
+        self,
+        settings: &AllSettings,
+        target: Option<StoreFormat>,
+        force: bool,
+        report: fn(usize),
+    ) -> StoreFuture<'_, StoreSurvey> {
+        Box::pin(convert(settings, target, force, report))
+    }
+}
+
+async fn convert(
+    settings: &AllSettings,
+    target: Option<StoreFormat>,
+    force: bool,
+    report: fn(usize),
+) -> Result<StoreSurvey, String> {
+    let address = settings.arbiter.as_ref().filter(|url| url.kind() == ArbiterKind::Postgres);
+    let address = address.ok_or("arbiter (SEAFOAM_ARBITER) must be the URL of PostgreSQL")?;
+    let records = Records::new(settings, address.secret_text())?;
+    let survey = step(survey(&records)).await?;
+    let Some(target) = target.filter(|_| target != survey.format) else { return Ok(survey) };
+    if target == StoreFormat::Rows && survey.is_used && !force {
+        reject_legacy_nodes(&records).await?;
+    }
+    let mut converter = step(Converter::prepare(&records, target, settings.leader_lease())).await?;
+    let total = record_names().count();
+    for (done, name) in (1..).zip(record_names()) {
+        let began = Instant::now();
+        step(converter.convert(&name)).await.map_err(|why| {
+            format!("{why}. The cluster keeps working with both formats: run the command again")
+        })?;
+        if done % (total / 4) == 0 {
+            report(done * 100 / total);
+        }
+        sleep(began.elapsed() / 2).await; // the nodes catch up
+    }
+    Ok(survey)
+}
+
+/// Fails if the record `leader` shows a node of version 0.2 and is being renewed. A crash leaves it as it was.
+async fn reject_legacy_nodes(records: &Records) -> Result<(), String> {
+    let (began, mut first) = (Instant::now(), None);
+    loop {
+        let leader = step(records.select(&["leader"])).await?.pop().and_then(|read| read.record);
+        let value = leader.map(|record| record.value).unwrap_or_default();
+        let Some(LegacyNode { name, renewal }) = LegacyNode::shown_by(&value) else {
+            return Ok(());
+        };
+        if *first.get_or_insert_with(|| value.clone()) != value {
+            return Err(format!(
+                "the node {name} has version 0.2, and would lose its claims, tasks and locks. Nothing \
+                 was converted: upgrade all nodes first, or pass --force"
+            ));
+        }
+        if began.elapsed() > renewal {
+            return Ok(());
+        }
+        sleep(renewal / 20).await;
+    }
+}
+
+async fn step<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, String> {
+    let silent = |_| format!("PostgreSQL: no response within {} s", STEP_TIMEOUT.as_secs());
+    timeout(STEP_TIMEOUT, work).await.map_err(silent)?.map_err(explain)
+}
+
+async fn survey(records: &Records) -> Result<StoreSurvey, Failure> {
+    let setup = records.setup(Table::Records);
+    let schema = setup.find_schema().await?;
+    if setup.needs_creation(&schema).await? {
+        return Ok(StoreSurvey { format: Some(StoreFormat::Records), is_used: false });
+    }
+    let format = match count_moved(records, &schema).await? {
+        0 => Some(StoreFormat::Records),
+        moved => (moved == record_names().count()).then_some(StoreFormat::Rows),
+    };
+    Ok(StoreSurvey { format, is_used: !setup.with_records(vec![schema]).await?.is_empty() })
+}
+
+struct Converter<'a> {
+    session: Session,
+    cluster: &'a str,
+    schema: String,
+    tables: Tables,
+    target: StoreFormat,
+    lease: Duration,
+}
+
+impl<'a> Converter<'a> {
+    async fn prepare(
+        records: &'a Records,
+        target: StoreFormat,
+        lease: Duration,
+    ) -> Result<Self, Failure> {
+        records.select(&["leader"]).await?;
+        let (schema, pool) = (records.schema()?, &records.pool);
+        let tables = Tables::new(&schema);
+        records.setup(Table::Names).create(&schema, None).await?;
+        let roles = pool.read(&[(EXCLUDED_ROLES, &[&tables.records, &tables.names])]).await?;
+        if target == StoreFormat::Rows && !roles.is_empty() {
+            Err(io::Error::other(format!(
+                "some roles can use the records but not the rows, so their nodes would fail. First run: \
+                 GRANT SELECT, INSERT, UPDATE, DELETE ON {} TO {}",
+                tables.names,
+                roles.concat().join(", ")
+            )))?;
+        }
+        // Only a record that exists can be locked.
+        let fill = format!(
+            "INSERT INTO {} (cluster, name, value, written) SELECT $1, name, $2, '' \
+             FROM set_config('lock_timeout', '1s', true), unnest(string_to_array($3, ',')) name \
+             ON CONFLICT (cluster, name) DO NOTHING",
+            tables.records
+        );
+        let names = Vec::from_iter(record_names()).join(",");
+        // With the default isolation of the database, which `write` uses, a concurrent update could fail this.
+        pool.write_in_line(&[(&fill, &[&records.cluster, EMPTY_RECORD, &names])]).await?;
+        pool.close_idle();
+        let session = pool.connector.connect().await?;
+        Ok(Self { session, cluster: &records.cluster, schema, tables, target, lease })
+    }
+
+    async fn convert(&mut self, name: &str) -> Result<(), Failure> {
+        let locked = columns(self.begin(name).await?);
+        let [value, is_stale, leader, is_leader_stale, moved, token] =
+            locked.ok_or_else(|| io::Error::other(format!("the record {name} was deleted")))?;
+        if value.starts_with(MARKER) != (self.target == StoreFormat::Rows) {
+            let sql = self.tables.whole_record();
+            let (listed, _) = decode(self.session.query(&[(&sql, &[self.cluster, name])]).await?)?;
+            let mut header = listed.header;
+            header.token = header.token.max(token.parse().unwrap_or(0));
+            if moved == "0" {
+                // No hold depends on the table yet.
+                (header.integrity, header.recovery) = (Integrity::Intact, Duration::ZERO);
+            }
+            let leader = (!leader.is_empty()).then(|| record(leader, &is_leader_stale));
+            let (record, leader) = (&record(value, &is_stale), leader.as_ref());
+            let (clock, lease) = (listed.clock, self.lease);
+            let conversion = Conversion { name, record, leader, header, clock, lease };
+            let converted = match self.target {
+                StoreFormat::Rows => conversion.to_rows(),
+                StoreFormat::Records => conversion.to_record(listed.rows),
+            };
+            self.replace(name, clock, converted.map_err(io::Error::other)?).await?;
+        }
+        self.session.query(&[("COMMIT", &[])]).await.map(drop)
+    }
+
+    /// Begins a transaction, and locks the record and all rows.
+    async fn begin(&mut self, name: &str) -> Result<Vec<Row>, Failure> {
+        let Tables { records, names } = &self.tables;
+        let settings = format!("{WRITE_SETTINGS}, {TIMEOUTS}, {PLANS}");
+        let select = format!(
+            "SELECT r.value, r.written <> {SERVER} r.xmin, l.value, l.written <> {SERVER} l.xmin, ({}), \
+               (SELECT max(token) FROM {names} WHERE cluster = $1 AND record = $2) \
+             FROM {records} r LEFT JOIN {records} l ON l.cluster = $1 AND l.name = 'leader' \
+             WHERE r.cluster = $1 AND r.name = $2 FOR UPDATE OF r",
+            count_moved_sql(&self.schema)
+        );
+        let lock = advisory_lock(self.cluster).to_string();
+        let statements = [
+            ("BEGIN ISOLATION LEVEL READ COMMITTED", &[][..]),
+            (&settings, &[]),
+            ("SELECT pg_advisory_xact_lock($1::bigint)", &[&*lock]),
+            (&select, &[self.cluster, name]),
+        ];
+        self.session.query(&statements).await
+    }
+
+    async fn replace(
+        &mut self,
+        name: &str,
+        clock: Duration,
+        new: Converted,
+    ) -> Result<(), Failure> {
+        let Tables { records, names } = &self.tables;
+        let update = format!(
+            "UPDATE {records} SET value = $3, written = {SERVER} {TRANSACTION} WHERE cluster = $1 AND name = $2"
+        );
+        let delete = format!("DELETE FROM {names} WHERE cluster = $1 AND record = $2");
+        let count = new.rows.len();
+        let access =
+            |(key, row)| RowAccess { record: name.into(), key, expected: None, write: Some(row) };
+        let rows = new.rows.into_iter().map(access).collect();
+        let exchange = Exchange { rows, deadline: clock + STEP_TIMEOUT, premise: None };
+        let (recover, header) =
+            self.tables.statement(self.cluster, &RowRequest::Recover(new.header));
+        let (insert, rows) = self.tables.statement(self.cluster, &RowRequest::Exchange(exchange));
+        let [header, rows] =
+            [&header, &rows].map(|all| Vec::from_iter(all.iter().map(String::as_str)));
+        let statements = [
+            (&*update, &[self.cluster, name, &new.value][..]),
+            (&delete, &[self.cluster, name]),
+            (&recover, &header),
+            (&insert, &rows),
+        ];
+        let (response, _) = decode(self.session.query(&statements).await?)?;
+        let written = response.rows.values().filter(|row| matches!(row, RowOutcome::Written(_)));
+        if written.count() != count {
+            Err(io::Error::other(format!("the rows of {name} were not written")))?;
+        }
+        Ok(())
+    }
+}
+
+fn record(value: String, is_stale: &str) -> Record {
+    let mut record = Record::new(String::new(), value);
+    record.may_be_stale = is_stale == "t";
+    record
+}

@@ -1,0 +1,177 @@
+//! The row format: one row of the table `seafoam_names` for each claim, task and lock.
+
+pub(crate) mod conversion;
+mod sql;
+mod sweep;
+
+use std::io;
+use std::time::Duration;
+
+use seafoam_os::sync::Mutex;
+use seafoam_proto::hash::checksum;
+use seafoam_proto::unstable::rows::{MARKER, RowOutcome, RowRequest, RowResponse};
+use tokio::time::Instant;
+
+use super::connection::{Failure, Row};
+use super::migration::Table;
+use super::records::{LOCK_NOT_AVAILABLE, Records, UNDEFINED_TABLE};
+use super::table::columns;
+use crate::host::logged;
+use sql::Tables;
+use sweep::Sweeper;
+
+/// A plan is made once, perhaps for an empty table, and must suit a large one.
+const PLANS: &str = "set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true), \
+    set_config('jit', 'off', true), set_config('plan_cache_mode', 'force_generic_plan', true)";
+
+/// A request waits for the write of another node.
+const REQUEST_TIMEOUTS: &str = "set_config('lock_timeout', '500ms', true)";
+/// A request that fails sooner has waited for a table, and not for a row.
+const ROW_WAIT: Duration = Duration::from_millis(500);
+/// Its retry waits for no row.
+const RETRY_TIMEOUTS: &str = "set_config('lock_timeout', '50ms', true)";
+/// Minimum interval between two warnings of locked rows.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+/// A sweep locks rows in any order, and must be the one that gives up in a deadlock. Renewals wait behind it, and a
+/// long transaction can leave any number of dead rows in its way.
+const SWEEP_TIMEOUTS: &str =
+    "set_config('lock_timeout', '50ms', true), set_config('statement_timeout', '400ms', true)";
+
+/// Returns the advisory lock that each transaction on the rows of a cluster shares, and a conversion takes alone.
+/// A statement therefore cannot see the marker of a record that has moved back before it commits.
+fn advisory_lock(cluster: &str) -> i64 {
+    checksum(format!("seafoam {cluster}").as_bytes()).cast_signed()
+}
+
+#[derive(Default)]
+pub(super) struct Rows {
+    sweeper: Mutex<Sweeper>,
+    missing_since: Mutex<Option<Instant>>,
+    warned_at: Mutex<Option<Instant>>,
+}
+
+impl Rows {
+    pub(super) async fn serve(
+        &self,
+        records: &Records,
+        request: &RowRequest,
+    ) -> Result<RowResponse, Failure> {
+        let schema = records.schema()?;
+        let rows = match self.query(records, &Tables::new(&schema), request).await {
+            Err(failure) if failure.has_code(UNDEFINED_TABLE) => {
+                return self.without_table(records, request).await?.ok_or(failure);
+            }
+            result => result?,
+        };
+        *self.missing_since.lock() = None;
+        let (response, visible) = sql::decode(rows)?;
+        if records.follow_search_path(&schema, &visible).await {
+            return Err(io::Error::other("the search path leads to another table now").into());
+        }
+        if let RowRequest::Exchange(exchange) = request {
+            let new = exchange.rows.iter().filter(|row| {
+                row.expected.is_none()
+                    && matches!(response.rows.get(&row.key), Some(RowOutcome::Written(_)))
+            });
+            self.sweeper.lock().count(new.count());
+        }
+        Ok(RowResponse { pipelines: records.pool.pipelines(), ..response })
+    }
+
+    /// One statement renews all leases of a node, so a row that stays locked must not fail the others.
+    async fn query(
+        &self,
+        records: &Records,
+        tables: &Tables,
+        request: &RowRequest,
+    ) -> Result<Vec<Row>, Failure> {
+        let (sql, values) = tables.statement(&records.cluster, request);
+        let began = Instant::now();
+        let result = run(records, tables, REQUEST_TIMEOUTS, &sql, &values).await;
+        let (Err(failure), RowRequest::Exchange(exchange)) = (&result, request) else {
+            return result;
+        };
+        if !failure.has_code(LOCK_NOT_AVAILABLE) || began.elapsed() < ROW_WAIT {
+            return result;
+        }
+        let rows =
+            run(records, tables, RETRY_TIMEOUTS, &tables.exchange_unlocked(exchange), &values)
+                .await?;
+        let mut warned_at = self.warned_at.lock();
+        if warned_at.is_none_or(|at| at.elapsed() >= WARNING_INTERVAL) {
+            *warned_at = Some(Instant::now());
+            logged!(
+                Warn,
+                "arbiter: another transaction has locked rows of seafoam_names, so their names wait"
+            );
+        }
+        Ok(rows)
+    }
+
+    /// Creates the tables that are needed. Returns a response if no record has moved.
+    async fn without_table(
+        &self,
+        records: &Records,
+        request: &RowRequest,
+    ) -> Result<Option<RowResponse>, Failure> {
+        let since = *self.missing_since.lock().get_or_insert_with(Instant::now);
+        records.select(&["leader"]).await?;
+        let schema = records.schema()?;
+        if count_moved(records, &schema).await? > 0 {
+            records.setup(Table::Names).create(&schema, Some(since.elapsed())).await?;
+            return Ok(None);
+        }
+        let mut response = RowResponse::default();
+        if let RowRequest::Exchange(exchange) = request {
+            response.rows.extend(exchange.rows.iter().map(|row| (row.key, RowOutcome::NotMoved)));
+        }
+        Ok(Some(response))
+    }
+
+    /// Removes some expired rows if that is due.
+    pub(super) async fn sweep(&self, records: &Records) {
+        let Some((after, count)) = self.sweeper.lock().begin() else { return };
+        let Ok(tables) = records.schema().map(|schema| Tables::new(&schema)) else { return };
+        let ([record, key], lock) = (after, !advisory_lock(&records.cluster));
+        let values = [records.cluster.clone(), record, key, count.to_string(), lock.to_string()];
+        match run(records, &tables, SWEEP_TIMEOUTS, &tables.sweep(), &values).await {
+            Ok(last) => self.sweeper.lock().continue_after(columns(last)),
+            Err(failure) if failure.has_code(super::pool::INSUFFICIENT_PRIVILEGE) => {
+                logged!(
+                    Warn,
+                    "arbiter: expired rows stay, because the role lacks DELETE: {failure}"
+                );
+            }
+            Err(failure) => logged!(Debug, "arbiter: expired rows stay for now: {failure}"),
+        }
+    }
+}
+
+async fn run(
+    records: &Records,
+    tables: &Tables,
+    timeouts: &str,
+    sql: &str,
+    values: &[String],
+) -> Result<Vec<Row>, Failure> {
+    // The subquery locks both tables while the shorter timeout of the pool still applies.
+    let begin = format!(
+        "SELECT {PLANS}, {timeouts}, pg_advisory_xact_lock_shared($1::bigint), \
+         EXISTS (SELECT FROM {}, {} WHERE false)",
+        tables.records, tables.names
+    );
+    let lock = advisory_lock(&records.cluster).to_string();
+    let values = Vec::from_iter(values.iter().map(String::as_str));
+    records.pool.write_in_line(&[(&begin, &[&*lock]), (sql, &values)]).await
+}
+
+fn count_moved_sql(schema: &str) -> String {
+    let table = Table::Records.name_in(Some(schema));
+    format!("SELECT count(*) FROM {table} WHERE cluster = $1 AND value LIKE '{MARKER}%'")
+}
+
+/// Returns the number of records whose names are rows.
+pub(super) async fn count_moved(records: &Records, schema: &str) -> Result<usize, Failure> {
+    let rows = records.pool.read(&[(&count_moved_sql(schema), &[&records.cluster])]).await?;
+    Ok(rows.concat().concat().parse().map_err(io::Error::other)?)
+}

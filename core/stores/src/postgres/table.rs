@@ -1,0 +1,232 @@
+//! Finds the schema of the table, and creates the table if that harms nothing.
+//!
+//! Version 0.2.0 uses the search path of its connection. Behind a pooler, another client may have changed
+//! that path, or the pooler may set it on purpose. A node therefore prefers the table that exists, and asks
+//! for the schema if that leaves a choice.
+
+use std::io;
+use std::time::Duration;
+
+use super::connection::{Failure, Row};
+use super::migration::{Table, Writers, create_table, shortest_migration};
+use super::pool::Pool;
+use crate::host::logged;
+
+/// The schema in which the search path finds the table, or NULL.
+pub(super) const VISIBLE_SCHEMA: &str = "((pg_identify_object_as_address('pg_class'::regclass, \
+    to_regclass('seafoam_records'), 0)).object_names[1])";
+/// Undoes the `SET` statements of the session for this transaction.
+const RESET: &str = "SELECT set_config('search_path', NULL, true), set_config('role', NULL, true)";
+/// Lists the schemas with a table that this role could use.
+const USABLE: &str = "SELECT nspname FROM pg_namespace n JOIN pg_class c ON relnamespace = n.oid \
+    WHERE relname = 'seafoam_records' AND has_schema_privilege(n.oid, 'USAGE') \
+    AND has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'UPDATE')";
+/// Maximum number of other tables in which a node looks for its cluster.
+const OTHER_TABLES: usize = 4;
+/// Returns whether the role may create the table in this schema, whether the table exists, and the name of a
+/// publication that would send it to a subscriber. `pg_depend` also works before version 15, which added
+/// publications of schemas.
+const SCHEMA_FACTS: &str = "SELECT has_schema_privilege(n.oid, 'CREATE'), \
+    EXISTS (SELECT FROM pg_class WHERE relnamespace = n.oid AND relname = $2), \
+    (SELECT min(pubname::text) FROM pg_publication p WHERE puballtables OR EXISTS ( \
+      SELECT FROM pg_depend a JOIN pg_depend b USING (classid, objid) \
+      WHERE classid = to_regclass('pg_catalog.pg_publication_namespace') \
+      AND a.refobjid = p.oid AND b.refobjid = n.oid)) \
+    FROM pg_namespace n WHERE nspname = $1";
+const SUBSCRIBERS: &str = "SELECT 1 FROM pg_replication_slots \
+    WHERE database = current_database() AND plugin = 'pgoutput' LIMIT 1";
+/// Time after the table has vanished for which a session of psql, or an empty schema, suggests a restore.
+const RESTORE_PATIENCE: Duration = Duration::from_secs(10);
+const RESTORES: &str = "SELECT application_name FROM pg_stat_activity \
+    WHERE datname = current_database() AND application_name IN ('pg_restore', 'psql') \
+    UNION SELECT 'somebody' WHERE NOT EXISTS ( \
+      SELECT FROM pg_namespace n JOIN pg_class ON relnamespace = n.oid WHERE nspname = $1) \
+    ORDER BY 1";
+const OTHER_WRITERS: &str = "SELECT DISTINCT grantee::regrole FROM pg_class, aclexplode(relacl) \
+    WHERE oid = to_regclass($1) AND grantee <> relowner AND privilege_type IN ('UPDATE', 'DELETE')";
+
+pub(super) struct TableSetup<'a> {
+    /// The table to create. The schema is always that of the records.
+    pub(super) table: Table,
+    pub(super) pool: &'a Pool,
+    pub(super) cluster: &'a str,
+    pub(super) has_defaults_0_3: bool,
+}
+
+impl TableSetup<'_> {
+    /// Returns the schema that has the table, or should have it.
+    pub(super) async fn find_schema(&self) -> Result<String, Failure> {
+        let Some((last, preferred)) = self.pool.connector.schemas().split_last() else {
+            return self.search().await;
+        };
+        for schema in preferred {
+            let exists = "SELECT 1 FROM pg_namespace WHERE nspname = $1";
+            if !self.pool.read(&[(exists, &[schema])]).await?.is_empty() {
+                return Ok(schema.clone());
+            }
+        }
+        Ok(last.clone())
+    }
+
+    async fn search(&self) -> Result<String, Failure> {
+        let schema = format!("coalesce({VISIBLE_SCHEMA}, current_schema(), '')");
+        let remember = format!("SELECT set_config('seafoam.schema', {schema}, true)");
+        let both = format!("SELECT current_setting('seafoam.schema'), {schema}");
+        let rows = self.pool.read(&[(&remember, &[]), (RESET, &[]), (&both, &[])]).await?;
+        let [of_session, by_default] = columns(rows).unwrap_or_default();
+        if of_session == by_default {
+            let missing = || problem("no schema of the search path exists".to_owned());
+            return Some(by_default).filter(|schema| !schema.is_empty()).ok_or_else(missing);
+        }
+        let mut usable = self.pool.read(&[(USABLE, &[])]).await?.concat();
+        usable.retain(|schema| [&of_session, &by_default].contains(&schema));
+        let is_first_start = usable.is_empty();
+        if usable.len() > 1 {
+            usable = self.with_records(usable).await?;
+        }
+        if let Ok([schema]) = <[String; 1]>::try_from(usable) {
+            return Ok(schema);
+        }
+        let text = format!(
+            "the table could be in the schema {by_default:?} or {of_session:?}, because a pooler or \
+             another of its clients has set search_path. Add schema=NAME to the URL"
+        );
+        if self.has_defaults_0_3 || !is_first_start {
+            return Err(problem(text));
+        }
+        logged!(Warn, "arbiter: {text}");
+        Ok(of_session)
+    }
+
+    /// Returns those of the schemas whose table has records of this cluster.
+    pub(super) async fn with_records(&self, schemas: Vec<String>) -> Result<Vec<String>, Failure> {
+        let mut found = Vec::new();
+        for schema in schemas.into_iter().take(OTHER_TABLES) {
+            let sql = format!(
+                "SELECT 1 FROM {} WHERE cluster = $1 LIMIT 1",
+                Table::Records.name_in(Some(&schema))
+            );
+            if !self.pool.read(&[(&sql, &[self.cluster])]).await?.is_empty() {
+                found.push(schema);
+            }
+        }
+        Ok(found)
+    }
+
+    /// Returns whether the table is missing. Fails if it is, and a node must not create it.
+    pub(super) async fn needs_creation(&self, schema: &str) -> Result<bool, Failure> {
+        let facts = columns(self.pool.read(&[(SCHEMA_FACTS, &[schema, self.table.name()])]).await?);
+        let Some([may_create, exists, publication]) = facts else {
+            return Err(self.not_created(schema, &format!("the schema {schema:?} does not exist")));
+        };
+        if exists == "t" {
+            return Ok(false);
+        }
+        if may_create != "t" {
+            return Err(
+                self.not_created(schema, &format!("permission denied for schema {schema:?}"))
+            );
+        }
+        if !publication.is_empty() && !self.pool.read(&[(SUBSCRIBERS, &[])]).await?.is_empty() {
+            let why = format!(
+                "the publication {publication:?} would include it, which stops each subscriber that \
+                 lacks it. Create it on the subscribers first"
+            );
+            return Err(self.not_created(schema, &why));
+        }
+        if self.table == Table::Records && self.pool.connector.schemas().is_empty() {
+            self.check_other_schemas(schema).await?;
+        }
+        Ok(true)
+    }
+
+    /// After a change of the search path, a second table would give a running cluster a second leader. But the
+    /// other table can also be that of another environment.
+    async fn check_other_schemas(&self, schema: &str) -> Result<(), Failure> {
+        let mut others = self.pool.read(&[(USABLE, &[])]).await?.concat();
+        others.retain(|other| other != schema);
+        let Some(other) = self.with_records(others).await?.pop() else { return Ok(()) };
+        let text = format!(
+            "the cluster {:?} has records in the schema {other:?}, but the search path leads to {schema:?}. \
+             Add schema=NAME to the URL, or give each environment its own cluster_name",
+            self.cluster
+        );
+        if self.has_defaults_0_3 {
+            return Err(problem(text));
+        }
+        logged!(Warn, "arbiter: {text}");
+        Ok(())
+    }
+
+    /// A restore drops the table and creates it again, which fails if a node has been faster.
+    async fn check_restore(
+        &self,
+        schema: &str,
+        missing_for: Option<Duration>,
+    ) -> Result<(), Failure> {
+        let clients = match self.pool.read(&[(RESTORES, &[schema])]).await {
+            Err(Failure::Statement(..)) => Vec::new(), // the role may not see them
+            result => result?,
+        };
+        let is_recent = missing_for.is_some_and(|time| time < RESTORE_PATIENCE);
+        match columns(clients) {
+            Some([client]) if client == "pg_restore" || is_recent => Err(problem(format!(
+                "{} is missing, and {client} may be restoring it",
+                self.table.name()
+            ))),
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    /// Creates the table unless it exists. `missing_for` is given if this node has used it before.
+    pub(super) async fn create(
+        &self,
+        schema: &str,
+        missing_for: Option<Duration>,
+    ) -> Result<(), Failure> {
+        self.check_restore(schema, missing_for).await?;
+        if !self.needs_creation(schema).await? {
+            return Ok(());
+        }
+        let writers = if self.has_defaults_0_3 { Writers::OwnerOnly } else { Writers::Logins };
+        match self.pool.write(&create_table(self.table, Some(schema), writers), &[]).await {
+            // Another node may have been faster.
+            Err(failure @ Failure::Statement(..)) => match self.needs_creation(schema).await? {
+                true => Err(problem(format!("cannot create the table: {failure}"))),
+                false => Ok(()),
+            },
+            Err(failure) => Err(failure),
+            Ok(_) => self.warn_of_other_writers(&self.table.name_in(Some(schema))).await,
+        }
+    }
+
+    async fn warn_of_other_writers(&self, table: &str) -> Result<(), Failure> {
+        let roles = self.pool.read(&[(OTHER_WRITERS, &[table])]).await?.concat().join(", ");
+        if !roles.is_empty() {
+            logged!(
+                Warn,
+                "arbiter: default privileges let other roles change the new table {table}: {roles}. \
+                 Revoke them unless those roles run nodes"
+            );
+        }
+        Ok(())
+    }
+
+    fn not_created(&self, schema: &str, why: &str) -> Failure {
+        let option = if self.table == Table::Names { " --rows" } else { "" };
+        let sql = shortest_migration(self.table, schema, self.pool.connector.user());
+        problem(format!(
+            "cannot create the table: {why}. Add the output of `seafoam sql{option}` to your migrations. Or, as \
+             the owner of the database, run: {sql}"
+        ))
+    }
+}
+
+/// Returns the columns of the first row.
+pub(super) fn columns<const COUNT: usize>(rows: Vec<Row>) -> Option<[String; COUNT]> {
+    rows.into_iter().next()?.try_into().ok()
+}
+
+fn problem(text: String) -> Failure {
+    io::Error::other(text).into()
+}
