@@ -1,4 +1,4 @@
-// Compiles the addon when npm installs the repository itself, by a git URL or as a folder. npm runs
+// Compiles the addon and the command when npm installs the repository, by a git URL or as a directory. npm runs
 // this as the `prepare` script of the package in the root, and then packs the files that it lists.
 
 import { spawnSync } from 'node:child_process'
@@ -33,5 +33,6 @@ if (found) {
   process.exit(1)
 }
 const build = fileURLToPath(new URL('node/scripts/build.mjs', root))
-const { status } = spawnSync(process.execPath, [build, '--release', '--without-bench'], { stdio: 'inherit' })
+const options = ['--release', '--without-bench', '--with-command']
+const { status } = spawnSync(process.execPath, [build, ...options], { stdio: 'inherit' })
 process.exit(status ?? 1)

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 'use strict'
 
-// Runs the command `seafoam`: a program in the package of the platform, beside the addon.
+// Runs the command `seafoam`: a program in the package of the platform, or in this one after a build from source.
 
 const { spawn } = require('node:child_process')
 const { closeSync, existsSync, openSync } = require('node:fs')
@@ -14,13 +14,14 @@ const { version } = require('../package.json')
 /** Returns the path of the program, or ends this process if it is not installed. */
 function program() {
   const home = packageOf(platform())
+  let directory
   try {
-    const folder = dirname(require.resolve(`${home}/package.json`))
-    const path = join(folder, process.platform === 'win32' ? 'seafoam.exe' : 'seafoam')
-    if (existsSync(path)) return path
+    directory = dirname(require.resolve(`${home}/package.json`))
   } catch {
-    // The package is not installed.
+    directory = dirname(__dirname)
   }
+  const path = join(directory, process.platform === 'win32' ? 'seafoam.exe' : 'seafoam')
+  if (existsSync(path)) return path
   console.error(`seafoam: the program is missing. It is in the package ${home}@${version}`)
   return process.exit(2)
 }

@@ -32,12 +32,16 @@ function forGlibc(version) {
   return ['zigbuild', '--target', `${architecture}-unknown-linux-gnu.${version}`, '--target-dir', folder]
 }
 
-/** Builds the addon for this platform, perhaps for an older C library, and puts it at `target`. */
-export function build({ release, bench, target, glibc }) {
+/**
+ * Builds the addon for this platform, perhaps for an older C library, and puts it at `target`. If `command` is
+ * given, it also builds the command `seafoam`, and puts it there.
+ */
+export function build({ profile, bench, target, command, glibc }) {
   const how = glibc === undefined ? ['build'] : forGlibc(glibc)
   const args = [...how, '--locked', '--package', 'seafoam-node', '--message-format=json-render-diagnostics']
   if (bench) args.push('--features', 'bench')
-  if (release) args.push('--release')
+  if (command) args.push('--package', 'seafoam-cli')
+  args.push('--profile', profile)
   const cargo = spawnSync('cargo', args, {
     cwd: root,
     env: glibc === undefined ? process.env : { ...process.env, PATH: pathWithZigbuild() },
@@ -48,16 +52,22 @@ export function build({ release, bench, target, glibc }) {
   if (cargo.error) throw cargo.error
   if (cargo.status !== 0) process.exit(cargo.status ?? 1)
 
-  const library = cargo.stdout
+  const artifacts = cargo.stdout
     .split('\n')
     .filter((line) => line.startsWith('{'))
     .map((line) => JSON.parse(line))
-    .filter((message) => message.reason === 'compiler-artifact' && message.target.name === 'seafoam_node')
+    .filter((message) => message.reason === 'compiler-artifact')
+  const library = artifacts
+    .filter((message) => message.target.name === 'seafoam_node')
     .flatMap((message) => message.filenames)
     .find((name) => /\.(so|dylib|dll)$/.test(name))
   if (!library) throw new Error('cargo built no library for seafoam-node')
+  place(library, target)
+  if (command) place(artifacts.find((message) => message.executable).executable, command)
+}
 
-  // A rename, not a copy in place: a running process may have the old file mapped.
-  copyFileSync(library, `${target}.new`)
+/** Replaces `target` by a rename, because a running process may have the old file mapped. */
+function place(file, target) {
+  copyFileSync(file, `${target}.new`)
   renameSync(`${target}.new`, target)
 }

@@ -1,7 +1,8 @@
 // Builds the addon and puts it beside the loader:
 //
-//   node scripts/build.mjs [--release] [--without-bench] [--to FILE]
+//   node scripts/build.mjs [--release] [--without-bench] [--with-command] [--to FILE]
 //
+// With --release, SEAFOAM_BUILD_PROFILE=dist optimises as the packages do.
 // The `bench` door (events without a network) is in every build but those that are packed.
 
 import { createRequire } from 'node:module'
@@ -16,10 +17,18 @@ const { values } = parseArgs({
   options: {
     release: { type: 'boolean', default: false },
     'without-bench': { type: 'boolean', default: false },
+    'with-command': { type: 'boolean', default: false },
     to: { type: 'string' },
   },
 })
-const beside = join(fileURLToPath(new URL('..', import.meta.url)), `seafoam.${platform()}.node`)
-const target = values.to ?? beside
-build({ release: values.release, bench: !values['without-bench'], target })
+const profile = values.release ? process.env.SEAFOAM_BUILD_PROFILE?.trim() || 'release' : 'dev'
+if (values.release && !['release', 'dist'].includes(profile)) {
+  console.error(`seafoam: SEAFOAM_BUILD_PROFILE is '${profile}', but takes release or dist`)
+  process.exit(1)
+}
+const directory = fileURLToPath(new URL('..', import.meta.url))
+const target = values.to ?? join(directory, `seafoam.${platform()}.node`)
+const command =
+  values['with-command'] && join(directory, process.platform === 'win32' ? 'seafoam.exe' : 'seafoam')
+build({ profile, bench: !values['without-bench'], target, command })
 console.log(`built ${target}`)

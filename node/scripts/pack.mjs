@@ -130,7 +130,7 @@ try {
   )
   if (addons.size === 0) {
     const target = join(stage, 'addon.node')
-    build({ release: true, bench: false, target, glibc: values.glibc })
+    build({ profile: 'dist', bench: false, target, glibc: values.glibc })
     addons.set(platform(), target)
   }
   for (const [name, file] of addons) {

@@ -23,7 +23,6 @@ TREE = Path(__file__).resolve().parents[2]
 EXAMPLES = TREE / "examples"
 # How fast the code is does not matter here. Dependencies are compiled once for pip and npm.
 QUICK = {
-    "CARGO_PROFILE_RELEASE_LTO": "off",
     "CARGO_PROFILE_RELEASE_OPT_LEVEL": "0",
     "CARGO_TARGET_DIR": str(TREE / "target" / "from-source"),
     "SEAFOAM_MULTICAST_ENABLED": "false",
@@ -40,22 +39,24 @@ def clone(folder: Path) -> str:
 
 
 def python(url: str, folder: Path) -> None:
-    """Install with pip, and run the package's own check."""
+    """Install with pip, and run the package's own check and the command."""
     _run(folder, sys.executable, "-m", "venv", "venv")
     own = str(folder / "venv" / "bin" / "python")
     quiet = ("--quiet", "--disable-pip-version-check")
     _run(folder, own, "-m", "pip", "install", *quiet, f"git+{url}#subdirectory=py")
     _run(folder, own, "-m", "seafoam")
+    _run(folder, "venv/bin/seafoam", "--version")
 
 
 def node(url: str, folder: Path) -> None:
-    """Install with npm, and run an example."""
+    """Install with npm, and run an example and the command."""
     # What the manual has `npm config set` write, which npm before 11.10 would refuse to do.
     (folder / ".npmrc").write_text("allow-git=root\n")
     _run(folder, "npm", "install", "--no-audit", "--no-fund", f"git+{url}")
     example = (EXAMPLES / "node" / "three_nodes.mjs").read_text(encoding="utf-8")
     (folder / "main.mjs").write_text(example)
     _run(folder, "node", "main.mjs")
+    _run(folder, "node_modules/.bin/seafoam", "--version")
 
 
 def rust(url: str, folder: Path) -> None:

@@ -3,7 +3,8 @@
 
 Variables of the environment say where: PREFIX (/usr/local), LIBDIR (PREFIX/lib), INCLUDEDIR
 (PREFIX/include), and DESTDIR, the folder in which packagers collect the files. LIBRARY_DIR is a
-folder with libraries that were built already; without it, cargo builds them.
+folder with libraries that were built already; without it, cargo builds them, with the profile
+in SEAFOAM_BUILD_PROFILE.
 """
 
 from __future__ import annotations
@@ -36,15 +37,18 @@ def places() -> Places:
 def libraries(names: tuple[str, ...]) -> Path:
     """Return the folder with the libraries, which are built if cargo is installed."""
     given = os.environ.get("LIBRARY_DIR")
-    folder = Path(given or TREE / os.environ.get("CARGO_TARGET_DIR", "target") / "release")
+    profile = os.environ.get("SEAFOAM_BUILD_PROFILE", "").strip() or "release"
+    if profile not in ("release", "dist"):
+        sys.exit(f"install: SEAFOAM_BUILD_PROFILE is {profile!r}, but takes release or dist")
+    folder = Path(given or TREE / os.environ.get("CARGO_TARGET_DIR", "target") / profile)
     # Root often has no cargo, and installs what another user has built.
     if not given and shutil.which("cargo"):
-        build = ["cargo", "build", "--locked", "--release", "-p", "seafoam-ffi"]
+        build = ["cargo", "build", "--locked", "--profile", profile, "-p", "seafoam-ffi"]
         if subprocess.run(build, cwd=TREE, check=False).returncode != 0:
             sys.exit(1)
     for name in names:
         if not (folder / name).is_file():
-            cure = "build it with `cargo build --release -p seafoam-ffi`"
+            cure = f"build it with `cargo build --profile {profile} -p seafoam-ffi`"
             sys.exit(f"install: {folder / name} does not exist; {cure}")
     return folder
 

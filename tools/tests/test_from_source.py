@@ -1,7 +1,8 @@
-"""What people read who install from source without the compiler that this needs."""
+"""The errors of an installation from source. `make from-source` tests those that succeed."""
 
 from __future__ import annotations
 
+import os
 import shutil
 import subprocess
 import sys
@@ -42,3 +43,16 @@ def test_the_error_says_what_to_install(
     assert problem in done.stderr
     assert "needs Rust" in done.stderr
     assert "https://rustup.rs" in done.stderr
+
+
+@pytest.mark.parametrize("installer", [*INSTALLERS, "make"])
+def test_a_wrong_profile_is_named_before_anything_is_built(tmp_path: Path, installer: str) -> None:
+    command, folder = INSTALLERS.get(installer, (["make", "install", f"PREFIX={tmp_path}"], TREE))
+    own = {"SEAFOAM_BUILD_PROFILE": "fast", "CARGO_TARGET_DIR": str(tmp_path)}
+    environment = {**os.environ, **own, "PYTHONPATH": str(TREE / "py" / "tools")}
+    done = subprocess.run(
+        command, cwd=folder, env=environment, capture_output=True, text=True, check=False
+    )
+    assert done.returncode != 0
+    assert "SEAFOAM_BUILD_PROFILE is 'fast', but takes release or dist" in done.stderr
+    assert list(tmp_path.iterdir()) == []
