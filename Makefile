@@ -18,7 +18,7 @@ DEMO_READY := $(if $(wildcard $(VENV)/.ready),,$(DEMO)/.ready)
 PYTHON_READY := $(VENV)/.ready
 NODE_READY := $(if $(wildcard node/package.json),node/node_modules/.ready)
 
-.PHONY: help setup system build test unit nightly release-check nightly-table model fuzz demo from-source lab rig soak gate bench bench-bindings bench-frameworks bench-locks bench-maps bench-peers bench-rivals sim seeds traces docs lint deny compat fmt header bless key names packages wheels install uninstall clean
+.PHONY: help setup system build test unit nightly release-check model fuzz demo from-source lab rig soak gate bench bench-bindings bench-frameworks bench-locks bench-maps bench-peers bench-rivals sim seeds traces docs lint deny compat fmt header bless key names packages wheels install uninstall clean
 
 help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -58,16 +58,13 @@ test: ## Run the checks of each push; CHANGED=1 only those that your changes can
 	@MAKEFLAGS= env -u ARGS -u CHANGED $(RUN) $(CHOICE)
 
 unit: ## Run the unit tests of proto/ without optimisation, the quickest check of an edit; ARGS=tasks:: chooses
-	@cargo test --locked --profile quick -p seafoam-proto --features ring --lib $(ARGS)
+	@RUSTC_WORKSPACE_WRAPPER=clippy-driver cargo test --locked --profile quick -p seafoam-proto --features ring --lib $(ARGS)
 
 nightly: ## Run the slow checks in parts of up to 25 minutes (docs/internals/testing.md); PART='go lab' chooses; ARGS=--list, ARGS=--resume
 	@MAKEFLAGS= env -u ARGS -u CHANGED -u PART $(RUN) --nightly $(if $(PART),--part $(PART)) $(CHOICE)
 
-release-check: ## Build and try the packages of the platforms that `make nightly` leaves out (hours); ARGS=--list
-	@MAKEFLAGS= env -u ARGS -u CHANGED $(RUN) --release $(CHOICE)
-
-nightly-table: ## Write the last pass of each part into docs/internals/testing.md; FROM='DIRECTORY ...' adds records from elsewhere
-	@$(RUN) --table $(FROM)
+release-check: ## Run what `make nightly` leaves out: packages, older releases, emulated processors (hours); PART=, ARGS=--list, ARGS=--resume
+	@MAKEFLAGS= env -u ARGS -u CHANGED -u PART $(RUN) --release $(if $(PART),--part $(PART)) $(CHOICE)
 
 DOCS := .tools/docs
 
@@ -100,7 +97,7 @@ fuzz: ## Look for inputs that break decoders or engine, for TIME=600 seconds in 
 	@$(PYTHON) tools/fuzz.py --seconds $(TIME) $(ARGS)
 
 model: ## Walk through all states of the election's rules, at length (docs/internals/election.md; minutes, up to 12 GiB); choose with ARGS='WORD ...'
-	@cargo run --quiet --release --locked -p seafoam-model -- $(ARGS)
+	@cargo run --quiet --profile dist --locked -p seafoam-model -- $(ARGS)
 
 demo: $(DEMO_READY) ## Run one cluster in all languages: broadcasts, a leader, a leave, a crash and a cut; VERBOSE=1
 	@$(MAKE) --no-print-directory -C testing/lab demo
@@ -133,24 +130,24 @@ gate: ## Count instructions of membership and of messages in C, Python and Node,
 
 bench: setup ## Measure: a hundred nodes on loopback, events into C and Node (docs/internals/measurements.md; minutes)
 	@echo "bench: 100 nodes in one process, quiet, then with both cores kept busy"
-	@SEAFOAM_LOG_LEVEL=warn cargo run --quiet --release --locked -p seafoam-bench --bin loopback -- --nodes 100 --rest 60
-	@SEAFOAM_LOG_LEVEL=warn cargo run --quiet --release --locked -p seafoam-bench --bin loopback -- --nodes 100 --rest 60 --busy 2
+	@SEAFOAM_LOG_LEVEL=warn cargo run --quiet --profile dist --locked -p seafoam-bench --bin loopback -- --nodes 100 --rest 60
+	@SEAFOAM_LOG_LEVEL=warn cargo run --quiet --profile dist --locked -p seafoam-bench --bin loopback -- --nodes 100 --rest 60 --busy 2
 	@$(MAKE) --no-print-directory bench-bindings
 
 bench-bindings: setup ## Measure how events reach C and Node, and write the table of docs/internals/measurements.md
-	@npm --prefix node run --silent build
+	@SEAFOAM_BUILD_PROFILE=dist npm --prefix node run --silent build
 	@$(PYTHON) tools/bench_bindings.py
 
 bench-frameworks: setup ## Measure Channels and python-socketio on seafoam beside Redis (docs/python.md; needs redis-server; a minute)
-	@PROFILE=release $(PYTHON) tools/bindings.py
+	@PROFILE=dist $(PYTHON) tools/bindings.py
 	@PYTHONPATH=testing/lab $(VENV)/bin/python py/bench/frameworks.py $(ARGS)
 
 bench-locks: setup ## Measure locks in PostgreSQL beside one plain row each (docs/postgres-rows.md; root; five minutes)
-	@PROFILE=release $(PYTHON) tools/bindings.py
+	@PROFILE=dist $(PYTHON) tools/bindings.py
 	@PYTHONPATH=testing/lab:py/python $(VENV)/bin/python testing/bench/locks/run.py $(ARGS)
 
 bench-maps: setup ## Measure a shared map beside Redis (needs redis-server; two minutes)
-	@PROFILE=release $(PYTHON) tools/bindings.py
+	@PROFILE=dist $(PYTHON) tools/bindings.py
 	@PYTHONPATH=testing/bench/rivals:testing/lab:py/python $(VENV)/bin/python testing/bench/maps/run.py $(ARGS)
 
 bench-peers: setup ## Measure seafoam beside its peers, in turns (docs/internals/benchmarks.md; root; hours; QUICK=1 PEERS= NODES= RUNS= ...)
@@ -200,5 +197,5 @@ uninstall: ## Remove the library for C and C++; with the same variables as for i
 
 clean: ## Remove everything that was built, but not the installed tools
 	@cargo clean
-	@rm -rf build dist
+	@rm -rf build dist node/seafoam
 	@find node -maxdepth 1 -name '*.node' -delete 2>/dev/null || true

@@ -21,19 +21,21 @@ TESTED = (
     "--workspace --exclude seafoam-model --exclude seafoam-bench "
     "--features seafoam/tracing,seafoam-ffi/bench,seafoam-node/bench,seafoam-py/command"
 )
+# With one test among the targets, the dependencies get the features that they have in tests.
+FOR_TESTS = f"{TESTED} --lib --bins --test parity"
 # With the stable ABI, PyO3 needs no interpreter, so another search path causes no new build.
 VARIABLES = {"PYO3_NO_PYTHON": "1", "PYO3_BUILD_EXTENSION_MODULE": "1"}
-# LTO would optimise the engine again for each library and each example.
-WITHOUT_LTO = {"CARGO_PROFILE_RELEASE_LTO": "off"}
+# Clippy is the compiler of `make test`, because a separate run would check each crate again.
+LINTING = {**VARIABLES, "RUSTC_WORKSPACE_WRAPPER": "clippy-driver"}
 # Has the file of each Rust library, for programs that are compiled without cargo.
 CRATES_FILE = "crates.json"
 
 _BINDINGS = "-p seafoam-ffi -p seafoam-py -p seafoam-node -p seafoam-lab -F seafoam-node/bench"
 _OPTIONS = {
-    # With one test among the targets, the dependencies get the features that they have in tests.
-    "debug": f"{TESTED} --lib --bins --test parity",
+    "debug": FOR_TESTS,
     "quick": f"--profile quick {_BINDINGS}",
     "release": f"--release {_BINDINGS} -p seafoam-examples -p seafoam-cli",
+    "dist": "--profile dist -p seafoam-py -p seafoam-node -F seafoam-node/bench",
 }
 
 
@@ -45,7 +47,7 @@ def directory() -> Path:
 def _compile(options: str) -> dict[str, str]:
     """Run cargo, which shows its progress. Return the file of each Rust library."""
     words = f"cargo build --locked --message-format=json-render-diagnostics {options}".split()
-    env = {**WITHOUT_LTO, **os.environ, **VARIABLES}
+    env = {**os.environ, **(LINTING if options == FOR_TESTS else VARIABLES)}
     cargo = subprocess.run(words, cwd=TREE, env=env, stdout=subprocess.PIPE, check=False)
     if cargo.returncode != 0:
         sys.exit(cargo.returncode)

@@ -5,6 +5,10 @@ on:
   schedule:
     - cron: "17 2 * * *"
   workflow_dispatch:
+    inputs:
+      release:
+        description: Also run the parts of `make release-check`
+        type: boolean
 
 permissions:
   contents: read
@@ -18,13 +22,16 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
+          fetch-depth: 0 # the models run if their rules differ from the last release
           persist-credentials: false
       - name: List the parts of `make nightly`
         id: list
         shell: bash
         run: |
-          parts=$(python3 tools/run_tests.py --nightly --list | cut -d: -f1 | uniq | jq -Rcn '[inputs]')
+          parts=$(python3 tools/run_tests.py --nightly ${RELEASE:+--release} --list | cut -d: -f1 | uniq | jq -Rcn '[inputs]')
           echo "parts=$parts" >>"$GITHUB_OUTPUT"
+        env:
+          RELEASE: ${{ inputs.release || '' }}
 
   # The parts share this build, as they share `target` on one machine.
   build:
@@ -80,7 +87,7 @@ jobs:
         env:
           DEBIAN_MIRROR: ${{ steps.machine.outputs.debian-mirror }}
           PART: ${{ matrix.part }}
-      - name: Keep the record for `make nightly-table`, and the logs
+      - name: Keep the record and the logs
         if: success() || failure()
         uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f # v7.0.0
         with:

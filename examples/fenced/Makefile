@@ -72,7 +72,7 @@ java: library
 
 # With the packages and features of the tests, cargo does not compile the engine again.
 rust:
-	@cd $(TOP)/tools && cargo build --quiet --locked --example crawler $$(python3 -c 'import bindings; print(bindings.TESTED)')
+	@cd $(TOP)/tools && RUSTC_WORKSPACE_WRAPPER=clippy-driver cargo build --quiet --locked --example crawler $$(python3 -c 'import bindings; print(bindings.TESTED)')
 	@mkdir -p $(OUT) && ln -sf ../debug/examples/crawler $(OUT)/crawler-rust
 
 library:

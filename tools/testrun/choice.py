@@ -39,7 +39,12 @@ def affected(steps: Sequence[Step], files: Sequence[str]) -> list[Step]:
     folders = [each for step in steps for each in step.covers if not each.startswith("*")]
     if any(_matches(file, _EVERYTHING) or not _matches(file, folders) for file in files):
         return list(steps)
-    return [step for step in steps if any(_matches(file, step.covers) for file in files)]
+    return [step for step in steps if covers_any(step, files)]
+
+
+def covers_any(step: Step, files: Sequence[str]) -> bool:
+    """Return whether a step names one of the files among those that can change its result."""
+    return any(_matches(file, step.covers) for file in files)
 
 
 def with_builds(steps: Sequence[Step], chosen: Sequence[Step]) -> list[Step]:

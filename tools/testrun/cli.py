@@ -11,8 +11,6 @@ from functools import partial
 from pathlib import Path
 from typing import TextIO
 
-import bindings
-
 from testrun import choice, records, report
 from testrun.counts import Counts
 from testrun.model import EACH_PUSH, MINUTE, Result, Step
@@ -51,15 +49,18 @@ def parser() -> argparse.ArgumentParser:
         "--resume", action="store_true", help="leave out the parts that have passed at this commit"
     )
     made.add_argument("--list", action="store_true", help="name the steps and stop")
-    made.add_argument(
-        "--table",
-        metavar="DIRECTORY",
-        nargs="*",
-        type=Path,
-        help=f"rewrite the table in {records.PAGE} from the records in {records.DIRECTORY} and in "
-        "each DIRECTORY (another working tree, or a copy of its records), and stop",
-    )
     return made
+
+
+def _is_due(step: Step, tree: Path) -> bool:
+    """Return whether `make nightly` runs a step."""
+    if not step.if_changed_since:
+        return not step.for_releases
+    commit = records.last_pass(tree, step.part) or step.if_changed_since
+    try:
+        return choice.covers_any(step, choice.changed_files(tree, commit))
+    except subprocess.CalledProcessError:
+        return True  # a shallow clone cannot know
 
 
 def chosen(steps: Sequence[Step], options: argparse.Namespace, tree: Path) -> dict[str, list[Step]]:
@@ -78,7 +79,11 @@ def chosen(steps: Sequence[Step], options: argparse.Namespace, tree: Path) -> di
         steps = choice.affected(steps, files)
     if options.only:
         steps = choice.named(steps, options.only)
-    slow = [step for step in steps if (options.release if step.for_releases else options.nightly)]
+    slow = [
+        step
+        for step in steps
+        if (options.release and step.for_releases) or (options.nightly and _is_due(step, tree))
+    ]
     is_slow = options.nightly or options.release
     parts = options.part or (choice.parts(slow) if is_slow else [EACH_PUSH])
     found = {part: [step for step in steps if step.part == part] for part in parts}
@@ -100,9 +105,6 @@ def main(
     options = parser().parse_args(argv)
     say = partial(print, file=out, flush=True)
     try:
-        if options.table is not None:
-            say(records.rewrite_table(tree, choice.parts(steps), options.table))
-            return 0
         parts = chosen(steps, options, tree)
         passed = records.passed_parts(tree) & parts.keys() if options.resume else set()
     except ValueError as error:
@@ -140,7 +142,7 @@ def main(
 def _run(tree: Path, part: str, steps: Sequence[Step], say: Callable[[str], None]) -> list[Result]:
     env = step_environment(tree, os.environ)
     if any(step.nightly for step in steps):
-        env |= {"SLOW_TESTS": "1", "PROFILE": "release", **bindings.WITHOUT_LTO}
+        env |= {"SLOW_TESTS": "1", "PROFILE": "release"}
     else:
         # Otherwise each Makefile would call cargo, and wait while it compiles the tests.
         env |= {"PROFILE": "debug", "BUILT": "1"}

@@ -107,6 +107,9 @@ class Step:
     """The part of `make nightly` that runs the step, with SLOW_TESTS=1."""
     for_releases: bool = False
     """Whether its part belongs to `make release-check` instead."""
+    if_changed_since: str = ""
+    """A commit. `make nightly` runs the step if a covered file has changed since the last pass of
+    its part, or without one, since this commit."""
 
     @property
     def nightly(self) -> bool:
@@ -116,7 +119,7 @@ class Step:
     @property
     def background(self) -> bool:
         """Whether the step runs at a low priority, to let tests with time limits go first."""
-        return self.room in ("builds", "lint") or (self.room == "unit" and self.reads is cargo)
+        return self.room == "lint" or (self.room == "unit" and self.reads is cargo)
 
     @property
     def label(self) -> str:

@@ -14,8 +14,9 @@ from pathlib import Path
 
 GRACE_S = 5.0
 POLL_S = 0.05
-BACKGROUND_NICENESS = 10
-"""A process with the default priority gets nine times as much processor time."""
+BACKGROUND_NICENESS = 5
+"""A process with the default priority gets three times as much processor time. With a larger
+difference, other work on the machine would starve the step."""
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""Record each run of a part of `make nightly`, and rewrite the table of last passes from them.
+"""Record each run of a part of `make nightly`, so that later runs know what has passed.
 
 A record is one file with a unique name, so records from several machines can share a directory.
 """
@@ -10,7 +10,7 @@ import re
 import subprocess
 import time
 import uuid
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
@@ -18,12 +18,7 @@ from testrun.counts import Counts
 from testrun.model import MINUTE, Outcome, Result
 
 DIRECTORY = Path("build", "nightly")
-PAGE = Path("docs", "internals", "testing.md")
 PASSED = "passed"
-
-_HEAD = "| part | last passed at | started (UTC) | minutes | tests |\n" + "| --- " * 5 + "|\n"
-_TABLE = re.compile(re.escape(_HEAD) + r"((?:\|.*\n)*)")
-_ROW = re.compile(r"^\| `(\S+)` \| `\w+` \| ([^|]+) \|.*$", re.MULTILINE)
 
 
 @dataclass(frozen=True)
@@ -38,11 +33,6 @@ class Record:
     tests: str
     verdict: str
     """`PASSED`, or why the run does not count as a pass of the commit."""
-
-    def row(self) -> str:
-        """Return the row of the table."""
-        cells = (f"`{self.part}`", f"`{self.commit[:8]}`", self.started, f"{self.minutes:.1f}")
-        return f"| {' | '.join(cells)} | {self.tests} |"
 
 
 class Recorder:
@@ -97,35 +87,20 @@ def _read(directory: Path) -> list[Record]:
     return found
 
 
+def _last_runs(runs: Iterable[Record]) -> dict[str, Record]:
+    # Within one minute the order is unknown, so a failure counts as the later run.
+    ordered = sorted(runs, key=lambda run: (run.started, run.verdict != PASSED))
+    return {run.part: run for run in ordered}
+
+
 def passed_parts(tree: Path) -> set[str]:
     """Return the parts whose last run at this commit passed; none if the working tree differs."""
     commit = _clean_commit(tree)
-    runs = [run for run in _read(tree / DIRECTORY) if run.commit == commit]
-    # Within one minute the order is unknown, so a failure counts as the later run.
-    runs.sort(key=lambda run: (run.started, run.verdict != PASSED))
-    last_verdicts = {run.part: run.verdict for run in runs}
-    return {part for part, verdict in last_verdicts.items() if verdict == PASSED}
+    last = _last_runs(run for run in _read(tree / DIRECTORY) if run.commit == commit)
+    return {part for part, run in last.items() if run.verdict == PASSED}
 
 
-def rewrite_table(tree: Path, parts: Sequence[str], others: Sequence[Path]) -> str:
-    """Put the newest pass of each part into the table, and return the table.
-
-    A row stays if no record is newer. Raises `ValueError` and changes nothing if one of the
-    `others` has no records, or if the page has no table.
-    """
-    found = _read(tree / DIRECTORY)
-    for other in others:
-        more = _read(other / DIRECTORY if (other / DIRECTORY).is_dir() else other)
-        if not more:
-            raise ValueError(f"{other} has no records; name a working tree or its {DIRECTORY}")
-        found += more
-    text = (tree / PAGE).read_text(encoding="utf-8")
-    table = _TABLE.search(text)
-    if table is None:
-        raise ValueError(f"{PAGE} has no table that begins with\n{_HEAD}")
-    passes = [(row[2], row[1], row[0]) for row in _ROW.finditer(table[1])]
-    passes += [(each.started, each.part, each.row()) for each in found if each.verdict == PASSED]
-    newest = {part: row for _, part, row in sorted(passes, key=lambda each: each[0])}
-    rows = "".join(newest.get(part, f"| `{part}` | never | | | |") + "\n" for part in parts)
-    (tree / PAGE).write_text(text[: table.start(1)] + rows + text[table.end(1) :], encoding="utf-8")
-    return (_HEAD + rows).rstrip()
+def last_pass(tree: Path, part: str) -> str | None:
+    """Return the commit at which a part last ran in this working tree, if that run passed."""
+    last = _last_runs(_read(tree / DIRECTORY)).get(part)
+    return last.commit if last and last.verdict == PASSED else None

@@ -4,8 +4,8 @@ Four lanes run side by side, so that tests which wait overlap with the compilers
 disturb each other share a lane: those that lock cargo's folder for debug builds, and those that use
 the default ports.
 
-The steps of `make nightly` are grouped into parts. A part runs alone, with the builds that it uses,
-and should take at most 25 minutes on two cores in a clean clone.
+The steps of `make nightly` and `make release-check` are grouped into parts. A part runs alone, with
+the builds that it uses, and should take at most 25 minutes on two cores in a clean clone.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from testrun.model import (
 # The sources of each product, with those of the products that it contains.
 _ENGINE = ("proto/src/*",)
 _SIMULATOR = (*_ENGINE, "sim/*")
-_RUNTIME = (*_ENGINE, "core/src/*", "core/os/src/*")
+_RUNTIME = (*_ENGINE, "core/src/*", "core/os/src/*", "core/stores/src/*")
 _COMMAND = (*_RUNTIME, "cli/*", "sim/src/*")
 _STORIES = ("testing/scenarios/*", "include/*")
 _C = (*_RUNTIME, *_STORIES, "ffi-c/*")
@@ -63,6 +63,7 @@ _INSTALL_NEEDS = (_GXX, tool("cmake"), tool("pkg-config"))
 _CARGO_TEST = f"cargo test --locked --no-fail-fast {bindings.TESTED}"
 # The unit tests of proto/ contain the engine, and take longer to optimise than to run.
 _UNIT_TESTS = "--lib --exclude seafoam-proto"
+_PROTO_TESTS = "cargo test --locked --profile quick -p seafoam-proto --features ring --lib"
 # Keeps the tests in testing/compat from calling cargo for what earlier steps have built.
 _BUILT = {"BUILT": "1"}
 
@@ -73,7 +74,7 @@ def _make(folder: str, target: str) -> str:
 
 def _rust(name: str, room: str, words: str, covers: tuple[str, ...]) -> Step:
     return Step(
-        name, room, f"{_CARGO_TEST} {words}", cargo, covers, _COMPILED, env=bindings.VARIABLES
+        name, room, f"{_CARGO_TEST} {words}", cargo, covers, _COMPILED, env=bindings.LINTING
     )
 
 
@@ -166,27 +167,27 @@ def _on_linux(*steps: Step) -> list[Step]:
 
 _BUILDS = (
     Step("bindings", "builds", "python3 tools/bindings.py", env={"BUILT": "0"}),
-    Step(
-        "tests of the engine", "builds", f"{_CARGO_TEST} --no-run --test *", env=bindings.VARIABLES
-    ),
+    Step("tests of the engine", "builds", f"{_CARGO_TEST} --no-run --test *", env=bindings.LINTING),
 )
 _JAR = Step(
     "jar for java", "builds", _make("java", "jar"), after=_BINDINGS, needs=(java(),), env=_BUILT
 )
 
-# These have large dependencies of their own, so the part `rust` lints them. `gate` lints the
-# benchmarks.
-_LINTED_NIGHTLY = ("seafoam-examples", "seafoam-model", "seafoam-node", "seafoam-py")
-_EXCLUDED = " ".join(f"--exclude {name}" for name in (*_LINTED_NIGHTLY, "seafoam-bench"))
-_CLIPPY = _clippy(f"--workspace {_EXCLUDED} -F seafoam-ffi/bench,seafoam/tracing")
+# What `make test` compiles. The parts `rust` and `gate` lint the rest.
+_COMPILERS = (
+    f"cargo build --locked {bindings.FOR_TESTS} --test * "
+    + " ".join(f"--example {it.stem}" for it in sorted(bindings.TREE.glob("sim/examples/*.rs"))),
+    f"{_CARGO_TEST} {_UNIT_TESTS} --no-run",
+    f"{_PROTO_TESTS} --no-run",
+)
 
-# No step waits for these and they keep every core busy, so they come last in their lane.
+# These use what the earlier steps of their lane have compiled.
 _RUST_LINT = (
     Step("engine trees", "builds", "python3 tools/checks/engine_tree.py", plain),
-    _lint("clippy", _CLIPPY, *_RUST),
+    replace(_check("clippy", f"clippy.py {shlex.join(_COMPILERS)}", *_RUST), env=bindings.LINTING),
     replace(
         _compat("released names of rust", "lint", "names_rust", (*_RUST, "*Cargo.toml"), _SETUP),
-        env={"CARGO_CHECK": _CLIPPY},
+        env={**bindings.LINTING, "CARGO_CHECK": f"cargo build --locked {bindings.FOR_TESTS}"},
     ),
 )
 
@@ -377,12 +378,14 @@ _QUICK = (
     *_lane("engine", *_IN_VIRTUAL_TIME, *_RUST_LINT),
     *_lane("hosts", _JAR, *_on_linux(*_HOSTS)),
     *_lane("hosts", Step("make demo", "network", "make demo", None, _EXAMPLES, _WITH_JAR)),
-    *_lane("sockets", Step("proto", "unit", _make(".", "unit"), cargo, ("proto/*",))),
+    *_lane(
+        "sockets", Step("proto", "unit", _PROTO_TESTS, cargo, ("proto/*",), env=bindings.LINTING)
+    ),
     *_lane("sockets", *_on_linux(*_ON_SOCKETS)),
 )
 
 _PROGRAM = ("program seafoam",)
-_RELEASES = ("8c08920", "4a7dfba", "e02a003", "ea68ba8")
+_RELEASES = ("8c08920", "4a7dfba", "e02a003", "ea68ba8", "e82fdf1")
 # The scenarios of the part `seeds`. The parts `simulator` and `map-histories` run the others.
 SCENARIOS = ("swarm", "programs", "leaders", "workers", "claims", "members")
 _PLATFORMS = (
@@ -476,7 +479,7 @@ def _released(commit: str) -> list[Step]:
 def _packages(platform: str) -> list[Step]:
     words = f"packages PLATFORMS={platform} TRY=all"
     step = _target(f"packages for {platform}", words, _PACKAGES)
-    return _part(f"packages-{platform}", replace(step, for_releases=platform != "linux-x64"))
+    return _part(f"packages-{platform}", step)
 
 
 _NIGHTLY = (
@@ -484,7 +487,7 @@ _NIGHTLY = (
         "program seafoam",
         "builds",
         f"{_CARGO_TEST} --no-run --test command",
-        env=bindings.VARIABLES,
+        env=bindings.LINTING,
         lane="engine",
         part=ON_DEMAND,
     ),
@@ -514,26 +517,11 @@ _NIGHTLY = (
         ),
     ),
     *_part(
-        "models",
-        _long("models", "-p seafoam-model -- --include-ignored", *_ENGINE, "testing/model/*"),
-        _target("all states of the models", "model", (*_ENGINE, "testing/model/*")),
-    ),
-    *_part(
-        "arbiter-model",
-        _target("all states of the arbiter", "model ARGS=arbiter", (*_ENGINE, "testing/model/*")),
-    ),
-    *_part(
-        "ciphers",
-        _ciphers("x86-64 without AES", "x86_64-unknown-linux-gnu", "qemu-x86_64 -cpu core2duo"),
-        _ciphers("x86-64 with AVX2", "x86_64-unknown-linux-gnu", "qemu-x86_64 -cpu Broadwell"),
-        _ciphers("arm64", "aarch64-unknown-linux-musl", "qemu-aarch64"),
-    ),
-    *_part(
         "rust",
         *_OTHER_FEATURES,
         _lint(
             "clippy for the other packages",
-            _clippy(f"-p {' -p '.join(_LINTED_NIGHTLY)} -F seafoam-node/bench"),
+            _clippy("-p seafoam-examples -p seafoam-model"),
             *_RUST,
         ),
     ),
@@ -666,7 +654,41 @@ _NIGHTLY = (
     ),
     *_part("lab", _target("faults in the lab", "lab", _EXAMPLES, ROOT)),
     *_part("soak", _target("soak", "soak", _EXAMPLES, ROOT)),
-    *(step for commit in _RELEASES for step in _released(commit)),
+    *_released(_RELEASES[-1]),
+)
+
+# The code that the models share with the engine.
+_RULES = (
+    "testing/model/*",
+    "proto/src/time.rs",
+    *(f"proto/src/wire/{name}.rs" for name in ("job_leases", "registers", "votes")),
+    *(
+        f"proto/src/coordination/{name}"
+        for name in ("*rules*", "register.rs", "times.rs", "will/*")
+    ),
+    *(f"proto/src/coordination/work/{name}.rs" for name in ("assignment", "key_set", "slots")),
+)
+_MODELS = (
+    *_part(
+        "models",
+        _long("models", "-p seafoam-model -- --include-ignored", *_RULES),
+        _target("all states of the models", "model", _RULES),
+    ),
+    *_part(
+        "arbiter-model",
+        _target("all states of the arbiter", "model ARGS=arbiter", _RULES),
+    ),
+)
+
+_FOR_RELEASES = (
+    *(replace(step, if_changed_since=_RELEASES[-1]) for step in _MODELS),
+    *_part(
+        "ciphers",
+        _ciphers("x86-64 without AES", "x86_64-unknown-linux-gnu", "qemu-x86_64 -cpu core2duo"),
+        _ciphers("x86-64 with AVX2", "x86_64-unknown-linux-gnu", "qemu-x86_64 -cpu Broadwell"),
+        _ciphers("arm64", "aarch64-unknown-linux-musl", "qemu-aarch64"),
+    ),
+    *(step for commit in _RELEASES[:-1] for step in _released(commit)),
     *_part(
         "install",
         _as_user(
@@ -706,4 +728,8 @@ _NIGHTLY = (
 )
 
 # A step comes after the steps that it uses.
-STEPS: tuple[Step, ...] = (*_QUICK, *_NIGHTLY)
+STEPS: tuple[Step, ...] = (
+    *_QUICK,
+    *_NIGHTLY,
+    *(replace(step, for_releases=True) for step in _FOR_RELEASES),
+)

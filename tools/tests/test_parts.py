@@ -1,20 +1,20 @@
-"""The parts of `make nightly`, their records, and the table of last passes."""
+"""The parts of `make nightly` and their records."""
 
 from __future__ import annotations
 
+import fnmatch
 import io
-import json
 import shutil
 import subprocess
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from testrun import choice, cli, records
+from testrun import cli, records
 from testrun.model import ON_DEMAND, Step, tool
 from testrun.steps import STEPS
 
-HEAD = "| part | last passed at | started (UTC) | minutes | tests |\n" + "| --- " * 5 + "|\n"
 GOOD = Step("good", "unit", "true", part="one")
 OTHER = Step("other", "unit", "true", part="two")
 
@@ -26,7 +26,7 @@ def git(tree: Path, *words: str) -> str:
 
 @pytest.fixture
 def tree(repository: Callable[[dict[str, str]], Path]) -> Path:
-    made = repository({".gitignore": "build", str(records.PAGE): f"above\n\n{HEAD}\nbelow\n"})
+    made = repository({".gitignore": "build"})
     git(made, "add", ".")
     git(made, "commit", "-qm", "Start")
     return made
@@ -64,11 +64,7 @@ def test_parts_after_a_failed_one_still_run_and_are_recorded(tree: Path) -> None
     steps = [Step("bad", "unit", "false", part="one"), OTHER]
     status, output = run(tree, steps, "--nightly")
     assert (status, output.splitlines()[-1]) == (1, "1 passed, 1 failed")
-    run(tree, steps, "--table")
-    page = (tree / records.PAGE).read_text()
-    commit = git(tree, "rev-parse", "HEAD")[:8]
-    assert page.startswith(f"above\n\n{HEAD}| `one` | never | | | |\n| `two` | `{commit}` | 20")
-    assert page.endswith(" | 1 passed, 0 failed |\n\nbelow\n")
+    assert records.passed_parts(tree) == {"two"}
 
 
 @pytest.mark.parametrize(
@@ -86,7 +82,7 @@ def test_an_incomplete_run_is_no_pass(
 ) -> None:
     steps = [GOOD, Step("second", "unit", command, needs=(tool(needs),), part="one")]
     assert run(tree, steps, "--nightly", *argv)[0] == 0
-    assert "| `one` | never |" in run(tree, steps, "--table")[1]
+    assert records.last_pass(tree, "one") is None
 
 
 def test_a_resumed_run_leaves_out_only_what_has_passed_at_this_commit(tree: Path) -> None:
@@ -111,37 +107,35 @@ def test_a_run_that_began_with_uncommitted_changes_is_no_pass(tree: Path) -> Non
     (tree / "new").touch()
     steps = [Step("tidy", "unit", "rm new", part="one")]
     assert "the files differed from a commit" in run(tree, steps, "--nightly")[1]
-    assert "| `one` | never |" in run(tree, steps, "--table")[1]
+    assert records.last_pass(tree, "one") is None
 
 
-def test_records_are_merged_and_the_newest_pass_stays(tree: Path) -> None:
-    run(tree, [GOOD], "--nightly")
-    (file,) = (tree / records.DIRECTORY).iterdir()
-    old = json.loads(file.read_text()) | {"started": "2020-01-01 00:00", "commit": "0" * 40}
-    first = run(tree, [GOOD], "--table")[1]
+def test_a_model_runs_each_night_only_until_its_changed_rules_have_passed(tree: Path) -> None:
+    start = git(tree, "rev-parse", "HEAD").strip()
+    model = replace(OTHER, covers=("rules",), for_releases=True, if_changed_since=start)
+
+    def runs(level: str, step: Step = model) -> bool:
+        return step.label in run(tree, [GOOD, step], level)[1]
+
+    (tree / "unrelated").touch()
+    assert (runs("--nightly"), runs("--release")) == (False, True)
+    assert runs("--nightly", replace(model, if_changed_since="0" * 40))
     shutil.rmtree(tree / records.DIRECTORY)
-    elsewhere = tree / "elsewhere"
-    (elsewhere / records.DIRECTORY).mkdir(parents=True)
-    for part in ("one", "two"):
-        (elsewhere / records.DIRECTORY / f"{part}.json").write_text(
-            json.dumps(old | {"part": part})
-        )
-    for source in (elsewhere, elsewhere / records.DIRECTORY):
-        table = run(tree, [GOOD, OTHER], "--table", str(source))[1]
-        assert table.startswith(f"{first}| `two` | `00000000` | 2020-01-01 00:00 |")
+    (tree / "rules").touch()
+    git(tree, "add", ".")
+    git(tree, "commit", "-qm", "Next")
+    assert (runs("--nightly"), runs("--nightly")) == (True, False)
 
 
-@pytest.mark.parametrize(
-    ("name", "said"), [("a.txt", "has no records"), ("a.json", "not a record")]
-)
-def test_wrong_records_change_nothing(tree: Path, name: str, said: str) -> None:
-    (tree / name).write_text("{}")
-    status, output = run(tree, [GOOD], "--table", str(tree))
-    assert (status, said in output) == (cli.USAGE_ERROR, True)
-    assert git(tree, "diff") == ""
+def test_each_pattern_of_the_models_matches_a_file() -> None:
+    files = git(cli.TREE, "ls-files").splitlines()
+    patterns = {each for step in STEPS if step.if_changed_since for each in step.covers}
+    assert patterns
+    assert [each for each in patterns if not fnmatch.filter(files, each)] == []
 
 
-def test_the_table_has_a_row_for_each_part() -> None:
-    rows = (cli.TREE / records.PAGE).read_text().partition(HEAD)[2].partition("\n\n")[0]
-    listed = [row.split("`")[1] for row in rows.splitlines()]
-    assert listed == choice.parts(STEPS), "run `make nightly-table`"
+def test_a_wrong_record_is_named(tree: Path) -> None:
+    (tree / records.DIRECTORY).mkdir(parents=True)
+    (tree / records.DIRECTORY / "a.json").write_text("{}")
+    status, output = run(tree, [GOOD], "--nightly", "--resume")
+    assert (status, "a.json is not a record" in output) == (cli.USAGE_ERROR, True)

@@ -147,16 +147,16 @@ def test_an_interrupt_ends_the_commands_of_all_lanes(tmp_path: Path) -> None:
     assert not (tmp_path / "ran").exists()
 
 
-def test_builds_have_a_lower_priority_than_tests(run: Run, tmp_path: Path) -> None:
+def test_linters_have_a_lower_priority_than_tests_and_builds(run: Run, tmp_path: Path) -> None:
     code = f"import os; print(os.nice(0)); {GOOD}"
     # The runner lowers the priority after the start.
-    lowered = f"import os\nwhile os.nice(0) < 10: os.sched_yield()\n{code}"
+    lowered = f"import os\nwhile os.nice(0) < 5: os.sched_yield()\n{code}"
     timed = replace(step("b", code), room="network")
-    run(replace(step("a", lowered, timeout_s=20), room="builds"), timed)
-    assert not timed.background
-    logs = [tmp_path / "build" / "test-logs" / name for name in ("builds-a.log", "network-b.log")]
-    build, test = (int(log.read_text().splitlines()[-2]) for log in logs)
-    assert (build, test) == (max(10, os.nice(0)), os.nice(0))
+    run(replace(step("a", lowered, timeout_s=20), room="lint"), timed)
+    assert not replace(timed, room="builds").background
+    logs = [tmp_path / "build" / "test-logs" / name for name in ("lint-a.log", "network-b.log")]
+    lint, test = (int(log.read_text().splitlines()[-2]) for log in logs)
+    assert (lint, test) == (max(5, os.nice(0)), os.nice(0))
 
 
 def test_a_step_reports_the_processor_time_of_its_children(run: Run) -> None:

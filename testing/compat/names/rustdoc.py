@@ -92,4 +92,5 @@ def _libraries(messages: str) -> dict[str, Path]:
     ]
     # A library that a build script uses too is also compiled fully. The checked copy must win.
     artifacts.sort(key=lambda artifact: artifact["filenames"][0].endswith(".rmeta"))
-    return {it["package_id"]: Path(it["filenames"][0]) for it in artifacts}
+    # The first file can be a link outside of the directory with the dependencies.
+    return {it["package_id"]: Path(it["filenames"][-1]) for it in artifacts}
