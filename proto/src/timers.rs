@@ -74,6 +74,8 @@ pub(crate) enum Timer {
     KeySurvey(Ticket),
     /// Reports a leave whose last broadcasts have not arrived in time.
     PendingLeave,
+    /// Introduces this node to members, and completes the calls of `ready`.
+    Introductions,
     /// Publishes what has changed about this node's groups.
     GroupEntries,
     /// Requests the roles of members whose tags have no room for them.

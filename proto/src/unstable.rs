@@ -162,6 +162,7 @@ engine_ext! {
         fn group_frame_arriving(token: u64);
         fn end_work_wait(now: Time, group: u64, has_stopped: bool);
         fn cancel_call(now: Time, ticket: u64);
+        fn become_ready(now: Time, group: Option<u64>, ticket: u64, timeout: Duration);
         fn subject_call(now: Time, group: u64, call: SubjectCall<'_>) -> Result<()>;
         fn send_to_subject(now: Time, group: u64, message: &SubjectMessage<'_>, ticket: Option<u64>, timeout: Option<Duration>) -> Result<()>;
         fn handle_group_batch(now: Time, token: u64, batch: GroupRun, frames: &[u8]) -> Option<(u64, Arc<Node>)>;

@@ -40,7 +40,7 @@ pub(crate) enum Call {
     RequestEvent(Promise<GroupEvent>),
     /// A request whose answers arrive as events.
     Ask(Arc<Queue<GroupEvent>>),
-    /// A new subscription or presence entry, or the wait for a map.
+    /// A new subscription or presence entry, or a call of `ready`.
     Change(Promise<()>),
     /// A list of presence entries, with those that have arrived.
     Presence(Promise<Vec<PresenceEntry>>, RefCell<Vec<PresenceEntry>>),

@@ -62,7 +62,7 @@ use seafoam_proto::unstable::{EngineExt, FramePath, HoldKey};
 use seafoam_proto::{Engine, LocalNode, Time};
 use search::{Found, Search};
 use seeds::Seeds;
-use waiters::{Deliveries, Readiness, Waiters, Wanted};
+use waiters::{Deliveries, Met, Readiness, Waiters, Wanted};
 
 /// A call of the engine. It is behind a pointer, so that the code around it is compiled once and not
 /// for each closure. `Shared::run` calls it once.
@@ -394,7 +394,18 @@ impl Shared {
                 self.search.has_announced(),
             )
         };
-        self.waiters.check(self.now(), || self.readiness(), seeds)
+        let mut met = Vec::new();
+        let deliveries = self.waiters.check(self.now(), || self.readiness(), seeds, &mut met);
+        self.become_ready(met);
+        deliveries
+    }
+
+    /// Passes the calls of `ready` whose conditions are met to the engine. Must run without locks.
+    fn become_ready(&self, met: Vec<Met>) {
+        for Met { promise, group, deadline } in met {
+            let ticket = self.calls.add(Call::Change(promise));
+            self.feed(|engine, now| engine.become_ready(now, group, ticket, deadline.since(now)));
+        }
     }
 
     /// Adds a call that waits for a change of a hold.
@@ -550,8 +561,9 @@ impl Shared {
             return Pending::ready(Err(error));
         }
         let (promise, pending) = pending();
-        let current = || self.readiness();
-        self.waiters.add_ready(promise, wanted, self.now(), timeout, current).deliver();
+        let (current, mut met) = (|| self.readiness(), Vec::new());
+        self.waiters.add_ready(promise, wanted, self.now(), timeout, current, &mut met).deliver();
+        self.become_ready(met);
         self.wake.notify_one();
         pending
     }

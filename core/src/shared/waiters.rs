@@ -30,6 +30,13 @@ impl Deliveries {
     }
 }
 
+/// A call of `ready` whose conditions are met. The engine completes it when the members know this node.
+pub(crate) struct Met {
+    pub(super) promise: Promise<()>,
+    pub(super) group: Option<u64>,
+    pub(super) deadline: Time,
+}
+
 /// The calls that wait for a state of one cluster.
 #[derive(Default)]
 pub(crate) struct Waiters {
@@ -139,14 +146,21 @@ impl Waiters {
         now: Time,
         timeout: Duration,
         current: impl FnOnce() -> Readiness,
+        met: &mut Vec<Met>,
     ) -> Deliveries {
         let mut state = self.state.lock();
         if let Some(closed) = &state.closed {
             return unit(promise, Err(closed.clone()));
         }
         let current = current();
-        if let Some(result) = wanted.outcome(&current) {
-            return unit(promise, result);
+        let timeout = timeout.min(limits::WAIT);
+        match wanted.outcome(&current) {
+            Some(Ok(())) => {
+                met.push(Met { promise, group: wanted.group, deadline: now + timeout });
+                return Deliveries::default();
+            }
+            Some(Err(error)) => return unit(promise, Err(error)),
+            None => {}
         }
         state.ready.retain(|other| !other.promise.is_abandoned());
         if state.ready.len() >= limits::SUBSCRIPTIONS {
@@ -154,7 +168,6 @@ impl Waiters {
                 format!("{} calls wait for `ready`, which is the limit", limits::SUBSCRIPTIONS);
             return unit(promise, Err(Error::new(ErrorCode::Busy, text)));
         }
-        let timeout = timeout.min(limits::WAIT);
         let next_check = wanted.next_check(now, &current);
         state.ready.push(Ready { wanted, deadline: now + timeout, next_check, timeout, promise });
         Deliveries::default()
@@ -269,6 +282,7 @@ impl Waiters {
         now: Time,
         current: impl FnOnce() -> Readiness,
         seeds: impl Fn() -> String,
+        met: &mut Vec<Met>,
     ) -> Deliveries {
         let mut state = self.state.lock();
         let mut out = Deliveries::default();
@@ -276,7 +290,11 @@ impl Waiters {
             let current = current();
             for mut ready in std::mem::take(&mut state.ready) {
                 if let Some(result) = ready.wanted.outcome(&current) {
-                    out.0.push((ready.promise, result));
+                    let Ready { promise, wanted, deadline, .. } = ready;
+                    match result {
+                        Ok(()) => met.push(Met { promise, group: wanted.group, deadline }),
+                        Err(_) => out.0.push((promise, result)),
+                    }
                 } else if ready.deadline <= now {
                     let error = Err(ready.timed_out(&current, &seeds));
                     out.0.push((ready.promise, error));

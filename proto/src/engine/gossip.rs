@@ -239,7 +239,7 @@ impl Engine {
 
     /// Returns the record of a member that fits into a datagram, without its tags if they are too
     /// long. The status must spread at once; the tags follow by a table exchange.
-    fn update_about(&self, id: MemberId) -> Option<MemberRecord> {
+    pub(super) fn update_about(&self, id: MemberId) -> Option<MemberRecord> {
         let mut record = self.ctx.members.get(id).map(Member::record)?;
         let most = self.ctx.settings.max_datagram_bytes as usize;
         let room = most.saturating_sub(MIN_PACKET_BYTES);

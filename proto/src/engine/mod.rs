@@ -19,6 +19,7 @@ pub(crate) mod frame_path;
 mod full_table;
 mod gossip;
 mod heartbeat;
+mod introductions;
 mod join_wave;
 mod leave;
 mod leave_groups;
@@ -130,6 +131,7 @@ pub struct Engine {
     tunnels: Tunnels,
     gossip: Gossip,
     join_wave: JoinWave,
+    introductions: introductions::Introductions,
     broadcasts: Broadcasts,
     unicast: Unicast,
     claims: Box<Claims>,
@@ -226,6 +228,7 @@ impl Engine {
             tunnels: Tunnels::default(),
             gossip: Gossip::default(),
             join_wave: JoinWave::default(),
+            introductions: introductions::Introductions::default(),
             broadcasts: Broadcasts::default(),
             unicast: Unicast::new(instance),
             claims: Box::new(Claims::new(now)),
@@ -317,6 +320,7 @@ impl Engine {
                 Timer::ClaimCopies => self.with_claims(now, |it, ctx| it.copy_timer(ctx, now)),
                 Timer::Watch => self.watch_timer(now),
                 Timer::Gossip => self.gossip_round(now),
+                Timer::Introductions => self.advance_introductions(now),
                 Timer::JoinWave => self.join_wave_timer(now),
                 Timer::ProbeTimeout(sequence) => self.probe_timer(now, sequence),
                 Timer::EarlyPing(sequence) => self.early_ping_timer(now, sequence),

@@ -456,6 +456,7 @@ impl Engine {
         }
         let was_hidden = self.hides_name(now);
         self.established = true;
+        self.wake_introductions(now);
         if was_hidden {
             let Some((to, short_id)) = joined_by else { return self.enqueue_update(now, SELF) };
             self.send_update(now, to, SELF);

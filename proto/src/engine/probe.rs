@@ -57,6 +57,8 @@ pub(super) enum ProbeKind {
     Confirm,
     /// Checks whether a DEAD member, or a lighthouse that has been silent, is back.
     Reconnect,
+    /// Delivers this node's own record.
+    Introduction,
     /// Delivers this node's own LEFT.
     Leave,
     /// The program called `ping_node`.
@@ -421,7 +423,7 @@ impl Engine {
         // Buddy System).
         let accused = probe.target.filter(|id| self.is_accused(*id));
         let first = match probe.kind {
-            ProbeKind::Leave => Some(SELF),
+            ProbeKind::Introduction | ProbeKind::Leave => Some(SELF),
             ProbeKind::Periodic
             | ProbeKind::CrossDatacenter
             | ProbeKind::Confirm
@@ -463,9 +465,10 @@ impl Engine {
             }
             // No indirect probe: the member that raised the suspicion asked relays already.
             ProbeKind::Confirm => probe.begun + probe.timeout + self.mean_ping_of(&probe),
-            ProbeKind::Reconnect | ProbeKind::Leave | ProbeKind::Indirect { .. } => {
-                probe.begun + probe.timeout * 2
-            }
+            ProbeKind::Reconnect
+            | ProbeKind::Leave
+            | ProbeKind::Introduction
+            | ProbeKind::Indirect { .. } => probe.begun + probe.timeout * 2,
         };
         if now >= ends {
             self.probing.waiting.remove(sequence);
@@ -489,8 +492,10 @@ impl Engine {
             {
                 self.start_tcp_probe(sequence, &probe);
             }
-            // Earlier than for other probes, because `leave` waits for the result.
-            if probe.repeats == 1 && probe.kind == ProbeKind::Leave {
+            // Earlier than for other probes, because a call waits for the result.
+            if probe.repeats == 1
+                && matches!(probe.kind, ProbeKind::Introduction | ProbeKind::Leave)
+            {
                 self.start_tcp_probe(sequence, &probe);
             }
         }
@@ -688,6 +693,7 @@ impl Engine {
         }
         match probe.kind {
             ProbeKind::Periodic => self.awareness.better(),
+            ProbeKind::Introduction => self.end_introduction(now, &probe, true),
             ProbeKind::Leave => self.on_leave_acknowledged(now, short_id),
             ProbeKind::User { ticket, .. } => {
                 let millis = Some(round_trip.as_secs_f64() * 1000.0);
@@ -938,6 +944,7 @@ impl Engine {
             }
             ProbeKind::Reconnect | ProbeKind::Indirect { .. } => {}
             ProbeKind::Link => self.link_unanswered(sequence, probe),
+            ProbeKind::Introduction => self.end_introduction(now, probe, false),
             ProbeKind::Leave => self.on_leave_unanswered(now, sequence, probe),
             ProbeKind::User { ticket, .. } => {
                 if let Some(id) = probe.target {

@@ -2,6 +2,7 @@
 
 pub(crate) mod broadcast;
 pub(crate) mod groups;
+pub(crate) mod ready;
 pub(crate) mod subjects;
 pub(crate) mod transport;
 pub(crate) mod unicast;

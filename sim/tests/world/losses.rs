@@ -225,3 +225,75 @@ fn a_paused_member_does_not_make_a_leave_time_out() {
         assert!(world.run_until(seconds(5), |world| world.has_left(1)), "{nodes} nodes");
     }
 }
+
+/// Starts a process that joins the group, and returns it when its calls of `ready` have returned.
+fn start_ready(world: &mut World, seed: usize) -> (usize, u64) {
+    let node = world.start(&[seed]);
+    assert!(world.run_until(seconds(1), |world| world.healthy(node) > 1));
+    let group = join(world, node);
+    world.notices.clear();
+    for scope in [None, Some(group)] {
+        world.command(node, |engine, now| engine.become_ready(now, scope, 0, seconds(30)));
+    }
+    assert!(world.run_until(seconds(1), |world| world.notices.len() == 2));
+    (node, group)
+}
+
+#[test]
+fn five_hundred_newcomers_get_everything_after_ready_and_no_lagged() {
+    for seed in 0..50 {
+        let (mut world, groups) = chat(seed, 6);
+        let mut members = VecDeque::from_iter(groups.into_iter().enumerate());
+        let send = |world: &mut World, &(node, group): &(usize, u64)| {
+            post(world, node, group, 1, 8);
+            broadcast(world, node);
+        };
+        for _ in 0..10 {
+            let (node, group) = start_ready(&mut world, members[5].0);
+            members.iter().for_each(|member| send(&mut world, member));
+            leave_and_exit(&mut world, members.pop_front().unwrap().0);
+            world.run(seconds(1));
+            assert_eq!(
+                (received(&world, node), heard(&world, node)),
+                ((6, 0), (6, 0)),
+                "seed {seed}"
+            );
+            members.push_back((node, group));
+        }
+        world.run(seconds(20));
+        assert!(
+            (0..16).all(|node| received(&world, node).1 + heard(&world, node).1 == 0),
+            "seed {seed}"
+        );
+    }
+}
+
+#[test]
+fn a_member_that_is_silent_during_ready_causes_lagged_if_it_may_have_sent() {
+    for (sends, crashes) in [(false, false), (true, false), (true, true)] {
+        let (mut world, groups) = chat(1, 3);
+        world.block(2, millis(1200));
+        let (node, _) = start_ready(&mut world, 0);
+        if sends {
+            post(&mut world, 2, groups[2], 1, 8);
+        }
+        if crashes {
+            world.crash(2);
+        }
+        world.run(seconds(10));
+        assert_eq!(received(&world, node), (0, usize::from(sends)), "crashes: {crashes}");
+    }
+}
+
+#[test]
+fn a_sender_that_is_found_just_after_ready_causes_lagged() {
+    let (mut world, _) = chat(1, 2);
+    let stranger = world.start(&[]);
+    let group = join(&mut world, stranger);
+    let (node, _) = start_ready(&mut world, 0);
+    post(&mut world, stranger, group, 1, 8);
+    broadcast(&mut world, stranger);
+    world.command(stranger, |engine, now| engine.contact(now, &[World::address(0)]));
+    world.run(seconds(10));
+    assert_eq!((received(&world, node), heard(&world, node)), ((0, 1), (0, 1)));
+}

@@ -59,6 +59,7 @@ class Messenger:
         if self._defect != "hides presence":
             await self._group.announce("replicas", self._id)
         await self._group.ready()
+        self._note("ready")
         await asyncio.gather(self._post(), self._request(), self._compare_presence())
 
     async def _post(self) -> None:

@@ -59,6 +59,7 @@ REPEATED = [STARTED, SUCCEEDED, RETRIED]
 EXCESS = [Connections("a", 4, 5), Connections("a", 3, 9)]
 LOST = [Traffic("b", "joined", 0), Traffic("a", "sent", 6, "x", 1)]
 NEXT, LAGGED = Traffic("b", "received", 8, "x", 2), Traffic("b", "lagged", 7)
+EARLY = [Traffic("b", "joined", 4), Traffic("b", "ready", 5), LOST[1], NEXT]
 CUT, SERVED = Window("partition", 1, 6), Traffic("b", "served", 1, "x", 1)
 WRONG = [Traffic("a", "wrong presence", at) for at in (1, 40)]
 FORGOTTEN = [MapCall("a", "add", "k", 1, 2, version=1), MapCall("b", "get", "k", 5, 6)]
@@ -107,6 +108,9 @@ CASES: dict[str, tuple[list[Record], str | None]] = {
     "a login after it": ([FAILED_LOGIN, Window(Excuse.OUTAGE, 3, 4)], "application_unharmed"),
     "a blocked query": ([Operation("query", 0, 40)], "application_unharmed"),
     "a gap": ([*LOST, NEXT, CUT, Traffic("b", "lagged", 5)], "no_silent_loss"),
+    "a gap after ready": ([*EARLY], "no_silent_loss"),
+    "a reported gap after ready": ([*EARLY, LAGGED], "no_needless_lagged"),
+    "the same between newcomers": ([*EARLY, Traffic("a", "joined", 4), LAGGED], None),
     "a reported gap": ([*LOST, LAGGED, NEXT, CUT], None),
     "a lost last message": ([*LOST, Traffic("b", "leaving", 40)], "no_silent_loss"),
     "a message to a member that leaves": ([*LOST, Traffic("b", "leaving", 7)], None),

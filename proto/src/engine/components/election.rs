@@ -92,6 +92,7 @@ impl Engine {
     pub(in crate::engine) fn member_changed(&mut self, now: Time, id: MemberId) {
         self.ctx.follow_roles(now, id);
         self.follow_exit_mark(now, id);
+        self.wake_introductions(now);
         self.with_groups(now, |groups, env| groups.update_member(env, id));
         if let Some(election) = &mut self.election {
             election.on_member_changed(&mut self.ctx, now, id);

@@ -58,6 +58,7 @@ impl Engine {
         let id = self.with_groups(now, |groups, env| groups.join(env, name, how))?;
         self.publish_groups(now);
         self.with_groups(now, |groups, env| groups.meet_members(env, id));
+        self.renew_introductions(now);
         Ok(id.0)
     }
 

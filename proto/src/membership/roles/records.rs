@@ -129,6 +129,11 @@ impl Context {
         Some(if self.roles.shares_connections { tag.with_shared_connections() } else { tag })
     }
 
+    /// Returns whether the tag of this node has all its roles.
+    pub(crate) fn has_complete_tag(&self) -> bool {
+        self.members.get(SELF).is_some_and(|me| !me.tags.groups().is_incomplete)
+    }
+
     /// Returns the response to a request for the roles of this node.
     pub(crate) fn own_role_record(&self) -> Vec<u8> {
         let version = self.members.get(SELF).map_or(0, |me| me.tags.version());

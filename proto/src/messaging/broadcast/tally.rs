@@ -4,7 +4,7 @@
 //! A tally travels on PINGs and ACKs until the member confirms it, so it costs nothing at rest.
 //!
 //! The first tally for a member has an empty range. It names the last broadcast before the origin learned of the
-//! member, which decides whether it was running by then. Versions before 0.3.0 only confirm it.
+//! member, which decides whether it was ready by then. Versions before 0.3.0 only confirm it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
@@ -15,6 +15,7 @@ use crate::context::Context;
 use crate::limits;
 use crate::membership::members::{Members, SELF};
 use crate::messaging::broadcast::Broadcasts;
+use crate::messaging::ready::Ready;
 use crate::time::Time;
 use crate::wire::{PacketWriter, Record, Tally};
 
@@ -35,6 +36,7 @@ pub(super) struct Tallies {
     confirmed: BTreeMap<u32, u32>,
     /// By short id: time and index of the last broadcast before the member joined, until it has confirmed that.
     earlier: BTreeMap<u32, (Time, u32)>,
+    ready: Option<Ready>,
 }
 
 impl Tallies {
@@ -69,6 +71,10 @@ impl Tallies {
 }
 
 impl Broadcasts {
+    pub(crate) fn on_ready(&mut self, ready: Ready) {
+        self.tallies.ready.get_or_insert(ready);
+    }
+
     /// This node has learned of an instance. Earlier broadcasts were not meant for it.
     pub(crate) fn on_new_member(&mut self, ctx: &Context, short_id: u32) {
         let recent = self.tallies.recent.back().map(|(_, at, index)| (*at, *index));
@@ -131,10 +137,10 @@ impl Broadcasts {
         let missed =
             u64::from(unseen) + others.filter(|it| !self.has_received(&origin, *it)).count() as u64;
         let sent = now - Duration::from_millis(tally.age_millis.into());
-        let was_running =
-            ctx.members.get(SELF).is_some_and(|me| me.healthy_since + limits::JOINING < sent);
+        let is_owed = self.tallies.ready.as_ref().is_some_and(|ready| ready.covers(sender, sent))
+            || ctx.members.get(SELF).is_some_and(|me| me.healthy_since + limits::JOINING < sent);
         let has_earlier = self.has_received(&origin, 1) && self.has_received(&origin, tally.last);
-        let is_met_late = tally.after == tally.last && was_running && !has_earlier;
+        let is_met_late = tally.after == tally.last && is_owed && !has_earlier;
         if (missed > 0 || is_met_late) && self.last_lagged.is_none_or(|reported| reported < sent) {
             self.last_lagged = Some(now);
             ctx.emit(Event::Lagged { missed });

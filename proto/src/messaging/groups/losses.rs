@@ -4,40 +4,69 @@
 //! - after a cut or a late join, if a process can have published and exited meanwhile (`engine/departures.rs`);
 //! - while the link to a member is broken (`reach`);
 //! - if a member that meets this node late has published since this node joined ([`Extension::Start`]);
+//! - if a member was silent during `ready`, and is gone or has a version without that frame;
 //! - if a member that has sent messages is gone without an [`Extension::End`].
 //!
 //! [`Extension::Start`]: crate::messaging::transport::Extension::Start
 //! [`Extension::End`]: crate::messaging::transport::Extension::End
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::api::event::GroupEvent;
 use crate::limits;
+use crate::membership::members::MemberId;
 use crate::messaging::groups::group::{Group, Io};
+use crate::messaging::ready::Ready;
 use crate::messaging::transport::cost;
 use crate::time::Time;
 use crate::timers::Timer;
 
 /// Delay of an event, in which further causes add no second one.
 pub(crate) const REPORT_DELAY: Duration = Duration::from_millis(500);
-/// Time in which all members learn of a newcomer once it has found one of them.
-const INTRODUCTION_TIME: Duration = Duration::from_secs(2);
+/// Time after its first member at which reports begin for an application that does not call `ready`.
+const JOINING_WITH_MEMBER: Duration = Duration::from_secs(2);
 
 /// The times that decide whether a message was meant for the application, and whether its loss is reported.
 pub(super) struct Losses {
     /// When the application has joined the group, or last got `lagged`. Earlier messages need no report.
     reported: Time,
-    /// Until then, this node is a newcomer, and a sender's messages begin when it learns of this node.
+    /// When reports begin even without `ready`.
     joining_until: Time,
+    ready: Option<Ready>,
 }
 
 impl Losses {
     pub(super) fn new(now: Time) -> Self {
-        Self { reported: now, joining_until: now + limits::JOINING }
+        Self { reported: now, joining_until: now + limits::JOINING, ready: None }
     }
 
     pub(super) fn on_new_member(&mut self, now: Time) {
-        self.joining_until = self.joining_until.min(now + INTRODUCTION_TIME);
+        self.joining_until = self.joining_until.min(now + JOINING_WITH_MEMBER);
+    }
+}
+
+/// Handles the return of `ready`. `reached` has the short ids of the members that know this node or have exited.
+pub(crate) fn on_ready(group: &mut Group, io: &Io<'_>, ready: Ready, reached: &BTreeSet<u32>) {
+    if group.losses.ready.is_some() {
+        return;
+    }
+    group.losses.ready = Some(ready);
+    for peer in group.peers.values_mut().filter(|peer| peer.left.is_none()) {
+        peer.is_unaware =
+            io.ctx.members.get(peer.id()).is_some_and(|it| !reached.contains(&it.short_id));
+    }
+}
+
+pub(crate) fn unaware_members(group: &Group) -> impl Iterator<Item = MemberId> {
+    group.peers.iter().filter(|(_, peer)| peer.is_unaware).map(|(id, _)| *id)
+}
+
+/// Handles a member's confirmation that it knows this node.
+pub(crate) fn on_introduced(group: &mut Group, io: &mut Io<'_>, id: MemberId) {
+    let is_late = group.peers.get_mut(&id).is_some_and(|peer| std::mem::take(&mut peer.is_unaware));
+    if is_late && !io.ctx.roles_of(id).has_revision_3 {
+        report_loss(group, io);
     }
 }
 
@@ -48,7 +77,10 @@ pub(super) fn suspect_loss(group: &Group, io: &mut Io<'_>) {
 
 /// Handles a sender that may have departed unseen, at `departure` or earlier.
 pub(crate) fn on_departure(group: &Group, io: &mut Io<'_>, departure: Time) {
-    if departure > group.losses.joining_until && departure >= group.losses.reported {
+    let Losses { reported, joining_until, ready } = &group.losses;
+    let is_owed =
+        departure > *joining_until || ready.as_ref().is_some_and(|ready| departure > ready.at);
+    if is_owed && departure >= *reported {
         suspect_loss(group, io);
     }
 }
@@ -68,8 +100,12 @@ pub(super) fn note_report(group: &mut Group, io: &mut Io<'_>) {
 }
 
 /// Handles the first frame of a member that last published `age` before it met this node.
-pub(super) fn on_start(group: &mut Group, io: &mut Io<'_>, age: Duration) {
-    if io.now > group.losses.joining_until && age < io.now.since(group.losses.reported) {
+pub(super) fn on_start(group: &mut Group, io: &mut Io<'_>, member: MemberId, age: Duration) {
+    let Losses { reported, joining_until, ready } = &group.losses;
+    let sender = io.ctx.members.get(member).map_or(0, |member| member.short_id);
+    let is_owed =
+        io.now > *joining_until || ready.as_ref().is_some_and(|it| it.covers(sender, io.now - age));
+    if is_owed && age < io.now.since(*reported) {
         report_loss(group, io);
     }
 }

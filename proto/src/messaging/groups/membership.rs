@@ -166,7 +166,9 @@ impl Group {
         let Some(peer) = self.peers.get(&id) else { return };
         let was_reader = peer.reads() || self.routing.subjects.has_subscriptions(id);
         // Earlier versions leave without marking the end.
-        if peer.lacks_end && (peer.left.is_none() || io.ctx.roles_of(id).has_revision_3) {
+        if peer.is_unaware
+            || peer.lacks_end && (peer.left.is_none() || io.ctx.roles_of(id).has_revision_3)
+        {
             losses::suspect_loss(self, io);
         }
         if peer.left.is_none() {

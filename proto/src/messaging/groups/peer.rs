@@ -46,6 +46,8 @@ pub(super) struct Peer {
     pub(super) left: Option<Left>,
     /// Whether the member has sent messages, and has not marked their end.
     pub(super) lacks_end: bool,
+    /// Whether `ready` has returned, and the member has not confirmed that it knows this node.
+    pub(super) is_unaware: bool,
     /// Set if only its messages have shown that the member belongs to the group: when the first one
     /// came, and the member's incarnation in the table then.
     pub(super) admitted: Option<(Time, u32)>,
@@ -80,6 +82,7 @@ impl Peer {
             node: Some(node),
             left: None,
             lacks_end: false,
+            is_unaware: false,
             admitted: None,
             suspected_since: None,
             is_reported: false,

@@ -198,7 +198,7 @@ impl Group {
             }
             Extension::Update(update) => return self.router().on_update(io, member, update),
             Extension::Start { age } => {
-                losses::on_start(self, io, age);
+                losses::on_start(self, io, member, age);
                 return Some(());
             }
             Extension::End => return self.known_peer(member).map(|peer| peer.lacks_end = false),

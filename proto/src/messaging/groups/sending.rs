@@ -116,7 +116,7 @@ impl Sender<'_> {
             return Err(too_many(io.ctx, "calls with a timeout wait, many of them for", peer.id()));
         }
         self.published.count = self.published.count.wrapping_add(payloads.len() as u32);
-        if to.one().is_none() {
+        if !matches!((to, &*ready), (Audience::One(_), _) | (Audience::Part([_]), [_])) {
             self.published.last = Some(io.now);
         }
         io.ctx.stats.messages_sent += (ready.len() * payloads.len()) as u64;

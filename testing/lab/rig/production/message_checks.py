@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from rig.production.history import Finding, History, Stall, Traffic
 
 JOINING_S = 5.0
-"""Time after which a newcomer must get the messages of all senders."""
+"""Time after which a newcomer must get the messages of all senders, even before `ready`."""
 REPORT_S = 30.0
 """Time in which a message must arrive or be reported, and in which presence must converge."""
 AFTERMATH_S = 15.0
@@ -43,12 +43,13 @@ def _silent_losses(own: list[Traffic], sent: list[Traffic]) -> Iterator[Traffic]
     end = next((step.at for step in own if step.kind == "leaving"), own[-1].at)
     first = bisect.bisect(sent, own[0].at, key=lambda message: message.at)
     last = bisect.bisect(sent, end, key=lambda message: message.at)
+    owed_from = min([own[0].at + JOINING_S, *(step.at for step in own if step.kind == "ready")])
     known = set[str]()
     for message in sent[first:last]:
         if (message.sender, message.number) in received:
             known.add(message.sender)
             continue
-        is_owed = message.sender in known or own[0].at + JOINING_S < message.at
+        is_owed = message.sender in known or owed_from < message.at
         is_due = message.number < newest.get(message.sender, 0) or message.at + REPORT_S < end
         is_reported = any(message.at < at < message.at + REPORT_S for at in reports)
         if is_owed and is_due and not is_reported and message.process != own[0].process:
@@ -67,11 +68,25 @@ def no_silent_loss(history: History) -> Iterator[Finding]:
             yield Finding(lost.at, f"{process} lacks message {lost.number} of {lost.process}")
 
 
+def _has_missed_a_newcomer(steps: list[Traffic], report: Traffic) -> bool:
+    """Return whether a new process lacks a message of another one that has started with it."""
+    since = report.at - JOINING_S
+    new = {step.process: step.at for step in steps if step.kind == "joined" and since < step.at}
+    joined = new.pop(report.process, report.at)
+    own = (step for step in steps if step.process == report.process)
+    received = {(step.sender, step.number) for step in own if step.kind == "received"}
+    sent = (step for step in steps if step.kind == "sent" and joined < step.at < report.at)
+    return any(step.process in new and (step.sender, step.number) not in received for step in sent)
+
+
 def no_needless_lagged(history: History) -> Iterator[Finding]:
     """An orderly deployment causes no `lagged`, unless the machine has stalled a process."""
     faults = [fault for fault in history.faults() if fault.cause not in ORDERLY]
     stalls = [stall for stall in history.all(Stall) if stall.end - stall.begin > LONG_STALL_S]
-    for step in (step for step in history.all(Traffic) if step.kind == "lagged"):
+    steps = list(history.all(Traffic))
+    for step in (step for step in steps if step.kind == "lagged"):
+        if _has_missed_a_newcomer(steps, step):
+            continue
         if not any(fault.begin <= step.at <= fault.end + AFTERMATH_S for fault in faults):
             is_busy = any(stall.begin <= step.at <= stall.end + AFTERMATH_S for stall in stalls)
             yield Finding(step.at, f"{step.process} got lagged", is_busy)
