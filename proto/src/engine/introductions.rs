@@ -141,6 +141,8 @@ impl Engine {
             self.with_groups(now, |groups, env| {
                 groups.each(env, |group, io| losses::on_introduced(group, io, id));
             });
+        } else {
+            self.broadcasts.on_silent_receiver(probe.short_id, outcome == Outcome::Exited);
         }
         self.wake_introductions(now);
     }

@@ -64,6 +64,8 @@ impl Leaving {
 
 impl Engine {
     pub(super) fn leave_now(&mut self, now: Time) {
+        self.end_delivery();
+        self.leaves_cluster_at = None;
         self.end_maps(now);
         if self.tasks.has_open_releases() {
             self.ctx.log(LogLevel::Warn, UNRECORDED.to_owned());
@@ -120,7 +122,6 @@ impl Engine {
         self.ctx.shuffle(&mut others);
         others.compact_sort_by_key(|(turn, ..)| *turn);
         for (_, id, short_id, address) in others.into_iter().take(most) {
-            self.send_last_broadcasts(address);
             let timeout = self.timeout_of(Some(id)).min(TIMEOUT);
             self.begin_probe(now, Some(id), short_id, address, timeout, ProbeKind::Leave);
         }
@@ -183,7 +184,7 @@ impl Engine {
         let is_open = |short_id| leaving.tries(short_id).is_some();
         let heard = leaving.heard();
         // A member that takes no messages has used up the timeout, and must not make the leave fail as well.
-        let is_late = self.groups.undelivered.is_some();
+        let is_late = self.undelivered().is_some();
         let open = self.ctx.members.healthy_others().any(|(_, other)| {
             is_open(other.short_id) && (!is_late || (heard == 0 && other.status == Status::Alive))
         });

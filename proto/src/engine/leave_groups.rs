@@ -90,11 +90,6 @@ impl Engine {
         self.end_work_wait(now, group, true);
     }
 
-    /// Describes the messages of the first group that a leave of the cluster could not deliver in time.
-    pub(crate) fn undelivered(&self) -> Option<&str> {
-        self.groups.undelivered.as_deref()
-    }
-
     fn group_ids(&self, is_meant: fn(&Group) -> bool) -> Vec<GroupId> {
         self.groups.iter().filter(|group| is_meant(group)).map(Group::id).collect()
     }
@@ -144,6 +139,7 @@ impl Engine {
         let ends_runs = is_urgent && !is_over && !awaits_work && self.with_tasks(now, Tasks::leave);
         let is_waiting =
             self.groups.iter().any(Group::is_leaving) || is_giving_back || awaits_work || ends_runs;
+        let is_delivering = is_urgent && self.deliver_before_leave(now, !is_waiting) && !is_over;
         // The application can make claims until its groups are done, or until time is running out.
         let is_late = self.leaves_cluster_at.is_some_and(|until| until <= now + CLAIMS_RESERVED);
         let is_winding_up = is_urgent && !is_over && !awaits_work;
@@ -157,9 +153,9 @@ impl Engine {
         let is_waiting = (is_winding_up && self.hands_over_maps(now, stage)) || is_waiting;
         let may_hand_over = is_winding_up && (!is_waiting || is_late);
         let is_handing_over = may_hand_over && self.hands_over_claims(now);
-        if is_waiting || is_handing_over {
-            self.ctx.timers.arm(now + CHECK_INTERVAL, Timer::LeaveGroups);
-        } else if self.leaves_cluster_at.take().is_some() {
+        if is_waiting || is_handing_over || is_delivering {
+            self.ctx.timers.arm_by(now + CHECK_INTERVAL, Timer::LeaveGroups);
+        } else if is_urgent {
             self.leave_now(now);
         }
     }

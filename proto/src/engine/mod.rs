@@ -22,6 +22,7 @@ mod heartbeat;
 mod introductions;
 mod join_wave;
 mod leave;
+mod leave_delivery;
 mod leave_groups;
 mod local_node;
 mod merge;
@@ -155,6 +156,7 @@ pub struct Engine {
     /// for the work.
     leave_budget: Option<Duration>,
     leaving: Option<Leaving>,
+    leave_delivery: leave_delivery::LeaveDelivery,
     pending_leaves: PendingLeaves,
     quorum: Quorum,
     /// `None` in an unencrypted cluster.
@@ -248,6 +250,7 @@ impl Engine {
             leaves_cluster_at: None,
             leave_budget: None,
             leaving: None,
+            leave_delivery: leave_delivery::LeaveDelivery::default(),
             pending_leaves: PendingLeaves::default(),
             quorum,
             channel,

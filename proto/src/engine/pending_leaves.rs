@@ -3,12 +3,11 @@
 //! Broadcasts and the record of a leave are gossiped on different paths, so one can overtake the
 //! other. Each datagram that reports a member as LEFT therefore lists the recent broadcasts of that
 //! member (`Have`). A receiver that lacks one of them requests it, and postpones the event until it
-//! has them all, for at most [`PATIENCE`].
+//! has them all, for at most [`PATIENCE`]. If it gives up, it emits `lagged`.
 //!
 //! A table that arrives by TCP has no such list. A receiver that learns of a leave from a table
 //! waits for a datagram that has one, and does not gossip the leave before.
 
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::Engine;
@@ -19,7 +18,7 @@ use crate::membership::members::MemberId;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
 use crate::timers::Timer;
-use crate::wire::{Identity, IndexSet, MemberRecord, PacketWriter, Record, broadcast_record_len};
+use crate::wire::{Identity, IndexSet, MemberRecord, PacketWriter, Record};
 
 /// Maximum delay of the event while broadcasts are missing.
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -27,8 +26,6 @@ const PATIENCE: Duration = Duration::from_secs(1);
 const UNLISTED: Duration = Duration::from_millis(300);
 /// Maximum number of sets of missing broadcasts for each member.
 const LISTED: usize = 16;
-/// Maximum number of datagrams with broadcasts that a leaving node sends to one member.
-const LAST_DATAGRAMS: usize = 32;
 
 /// Members that left and whose last broadcasts are missing.
 #[derive(Default)]
@@ -44,6 +41,12 @@ struct PendingLeave {
     /// `None` until a datagram has listed the member's broadcasts.
     missing: Option<Vec<IndexSet>>,
     until: Time,
+}
+
+impl PendingLeave {
+    fn listed(&self) -> impl Iterator<Item = u32> {
+        self.missing.iter().flatten().flat_map(|set| set.iter())
+    }
 }
 
 impl PendingLeaves {
@@ -102,6 +105,13 @@ impl Engine {
     /// Publishes the postponed event of a member now, because a newer one follows.
     pub(super) fn end_pending_leave(&mut self, id: MemberId) {
         if let Some(farewell) = self.pending_leaves.waiting.remove(&id) {
+            // The list cannot be told from the offers in the same datagram, which include earlier broadcasts.
+            let is_lost = |index| {
+                self.broadcasts.has_lost(&self.ctx, farewell.until, &farewell.origin, index)
+            };
+            if farewell.listed().any(is_lost) {
+                self.ctx.emit(Event::Lagged { missed: 0 });
+            }
             self.ctx.emit(farewell.event);
         }
     }
@@ -110,8 +120,7 @@ impl Engine {
     pub(super) fn on_last_broadcast(&mut self, id: MemberId) {
         let Some(farewell) = self.pending_leaves.waiting.get(&id) else { return };
         let seen = |index| self.broadcasts.has_received(&farewell.origin, index);
-        let missing = farewell.missing.as_ref();
-        if missing.is_some_and(|sets| sets.iter().all(|set| set.iter().all(seen))) {
+        if farewell.missing.is_some() && farewell.listed().all(seen) {
             self.end_pending_leave(id);
         }
     }
@@ -153,31 +162,5 @@ impl Engine {
         for set in self.broadcasts.recent_of(origin, since).into_iter().chain(missing) {
             packet.push(&Record::Have(set));
         }
-    }
-
-    /// Sends this node's own recent broadcasts to a member that is about to learn that this node
-    /// leaves. Afterwards this node may have ended and cannot repeat them.
-    pub(super) fn send_last_broadcasts(&mut self, to: SocketAddr) {
-        let receiver = self.ctx.members.by_address(to).and_then(|id| self.ctx.members.get(id));
-        let since = receiver.map_or(Time::ZERO, |member| member.joined());
-        let records = self.broadcasts.queued_of(&self.ctx.me().identity, since);
-        let most = self.ctx.settings.max_datagram_bytes as usize - crate::wire::MIN_PACKET_BYTES;
-        let (mut batch, mut room, mut sent) = (Vec::new(), most, 0);
-        for record in records {
-            let Some(length) = broadcast_record_len(&record).filter(|length| *length <= most)
-            else {
-                continue;
-            };
-            if length > room {
-                self.ctx.send_records(to, std::mem::take(&mut batch));
-                (room, sent) = (most, sent + 1);
-                if sent == LAST_DATAGRAMS {
-                    return;
-                }
-            }
-            room -= length;
-            batch.push(Record::Broadcast(record));
-        }
-        self.ctx.send_records(to, batch);
     }
 }

@@ -6,3 +6,6 @@ pub(crate) mod ready;
 pub(crate) mod subjects;
 pub(crate) mod transport;
 pub(crate) mod unicast;
+
+/// The names of members, each with the number of messages that it has not acknowledged.
+pub(crate) type Undelivered = Vec<(std::sync::Arc<str>, u64)>;

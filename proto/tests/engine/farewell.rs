@@ -26,6 +26,7 @@ fn told(bench: &Bench) -> Vec<String> {
     let text = |event: &Event| match event {
         Event::Status { status, .. } => status.word().to_owned(),
         Event::Broadcast { index, .. } => index.to_string(),
+        Event::Lagged { .. } => "lagged".to_owned(),
         other => panic!("{other:?}"),
     };
     bench.events.iter().map(text).collect()
@@ -83,4 +84,14 @@ fn a_restart_ends_the_wait_for_missing_broadcasts() {
     let again = MemberRecord::bare(identity, PEER.parse().unwrap(), Status::Alive);
     bench.meet(&again);
     assert_eq!(told(&bench), ["left", "alive"]);
+}
+
+#[test]
+fn a_missing_broadcast_is_reported_unless_it_may_precede_the_start() {
+    for (missing, events) in [(3, &["2", "lagged", "left"][..]), (1, &["2", "left"])] {
+        let mut bench = met();
+        hear(&mut bench, &[left(), listed(missing), broadcast(2)]);
+        bench.wait(Duration::from_secs(2));
+        assert_eq!(told(&bench), events);
+    }
 }

@@ -27,10 +27,13 @@ fn a_member_that_leaves_is_reported_as_left_and_never_as_dead() {
 
 #[test]
 fn all_nodes_can_leave_at_the_same_time() {
-    for seed in 0..20 {
+    for seed in 0..40 {
         let mut world = cluster(seed, 8);
         let mut gone = vec![false; 8];
         for node in 0..8 {
+            if seed >= 20 {
+                world.command(node, |engine, now| engine.broadcast(now, b"bye"));
+            }
             world.command(node, |engine, now| engine.leave(now));
         }
         // Each process closes as soon as its leave is complete, as programs do.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{Event, NodeStatus};
 use seafoam_sim::World;
 
@@ -101,5 +102,68 @@ fn the_order_is_kept_under_packet_loss() {
                 assert_eq!(after, 0, "{count} nodes, seed {seed}, node {by}");
             }
         }
+    }
+}
+
+#[test]
+fn a_full_queue_of_broadcasts_arrives_before_the_leave() {
+    for (count, loss_permille) in [(2, 0), (3, 100), (6, 0)] {
+        let mut world = joined(1, plain(), count);
+        world.network.loss_permille = loss_permille;
+        (0..1000).for_each(|number| broadcast(&mut world, &format!("{number:0200}")));
+        leave(&mut world);
+        world.run(seconds(2));
+        assert_in_order(&world, count, 1000, &format!("{count} nodes"));
+    }
+}
+
+#[test]
+fn messages_to_one_member_arrive_before_the_leave() {
+    let mut world = joined(1, plain(), 3);
+    for ticket in 0..40 {
+        let sent = world
+            .command(LEAVER, |engine, now| engine.send(now, World::address(0), &[0; 5000], ticket));
+        assert_eq!(sent, Some(Ok(())));
+    }
+    leave(&mut world);
+    assert_eq!(world.stats(0).unwrap().messages_received, 40);
+}
+
+#[test]
+fn a_leave_reports_what_a_paused_member_lacks() {
+    for kind in ["broadcasts", "messages"] {
+        let mut world = joined(1, plain(), 3);
+        world.pause(0, seconds(4));
+        world.command(LEAVER, |engine, now| {
+            match kind {
+                "broadcasts" => engine.broadcast(now, b"x").map(drop).unwrap(),
+                _ => engine.send(now, World::address(0), b"x", 1).unwrap(),
+            }
+            engine.leave_within(now, seconds(2));
+        });
+        assert!(world.run_until(seconds(2), |world| world.has_left(LEAVER)));
+        let report = world.engine(LEAVER).unwrap().undelivered().unwrap();
+        assert!(report.contains(&format!("{kind}: 1 for {}.", World::address(0))), "{report}");
+    }
+}
+
+#[test]
+fn a_leave_waits_neither_for_an_exited_member_nor_with_an_old_broadcast_for_a_paused_one() {
+    for has_exited in [true, false] {
+        let mut world = joined(1, plain(), 6);
+        world.log = Some(std::collections::VecDeque::new());
+        broadcast(&mut world, "news");
+        if has_exited {
+            world.crash(0);
+        } else {
+            world.run(seconds(5));
+            world.pause(0, seconds(5));
+        }
+        world.command(LEAVER, |engine, now| engine.leave(now));
+        assert!(world.run_until(seconds(1), |world| world.has_left(LEAVER)));
+        assert_eq!(world.engine(LEAVER).unwrap().undelivered(), None);
+        let has_warned =
+            world.log.unwrap().iter().any(|(.., text)| text.contains("1 silent or dead"));
+        assert_eq!(has_warned, !has_exited);
     }
 }

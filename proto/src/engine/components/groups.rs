@@ -97,8 +97,9 @@ impl Engine {
     }
 
     pub(in crate::engine) fn leave_group_now(&mut self, now: Time, id: GroupId) {
-        let is_leaving_cluster = self.leaves_cluster_at.is_some();
-        self.with_groups(now, |groups, env| groups.leave(env, id, is_leaving_cluster));
+        if let Some((name, counts)) = self.with_groups(now, |groups, env| groups.leave(env, id)) {
+            self.report_undelivered(&format!("the group {name:?}"), "messages", &counts);
+        }
         self.publish_groups(now);
     }
 

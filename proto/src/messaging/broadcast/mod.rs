@@ -5,8 +5,10 @@
 //! and misses a member now and then, so members also offer each other their recent broadcasts and
 //! request the missing ones ([`repair`]). The origin can ask for receipts ([`receipt`]).
 //! A member learns of those that never came from [`gaps`] and from the origin's [`tally`].
+//! An origin that leaves ends with a [`handover`].
 
 mod gaps;
+mod handover;
 mod queue;
 mod receipt;
 mod repair;
@@ -67,6 +69,8 @@ pub(crate) struct Delivered {
 struct Received {
     indexes: Window,
     gaps: Gaps,
+    /// The index that arrived first.
+    first: u32,
     /// Time of the last copy.
     last: Time,
 }
@@ -86,6 +90,7 @@ pub(crate) struct Broadcasts {
     recent: RepairBuffer,
     receipts: Receipts,
     tallies: Tallies,
+    handover: handover::Handover,
     /// When the program was last told that it has missed broadcasts.
     last_lagged: Option<Time>,
 }
@@ -242,7 +247,7 @@ impl Broadcasts {
         origin: &Identity,
         index: u32,
     ) -> Seen {
-        if let Some(Received { indexes, gaps, last }) =
+        if let Some(Received { indexes, gaps, last, .. }) =
             self.received.get_mut(origin).map(Box::as_mut)
         {
             *last = now;
@@ -264,7 +269,8 @@ impl Broadcasts {
         }
         let (mut indexes, gaps) = (Window::new(), Gaps::new(now, index));
         let seen = indexes.take(index);
-        self.received.insert(origin.clone(), Box::new(Received { indexes, gaps, last: now }));
+        self.received
+            .insert(origin.clone(), Box::new(Received { indexes, gaps, first: index, last: now }));
         seen
     }
 
@@ -312,6 +318,17 @@ impl Broadcasts {
     /// old.
     pub(crate) fn has_received(&self, origin: &Identity, index: u32) -> bool {
         self.received.get(origin).is_some_and(|received| received.indexes.has(index))
+    }
+
+    /// Whether an offered broadcast is missing, and is certainly not from before this node's start.
+    pub(crate) fn has_lost(&self, ctx: &Context, now: Time, origin: &Identity, index: u32) -> bool {
+        let follows = |received: &Received| index.wrapping_sub(received.first).cast_signed() > 0;
+        let was_running = ctx.members.get(SELF).is_some_and(|me| {
+            me.identity.generation < origin.generation
+                || now.since(me.healthy_since) >= tally::SETTLED
+        });
+        !self.has_received(origin, index)
+            && (was_running || self.received.get(origin).is_some_and(|it| follows(it)))
     }
 
     pub(crate) fn cancel_receipt(&mut self, ticket: Ticket) {
@@ -370,12 +387,6 @@ impl Broadcasts {
     /// Cancels the transmissions to other datacenters.
     pub(crate) fn clear_far(&mut self) {
         self.queue.clear_far();
-    }
-
-    /// The broadcasts of one origin that were queued since a moment and are still gossiped in this
-    /// datacenter, the least transmitted first.
-    pub(crate) fn queued_of(&self, origin: &Identity, since: Time) -> Vec<BroadcastRecord> {
-        self.queue.of_origin(origin, since)
     }
 
     /// Whether there are recent broadcasts that members may have missed.

@@ -9,7 +9,7 @@ use crate::messaging::broadcast::shares::Shares;
 use crate::support::gossip_queue::GossipQueue;
 use crate::support::sorted::SortedMap;
 use crate::time::Time;
-use crate::wire::{BroadcastRecord, Identity, PacketWriter, broadcast_record_len};
+use crate::wire::{BroadcastRecord, PacketWriter, broadcast_record_len};
 
 /// Where a broadcast came from.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -204,12 +204,12 @@ impl BroadcastQueue {
         finished.into_iter().for_each(|key| self.finish(key));
     }
 
-    /// The broadcasts of one origin that were queued since a moment and are still gossiped in this
-    /// datacenter, the least transmitted first.
-    pub(super) fn of_origin(&self, origin: &Identity, since: Time) -> Vec<BroadcastRecord> {
-        let payloads = self.near.keys().filter_map(|key| self.payloads.get(&key));
-        let matching = payloads.filter(|one| one.at >= since && one.record.origin == *origin);
-        matching.map(|one| one.record.clone()).collect()
+    /// The broadcasts of this node, with their times.
+    pub(super) fn own(&self) -> impl Iterator<Item = (Time, &BroadcastRecord)> {
+        self.payloads
+            .values()
+            .filter(|one| one.source == Source::Own)
+            .map(|one| (one.at, &one.record))
     }
 }
 

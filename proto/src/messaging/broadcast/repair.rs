@@ -19,9 +19,9 @@ use crate::wire::{BroadcastRecord, IndexSet, PacketWriter, Record};
 /// Age from which a broadcast is offered. Younger ones are still being gossiped.
 const OFFER_AGE: Duration = Duration::from_millis(400);
 /// Maximum number of index sets in one datagram.
-const SETS: usize = 8;
+pub(super) const SETS: usize = 8;
 /// Distance between the highest and the lowest index that one set can hold.
-const SET_REACH: u32 = 32;
+pub(super) const SET_REACH: u32 = 32;
 
 /// The short id of the origin, and the index.
 type Key = (u32, u32);
@@ -122,14 +122,17 @@ impl RepairBuffer {
         let stored = self.stored.range((origin, 0)..=(origin, u32::MAX)).rev();
         let recent = stored.filter(|(_, stored)| stored.at >= since);
         let indexes: Vec<_> = recent.map(|((_, index), _)| *index).collect();
-        let (mut sets, mut rest) = (Vec::new(), &*indexes);
-        while let Some(highest) = rest.first().filter(|_| sets.len() < SETS) {
-            let (set, lower) =
-                rest.split_at(rest.partition_point(|index| highest - index <= SET_REACH));
-            sets.extend(IndexSet::of(origin, set.iter().copied()));
-            rest = lower;
-        }
-        sets
+        index_sets(origin, &indexes)
+    }
+
+    /// The broadcasts of one origin, with their times.
+    pub(super) fn of_origin(
+        &mut self,
+        now: Time,
+        origin: u32,
+    ) -> impl Iterator<Item = (Time, &BroadcastRecord)> {
+        self.drop_expired(now);
+        self.stored.range((origin, 0)..=(origin, u32::MAX)).map(|(_, it)| (it.at, &it.record))
     }
 
     /// The next broadcast to offer: below the last offered one of the same origin, or the newest of
@@ -153,6 +156,18 @@ impl RepairBuffer {
             first.get_or_insert(origin);
         }
     }
+}
+
+/// Packs falling indexes into the sets of one datagram, as far as they fit.
+pub(super) fn index_sets(origin: u32, mut rest: &[u32]) -> Vec<IndexSet> {
+    let mut sets = Vec::new();
+    while let Some(highest) = rest.first().filter(|_| sets.len() < SETS) {
+        let (set, lower) =
+            rest.split_at(rest.partition_point(|index| highest - index <= SET_REACH));
+        sets.extend(IndexSet::of(origin, set.iter().copied()));
+        rest = lower;
+    }
+    sets
 }
 
 impl Broadcasts {

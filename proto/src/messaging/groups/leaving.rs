@@ -6,12 +6,14 @@
 //! program has handled everything, and other members have its messages, answers and state.
 //! Its last frame to each member marks the end of its messages (`losses`).
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::api::event::GroupEvent;
 use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::limits;
+use crate::messaging::Undelivered;
 use crate::messaging::groups::group::{Group, Io};
 use crate::messaging::groups::last_state::LastState;
 use crate::messaging::groups::peer::{END_PATIENCE, Peer};
@@ -30,8 +32,6 @@ const ANSWER_PATIENCE: Duration = Duration::from_secs(5);
 const OLDER_PATIENCE: Duration = Duration::from_secs(1);
 /// Time for which the node waits for a stuck member, even if the leave has no timeout.
 const STUCK_PATIENCE: Duration = Duration::from_secs(60);
-/// Maximum number of members that a warning names.
-const NAMED: usize = 5;
 
 /// The state of a group that the program leaves.
 pub(super) struct Leaving {
@@ -215,24 +215,11 @@ pub(super) fn warn_of_dead_members(group: &Group, io: &mut Io<'_>) {
     }
 }
 
-/// Counts the messages that members have not acknowledged, and returns a warning if there are any.
-pub(super) fn describe_undelivered(group: &Group, ctx: &mut Context) -> Option<String> {
-    let mut parts = Vec::new();
-    for peer in group.peers.values().filter(|peer| lacks_messages(peer)) {
+pub(super) fn count_undelivered(group: &Group, ctx: &mut Context) -> Undelivered {
+    let count = |peer: &Peer| {
         let count = peer.channel.sending.queued_messages();
         ctx.stats.group_messages_missed += count;
-        parts.push(format!("{count} for {}", peer.current_node(ctx)?.name));
-    }
-    if parts.len() > NAMED {
-        let others = parts.split_off(NAMED).len();
-        parts.push(format!("and some for {others} other members"));
-    }
-    (!parts.is_empty()).then(|| {
-        format!(
-            "this node has left the group {:?} with unacknowledged messages: {}. A longer timeout \
-             of the cluster's `leave` gives members more time",
-            group.name,
-            parts.join(", ")
-        )
-    })
+        Some((Arc::clone(&peer.current_node(ctx)?.name), count))
+    };
+    group.peers.values().filter(|peer| lacks_messages(peer)).filter_map(count).collect()
 }

@@ -32,13 +32,13 @@ use std::sync::Arc;
 
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::api::event::GroupEvent;
-use crate::api::level::LogLevel;
 use crate::context::Context;
 use crate::coordination::work::Work;
 use crate::ids::{GroupId, PeerRef, Ticket};
 use crate::limits;
 use crate::membership::members::{MemberId, SELF};
 use crate::membership::roles::{Role, is_valid_group_name};
+use crate::messaging::Undelivered;
 use crate::messaging::subjects::{Slice, Subjects};
 use crate::support::invariant::Invariant;
 use crate::support::sorted::SortedMap;
@@ -64,8 +64,6 @@ pub(crate) struct Groups {
     left_with_subjects: VecDeque<Arc<str>>,
     /// The tables of groups that this node has left, while they are being freed.
     discarded: SortedMap<GroupId, Subjects>,
-    /// The first warning about messages that a leave of the cluster has not delivered.
-    pub(crate) undelivered: Option<String>,
 }
 
 /// The sizes of the tables that depend on other members.
@@ -183,21 +181,16 @@ impl Groups {
         });
     }
 
-    /// Removes a group. Calls that wait for its members fail.
-    pub(crate) fn leave(&mut self, env: Env<'_>, id: GroupId, is_leaving_cluster: bool) {
-        let Some(mut group) = self.joined.remove(&id) else { return };
+    /// Removes a group. Calls that wait for its members fail. Returns its name, and what they lack.
+    pub(crate) fn leave(&mut self, env: Env<'_>, id: GroupId) -> Option<(Arc<str>, Undelivered)> {
+        let mut group = self.joined.remove(&id)?;
         let io = &mut self.shared.io(env);
         io.ctx.last_departure = io.now;
         io.work.remove_group(io.ctx, io.now, id);
         group.repeat_last_answers(io);
         leaving::send_ends(&mut group, io);
         leaving::warn_of_dead_members(&group, io);
-        if let Some(text) = leaving::describe_undelivered(&group, io.ctx) {
-            io.ctx.log(LogLevel::Warn, text.clone());
-            if is_leaving_cluster {
-                self.undelivered.get_or_insert(text);
-            }
-        }
+        let undelivered = leaving::count_undelivered(&group, io.ctx);
         group.routing.fail_calls(io.ctx);
         if group.routing.is_active {
             self.left_with_subjects.truncate(limits::GROUPS - 1);
@@ -215,6 +208,7 @@ impl Groups {
             self.discarded.insert(id, group.routing.subjects);
             io.ctx.timers.arm(io.now + routing::SLICE_INTERVAL, Timer::GroupSubjects(id));
         }
+        Some((group.name, undelivered))
     }
 
     pub(crate) fn subjects_timer(&mut self, env: Env<'_>, id: GroupId) {

@@ -17,6 +17,7 @@ use crate::context::Context;
 use crate::ids::Ticket;
 use crate::limits;
 use crate::membership::members::{MemberId, SELF};
+use crate::messaging::Undelivered;
 use crate::messaging::unicast::send_queues::{PendingMessage, Receiver, SendQueues};
 use crate::output::{Notice, StreamFailure, StreamKind, Transmit};
 use crate::support::invariant::Invariant;
@@ -100,6 +101,16 @@ impl Unicast {
     /// The number of messages that are not acknowledged.
     pub(crate) fn waiting(&self) -> usize {
         self.queues.len()
+    }
+
+    /// Counts the unacknowledged messages to members that were accepted until a moment.
+    pub(crate) fn unacknowledged(&self, ctx: &Context, until: Time) -> Undelivered {
+        let accepted = self.queues.iter().filter(|it| it.deadline - limits::MESSAGE_TIME <= until);
+        let mut counts = BTreeMap::new();
+        for member in accepted.filter_map(|it| ctx.members.get(it.receiver?.id)) {
+            *counts.entry(Arc::clone(&member.identity.name)).or_default() += 1;
+        }
+        counts.into_iter().collect()
     }
 
     /// The number of open streams that carry a message of this node.

@@ -96,6 +96,10 @@ impl SendQueues {
         self.last_sequence
     }
 
+    pub(super) fn iter(&self) -> impl Iterator<Item = &PendingMessage> {
+        self.messages.values()
+    }
+
     pub(super) fn get(&self, sequence: u32) -> Option<&PendingMessage> {
         self.messages.get(&sequence)
     }

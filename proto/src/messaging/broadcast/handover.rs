@@ -1,0 +1,215 @@
+//! A node that leaves delivers its recent broadcasts to each member, because no tally will follow them.
+//!
+//! It offers them as in a repair, the oldest first, and sends what the member requests. Each offer also names an
+//! index that does not exist. Every version requests that one, so a request for nothing else is an acknowledgement.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::api::level::LogLevel;
+use crate::context::Context;
+use crate::limits;
+use crate::membership::members::{Member, MemberId};
+use crate::messaging::Undelivered;
+use crate::messaging::broadcast::Broadcasts;
+use crate::messaging::broadcast::repair::{SET_REACH, SETS, index_sets};
+use crate::support::retransmit::Retransmit;
+use crate::time::Time;
+use crate::timers::Timer;
+use crate::wire::{
+    BroadcastRecord, IndexSet, MIN_PACKET_BYTES, Record, Status, broadcast_record_len,
+};
+
+/// Distance from the existing indexes to those that mark offers.
+const MARK_DISTANCE: u32 = 1 << 30;
+/// Number of consecutive indexes in one offer. The mark takes the last set.
+const OFFERED: u32 = (SETS as u32 - 1) * (SET_REACH + 1);
+/// Maximum number of offers in one step.
+const OFFERS: usize = 64;
+/// Maximum number of datagrams for one request. They fit into the usual receive buffer.
+const BURST: usize = 32;
+/// Time that these datagrams have before the next offer.
+const BURST_PAUSE: Duration = Duration::from_millis(3);
+const RESEND: Retransmit =
+    Retransmit::doubling(Duration::from_millis(40), Duration::from_millis(320));
+/// Number of members that get one more burst when the time is up, and pass it on.
+const LAST_RECEIVERS: usize = 5;
+
+/// The delivery to one member.
+struct Progress {
+    /// The first index that the member has not acknowledged.
+    next: u32,
+    /// Changes with each response, so that duplicates are ignored.
+    mark: u32,
+    /// The last index of the offer that waits for a response.
+    offered: Option<u32>,
+    resend: Retransmit,
+    is_abandoned: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Handover {
+    /// The broadcasts with their times, by index.
+    records: BTreeMap<u32, (Time, BroadcastRecord)>,
+    /// Whether gossip had not finished with all of them.
+    has_unsent: bool,
+    /// By short id.
+    members: BTreeMap<u32, Progress>,
+}
+
+impl Handover {
+    /// Returns the broadcasts that are meant for a member, and that it has not acknowledged.
+    fn owed(&self, member: &Member) -> impl Iterator<Item = &BroadcastRecord> {
+        let progress = self.members.get(&member.short_id);
+        let records =
+            self.records.range(progress.map_or(0, |it| it.next)..).map(|(_, entry)| entry);
+        let records = records.take_while(move |_| progress.is_none_or(|it| !it.is_abandoned));
+        records.filter(|(at, _)| *at >= member.joined()).map(|(_, record)| record)
+    }
+
+    /// Returns whether the offer is a retransmission.
+    fn offer(&mut self, ctx: &mut Context, now: Time, id: MemberId) -> Option<bool> {
+        let member = ctx.members.get(id)?;
+        let mut indexes: Vec<_> =
+            self.owed(member).take(OFFERED as usize).map(|it| it.index).collect();
+        let next = *indexes.first()?;
+        let mark = next.wrapping_add(MARK_DISTANCE);
+        let new = Progress { next, mark, offered: None, resend: RESEND, is_abandoned: false };
+        let progress = self.members.entry(member.short_id).or_insert(new);
+        indexes
+            .retain(|index| *index <= progress.offered.unwrap_or(next.saturating_add(OFFERED - 1)));
+        indexes.reverse();
+        let is_retransmission =
+            std::mem::replace(&mut progress.offered, indexes.first().copied()).is_some();
+        progress.resend.on_sent(now);
+        let (to, origin) = (member.address(), ctx.short_id());
+        let mark = IndexSet { origin, highest: progress.mark, below: 0 };
+        ctx.send_records(
+            to,
+            index_sets(origin, &indexes).into_iter().chain([mark]).map(Record::Have),
+        );
+        Some(is_retransmission)
+    }
+
+    /// Warns of silent members for which the leave has not waited. That is no error, because they may have crashed.
+    fn warn_of_silent_members(&self, ctx: &mut Context) {
+        let is_skipped = |member: &Member| {
+            self.members.get(&member.short_id).is_some_and(|progress| {
+                let is_silent =
+                    member.status == Status::Dead || member.is_healthy() && progress.is_abandoned;
+                is_silent && self.records.range(progress.next..).next().is_some()
+            })
+        };
+        let count = ctx.members.iter().filter(|(_, member)| is_skipped(member)).count();
+        if count > 0 {
+            let text = format!(
+                "this node has left the cluster, and {count} silent or dead members have not \
+                 acknowledged its last broadcasts"
+            );
+            ctx.log(LogLevel::Warn, text);
+        }
+    }
+
+    fn send_burst(&self, ctx: &mut Context, id: MemberId, is_wanted: impl Fn(u32) -> bool) {
+        let Some(member) = ctx.members.get(id) else { return };
+        let wanted: Vec<_> = self.owed(member).filter(|it| is_wanted(it.index)).cloned().collect();
+        let (to, mut wanted) = (member.address(), wanted.into_iter().peekable());
+        for _ in 0..BURST {
+            let (capacity, mut length) =
+                (ctx.settings.max_datagram_bytes as usize, MIN_PACKET_BYTES);
+            let mut fits = |record: &BroadcastRecord| {
+                length += broadcast_record_len(record).unwrap_or(0);
+                length <= capacity
+            };
+            ctx.send_records(
+                to,
+                std::iter::from_fn(|| wanted.next_if(&mut fits)).map(Record::Broadcast),
+            );
+        }
+    }
+}
+
+impl Broadcasts {
+    /// Adds the broadcasts so far to those that the leave delivers.
+    pub(crate) fn extend_handover(&mut self, ctx: &Context, now: Time) {
+        let Handover { records, has_unsent, .. } = &mut self.handover;
+        if records.contains_key(&self.last_index) {
+            return;
+        }
+        *has_unsent |= self.queue.own_len() > 0;
+        let own = self.recent.of_origin(now, ctx.short_id()).chain(self.queue.own());
+        // After a change of the generation, members count earlier broadcasts for another origin.
+        let me = ctx.me().identity;
+        records.extend(
+            own.filter(|(_, it)| it.origin == me).map(|(at, it)| (it.index, (at, it.clone()))),
+        );
+        while records.len() > limits::NUMBER_WINDOW as usize {
+            records.pop_first(); // members no longer accept it
+        }
+    }
+
+    /// Sends the offers that are due. Returns the members that have not responded to their last one, or `None` if
+    /// all members have all broadcasts.
+    pub(crate) fn hand_over(&mut self, ctx: &mut Context, now: Time) -> Option<Vec<MemberId>> {
+        let handover = &mut self.handover;
+        handover.members.retain(|member, _| ctx.members.by_short_id(*member).is_some());
+        let lacking =
+            ctx.members.healthy_others().filter(|(_, it)| handover.owed(it).next().is_some());
+        let due_at =
+            |member| handover.members.get(&member).map_or(Time::ZERO, |it| it.resend.deadline());
+        let mut lacking: Vec<_> =
+            lacking.map(|(id, member)| (due_at(member.short_id), id)).collect();
+        lacking.sort_unstable();
+        let due = lacking.iter().take(OFFERS).filter(|(at, _)| *at <= now).map(|(_, id)| *id);
+        let silent = due.filter(|id| handover.offer(ctx, now, *id) == Some(true)).collect();
+        if let Some((next, _)) = lacking.iter().find(|(at, _)| *at > now) {
+            ctx.timers.arm_by(*next, Timer::LeaveGroups);
+        }
+        (!lacking.is_empty()).then_some(silent)
+    }
+
+    /// Handles the requests in a datagram of a member. Returns `None` unless they respond to an offer.
+    pub(crate) fn on_handover_response(
+        &mut self,
+        ctx: &mut Context,
+        now: Time,
+        id: MemberId,
+        wanted: &[IndexSet],
+    ) -> Option<()> {
+        let progress = self.handover.members.get_mut(&ctx.members.get(id)?.short_id)?;
+        let (mark, missing) = wanted.split_last().filter(|_| wanted.len() <= SETS)?;
+        let is_current = (mark.origin, mark.highest) == (ctx.short_id(), progress.mark);
+        let after = progress.offered.take_if(|_| is_current)?.saturating_add(1);
+        let missing: Vec<_> = missing.iter().flat_map(|set| set.iter()).collect();
+        progress.next = missing.iter().copied().fold(after, u32::min);
+        progress.mark = progress.mark.wrapping_add(1);
+        progress.resend =
+            RESEND.starting_at(if missing.is_empty() { now } else { now + BURST_PAUSE });
+        ctx.timers.arm_by(progress.resend.deadline(), Timer::LeaveGroups);
+        self.handover.send_burst(ctx, id, |index| missing.contains(&index));
+        Some(())
+    }
+
+    /// Handles a member that has failed a probe. The leave waits for it only with broadcasts that gossip had not
+    /// finished with. The other members repair the rest.
+    pub(crate) fn on_silent_receiver(&mut self, member: u32, has_exited: bool) {
+        if let Some(progress) = self.handover.members.get_mut(&member) {
+            progress.is_abandoned |= !self.handover.has_unsent;
+            if has_exited {
+                progress.next = u32::MAX;
+            }
+        }
+    }
+
+    pub(crate) fn end_handover(&mut self, ctx: &mut Context) -> Undelivered {
+        let handover = std::mem::take(&mut self.handover);
+        handover.warn_of_silent_members(ctx);
+        let counts = ctx.members.healthy_others().map(|(id, member)| {
+            (id, (Arc::clone(&member.identity.name), handover.owed(member).count() as u64))
+        });
+        let (ids, counts): (Vec<_>, _) = counts.filter(|(_, (_, count))| *count > 0).unzip();
+        ids.into_iter().take(LAST_RECEIVERS).for_each(|id| handover.send_burst(ctx, id, |_| true));
+        counts
+    }
+}
