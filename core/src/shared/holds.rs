@@ -2,6 +2,7 @@
 //! it what the application's threads do, and wakes them.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Instant;
 
 use super::holders::{Holders, Sign};
 use crate::api::error::{Error, ErrorCode, Result};
@@ -255,6 +256,12 @@ impl HoldCalls {
         let all = self.users.values_mut().flat_map(|users| users.holders.values_mut());
         all.for_each(|holders| *holders = Holders::default());
         self.stale.extend(self.users.keys().cloned());
+    }
+
+    /// Returns when the oldest work began that is running while the `callers` block.
+    pub(super) fn oldest_work(&mut self, callers: &[ThreadMark]) -> Option<Instant> {
+        let all = self.users.values_mut().flat_map(|users| users.holders.values_mut());
+        all.filter_map(|it| it.since.filter(|_| it.work(callers) == WorkState::Running)).min()
     }
 
     pub(super) fn set_leave_callers(&mut self, callers: Vec<ThreadMark>) {

@@ -218,3 +218,26 @@ fn wrong_names_and_too_many_jobs_are_refused() {
     let never = fallback.job("mailer").unwrap().elected(0).wait().unwrap_err();
     assert_eq!(never.code(), ErrorCode::NotValid);
 }
+
+#[test]
+fn a_leave_ends_the_events_that_a_job_reads_and_the_job_can_still_send() {
+    let (first, second) = pair_with_lease(3000);
+    let (here, there) = (second.group("orders").unwrap(), first.group("orders").unwrap());
+    here.ready(2, LONG).wait().unwrap();
+    let earlier = second.group("prices").unwrap();
+    assert_eq!(earlier.events().try_next(), Ok(None));
+    let (began, has_begun) = channel();
+    std::thread::scope(|scope| {
+        scope.spawn(|| {
+            let _held = tenure(&second.job("orders").unwrap());
+            began.send(()).unwrap();
+            while let Ok(Some(_)) = here.events().next_timeout(LONG) {}
+            assert_eq!(earlier.events().try_next(), Ok(None), "other groups outlast the work");
+            assert!(here.publish(b"last").wait().unwrap().is_complete());
+        });
+        has_begun.recv_timeout(LONG).unwrap();
+        second.leave(LONG).wait().unwrap();
+    });
+    let mut events = std::iter::from_fn(|| there.events().next_timeout(LONG).unwrap());
+    assert!(events.any(|event| event.payload() == Some(b"last")));
+}

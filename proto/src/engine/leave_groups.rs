@@ -125,8 +125,10 @@ impl Engine {
             }
         }
         let is_over = !awaits_work && self.leaves_cluster_at.is_some_and(|until| until <= now);
+        let awaits_holds = !is_urgent && self.holds.delays_leave();
         for group in self.group_ids(Group::is_leaving) {
-            let is_done = self.with_group(now, group, |it, io| it.continue_leaving(io, is_urgent));
+            let is_done = self
+                .with_group(now, group, |it, io| it.continue_leaving(io, is_urgent, awaits_holds));
             if is_done != Some(false) || is_over {
                 self.leave_group_now(now, group);
             } else if !self.work.is_stopping(group) {

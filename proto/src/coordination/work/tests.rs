@@ -123,11 +123,11 @@ fn an_application_that_confirms_nothing_keeps_its_keys_until_the_work_timeout() 
     let warnings =
         |ctx: &Context| ctx.notices.iter().filter(|it| matches!(it, Notice::Log(..))).count();
     for now in [Time(2_100_000), Time(4_000_000), Time(21_999_999)] {
-        assert!(!node.with(now, |group, io| group.continue_leaving(io, false)));
+        assert!(!node.with(now, |group, io| group.continue_leaving(io, false, false)));
         assert!(!node.ask(now).stopping.is_empty());
     }
     assert_eq!(warnings(&node.ctx), 0);
-    assert!(node.with(Time(22_000_000), |group, io| group.continue_leaving(io, false)));
+    assert!(node.with(Time(22_000_000), |group, io| group.continue_leaving(io, false, false)));
     assert_eq!(warnings(&node.ctx), 1);
     assert!(node.last_question(Time(22_000_000)).stopping.is_empty());
 }

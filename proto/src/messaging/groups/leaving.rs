@@ -124,8 +124,13 @@ impl Group {
 
     /// Continues to leave. Returns whether nothing is left to do in the group. If the application leaves the
     /// whole cluster, `is_urgent` says so: then the node waits for an application that does not read only
-    /// while it has exclusive keys.
-    pub(crate) fn continue_leaving(&mut self, io: &mut Io<'_>, is_urgent: bool) -> bool {
+    /// while it has exclusive keys. With `awaits_holds`, a shutdown waits for work that can still send.
+    pub(crate) fn continue_leaving(
+        &mut self,
+        io: &mut Io<'_>,
+        is_urgent: bool,
+        awaits_holds: bool,
+    ) -> bool {
         let (now, reads, awaited) = (io.now, self.inbox.reads, self.poll_members(io));
         io.work.group_mut(self.id).into_iter().for_each(|it| it.check_stop_deadline(io.ctx, now));
         let expects_nothing = self.peers.is_empty() || self.only_sends;
@@ -136,7 +141,7 @@ impl Group {
             leaving.progress = (now, reads);
         }
         let is_over = now >= leaving.since + limits::GROUP_LEAVE;
-        leaving.is_sealed |= is_over && !io.work.is_stopping(self.id);
+        leaving.is_sealed |= is_over && !awaits_holds && !io.work.is_stopping(self.id);
         let is_quiet = expects_nothing || now >= leaving.last_arrival + QUIET && !awaited.messages;
         if !leaving.is_closed {
             if !is_quiet && !is_over {
@@ -161,7 +166,7 @@ impl Group {
         let has_backlog = may_deliver && is_delivering(self, now);
         // A member that has everything must not get `lagged` because another one uses up the timeout.
         send_ends(self, io);
-        if has_backlog || io.work.is_stopping(self.id) {
+        if has_backlog || awaits_holds || io.work.is_stopping(self.id) {
             return false;
         }
         self.leaving.iter_mut().for_each(|leaving| leaving.is_sealed = true);
