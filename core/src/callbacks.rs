@@ -6,7 +6,6 @@ use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::thread::ThreadId;
 use std::time::{Duration, Instant};
 
 use tokio::sync::Notify;
@@ -19,6 +18,7 @@ use crate::fork::Home;
 use crate::limits;
 use crate::log::{ClusterLog, logged};
 use crate::sync::Mutex;
+use crate::thread_mark::ThreadMark;
 
 /// Function that is called for each event of the selected kinds.
 pub type Callback = Box<dyn FnMut(&Event) + Send>;
@@ -57,7 +57,7 @@ pub(crate) struct Callbacks {
     home: Home,
     log: Arc<ClusterLog>,
     entries: Mutex<Entries>,
-    thread: Mutex<Option<ThreadId>>,
+    thread: Mutex<Option<ThreadMark>>,
     /// Whether the dispatch thread runs. Changes only under the lock of `entries`.
     running: AtomicBool,
     /// Whether no further call may start.
@@ -182,7 +182,7 @@ impl Callbacks {
     /// Runs the dispatch thread, from the first callback until the last one is removed or the
     /// cluster closes.
     fn dispatch(&self, mut feed: Arc<Events>) {
-        *self.thread.lock() = Some(std::thread::current().id());
+        *self.thread.lock() = Some(ThreadMark::current());
         let left = loop {
             self.call_all(&feed);
             let mut entries = self.entries.lock();
@@ -259,7 +259,7 @@ impl Callbacks {
 
     /// Returns whether the current thread calls the callbacks.
     pub(crate) fn is_own_thread(&self) -> bool {
-        *self.thread.lock() == Some(std::thread::current().id())
+        *self.thread.lock() == Some(ThreadMark::current())
     }
 }
 

@@ -82,10 +82,10 @@ fn take_batch<T>(
     most: usize,
     read: impl FnOnce(Drain<'_, AnyEvent>) -> T,
 ) -> Option<T> {
-    let mut batch = MEMORY.take();
+    let mut batch = MEMORY.try_with(Cell::take).unwrap_or_default();
     batch.reserve(most); // not while the queue is locked
     let result = events.drain(&mut batch, most, Duration::ZERO).ok().map(|_| read(batch.drain(..)));
-    MEMORY.set(batch);
+    let _destroyed = MEMORY.try_with(|kept| kept.set(batch));
     result
 }
 

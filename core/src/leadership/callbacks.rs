@@ -4,7 +4,6 @@
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::thread::ThreadId;
 use std::time::{Duration, Instant};
 
 use crate::api::error::{Error, ErrorCode, Result};
@@ -17,6 +16,7 @@ use crate::pending::Pending;
 use crate::shared::Shared;
 use crate::shared::holders::Sign;
 use crate::sync::{Condvar, Mutex};
+use crate::thread_mark::ThreadMark;
 use seafoam_proto::unstable::HoldKey;
 
 type Elected = Box<dyn FnMut(&Lease) + Send>;
@@ -50,7 +50,7 @@ struct State {
     woken: bool,
     /// Whether the thread has ended and dropped the callbacks.
     ended: bool,
-    thread: Option<ThreadId>,
+    thread: Option<ThreadMark>,
 }
 
 /// Keeps a pair of leadership callbacks installed until it is dropped.
@@ -104,7 +104,7 @@ impl LeadershipCallbacks {
 
     /// Returns whether the current thread runs one of the callbacks.
     pub(crate) fn is_own_thread(&self) -> bool {
-        let here = Some(std::thread::current().id());
+        let here = Some(ThreadMark::current());
         self.all.lock().iter().any(|pair| pair.state.lock().thread == here)
     }
 }
@@ -115,7 +115,7 @@ impl Pair {
     }
 
     fn call_in_turn(self: Arc<Self>, shared: &Arc<Shared>, mut elected: Elected, mut lost: Lost) {
-        self.state.lock().thread = Some(std::thread::current().id());
+        self.state.lock().thread = Some(ThreadMark::current());
         let mut after = 0;
         while let Some(next) = self.wait(|| shared.elected(&self.key, after)) {
             let lease = match next {
@@ -219,7 +219,7 @@ impl Drop for LeadershipHandle {
         self.pair.stop();
         let deadline = Instant::now() + limits::CALLBACK_WAIT;
         let mut state = self.pair.state.lock();
-        while !state.ended && state.thread != Some(std::thread::current().id()) {
+        while !state.ended && state.thread != Some(ThreadMark::current()) {
             let late;
             (state, late) = self.pair.changed.wait_until(state, deadline);
             if late {

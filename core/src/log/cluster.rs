@@ -1,6 +1,8 @@
 //! The log of one cluster. Each line that its tasks and calls write is marked with its names.
 
-use std::future::Future;
+use std::cell::RefCell;
+use std::future::{Future, poll_fn};
+use std::mem::ManuallyDrop;
 use std::sync::{Arc, Weak};
 use std::time::SystemTime;
 
@@ -13,9 +15,23 @@ use crate::sync::Mutex;
 /// The logs of all clusters, for [`flush_log`](super::flush_log).
 static ALL: ForkLocal<Mutex<Vec<Weak<Lines>>>> = ForkLocal::new(Mutex::default);
 
-tokio::task_local! {
-    /// The cluster that the current task or call belongs to.
-    static CURRENT: Arc<ClusterLog>;
+thread_local! {
+    /// The cluster that the current task or call belongs to. It is empty between calls, and has no destructor, so
+    /// that calls work while the thread or the process exits.
+    static CURRENT: ManuallyDrop<RefCell<Option<Arc<ClusterLog>>>> = const { ManuallyDrop::new(RefCell::new(None)) };
+}
+
+fn current() -> Option<Arc<ClusterLog>> {
+    CURRENT.with(|current| current.borrow().clone())
+}
+
+/// Restores the previous value of [`CURRENT`], also after a panic.
+struct Restore(Option<Arc<ClusterLog>>);
+
+impl Drop for Restore {
+    fn drop(&mut self) {
+        CURRENT.with(|current| current.replace(self.0.take()));
+    }
 }
 
 pub(crate) struct ClusterLog {
@@ -59,7 +75,8 @@ impl ClusterLog {
 
     /// Runs a function whose log lines belong to this cluster.
     pub(crate) fn mark<T>(self: &Arc<Self>, run: impl FnOnce() -> T) -> T {
-        CURRENT.sync_scope(Arc::clone(self), run)
+        let _restore = Restore(CURRENT.with(|current| current.replace(Some(Arc::clone(self)))));
+        run()
     }
 
     /// Returns a task whose log lines belong to this cluster.
@@ -67,7 +84,8 @@ impl ClusterLog {
         self: &Arc<Self>,
         task: F,
     ) -> impl Future<Output = F::Output> + use<F> {
-        CURRENT.scope(Arc::clone(self), task)
+        let (log, mut task) = (Arc::clone(self), Box::pin(task));
+        poll_fn(move |context| log.mark(|| task.as_mut().poll(context)))
     }
 
     /// Announces that no more lines follow.
@@ -87,17 +105,17 @@ impl Drop for ClusterLog {
 /// Returns a function that runs on another thread, and whose log lines belong to the cluster of the
 /// current task.
 pub(crate) fn carried<T>(run: impl FnOnce() -> T) -> impl FnOnce() -> T {
-    let log = CURRENT.try_with(Arc::clone);
+    let log = current();
     move || match log {
-        Ok(log) => log.mark(run),
-        Err(_) => run(),
+        Some(log) => log.mark(run),
+        None => run(),
     }
 }
 
 /// Writes a line of the library. It goes to the logger of the cluster to which it belongs, or else to
 /// that of the process.
 pub(crate) fn write(level: LogLevel, text: String) {
-    let log = CURRENT.try_with(Arc::clone).ok();
+    let log = current();
     let Names { cluster, node } =
         log.as_ref().map(|log| log.names.lock().clone()).unwrap_or_default();
     let lines = log.as_ref().map(|log| &log.lines).filter(|lines| lines.is_taken());

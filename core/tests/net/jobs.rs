@@ -241,3 +241,32 @@ fn a_leave_ends_the_events_that_a_job_reads_and_the_job_can_still_send() {
     let mut events = std::iter::from_fn(|| there.events().next_timeout(LONG).unwrap());
     assert!(events.any(|event| event.payload() == Some(b"last")));
 }
+
+/// Handlers of `atexit` and destructors of statics run in the same state.
+#[test]
+fn a_thread_can_send_and_leave_after_its_thread_locals_are_destroyed() {
+    struct AtExit(Box<dyn Fn()>);
+    impl Drop for AtExit {
+        fn drop(&mut self) {
+            self.0();
+        }
+    }
+    thread_local!(static AT_EXIT: std::cell::Cell<Option<AtExit>> = const { std::cell::Cell::new(None) });
+
+    let (first, second) = pair();
+    let (here, _there) = (second.group("orders").unwrap(), first.group("orders").unwrap());
+    here.ready(2, LONG).wait().unwrap();
+    let (result, results) = channel();
+    std::thread::spawn(move || {
+        let publish = move || here.publish(&[0; 5000]).wait().map(drop);
+        let publish_last = publish.clone();
+        // Destructors run in the reverse order of the first uses.
+        AT_EXIT.set(Some(AtExit(Box::new(move || {
+            result
+                .send([publish_last(), second.leave(LONG).wait(), second.close().wait()])
+                .unwrap();
+        }))));
+        (0..3).for_each(|_| publish().unwrap());
+    });
+    assert_eq!(results.recv_timeout(LONG), Ok([Ok(()), Ok(()), Ok(())]));
+}

@@ -129,9 +129,10 @@ impl<'a> Connection<'a> {
 
     /// Writes and reads once. Returns the number of bytes, or is pending if there is nothing to do.
     pub(super) fn poll_step(&mut self, context: &mut Context<'_>) -> Poll<io::Result<usize>> {
-        let mut batch = BATCH.take();
+        // An application can send after the thread-locals of its thread are destroyed.
+        let mut batch = BATCH.try_with(Cell::take).unwrap_or_default();
         let written = self.poll_write(context, &mut batch)?;
-        BATCH.set(batch);
+        let _destroyed = BATCH.try_with(|kept| kept.set(batch));
         let mut inner = Context::from_waker(context.waker());
         let read =
             self.socket.poll_read(context, &mut |bytes| self.streams.receive(&mut inner, bytes));

@@ -27,9 +27,10 @@ thread_local! {
 }
 
 fn with_buffer<T>(work: impl FnOnce(&mut [u8]) -> T) -> T {
-    let mut buffer = BUFFER.take().unwrap_or_else(|| vec![0; BUFFER_BYTES]);
+    let mut buffer =
+        BUFFER.try_with(Cell::take).ok().flatten().unwrap_or_else(|| vec![0; BUFFER_BYTES]);
     let outcome = work(&mut buffer);
-    BUFFER.set(Some(buffer));
+    let _destroyed = BUFFER.try_with(|kept| kept.set(Some(buffer)));
     outcome
 }
 
