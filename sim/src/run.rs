@@ -519,7 +519,7 @@ impl World {
                 };
                 let patience = self.now + patience;
                 self.post(patience, from, Arrival::Answer { run, token, answer });
-                let to = self.host_at(to).filter(|to| *to < self.hosts.len());
+                let to = self.server_at(to);
                 let length = request.len();
                 if to.is_some_and(|to| self.network.is_far(from, to)) {
                     self.far_bytes += length as u64;

@@ -70,6 +70,8 @@ pub struct World {
     /// Whether nodes that start from now on send datagrams over TCP where UDP does not pass, as they do in the
     /// runtime. A node with `udp = false` sets it.
     pub has_tunnels: bool,
+    /// The host that passes each TCP exchange on to a random running node.
+    pub(crate) balancer: Option<usize>,
     pub(crate) hosts: Vec<Host>,
     pub(crate) queue: BTreeMap<(Time, u64), (usize, bool, Arrival)>,
     pub(crate) deadlines: BinaryHeap<Reverse<(Time, usize)>>,
@@ -123,6 +125,7 @@ impl World {
             far_datagrams: 0,
             has_sidecars: false,
             has_tunnels: false,
+            balancer: None,
             hosts: Vec::new(),
             queue: BTreeMap::new(),
             deadlines: BinaryHeap::new(),
@@ -226,6 +229,22 @@ impl World {
         let node = self.add_host();
         self.restart(node, seeds);
         node
+    }
+
+    /// Adds a load balancer in front of all running nodes, and returns its number for use as a seed.
+    pub fn add_balancer(&mut self) -> usize {
+        let host = self.add_host();
+        *self.balancer.insert(host)
+    }
+
+    /// Returns the host that gets a TCP exchange for an address.
+    pub(crate) fn server_at(&mut self, address: SocketAddr) -> Option<usize> {
+        let host = self.host_at(address).filter(|host| *host < self.hosts.len())?;
+        if self.balancer != Some(host) {
+            return Some(host);
+        }
+        let running: Vec<_> = self.running().collect();
+        self.network.random.pick(&running).copied()
     }
 
     /// Adds a host without a process and returns its number.

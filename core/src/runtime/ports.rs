@@ -64,6 +64,10 @@ impl PortSearch {
             let engine = self.shared.engine.lock();
             self.ports.clone().find(|port| engine.knows_at((host, *port).into()))
         };
+        if let Some(port) = known {
+            // The host can be a load balancer.
+            self.shared.feed(|engine, now| engine.contact(now, &[(host, port).into()]));
+        }
         let is_first_search = self.shared.seeds.first_contact.is_open();
         let found = self.search(host, &to_try(&self.ports, known, own, is_first_search)).await;
         match found {

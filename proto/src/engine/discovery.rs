@@ -93,14 +93,16 @@ impl Discovery {
 
 impl Engine {
     /// Starts a table exchange with each address that is neither this node's own nor that of a
-    /// healthy member. Returns whether any address is. The driver calls this with the addresses of
-    /// a seed, repeatedly and with back-off, and resolves the name each time.
+    /// healthy member. Returns whether such a member uses any of them, or has responded there. The driver
+    /// calls this with the addresses of a seed, repeatedly and with back-off, and resolves the name each time.
     pub fn contact(&mut self, now: Time, addresses: &[SocketAddr]) -> bool {
         let (mut known, mut others) = (false, Vec::new());
         for address in addresses {
-            if self.knows_at(*address) {
-                known = true;
-            } else if self.ctx.members.by_address(*address) != Some(SELF) {
+            known |= self.knows_at(*address);
+            // At any other address, a load balancer can choose a node that this one does not know.
+            if self.healthy_at(*address).is_none()
+                && self.ctx.members.by_address(*address) != Some(SELF)
+            {
                 others.push(*address);
             }
         }
@@ -212,6 +214,9 @@ impl Engine {
         if advertiser.is_some_and(|member| member.is_healthy() || member.short_id == speaker) {
             self.discovery.aliases.remove(&at);
             return;
+        }
+        if speaker == self.ctx.short_id() && self.knows_at(at) {
+            return; // a load balancer leads to other members too
         }
         if self.discovery.aliases.len() >= ASKED {
             self.discovery.aliases.clear();

@@ -287,7 +287,7 @@ fn take_table(bench: &mut Bench, members: impl IntoIterator<Item = MemberRecord>
 
 /// For example, a seed behind a published port or behind the address of a service.
 #[test]
-fn a_seed_that_advertises_another_address_is_contacted_only_once() {
+fn a_seed_that_advertises_another_address_is_contacted_again() {
     let mut bench = Bench::new();
     take_table(
         &mut bench,
@@ -295,7 +295,7 @@ fn a_seed_that_advertises_another_address_is_contacted_only_once() {
     );
     assert!(bench.engine.contact(bench.now, &["127.0.0.1:3000".parse().unwrap()]));
     bench.drain();
-    assert!(bench.streams.is_empty(), "the seed is contacted again");
+    assert_eq!(bench.streams.len(), 1, "another node can respond next time");
 }
 
 /// A program that routes messages can then choose another node as soon as one is known to be dead.

@@ -135,3 +135,25 @@ fn tables_that_share_their_entries_behave_like_separate_ones() {
     };
     assert_eq!(trace(World::start_filled), trace(World::start_filled_shared));
 }
+
+#[test]
+fn replicas_whose_seed_is_a_load_balancer_form_one_cluster() {
+    for seed in 0..200 {
+        let mut world = World::new(seed, plain());
+        let balancer = world.add_balancer();
+        // Their first attempts fail, so all become reachable together.
+        let replicas = Vec::from_iter(1..=10);
+        world.network.partition(&replicas, &replicas);
+        replicas.iter().for_each(|_| _ = world.start(&[balancer]));
+        world.network.heal();
+        assert!(world.run_until(seconds(60), World::is_whole), "seed {seed}");
+    }
+}
+
+#[test]
+fn a_seed_that_a_member_advertises_is_not_contacted_again() {
+    let mut world = crate::support::cluster(1, 5);
+    let before = world.streams;
+    world.run(seconds(60));
+    assert_eq!(world.streams, before);
+}
