@@ -169,3 +169,20 @@ fn the_checks_of_an_idle_connection_resume_with_its_next_frame() {
         assert_eq!(sender.bench.engine.has_group_stalled(token), !has_moved);
     }
 }
+
+/// With a wrong MTU, the other end can close the shared connection before this one has seen it stall.
+#[test]
+fn only_progress_keeps_a_member_reachable_while_its_connections_are_replaced() {
+    for has_progress in [false, true] {
+        let mut sender = Sender::new(2000);
+        for second in 1..=12 {
+            if has_progress {
+                sender.receive(GroupFrameKind::Ack, 0);
+            }
+            sender.bench.engine.group_disconnected(sender.bench.now, sender.connection);
+            sender.run(1000);
+            let is_reachable = sender.bench.engine.link_faults().is_empty();
+            assert_eq!(is_reachable, has_progress || second < 4, "after {second} s");
+        }
+    }
+}

@@ -90,6 +90,7 @@ impl Groups {
             return false;
         };
         let (at, io) = (peer.channel.peer(), &mut self.shared.io(env));
+        peer.reach.has_connected = true;
         peer.on_acknowledged(io, done);
         peer.channel.recover_responses(io.ctx, io.now);
         group_of(&mut self.joined, at)
@@ -150,10 +151,10 @@ impl Groups {
         let transport = &mut self.shared.transport;
         let Some(connection) = transport.connections.get_mut(id) else { return };
         connection.note_received();
-        if connection.is_incoming()
-            && let Some(peer) = peer_of(&mut self.joined, connection.peer())
-        {
-            peer.channel.acknowledge_on(transport, id);
+        let Some(peer) = peer_of(&mut self.joined, connection.peer()) else { return };
+        match connection.is_incoming() {
+            true => peer.channel.acknowledge_on(transport, id),
+            false => peer.reach.note_progress(),
         }
     }
 

@@ -15,9 +15,9 @@ use crate::messaging::transport::CHECK_INTERVAL;
 use crate::time::Time;
 use crate::timers::Timer;
 
-/// Time without a connection and without an acknowledgement after which a member is unreachable. It begins at the
-/// first check, and lets TCP retransmit a lost SYN.
-pub(super) const PATIENCE: Duration = Duration::from_secs(3);
+/// Time without progress after which a member is unreachable, whatever becomes of its connection. It begins at
+/// the first check, and gives the replacement of a stalled connection one more.
+pub(super) const PATIENCE: Duration = Duration::from_millis(3500);
 /// The same time after which requests and `send` fail with `defaults = "0.3"`.
 /// They outlast a short cut, because a retry would arrive twice.
 const REQUEST_PATIENCE: Duration = Duration::from_secs(10);
@@ -34,7 +34,12 @@ pub(super) struct Reach {
     checked_at: Option<Time>,
     /// The last acknowledged number at that check.
     pub(super) acknowledged: u64,
+    /// Time without progress.
+    waited: Duration,
+    /// The same, without the time that a long message needs.
     pub(super) silence: Duration,
+    /// Whether a connection has opened in that time, so that short packets pass.
+    pub(super) has_connected: bool,
     /// The silence at which the member is informed next.
     next_notice: Duration,
     /// Until when datagrams are known not to pass either.
@@ -45,10 +50,21 @@ impl Reach {
     pub(super) const WORKS: Self = Self {
         checked_at: None,
         acknowledged: 0,
+        waited: Duration::ZERO,
         silence: Duration::ZERO,
+        has_connected: false,
         next_notice: FIRST_NOTICE,
         broken_until: Time::ZERO,
     };
+
+    /// Notes that a frame of the member has arrived, or a part of one.
+    pub(super) const fn note_progress(&mut self) {
+        *self = Self {
+            acknowledged: self.acknowledged,
+            broken_until: self.broken_until,
+            ..Self::WORKS
+        };
+    }
 }
 
 impl Peer {
@@ -57,8 +73,8 @@ impl Peer {
         let sending = &self.channel.sending;
         let owes_ack = sending.has_queued() && sending.full_since().is_none();
         if sending.is_connected() {
-            // With a wrong MTU, connections open but carry no long packets.
-            return owes_ack && sending.stalls() > 1;
+            // The oldest members do not report that their application is full.
+            return owes_ack && self.channel.has_newer_frames;
         }
         owes_ack || sending.is_busy() && now < self.reach.broken_until
     }
@@ -73,20 +89,23 @@ impl Peer {
         let (sending, reach) = (&self.channel.sending, &mut self.reach);
         let (_, acknowledged) = sending.progress();
         if !is_cut_off || acknowledged != reach.acknowledged {
-            *reach = Reach { acknowledged, broken_until: reach.broken_until, ..Reach::WORKS };
+            reach.acknowledged = acknowledged;
+            reach.note_progress();
         }
         if !is_cut_off {
             return;
         }
-        match reach.checked_at.replace(io.now) {
-            _ if self.suspected_since.is_some() => {} // its status explains the silence
-            // A pause of this process counts as one interval.
-            Some(before) => reach.silence += io.now.since(before).min(CHECK_INTERVAL),
-            // A stall has taken as long already, so the new connection gets one interval.
-            None if sending.stalls() > 0 => reach.silence = PATIENCE.saturating_sub(CHECK_INTERVAL),
-            None => {}
+        // A suspicion explains the silence, and a pause of this process counts as one interval.
+        if let Some(before) =
+            reach.checked_at.replace(io.now).filter(|_| self.suspected_since.is_none())
+        {
+            reach.waited += io.now.since(before).min(CHECK_INTERVAL);
         }
-        io.ctx.timers.arm_by(io.now + CHECK_INTERVAL, Timer::GroupConnect);
+        reach.silence = reach.waited.saturating_sub(sending.transfer_time());
+        let rest = PATIENCE.saturating_sub(reach.silence);
+        let is_counting = !rest.is_zero() && self.suspected_since.is_none();
+        let delay = if is_counting { rest.min(CHECK_INTERVAL) } else { CHECK_INTERVAL };
+        io.ctx.timers.arm_by(io.now + delay, Timer::GroupConnect);
     }
 
     /// Ends the calls that have waited long enough. Returns whether the member has just become unreachable.
@@ -109,10 +128,14 @@ impl Peer {
         if was_unreachable || !self.is_unreachable() {
             return false;
         }
+        let advice = match self.reach.has_connected {
+            true => "Connections open, so the path may drop only long packets: check the MTU",
+            false => "Check firewalls, routes and the MTU",
+        };
         self.log(io.ctx, LogLevel::Warn, |name, group| {
             format!(
                 "{name} is healthy, but this node cannot reach it by TCP. Its messages in the group {group:?} stay \
-                 queued, and `publish` does not wait for it. Check firewalls and routes"
+                 queued, and `publish` does not wait for it. {advice}"
             )
         });
         self.slow_timer(io);

@@ -228,6 +228,7 @@ impl Group {
         frame: GroupFrame,
     ) -> Option<()> {
         let peer = self.known_peer(member)?;
+        peer.reach.note_progress();
         if frame.kind == GroupFrameKind::Full {
             peer.on_full(io, frame.number);
         } else if frame.kind == GroupFrameKind::Ack {

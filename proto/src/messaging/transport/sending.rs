@@ -14,6 +14,8 @@ use crate::time::Time;
 /// Number of waiting calls up to which a program counts as one that waits for each call. Its messages are
 /// accepted beyond [`limits::GROUP_QUEUE_BYTES`].
 const FEW_CALLS: usize = 16;
+/// The lowest expected speed of a connection.
+const BYTES_PER_SECOND: usize = 1 << 20;
 
 /// State of the connection on which this node sends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -142,10 +144,6 @@ impl Sending {
         matches!(self.link, Link::Open(_))
     }
 
-    pub(crate) const fn stalls(&self) -> u8 {
-        self.stalls
-    }
-
     /// Stops expecting responses for the calls for which `ends` returns true.
     pub(crate) fn forget_requests(&mut self, mut ends: impl FnMut(Ticket) -> bool) {
         self.asked.retain(|_, question| !ends(question.ticket));
@@ -272,9 +270,11 @@ impl Sending {
         !self.queue.is_empty()
     }
 
-    /// Length of the first message that waits for an acknowledgement, or 0.
-    pub(super) fn first_length(&self) -> usize {
-        self.queue.front().map_or(0, |item| item.payload.len())
+    /// Time for which the first queued message may be in transit without any response. Members of version 0.1.0 send
+    /// nothing until it is complete.
+    pub(crate) fn transfer_time(&self) -> Duration {
+        let first = self.queue.front().filter(|_| self.was_connected);
+        Duration::from_secs(first.map_or(0, |item| item.payload.len() / BYTES_PER_SECOND) as u64)
     }
 
     /// Sets when the first queued messages are sent as a datagram.

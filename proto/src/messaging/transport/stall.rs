@@ -15,9 +15,6 @@ pub(crate) const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 const PATIENCE: Duration = Duration::from_secs(3);
 /// The same for a member whose application may not be reading. Such a member sends nothing either.
 const SLOW_READER_PATIENCE: Duration = Duration::from_secs(30);
-/// Length of a message that adds one second to the patience. Members of version 0.1.0 send nothing
-/// until a message is complete.
-const BYTES_PER_SECOND: usize = 1 << 20;
 /// Maximum number of times that the patience doubles while new connections do not help.
 const DOUBLINGS: u8 = 8;
 
@@ -77,6 +74,5 @@ fn patience(sending: &Sending, has_newer_frames: bool) -> Duration {
     // The oldest members do not report that their application is full.
     let may_be_full = sending.full_since().is_some() || !has_newer_frames;
     let base = if may_be_full { SLOW_READER_PATIENCE } else { PATIENCE };
-    let transfer = Duration::from_secs((sending.first_length() / BYTES_PER_SECOND) as u64);
-    (base + transfer) * (1 << sending.stalls.min(DOUBLINGS))
+    (base + sending.transfer_time()) * (1 << sending.stalls.min(DOUBLINGS))
 }
