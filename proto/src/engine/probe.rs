@@ -896,6 +896,11 @@ impl Engine {
         ticket: Ticket,
         timeout: Duration,
     ) -> Result<()> {
+        // With keys, a node rejects its own packets as replays.
+        if id.is_none() && to == self.ctx.me().address {
+            self.ctx.notices.push_back(Notice::Pong { ticket: ticket.0, millis: Some(0.0) });
+            return Ok(());
+        }
         if self.probing.waiting.len() >= limits::PROBES_WAITING {
             let text =
                 format!("{} pings wait for answers, which is the limit", limits::PROBES_WAITING);
