@@ -337,6 +337,9 @@ class Router(Link):
         self._own.clear()
         self._common.clear()
 
+    def _lacks_state(self) -> bool:
+        return any(name not in self._is_server for name in self.others())
+
     def _greeting(self, wants_reply: bool = True) -> bytes:
         # The reply matters after a pause, when only one side has seen the other one return.
         changes, role = self._common.changes(), (self.is_server, self.rooms.has_all)

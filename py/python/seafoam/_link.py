@@ -55,8 +55,7 @@ L = TypeVar("L", bound="Link")
 class Link(ABC):
     """One group, which all objects of an integration in this process use.
 
-    A thread reads the group, so that no event loop has to run. Each member greets each new one. A
-    greeting proves that its sender knows this process, and includes it in later messages.
+    A thread reads the group, so that no event loop has to run. Each member greets each new one.
     """
 
     def __init__(self, cluster: Cluster, group: Group, reads: bool) -> None:
@@ -70,7 +69,6 @@ class Link(ABC):
         self._cluster = cluster
         self._reads = reads
         self._lock = threading.RLock()
-        self._greeted: set[str] = set()
         self._unawaited: dict[str, float] = {}
         """The members whose confirmation no call waits for, and until when."""
         self._unrouted_until = 0.0
@@ -145,17 +143,14 @@ class Link(ABC):
             self.is_ready = not self._cluster.is_closed()
 
     def _pauses(self) -> Iterator[float]:
-        """Yield times to sleep while greetings are missing, or members still filter by room.
-
-        Any member of the cluster may still greet: the seed may not know yet that it has just joined
-        the group.
-        """
+        """Yield times to sleep while greetings are needed, or members still filter by room."""
         deadline = time.monotonic() + _GREETING_SECONDS
-        others = {node.name for node in self._cluster.healthy_nodes()} - {self.node}
-        while time.monotonic() < deadline and (
-            self.rooms.is_adding_all() or not self._greeted.issuperset(others)
-        ):
+        while time.monotonic() < deadline and (self.rooms.is_adding_all() or self._lacks_state()):
             yield _POLL_SECONDS
+
+    def _lacks_state(self) -> bool:
+        """Return whether a greeting is missing whose content this process needs."""
+        return False
 
     def others(self) -> list[str]:
         """Return the names of the other members."""
@@ -279,12 +274,8 @@ class Link(ABC):
                 report(self.group._native, event, error)
 
     def _handle(self, event: Event, woken: list[Waiter]) -> None:
-        if isinstance(event, SubjectMessageEvent):
+        if isinstance(event, (SubjectMessageEvent, MessageEvent)):
             self._receive(event.sender.name, event.bytes, woken, is_request=False)
-        elif isinstance(event, MessageEvent):
-            sender = event.sender.name
-            self._receive(sender, event.bytes, woken, is_request=False)
-            self._greeted.add(sender)
         elif isinstance(event, RequestEvent):
             answer = self._receive(event.sender.name, event.bytes, woken, is_request=True)
             self.group.reply(event.id, answer)
@@ -294,7 +285,6 @@ class Link(ABC):
                 self.group.post(self._greeting(), to=[event.node.name])
                 _project.check()
             else:
-                self._greeted.discard(event.node.name)
                 self._unawaited.pop(event.node.name, None)
         elif isinstance(event, LaggedEvent):
             missed = event.missed or "an unknown number of"
