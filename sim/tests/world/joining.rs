@@ -1,8 +1,9 @@
 //! Joining in virtual time.
 
+use std::collections::VecDeque;
 use std::time::Duration;
 
-use seafoam_proto::{LogLevel, NodeStatus, Notice};
+use seafoam_proto::{Config, LogLevel, NodeStatus, Notice};
 use seafoam_sim::{Happened, Happening, World};
 
 use crate::support::{deaths, millis, plain, seconds, status_events};
@@ -156,4 +157,20 @@ fn a_seed_that_a_member_advertises_is_not_contacted_again() {
     let before = world.streams;
     world.run(seconds(60));
     assert_eq!(world.streams, before);
+}
+
+/// Returns the warnings of the nodes that `start` starts, during their first 20 s.
+fn warnings(config: Config, start: fn(&mut World)) -> Vec<String> {
+    let mut world = World::new(1, config);
+    world.log = Some(VecDeque::new());
+    start(&mut world);
+    world.run(seconds(20));
+    let lines = world.log.into_iter().flatten();
+    lines.filter(|(_, level, _)| *level == LogLevel::Warn).map(|(.., text)| text).collect()
+}
+
+#[test]
+fn a_lighthouse_without_a_list_warns_once_and_names_the_settings() {
+    let lines = warnings(plain().is_lighthouse(true), |world| world.start_many(1));
+    assert!(matches!(&lines[..], [line] if line.contains("SEAFOAM_VALIDITY_RULE")), "{lines:?}");
 }

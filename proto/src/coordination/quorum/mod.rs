@@ -420,18 +420,26 @@ impl Quorum {
             return;
         }
         self.logged_learning = true;
-        let effect = if self.is_reliable() {
-            "is_valid() follows them, because validity_rule is a number. The number must be more than \
-             half of all lighthouses"
+        let (level, effect) = if self.is_reliable() {
+            (
+                LogLevel::Info,
+                "is_valid() follows them, because validity_rule is a number. The number must be more \
+                 than half of all lighthouses",
+            )
         } else {
-            "is_valid() stays false, because parts of the cluster that started separately know only \
-             their own lighthouses. It needs a number as validity_rule"
+            (
+                LogLevel::Warn,
+                "is_valid() stays false even while validity() has the state valid, because parts of \
+                 the cluster that started separately know only their own lighthouses. List all of \
+                 them in lighthouses (SEAFOAM_LIGHTHOUSES), or set validity_rule \
+                 (SEAFOAM_VALIDITY_RULE) to more than half of their number",
+            )
         };
         let text = format!(
             "no lighthouses are configured, so this node learns them from the members: {effect}. \
              Without a configured list there is no election"
         );
-        ctx.log(LogLevel::Info, text);
+        ctx.log(level, text);
     }
 }
 
