@@ -67,7 +67,7 @@ pub(super) fn find(cluster: &Cluster) -> Result<Vec<Problem>> {
     let is_led = cluster.leader()?.is_some();
     let arbiter = cluster.arbiter_trouble()?.map(|trouble| of_arbiter(trouble, is_led));
     let faults = cluster.shared.with_engine(|engine, _| Ok(engine.link_faults()))?;
-    let links = [LinkFault::Cut, LinkFault::NoTcp, LinkFault::NoUdp]
+    let links = [LinkFault::Cut, LinkFault::NoTcp, LinkFault::NoUdp, LinkFault::NoInboundUdp]
         .into_iter()
         .filter_map(|kind| of_links(&faults, kind));
     let maps = cluster.maps()?.into_iter().filter_map(of_map);
@@ -103,6 +103,11 @@ fn of_links(faults: &[(Arc<str>, LinkFault)], kind: LinkFault) -> Option<Problem
             "Messages of groups wait for it",
             "open listen_port for TCP, and check routes and the MTU",
         ),
+        LinkFault::NoInboundUdp => (
+            "No UDP arrives from",
+            "Other hosts use TCP instead",
+            "open listen_port on this host for inbound UDP, or set udp = false on all nodes",
+        ),
         LinkFault::NoUdp => (
             "UDP does not reach",
             "This node uses TCP instead",
@@ -111,7 +116,7 @@ fn of_links(faults: &[(Arc<str>, LinkFault)], kind: LinkFault) -> Option<Problem
     };
     (!names.is_empty()).then(|| Problem {
         check: "links",
-        is_severe: kind != LinkFault::NoUdp,
+        is_severe: kind.is_severe(),
         title: format!("{title} {}", list(&names, NAMED)),
         detail: detail.to_owned(),
         fix: Some(fix.to_owned()),

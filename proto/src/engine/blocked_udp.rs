@@ -18,7 +18,10 @@ const FAILURES: u32 = 3;
 
 /// Members that were heard over TCP while their probes failed, at most [`limits::BLOCKED`].
 #[derive(Default)]
-pub(super) struct Blocked(SortedMap<MemberId, Silence>);
+pub(super) struct Blocked {
+    members: SortedMap<MemberId, Silence>,
+    has_warned_of_family: bool,
+}
 
 struct Silence {
     /// When the member was last heard over TCP.
@@ -31,7 +34,7 @@ struct Silence {
 impl Blocked {
     /// Removes a member that is no longer listed or has a new instance.
     pub(super) fn forget(&mut self, id: MemberId) {
-        self.0.remove(&id);
+        self.members.remove(&id);
     }
 }
 
@@ -43,7 +46,7 @@ impl Engine {
         if fails {
             self.doubt_udp(now, member.address());
         }
-        let blocked = &mut self.probing.blocked.0;
+        let blocked = &mut self.probing.blocked.members;
         if let Some(silence) = blocked.get_mut(&id) {
             silence.heard = now;
         } else if fails && blocked.len() < limits::BLOCKED {
@@ -53,7 +56,10 @@ impl Engine {
 
     /// Counts a probe, started at `sent`, that had no answer.
     pub(super) fn note_unanswered(&mut self, id: MemberId, sent: Time) {
-        let Some(silence) = self.probing.blocked.0.get_mut(&id) else { return };
+        if self.blame_address_family(id) {
+            return;
+        }
+        let Some(silence) = self.probing.blocked.members.get_mut(&id) else { return };
         if silence.warned || sent < silence.heard {
             return;
         }
@@ -86,9 +92,26 @@ impl Engine {
         self.ctx.log(LogLevel::Warn, text);
     }
 
+    /// Returns whether no datagram can reach a member because of its address family. Warns of the first such member.
+    fn blame_address_family(&mut self, id: MemberId) -> bool {
+        let own = self.ctx.me().address;
+        let member = self.ctx.members.get(id).filter(|it| it.address().is_ipv4() != own.is_ipv4());
+        let Some(member) = member else { return false };
+        if !std::mem::replace(&mut self.probing.blocked.has_warned_of_family, true) {
+            let text = format!(
+                "{} at {} may be running, but this node at {own} cannot probe it: one uses IPv4 and the \
+                 other IPv6. Give all nodes a listen_ip of the same family, such as ::",
+                member.identity.name,
+                member.address()
+            );
+            self.ctx.log(LogLevel::Warn, text);
+        }
+        true
+    }
+
     /// Records that a member answered a ping.
     pub(super) fn note_answered(&mut self, id: MemberId) {
-        if !self.probing.blocked.0.is_empty() {
+        if !self.probing.blocked.members.is_empty() {
             self.probing.blocked.forget(id);
         }
     }

@@ -49,7 +49,7 @@ impl Engine {
 
     /// Handles a packet from the tunnel with the node at `from`. With keys, the driver has authenticated it.
     pub(crate) fn handle_tunneled(&mut self, now: Time, from: SocketAddr, packet: &[u8]) {
-        self.tunnels.doubt_unless_trusted(&self.ctx, now, from); // the response probably needs the tunnel too
+        self.tunnels.on_tunneled(&self.ctx, now, from);
         self.handle_plain(now, from, packet);
     }
 

@@ -6,7 +6,6 @@ use super::discovery::ASKED;
 use crate::api::stats::AllStats;
 use crate::coordination::arbiter::Arbiter;
 use crate::limits;
-use crate::membership::links::LinkFault;
 
 /// Limits of the remaining timers: of key surveys and links, those that exist once, and those of
 /// announcements, of which two per second are answered within the longest probe interval of a
@@ -39,7 +38,7 @@ impl Engine {
             arbiter.map_or(self.claims.table().len(), |arbiter| arbiter.claims.stored_claims());
         let (arbiter_requests, arbiter_failures) = arbiter.map_or((0, 0), |it| it.counts);
         let faults = self.link_faults();
-        let without_udp = faults.iter().filter(|(_, fault)| *fault == LinkFault::NoUdp).count();
+        let without_udp = faults.iter().filter(|(_, fault)| !fault.is_severe()).count();
         AllStats {
             base: self.stats(),
             links_broken: (faults.len() - without_udp) as u64,

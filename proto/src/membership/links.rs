@@ -48,10 +48,20 @@ const NEVER_MILLIS: u32 = u32::MAX;
 pub enum LinkFault {
     /// Datagrams need the tunnel.
     NoUdp,
+    /// The datagrams of the member need the tunnel, and those of no other host arrive either.
+    NoInboundUdp,
     /// Messages of groups wait for a connection.
     NoTcp,
     /// The member responds only through relays, and neither direction works.
     Cut,
+}
+
+impl LinkFault {
+    /// Returns whether messages cannot pass.
+    #[must_use]
+    pub const fn is_severe(self) -> bool {
+        matches!(self, Self::NoTcp | Self::Cut)
+    }
 }
 
 /// A record about a link, on a packet that a relay passes on. `peer` is the short id of the node

@@ -63,6 +63,10 @@ pub(crate) struct Tunnels {
     trusted: SortedMap<SocketAddr, Time>,
     /// When UDP last arrived from another host.
     udp_received: Option<Time>,
+    /// When the first packet of another host came through a tunnel after that.
+    tunneled_since: Option<Time>,
+    /// The sender of the last such packet, once they have come for [`UDP_SILENCE`].
+    pub(crate) blocked_sender: Option<SocketAddr>,
     /// The time of the last tick, if UDP seems to reach no other host.
     doubts_all: Option<Time>,
     /// Counts down, away from the sequence numbers of probes.
@@ -151,9 +155,18 @@ impl Tunnels {
     }
 
     /// As [`doubt`](Self::doubt), without a failed PING of this node.
-    pub(crate) fn doubt_unless_trusted(&mut self, ctx: &Context, now: Time, address: SocketAddr) {
+    fn doubt_unless_trusted(&mut self, ctx: &Context, now: Time, address: SocketAddr) {
         if !self.trusted.contains_key(&address) {
             self.doubt(ctx, now, address);
+        }
+    }
+
+    /// Notes a packet that has arrived through a tunnel. The checks cover only the other direction.
+    pub(crate) fn on_tunneled(&mut self, ctx: &Context, now: Time, from: SocketAddr) {
+        self.doubt_unless_trusted(ctx, now, from); // the response probably needs the tunnel too
+        if !self.is_udp_off && is_remote(ctx, from) {
+            let since = *self.tunneled_since.get_or_insert(now);
+            self.blocked_sender = (now >= since + UDP_SILENCE).then_some(from);
         }
     }
 
@@ -161,6 +174,7 @@ impl Tunnels {
     pub(crate) fn on_udp(&mut self, ctx: &Context, now: Time, from: SocketAddr) {
         if is_remote(ctx, from) {
             (self.udp_received, self.doubts_all) = (Some(now), None);
+            (self.tunneled_since, self.blocked_sender) = (None, None);
         }
     }
 

@@ -174,3 +174,13 @@ fn a_lighthouse_without_a_list_warns_once_and_names_the_settings() {
     let lines = warnings(plain().is_lighthouse(true), |world| world.start_many(1));
     assert!(matches!(&lines[..], [line] if line.contains("SEAFOAM_VALIDITY_RULE")), "{lines:?}");
 }
+
+#[test]
+fn a_member_of_the_other_address_family_is_explained() {
+    let lines = warnings(plain(), |world| {
+        world.start_many(2);
+        world.run(seconds(1));
+        world.command(1, |engine, now| engine.move_to(now, "[fd00::1]:7000".parse().unwrap()));
+    });
+    assert!(lines.iter().any(|line| line.contains("one uses IPv4")), "{lines:?}");
+}

@@ -286,3 +286,14 @@ fn loss_and_pauses_report_no_fault_and_leave_no_tunnel_in_use() {
     world.run(seconds(10));
     assert_eq!(world.stream_bytes, before);
 }
+
+#[test]
+fn a_node_that_receives_no_udp_reports_it() {
+    let (mut world, _) = three(0);
+    for is_closed in [true, false] {
+        world.network.close_udp(NEAR, is_closed);
+        world.run(seconds(4));
+        let stats = world.engine(NEAR).expect("it runs").all_stats();
+        assert_eq!((stats.links_without_udp > 0, stats.links_broken), (is_closed, 0));
+    }
+}

@@ -39,7 +39,8 @@ impl Engine {
     pub(crate) fn link_faults(&self) -> Vec<(Arc<str>, LinkFault)> {
         let members = &self.ctx.members;
         let blocked = self.tunnels.blocked().filter_map(|address| members.by_address(address));
-        let mut faults = PagedMap::new();
+        let sender = self.tunnels.blocked_sender.and_then(|address| members.by_address(address));
+        let mut faults = PagedMap::from_iter(sender.map(|id| (id, LinkFault::NoInboundUdp)));
         faults.extend(blocked.map(|id| (id, LinkFault::NoUdp)));
         faults.extend(self.groups.unreachable().map(|id| (id, LinkFault::NoTcp)));
         faults.extend(self.links.cut().map(|id| (id, LinkFault::Cut)));
