@@ -71,6 +71,8 @@ pub enum Control {
     IgnoresLagged,
     /// Processes exit at SIGTERM without leaving.
     SkipsLeave,
+    /// Applications count as ready when they know a member, without waiting until it knows them.
+    SkipsIntroduction,
     /// Each process has its own name for the map.
     OwnMapNames,
     /// Calls of the map have timeouts from 1 ms on.

@@ -3,18 +3,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{GroupEvent, Time, limits};
 
 use super::checkers::{Check, Verdict};
-use super::drawn::Control;
+use super::drawn::{Control, Mode};
 use super::platform::{Platform, Role};
+use super::rollouts::Kind;
 use crate::happening::SeenInGroup;
 use crate::world::World;
 
-/// A newcomer must get the messages from this time after its start on, as `docs/groups.md` promises.
-const JOINING: Duration = Duration::from_secs(5);
-/// The same after it has met its first member.
-const INTRODUCTION: Duration = Duration::from_secs(2);
+/// Time after which `ready` returns even if discovery has found no member.
+const SEARCH: Duration = Duration::from_secs(3);
+/// The ticket of `ready`.
+pub(super) const READY: u64 = u64::MAX - 1;
 /// Time in which a message must arrive or be reported, and for which a fault explains `lagged`.
 const AFTERMATH: Duration = Duration::from_secs(30);
 /// The lengths of messages. The last one needs a connection.
@@ -25,8 +27,12 @@ const LENGTHS: [usize; 3] = [8, 8, 2000];
 struct Messenger {
     group: u64,
     started: Time,
-    owed_from: Time,
-    /// Whether it has met a member within [`JOINING`], or has got `lagged` since.
+    has_called_ready: bool,
+    /// When `ready` returned. Each later message is owed.
+    ready_at: Option<Time>,
+    /// The nodes that discovery had found by then.
+    found: BTreeSet<usize>,
+    /// Whether it had met a member by then, or has got `lagged` since.
     is_up_to_date: bool,
     /// The nodes that it has seen in the group.
     met: BTreeSet<usize>,
@@ -34,8 +40,8 @@ struct Messenger {
     last: BTreeMap<usize, usize>,
     /// The messages that have neither arrived nor been followed by `lagged`.
     owed: BTreeSet<usize>,
-    /// Whether a sender has found it only after `owed_from`.
-    is_found_late: bool,
+    /// The senders that had posted before they met it.
+    met_late: BTreeSet<usize>,
 }
 
 #[derive(Default)]
@@ -57,7 +63,7 @@ impl Messaging {
     /// Whether discovery has kept a node alone while a process departed, or no member can tell it otherwise.
     fn cannot_rule_out_loss(&self, node: usize) -> bool {
         let receiver = &self.messengers[&node];
-        let joined = receiver.started + JOINING;
+        let joined = receiver.ready_at.unwrap_or(receiver.started + SEARCH);
         let has_witness = receiver.met.iter().any(|other| self.messengers[other].started <= joined);
         !receiver.is_up_to_date && self.last_departure.is_some_and(|at| at > joined || !has_witness)
     }
@@ -68,22 +74,49 @@ impl Messaging {
             Role::Replica | Role::Voter => engine.join_group(now, "news", false),
         });
         let group = joined.and_then(Result::ok).unwrap_or_default();
-        let owed_from = world.now + JOINING;
-        self.messengers.insert(
-            node,
-            Messenger { group, started: world.now, owed_from, ..Messenger::default() },
-        );
+        self.messengers
+            .insert(node, Messenger { group, started: world.now, ..Messenger::default() });
     }
 }
 
 impl Platform {
-    /// Posts now and then, from the first meeting with a member until the leave has closed the group.
-    pub(super) fn post_message(&mut self, node: usize) {
-        let sender = self.messaging.messengers.get(&node).filter(|sender| !sender.met.is_empty());
-        let Some(group) = sender.map(|sender| sender.group) else { return };
-        if !self.random.chance(200) {
-            return;
+    fn call_ready(&mut self, node: usize) {
+        let messenger = self.messaging.messengers.get_mut(&node);
+        let Some(own) = messenger.filter(|own| !own.has_called_ready) else { return };
+        own.has_called_ready = true;
+        let group = Some(own.group);
+        if self.drawn.has(Control::SkipsIntroduction) {
+            return self.on_ready(node);
         }
+        self.world.command(node, |engine, now| engine.become_ready(now, group, READY, SEARCH));
+    }
+
+    /// All processes post immediately, because a gap would be now.
+    pub(super) fn on_ready(&mut self, node: usize) {
+        let nodes = Vec::from_iter(self.pods.keys().copied());
+        let found = nodes.iter().copied().filter(|other| self.knows_all(node, &[*other])).collect();
+        let Some(own) = self.messaging.messengers.get_mut(&node) else { return };
+        (own.ready_at, own.found) = (Some(self.world.now), found);
+        own.is_up_to_date |= !own.met.is_empty();
+        nodes.into_iter().for_each(|sender| self.post(sender));
+    }
+
+    /// Posts now and then.
+    pub(super) fn post_message(&mut self, node: usize) {
+        let Some(sender) = self.messaging.messengers.get(&node) else { return };
+        if sender.met.is_empty() && sender.started + SEARCH <= self.world.now {
+            self.call_ready(node);
+        } else if !sender.met.is_empty() && self.random.chance(200) {
+            self.post(node);
+        }
+    }
+
+    /// Has an effect from `ready` and the first meeting with a member until the leave has closed the group.
+    fn post(&mut self, node: usize) {
+        let sender = self.messaging.messengers.get(&node).filter(|sender| {
+            sender.ready_at.is_some() && !sender.met.is_empty() && !self.world.is_held_up(node)
+        });
+        let Some(group) = sender.map(|sender| sender.group) else { return };
         let number = self.messaging.senders.len();
         let mut payload = number.to_le_bytes().to_vec();
         payload.resize(LENGTHS[number % LENGTHS.len()], 0);
@@ -96,7 +129,7 @@ impl Platform {
         self.messaging.senders.push(node);
         for other in self.long_lived().into_iter().filter(|other| *other != node) {
             if let Some(receiver) = self.messaging.messengers.get_mut(&other)
-                && (receiver.owed_from <= self.world.now || receiver.last.contains_key(&node))
+                && (receiver.ready_at.is_some() || receiver.last.contains_key(&node))
             {
                 receiver.owed.insert(number);
             }
@@ -104,7 +137,7 @@ impl Platform {
     }
 
     pub(super) fn read_group_event(&mut self, seen: &SeenInGroup) {
-        let (node, now) = (seen.by, self.world.now);
+        let node = seen.by;
         if !self.messaging.messengers.contains_key(&node) {
             return;
         }
@@ -118,7 +151,7 @@ impl Platform {
         } else if let GroupEvent::Member { node: member, joined: true } = &seen.event {
             let is_member = |other: &usize| member.ip == Some(World::address(*other).ip());
             if let Some(other) = (0..self.world.nodes()).find(is_member) {
-                self.on_meeting(now, node, other);
+                self.on_meeting(node, other);
             }
         } else if let GroupEvent::Lagged { .. } = seen.event {
             self.on_lagged(node);
@@ -127,18 +160,15 @@ impl Platform {
         }
     }
 
-    fn on_meeting(&mut self, now: Time, node: usize, other: usize) {
+    fn on_meeting(&mut self, node: usize, other: usize) {
         let has_posted = self.messaging.senders.contains(&node);
         self.messaging.messengers.entry(node).and_modify(|own| {
             own.met.insert(other);
-            own.is_up_to_date |= now <= own.started + JOINING;
-            own.owed_from = own.owed_from.min(now + INTRODUCTION);
         });
-        // Its first frame needs a connection.
-        let arrival = now + self.drawn.delay * 8;
-        self.messaging.messengers.entry(other).and_modify(|found| {
-            found.is_found_late |= has_posted && found.owed_from < arrival;
+        self.messaging.messengers.entry(other).and_modify(|it| {
+            it.met_late.extend(has_posted.then_some(node));
         });
+        self.call_ready(node);
     }
 
     fn on_message(&mut self, node: usize, number: usize) {
@@ -174,7 +204,7 @@ impl Platform {
             Verdict::Held
         } else if is_in_doubt {
             Verdict::Excused("a process had exited while discovery kept it alone")
-        } else if receiver.is_found_late {
+        } else if !receiver.met_late.is_subset(&receiver.found) {
             Verdict::Excused("late discovery had hidden it from a sender")
         } else {
             Verdict::Violated(format!("node {node} got lagged in an orderly deployment"))
@@ -200,16 +230,20 @@ impl Platform {
             for number in std::mem::replace(&mut receiver.owed, later) {
                 let sender = senders[number];
                 let is_stranger = !receiver.met.contains(&sender) && !self.world.runs(sender);
-                let verdict = if is_stranger && !self.report.deployment.has_faults() {
-                    Verdict::Excused("the sender exited before discovery had connected the two")
-                } else {
-                    Verdict::Violated(format!(
-                        "node {node} lacks message {number} of node {sender}"
-                    ))
-                };
+                // An arbiter always connects the processes, unless its record is lost.
+                let may_be_hidden =
+                    self.drawn.mode != Mode::Arbiter || self.report.deployment == Kind::LostRecord;
+                let verdict =
+                    if is_stranger && may_be_hidden && !self.report.deployment.has_faults() {
+                        Verdict::Excused("the sender exited before discovery had connected the two")
+                    } else {
+                        Verdict::Violated(format!(
+                            "node {node} lacks message {number} of node {sender}"
+                        ))
+                    };
                 self.report.judge(self.world.now, Check::NoSilentLoss, verdict);
             }
-            receiver.is_found_late = false;
+            receiver.met_late.clear();
             self.report.judge(self.world.now, Check::NoNeedlessLagged, Verdict::Held);
         }
     }

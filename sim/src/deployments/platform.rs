@@ -431,7 +431,9 @@ impl Platform {
             }
         }
         for (node, notice) in std::mem::take(&mut self.world.notices) {
-            if let (Notice::NameTaken { at_once, .. }, Some(pod)) =
+            if matches!(notice, Notice::Sent { ticket: super::messaging::READY, .. }) {
+                self.on_ready(node);
+            } else if let (Notice::NameTaken { at_once, .. }, Some(pod)) =
                 (notice, self.pods.get_mut(&node))
             {
                 pod.fails_at = now + CONFLICT_GRACE[usize::from(!at_once)];

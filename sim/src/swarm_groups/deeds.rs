@@ -111,7 +111,7 @@ pub enum What {
     Broadcasts(u64),
     /// A broadcast arrives.
     Hears(u64),
-    /// The origin of this broadcast has not found the process yet.
+    /// The origin of this broadcast has not found the process yet. Unused: it excuses no loss.
     IsUnknownAt(u64),
     /// The program learns that it has missed events of the cluster.
     LaggedInCluster,

@@ -115,11 +115,6 @@ impl Swarm {
         let sent = self.scene.world.command(node, |engine, now| engine.broadcast(now, &bytes));
         if sent.is_some_and(|sent| sent.is_ok()) {
             self.scene.note(node, What::Broadcasts(number));
-            for other in self.nodes(|_| true) {
-                if !self.scene.knows(node, other) {
-                    self.scene.note(other, What::IsUnknownAt(number));
-                }
-            }
         }
     }
 

@@ -225,6 +225,9 @@ impl Swarm {
         {
             program.has_state(&mut self.scene);
         }
+        if matches!(notice, Notice::Sent { ticket: Program::READY, .. }) && program.is_serving() {
+            self.scene.note(node, What::IsReady);
+        }
         if let Notice::GroupSent { ticket: number, confirmed, .. } = &notice {
             let confirmed = confirmed.iter().map(|node| self.scene.process_of(node)).collect();
             self.scene.note(node, What::Sent { number: *number, confirmed });

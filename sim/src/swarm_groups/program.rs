@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{GroupEvent, Time, limits};
 
 use super::deeds::What;
@@ -88,6 +89,9 @@ pub struct Program {
 }
 
 impl Program {
+    /// The ticket of the later one of its two calls of `ready`.
+    pub(super) const READY: u64 = 1;
+
     /// Joins the group and shares state and work.
     pub fn join(scene: &mut Scene, node: usize, keys: &[Arc<str>], habits: Habits) -> Option<Self> {
         scene.note(node, What::Joins);
@@ -258,7 +262,10 @@ impl Program {
         let is_alone = scene.world.running().count() == 1;
         if !self.is_ready && (self.others > 0 && self.has_state || is_alone) {
             self.is_ready = true;
-            scene.note(self.node, What::IsReady);
+            scene.world.command(self.node, |engine, now| {
+                engine.become_ready(now, None, 0, limits::WAIT);
+                engine.become_ready(now, Some(self.group), Self::READY, limits::WAIT);
+            });
         }
     }
 

@@ -215,7 +215,6 @@ fn assert_no_silent_loss(seeds: std::ops::Range<u64>) -> u64 {
         let losses = summary.count(mode, Check::NoSilentLoss);
         assert!(losses.checked > 100 * losses.excused(), "{summary}");
     }
-    assert_eq!(summary.count(Mode::Arbiter, Check::NoSilentLoss).excused(), 0, "{summary}");
     summary.deployments()
 }
 
@@ -239,6 +238,7 @@ fn messages_arrive_or_are_reported_in_five_thousand_deployments() {
 fn doubled_messages_silent_losses_and_needless_reports_are_found() {
     assert_found(Control::PostsTwice, "none", [0, 3, 6], &[Check::InOrder]);
     assert_found(Control::IgnoresLagged, "duringcut", [3, 0, 6], &[Check::NoSilentLoss]);
+    assert_found(Control::SkipsIntroduction, "rolling", [3, 0, 6], &[Check::NoSilentLoss]);
     assert_found(Control::SkipsLeave, "rolling", [3, 0, 6], &[Check::NoNeedlessLagged]);
 }
 

@@ -1,4 +1,4 @@
-//! Every member of the cluster gets every broadcast, or learns that it has missed some. A member that
+//! From `ready` until `leave`, a member gets every broadcast, or learns that it has missed some. A member that
 //! lacks none is told so only if it was cut off, or after a partition with several members on each
 //! side, or with one on each. A member that was cut off but still heard others learns it only from a
 //! sender that still runs. The loss of a member that was broadcasting is reported too.
@@ -11,7 +11,7 @@ use seafoam_proto::{Time, limits};
 use super::Promise;
 use crate::swarm_groups::deeds::{Deed, Facts, Process, What};
 
-/// Time after which all members know a process that has started.
+/// Time after its start from which a process is owed broadcasts even if `ready` has not returned.
 const KNOWN: Duration = Duration::from_secs(5);
 /// Time after the end of a cut in which the other side can report it.
 const REPORTED: Duration = Duration::from_secs(60);
@@ -25,6 +25,7 @@ struct Broadcast {
 #[derive(Default)]
 pub(super) struct Broadcasts {
     sent: BTreeMap<u64, Broadcast>,
+    ready: BTreeSet<Process>,
     /// The broadcasts that each program lacks, of all that were sent while it ran, by whomever.
     lacking: BTreeMap<Process, BTreeSet<u64>>,
     /// Origin and time of all broadcasts.
@@ -95,28 +96,33 @@ impl Promise for Broadcasts {
 
     fn observe(&mut self, facts: &Facts, deed: &Deed) -> Result<(), String> {
         let (by, at) = (deed.by, deed.at);
+        if let What::IsReady = deed.what {
+            self.ready.insert(by);
+        }
         if let What::Broadcasts(number) = deed.what {
             for (other, _) in facts.running().filter(|(other, _)| *other != by) {
                 self.lacking.entry(other).or_default().insert(number);
             }
             self.log.insert(number, (by, at));
-            let is_known = |since: Time| since + KNOWN <= at;
-            let others = facts.running().filter(|(other, life)| {
-                *other != by && life.leaves.is_none() && is_known(life.since)
-            });
+            let is_ready = |it| {
+                self.ready.contains(&it)
+                    || facts.life(it).is_some_and(|life| life.since + KNOWN <= at)
+            };
+            let others = facts
+                .running()
+                .filter(|(other, life)| *other != by && life.leaves.is_none() && is_ready(*other));
             let missing = others.map(|(other, _)| other).collect();
-            if facts.life(by).is_some_and(|it| is_known(it.since)) && !facts.had_trouble(by) {
+            if is_ready(by) && !facts.had_trouble(by) {
                 self.sent.insert(number, Broadcast { from: by, at, missing });
             }
         }
         if let What::Hears(number) = deed.what {
             self.note_heard(facts, by, number);
-        }
-        if let What::Hears(number) | What::IsUnknownAt(number) = deed.what {
+
             self.sent.entry(number).and_modify(|sent| _ = sent.missing.remove(&by));
         }
         // The sender repeats a broadcast for some time. If it cannot, nobody may have it.
-        if let What::IsCutOff(true) | What::Ends { .. } = deed.what {
+        if let What::IsCutOff(true) | What::Ends { has_left: false } = deed.what {
             let is_safe = |it: &Broadcast| it.from != by || it.at + limits::BROADCAST_KEPT < at;
             self.sent.retain(|_, sent| is_safe(sent));
         }
