@@ -18,6 +18,8 @@ const REPEAT: Duration = Duration::from_secs(1);
 /// Delay by retransmissions from which a connection counts as stalled.
 const STALL: Duration = Duration::from_secs(1);
 
+/// Time without a frame after which the stall of one stream ends the shared connection.
+const SILENCE: Duration = Duration::from_secs(2);
 /// Limits of the payloads in a batch and of their number. They bound the copying, as the runtime's buffer does.
 const RUN_BYTES: usize = 16 << 10;
 const RUN_FRAMES: usize = 16;
@@ -105,12 +107,38 @@ impl World {
                     has_written = true;
                 }
                 GroupAction::Read { token } => self.read_again(node, token),
-                GroupAction::Close { token } => self.close_end(node, token),
+                GroupAction::Close { token } => {
+                    let others = self.streams_that_stall_with(node, token);
+                    self.close_end(node, token);
+                    for other in others {
+                        self.close_end(node, other);
+                        self.command(node, |engine, now| engine.group_disconnected(now, other));
+                    }
+                }
             }
         }
         if has_written {
             self.settle(node); // the node may have waited for this to leave
         }
+    }
+
+    /// Returns the other streams of a pair of nodes if this one has stalled and all are silent. They share one
+    /// connection in the runtime, which then closes it.
+    fn streams_that_stall_with(&self, node: usize, token: u64) -> Vec<u64> {
+        if !self.engine(node).is_some_and(|engine| engine.has_group_stalled(token)) {
+            return Vec::new();
+        }
+        let Connections { all, numbers, .. } = &self.connections;
+        let peer_of = |(number, end): &(u64, usize)| Some(all.get(number)?.get(1 - end)?.node);
+        let peer = numbers.get(&(node, token)).and_then(peer_of);
+        let own = numbers.range((node, 0)..=(node, u64::MAX));
+        let others = own.filter(|((_, other), at)| *other != token && peer_of(at) == peer);
+        let is_silent = others.clone().all(|(_, (number, end))| {
+            all.get(number)
+                .and_then(|ends| ends.get(*end))
+                .is_none_or(|end| end.last + SILENCE <= self.now)
+        });
+        others.filter(|_| is_silent).map(|((_, other), _)| *other).collect()
     }
 
     /// Returns how long bytes take on a connection, or `None` if they do not arrive in time.

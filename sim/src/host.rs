@@ -209,6 +209,8 @@ pub(crate) struct Host {
     /// Tokens of the TCP exchanges and probes that this process started and that have not ended.
     pub(crate) exchanges: BTreeSet<u64>,
     pub(crate) local: LocalSockets,
+    /// The name that the kernel holds while the process runs.
+    pub(crate) exit_mark: Option<String>,
     /// The open watch connections by their tokens, each with its other end once that is accepted.
     pub(crate) watches: BTreeMap<u64, Option<WatchSocket>>,
     /// The disk. Its content survives the process.
@@ -291,6 +293,7 @@ impl Host {
         self.held.clear();
         self.exchanges.clear();
         self.lease = None;
+        self.exit_mark = None;
         self.paused_until = None;
         self.blocked_until = None;
     }

@@ -345,8 +345,20 @@ impl World {
         }
     }
 
+    /// An engine looks only for the marks of members on its own machine.
+    fn check_exit_marks(&mut self, node: usize) {
+        while let Some(mark) = self.engine_mut(node).and_then(|engine| engine.poll_exit_mark()) {
+            let name = Some(mark.name());
+            let exists = self.hosts.iter().any(|host| host.exit_mark == name);
+            if let Some(Host { engine: Some(engine), clock, .. }) = self.hosts.get_mut(node) {
+                engine.handle_exit_mark(clock.at(self.now), mark, exists);
+            }
+        }
+    }
+
     /// Processes all outputs of an engine.
     pub(crate) fn settle(&mut self, node: usize) {
+        self.check_exit_marks(node);
         self.advance_maps(node);
         self.advance_holds(node);
         self.update_will(node);

@@ -322,6 +322,8 @@ impl World {
         engine.restore_list(has_disk, host.disk.list.as_ref());
         engine.restore_terms(host.clock.at(now), host.disk.kept);
         engine.enable_watch_connections();
+        engine.offer_shared_connections();
+        host.exit_mark = Some(engine.enable_exit_marks().name());
         self.has_tunnels |= !settings.udp;
         if self.has_tunnels {
             engine.enable_tunnels();
