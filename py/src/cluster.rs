@@ -148,9 +148,10 @@ impl ClusterBase {
         self.call(given.py(), |cluster| cluster.check_shared(&wanted, &others).map_err(quoted))
     }
 
-    /// Selects the default ports for the workers of a server. Call this before the start.
+    /// Selects the default ports for the workers of a server, and leaves at exit. Call this before the start.
     fn _for_workers(&self) {
         self.setup.set_for_workers();
+        process::leave_at_exit(self.number);
     }
 
     /// Starts the node, which joins the cluster in the background.

@@ -11,7 +11,7 @@
 
 // `cargo test --workspace --lib` cannot link this crate without its interpreter.
 #![cfg(not(test))]
-#![allow(unsafe_code)] // for one call in `check_interpreter`
+#![allow(unsafe_code)] // for one call each in `check_interpreter` and `leave_at_exit`
 
 mod caches;
 mod cluster;

@@ -1,5 +1,6 @@
 //! Tracks the process that a handle belongs to, and closes all clusters at exit.
 
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -55,6 +56,26 @@ pub(crate) fn unregister(number: u64) -> Option<Cluster> {
     let mut running = RUNNING.lock().unwrap_or_else(PoisonError::into_inner);
     let place = running.iter().position(|(other, _)| *other == number)?;
     Some(running.swap_remove(place).1)
+}
+
+/// Makes a cluster leave if the process calls `exit` without ending the interpreter, as the master of uWSGI does.
+pub(crate) fn leave_at_exit(number: u64) {
+    const NONE: u64 = u64::MAX;
+    const TIMEOUT: Duration = Duration::from_secs(5);
+    static NUMBER: AtomicU64 = AtomicU64::new(NONE);
+    extern "C" fn leave() {
+        if let Some(cluster) = unregister(NUMBER.load(Ordering::Acquire)) {
+            let _unreportable = cluster.leave(TIMEOUT).wait_for(TIMEOUT);
+        }
+    }
+    unsafe extern "C" {
+        fn atexit(handler: extern "C" fn()) -> std::ffi::c_int;
+    }
+    // Windows ends the engine's thread before it runs the handlers of a library.
+    if NUMBER.swap(number, Ordering::AcqRel) == NONE && cfg!(unix) {
+        // SAFETY: The declaration is that of the C standard, and Python never unloads an extension module.
+        unsafe { atexit(leave) };
+    }
 }
 
 /// Closes every cluster of this process within one second, without announcing that the nodes leave.

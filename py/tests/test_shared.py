@@ -202,3 +202,18 @@ def test_one_group_serves_asyncio_and_threads() -> None:
 def test_the_other_form_needs_a_started_cluster() -> None:
     with pytest.raises(seafoam.SeafoamError, match="was not started"):
         _ = seafoam.Cluster(**own()).blocking
+
+
+@needs_unix
+def test_the_node_leaves_if_the_process_exits_without_ending_python(config: dict[str, Any]) -> None:
+    """The master process of uWSGI does that."""
+    cluster = seafoam.shared(**config)
+    settings = {**config, "name": "master", "initial_hosts": [cluster.local_node().address]}
+    program = f"""
+        import ctypes, seafoam
+        seafoam.shared(**{settings!r}).ready(2)
+        ctypes.PyDLL(None).exit(0)
+    """
+    assert python(program).returncode == 0
+    statuses = {node.name: node.status for node in cluster.all_nodes()}
+    assert statuses["master"] is seafoam.NodeStatus.LEFT
