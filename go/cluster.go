@@ -153,6 +153,9 @@ func (c *Cluster) release() {
 
 // Ready waits until the cluster has minMembers healthy members, including this node.
 //
+// The call then waits up to 1 s until the members know this node. From its return, each broadcast
+// arrives or a LaggedEvent follows.
+//
 // Note: Without a deadline in ctx, Ready waits without a limit. [Cluster.ReadyValid] also waits for
 // a quorum, and [Cluster.Settled] needs no number.
 //
@@ -201,9 +204,10 @@ func (c *Cluster) ready(ctx context.Context, minMembers int, valid bool) error {
 //
 // The node first ends its tenures and removes its keys. Its leadership, jobs and exclusive keys
 // move when the application has stopped that work, or after work_timeout_millis with a warning.
-// Groups and locks remain usable until then. The timeout begins after that.
+// Groups and locks remain usable until then, but the events of a group end first if the application
+// began to read them during that work. The timeout begins after that.
 //
-// The node delivers what it has sent to its groups as far as the timeout allows, and logs a warning
+// The node delivers its broadcasts and messages as far as the timeout allows, and logs a warning
 // about the rest. The call completes when enough members have acknowledged the announcement, or if
 // no other member is reachable. It is safe to call it again. Read-only calls work until
 // [Cluster.Close].

@@ -134,6 +134,9 @@ func (g *Group) Members() ([]*Node, error) {
 // If the group shares state and has other members, the call also waits until this application has
 // merged the state of one.
 //
+// The call then waits up to 1 s until the members know this one. From its return, each message
+// arrives or a LaggedEvent follows.
+//
 // Errors: ErrTimeout, with the number of members in the message; ErrClosed, the context's error.
 func (g *Group) Ready(ctx context.Context, minMembers int) error {
 	if minMembers < 0 {

@@ -1450,6 +1450,9 @@ seafoam_code seafoam_cluster_start_prepared(const seafoam_cluster *cluster, seaf
  *
  * With `valid`, the call also waits until this node has a quorum (see `seafoam_cluster_is_valid`).
  *
+ * The call then waits up to 1 s until the members know this node. From its return, each broadcast
+ * arrives or a `SEAFOAM_EVENT_LAGGED` event follows.
+ *
  * A negative `timeout_millis` waits without limit.
  *
  * Threads: any. If another thread calls `seafoam_cluster_close`, the wait ends.
@@ -1489,12 +1492,13 @@ seafoam_code seafoam_cluster_settled(const seafoam_cluster *cluster,
  *
  * The node first ends its tenures and removes its keys. Its leadership, jobs and exclusive keys
  * move when the application has stopped that work, or after `work_timeout_millis` with a warning.
- * Groups and locks remain usable until then. The timeout begins after that.
+ * Groups and locks remain usable until then, but the events of a group end first if the
+ * application began to read them during that work. The timeout begins after that.
  *
- * The node delivers what it has sent to its groups as far as the timeout allows, and logs a
- * warning about the rest. The call completes when enough members have acknowledged the
- * announcement, or if no other member is reachable. It is safe to call it again. Read-only calls
- * work until `seafoam_cluster_close`.
+ * The node delivers its broadcasts and messages as far as the timeout allows, and logs a warning
+ * about the rest. The call completes when enough members have acknowledged the announcement, or if
+ * no other member is reachable. It is safe to call it again. Read-only calls work until
+ * `seafoam_cluster_close`.
  *
  * A negative `timeout_millis` waits without limit.
  *
@@ -2461,6 +2465,9 @@ seafoam_code seafoam_group_members(const seafoam_group *group,
  *
  * If the group shares state and has other members, the call also waits until this application has
  * merged the state of one.
+ *
+ * The call then waits up to 1 s until the members know this one. From its return, each message
+ * arrives or a `SEAFOAM_EVENT_LAGGED` event follows.
  *
  * A negative `timeout_millis` waits without limit.
  *

@@ -206,6 +206,9 @@ impl Group {
     /// If the group shares state and has other members, the call also waits until this application
     /// has merged the state of one.
     ///
+    /// The call then waits up to 1 s until the members know this one. From its return, each message
+    /// arrives or a [`Lagged`](crate::GroupEvent::Lagged) event follows.
+    ///
     /// # Errors
     /// `timeout`, with the number of members in the message; `closed`, `forked`.
     pub fn ready(&self, min_members: usize, timeout: Duration) -> Pending<()> {

@@ -130,6 +130,9 @@ pub unsafe extern "C" fn seafoam_group_members(
 /// If the group shares state and has other members, the call also waits until this application has
 /// merged the state of one.
 ///
+/// The call then waits up to 1 s until the members know this one. From its return, each message
+/// arrives or a `SEAFOAM_EVENT_LAGGED` event follows.
+///
 /// A negative `timeout_millis` waits without limit.
 ///
 /// Threads: any.

@@ -93,6 +93,9 @@ public:
   ///
   /// With `valid`, the call also waits until this node has a quorum (see `is_valid`).
   ///
+  /// The call then waits up to 1 s until the members know this node. From its return, each
+  /// broadcast arrives or a `lagged` event follows.
+  ///
   /// Throws `timeout`, with the number of members, the missing voters and the state of each seed in
   /// the message; `not_valid`, immediately, if `valid` is set and the configuration does not allow
   /// a quorum.
@@ -117,12 +120,13 @@ public:
   ///
   /// The node first ends its tenures and removes its keys. Its leadership, jobs and exclusive keys
   /// move when the application has stopped that work, or after `work_timeout_millis` with a
-  /// warning. Groups and locks remain usable until then. The timeout begins after that.
+  /// warning. Groups and locks remain usable until then, but the events of a group end first if the
+  /// application began to read them during that work. The timeout begins after that.
   ///
-  /// The node delivers what it has sent to its groups as far as the timeout allows, and logs a
-  /// warning about the rest. The call completes when enough members have acknowledged the
-  /// announcement, or if no other member is reachable. It is safe to call it again. Read-only calls
-  /// work until `close`.
+  /// The node delivers its broadcasts and messages as far as the timeout allows, and logs a warning
+  /// about the rest. The call completes when enough members have acknowledged the announcement, or
+  /// if no other member is reachable. It is safe to call it again. Read-only calls work until
+  /// `close`.
   ///
   /// Throws `timeout` if too few members acknowledged in time, or, with `defaults` 0.3, if members
   /// lack messages: the node has left nevertheless.

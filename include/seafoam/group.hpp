@@ -67,6 +67,9 @@ public:
   /// If the group shares state and has other members, the call also waits until this application
   /// has merged the state of one.
   ///
+  /// The call then waits up to 1 s until the members know this one. From its return, each message
+  /// arrives or a `lagged` event follows.
+  ///
   /// Throws `timeout`, with the number of members in the message.
   void ready(std::uint32_t min_members, Millis timeout) const {
     detail::must(seafoam_group_ready, raw(), std::size_t{min_members}, detail::millis(timeout));

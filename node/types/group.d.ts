@@ -118,6 +118,9 @@ export interface Group {
    * If the group shares state and has other members, the call also waits until this application has
    * merged the state of one.
    *
+   * The call then waits up to 1 s until the members know this one. From its return, each message
+   * arrives or a `lagged` event follows.
+   *
    * @throws {SeafoamError} `timeout`, with the number of members in the message.
    */
   ready(minMembers: number, options?: GroupWaitOptions): Promise<void>

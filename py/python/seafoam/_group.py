@@ -289,6 +289,9 @@ class Group(GroupCalls):
         If the group shares state and has other members, the call also waits until this application
         has merged the state of one.
 
+        The call then waits up to 1 s until the members know this one. From its return, each message
+        arrives or a LaggedEvent follows.
+
         `timeout` is in seconds; None waits without a limit.
 
         Note: Without a number, it waits until the other members are found, or it is clear that
@@ -568,6 +571,9 @@ class BlockingGroup(GroupCalls):
 
         If the group shares state and has other members, the call also waits until this application
         has merged the state of one.
+
+        The call then waits up to 1 s until the members know this one. From its return, each message
+        arrives or a LaggedEvent follows.
 
         `timeout` is in seconds; None waits without a limit.
 

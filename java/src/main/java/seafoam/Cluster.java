@@ -75,6 +75,9 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
   /**
    * Waits until the cluster has {@code minMembers} healthy members, including this node.
    *
+   * <p>The call then waits up to 1 s until the members know this node. From its return, each
+   * broadcast arrives or a {@link LaggedEvent} follows.
+   *
    * @throws SeafoamException {@code TIMEOUT}, with the number of members, the missing voters and
    *     the state of each seed in the message.
    */
@@ -144,9 +147,10 @@ public final class Cluster extends LockCalls implements Leadership, AutoCloseabl
    *
    * <p>The node first ends its tenures and removes its keys. Its leadership, jobs and exclusive
    * keys move when the application has stopped that work, or after {@code work_timeout_millis} with
-   * a warning. Groups and locks remain usable until then. The timeout begins after that.
+   * a warning. Groups and locks remain usable until then, but the events of a group end first if
+   * the application began to read them during that work. The timeout begins after that.
    *
-   * <p>The node delivers what it has sent to its groups as far as the timeout allows, and logs a
+   * <p>The node delivers its broadcasts and messages as far as the timeout allows, and logs a
    * warning about the rest. The call completes when enough members have acknowledged the
    * announcement, or if no other member is reachable. It is safe to call it again. Read-only calls
    * work until {@link #close}.

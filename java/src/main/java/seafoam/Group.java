@@ -73,6 +73,9 @@ public final class Group implements AutoCloseable {
    * <p>If the group shares state and has other members, the call also waits until this application
    * has merged the state of one.
    *
+   * <p>The call then waits up to 1 s until the members know this one. From its return, each message
+   * arrives or a {@link LaggedEvent} follows.
+   *
    * @throws SeafoamException {@code TIMEOUT}, with the number of members in the message.
    */
   public void ready(int minMembers, Duration timeout) throws InterruptedException {
