@@ -297,3 +297,21 @@ fn a_sender_that_is_found_just_after_ready_causes_lagged() {
     world.run(seconds(10));
     assert_eq!((received(&world, node), heard(&world, node)), ((0, 1), (0, 1)));
 }
+
+#[test]
+fn a_member_whose_message_overtakes_its_tag_learns_what_it_has_missed() {
+    for seed in 0..10 {
+        let mut world = crate::support::cluster(seed, 2);
+        let first = join(&mut world, 0);
+        world.run(seconds(1));
+        world.network.cut_one_way(1, 0);
+        let second = join(&mut world, 1);
+        world.command(1, |engine, now| engine.become_ready(now, Some(second), 0, millis(0)));
+        world.run(millis(1));
+        post(&mut world, 0, first, 1, 8);
+        world.network.heal();
+        post(&mut world, 1, second, 1, 8);
+        world.run(seconds(3));
+        assert_eq!(received(&world, 1), (0, 1), "seed {seed}");
+    }
+}

@@ -10,7 +10,7 @@ use crate::messaging::groups::group::{Group, Io};
 use crate::messaging::groups::losses;
 use crate::messaging::groups::peer::{LAST_ANSWER_TIME, Left, Peer};
 use crate::messaging::groups::questions::Purpose;
-use crate::messaging::transport::{Channel, Extension};
+use crate::messaging::transport::Channel;
 use crate::support::invariant::Invariant;
 use crate::timers::Timer;
 use crate::wire::Status;
@@ -50,6 +50,7 @@ impl Group {
                     (peer.node, peer.admitted) = (None, None);
                     peer.channel.has_newer_frames = has_newer_frames;
                     peer.channel.has_revision_2 |= news.roles.has_revision_2;
+                    peer.send_start(io);
                     let before = std::mem::replace(&mut peer.role, role);
                     self.on_role_changed(io, id, before, role);
                     self.router().advance(io, Some(id));
@@ -87,10 +88,8 @@ impl Group {
         if let Some(peer) = self.known_peer(id) {
             peer.note_suspicion(io);
             peer.channel.resume(io.transport, io.ctx, io.now, missed.unwrap_or(0));
-            if let Some(published) = unsent {
-                let start = Extension::Start { age: io.now.since(published) };
-                peer.channel.send_boundary(io.transport, io.ctx, io.now, start);
-            }
+            peer.unsent = unsent;
+            peer.send_start(io);
         }
         self.router().advance(io, Some(id));
     }

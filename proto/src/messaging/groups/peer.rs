@@ -13,7 +13,7 @@ use crate::membership::roles::Role;
 use crate::messaging::groups::group::Io;
 use crate::messaging::groups::reach::{self, Reach};
 use crate::messaging::groups::turn::Turn;
-use crate::messaging::transport::{Channel, GroupFrameKind};
+use crate::messaging::transport::{Channel, Extension, GroupFrameKind};
 use crate::output::Notice;
 use crate::support::invariant::Invariant;
 use crate::time::Time;
@@ -48,6 +48,8 @@ pub(super) struct Peer {
     pub(super) lacks_end: bool,
     /// Whether `ready` has returned, and the member has not confirmed that it knows this node.
     pub(super) is_unaware: bool,
+    /// When this node last published before it met the member, until it has reported that.
+    pub(super) unsent: Option<Time>,
     /// Set if only its messages have shown that the member belongs to the group: when the first one
     /// came, and the member's incarnation in the table then.
     pub(super) admitted: Option<(Time, u32)>,
@@ -83,6 +85,7 @@ impl Peer {
             left: None,
             lacks_end: false,
             is_unaware: false,
+            unsent: None,
             admitted: None,
             suspected_since: None,
             is_reported: false,
@@ -120,6 +123,16 @@ impl Peer {
         debug_assert!(kind.is_request(payload));
         let payloads = std::slice::from_ref(payload);
         self.channel.send(io.transport, io.ctx, io.now, kind, payloads, Some(ticket));
+    }
+
+    /// Reports earlier messages as soon as the member's tag shows that it understands the frame. Its first
+    /// datagram can arrive before that tag.
+    pub(super) fn send_start(&mut self, io: &mut Io<'_>) {
+        let id = self.id();
+        if let Some(published) = self.unsent.take_if(|_| io.ctx.roles_of(id).has_revision_3) {
+            let start = Extension::Start { age: io.now.since(published) };
+            self.channel.send_boundary(io.transport, io.ctx, io.now, start);
+        }
     }
 
     /// Reports that the member is gone, once.
