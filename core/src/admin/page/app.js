@@ -64,6 +64,7 @@ const connection = new Connection(source, {
   snapshot(snapshot, hasStream) {
     if (!hasStream) model.catchUp(snapshot)
     model.replace(snapshot)
+    if (snapshot.quorum.state === 'fallback') readJobs()
     readHealth()
     seenAt = time.now()
     schedule()
@@ -201,6 +202,12 @@ async function readHealth() {
     await new Promise((resolve) => setTimeout(resolve, HEALTH_MILLIS))
   }
   isReadingHealth = false
+}
+
+async function readJobs() {
+  const { jobs } = await source.work().catch(() => ({ jobs: [] }))
+  model.jobs = jobs.flatMap((job) => job.holders.map(({ name }) => `${job.name} on ${name}`))
+  schedule()
 }
 
 async function readConfig() {

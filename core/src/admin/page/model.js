@@ -33,6 +33,8 @@ export class Model {
   heard = new Set()
   /** Whether the timeline has what happened before the page was opened. */
   isRecalled = false
+  /** The running jobs, in fallback mode. @type {string[]} */
+  jobs = []
   #lastId = 0
 
   /** @param {Snapshot} snapshot */

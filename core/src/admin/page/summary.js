@@ -2,7 +2,7 @@
 
 import { button, byId, fill, h, mark, setText } from './dom.js'
 import { headlines } from './health.js'
-import { ARBITER, clock, count, duration, short, time } from './words.js'
+import { ARBITER, clock, count, duration, list, short, time } from './words.js'
 
 /**
  * Returns what interrupts the data, or null if the page is live. `seenAt` is the time of the data.
@@ -26,12 +26,13 @@ const fact = (label, value, ...more) =>
   h('div', {}, h('dt', {}, label), h('dd', {}, value), h('dd', {}, ...more))
 
 /** @type {(element: Element, model: Model, open: Open) => void} */
-function writeFacts(element, { leader, quorum }, open) {
+function writeFacts(element, { leader, quorum, jobs }, open) {
   if (!quorum) return
   const { state, seen, needed, missing } = quorum
   const at = leader?.since
   const link = (/** @type {string} */ name) => button(short(name), () => open(name), 'link')
-  fill(element, [leader?.name, quorum], () => {
+  fill(element, [leader?.name, quorum, jobs], () => {
+    if (state === 'fallback' && jobs.length) return [fact('Jobs', `${jobs.length} running`, list(jobs, 3))]
     if (state === 'fallback') return [fact('Leader', 'none'), fact('Quorum', 'not used', 'no voters')]
     const absent = missing.flatMap((name, index) => [index ? ', ' : 'missing: ', link(name)])
     const marks = [...seen.map(() => mark('alive')), ...missing.map(() => mark('dead'))]

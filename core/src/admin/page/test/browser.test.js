@@ -248,6 +248,12 @@ test('the dead are found by search, and forgotten', { skip: slowIfReal }, async 
   assert.deepEqual(faults, [])
 })
 
+test('a cluster without voters shows its running jobs', { skip: needsMock }, async (t) => {
+  await ownMock(t, '--story', 'fallback')
+  await open()
+  await page.locator('#facts', { hasText: /^Jobs1 runningmailer on db-1$/ }).waitFor()
+})
+
 test('a large cluster shows its zones and versions', { skip: needsMock }, async (t) => {
   await ownMock(t, '--members', '48', '--datacenters', '0')
   await open()

@@ -389,6 +389,7 @@ STORIES: dict[str, Callable[[Cluster], None]] = {
     "lost": lost,
     "invalid": invalid,
     "leaderless": lambda cluster: cluster.elect(None),
+    "fallback": lambda cluster: cluster.set_quorum("fallback"),
     "names": odd_names,
     "deployment": deployment,
     "busy": busy,
