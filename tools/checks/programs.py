@@ -86,7 +86,7 @@ def namespace() -> tuple[str, ...]:
 
 def fault(block: Block, isolate: Sequence[str]) -> str:
     """Build and run a program. Return its output if it fails, or else an empty string."""
-    options = ["--ends"] if has_tests(block.code) else []
+    options = ["--ends"] if has_tests(block.code) or "node:test" in block.code else []
     if "terminals" in block.code:
         options.append("--copies=2")
         if re.search(f"""["']{GREETING}["']""", block.code):
