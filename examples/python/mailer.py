@@ -10,13 +10,15 @@ async def main() -> None:
     """Send mail whenever this process has the job."""
     async with seafoam.Cluster() as cluster:
         name = cluster.local_node().name
-        while True:
-            print(f"{name} waits for the job", flush=True)
-            with contextlib.suppress(seafoam.LeadershipLost):
-                async with cluster.leadership(job="mailer"):
-                    while True:
-                        print(f"{name} sends mail", flush=True)
-                        await asyncio.sleep(1)
+
+        async def send_mail(_: seafoam.Run) -> None:
+            while True:
+                print(f"{name} sends mail", flush=True)
+                await asyncio.sleep(1)
+
+        print(f"{name} waits for the job", flush=True)
+        async with cluster.run_as_leader(send_mail, job="mailer"):
+            await asyncio.Event().wait()  # stands for the rest of the application
 
 
 with contextlib.suppress(KeyboardInterrupt):

@@ -5,7 +5,7 @@ services:
     build:
       context: .
       additional_contexts: { wheels: ../../dist }
-    restart: on-failure # billing.py exits if it loses its own database connection
+    restart: on-failure
     deploy:
       replicas: 3
     environment:

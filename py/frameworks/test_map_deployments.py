@@ -72,12 +72,12 @@ def test_djangos_cache_outlives_each_server_even_without_traffic(stack: ExitStac
 
 
 class Users:
-    """Clients that log in and out, behind a load balancer."""
+    """Clients that request and use links, behind a load balancer."""
 
     def __init__(self) -> None:
         self.replicas: dict[str, Replica] = {}
-        self.sessions: dict[str, str | None] = {}
-        """The user of each token, or None after the logout."""
+        self.tokens: dict[str, str | None] = {}
+        """The user of each token, or None after the download."""
         self.has_ended = threading.Event()
         self._routing = threading.Lock()
 
@@ -92,36 +92,36 @@ class Users:
 
     def run(self) -> None:
         while not self.has_ended.wait(0.05):
-            user = f"user-{len(self.sessions)}"
-            login = self.request("POST", "/login", user=user, password="sesame")
-            token = login.raise_for_status().json()
-            stays = len(self.sessions) % 2 == 0
+            user = f"user-{len(self.tokens)}"
+            link = self.request("POST", "/link", user=user, password="sesame")
+            token = link.raise_for_status().json()
+            stays = len(self.tokens) % 2 == 0
             if not stays:
-                self.request("POST", "/logout", token).raise_for_status()
-            self.sessions[token] = user if stays else None
+                self.request("POST", "/download", token).raise_for_status()
+            self.tokens[token] = user if stays else None
             self.check(token)
 
     def check(self, token: str) -> None:
-        response = self.request("GET", "/me", token)
+        response = self.request("GET", "/link", token)
         user = None if response.status_code == 401 else response.raise_for_status().json()
-        assert user == self.sessions[token]
+        assert user == self.tokens[token]
 
 
-def test_logins_and_a_rate_limit_survive_a_deployment_and_kills(
+def test_links_and_a_rate_limit_survive_a_deployment_and_kills(
     stack: ExitStack, seed: blocking.Cluster
 ) -> None:
     users = Users()
-    seed.map("logins", copy=False)
+    seed.map("links", copy=False)
     seed.map("attempts", copy=False)
 
     def start(name: str) -> None:
-        command = f"{UVICORN} logins:app"
+        command = f"{UVICORN} downloads:app"
         users.replicas[name] = Replica(
             stack, command, RECIPES, SEAFOAM_NAME=name, PASSWORD="sesame"
         )
 
     def guess() -> int:
-        return users.request("POST", "/login", user="forgetful", password="wrong").status_code
+        return users.request("POST", "/link", user="forgetful", password="wrong").status_code
 
     for number in range(3):
         start(f"old-{number}")
@@ -141,6 +141,6 @@ def test_logins_and_a_rate_limit_survive_a_deployment_and_kills(
     users.has_ended.set()
     traffic.result()
     assert guesses == [401] * 5 + [429] * 2
-    assert len(users.sessions) > 1
-    for token in users.sessions:
+    assert len(users.tokens) > 1
+    for token in users.tokens:
         users.check(token)

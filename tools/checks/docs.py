@@ -60,8 +60,8 @@ IMPORTS = {
 EXCERPT = "Excerpt from"
 # The configuration keys that most programs set, in the order of the manual.
 FIRST_KEYS = (
-    *("defaults", "cluster_name", "name", "listen_ip", "listen_port", "initial_hosts"),
-    *("keys_file", "arbiter", "lighthouses", "state_dir", "tags", "admin_address"),
+    *("defaults", "cluster_name", "arbiter", "keys", "keys_file", "name", "listen_ip"),
+    *("listen_port", "initial_hosts", "lighthouses", "state_dir", "tags", "admin_address"),
 )
 
 Row = dict[str, Any]
@@ -134,7 +134,6 @@ TABLES: dict[str, Table] = {
     "map-calls": _calls("map"),
     "keyring-calls": _calls("keyring"),
     "process-calls": _calls("process"),
-    "errors": _words("error_codes"),
     "statuses": _words("node_statuses"),
     "join-reasons": _words("join_reasons"),
 }

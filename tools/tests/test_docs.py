@@ -12,7 +12,7 @@ from checks import docs
 
 Repository = Callable[[dict[str, str]], Path]
 
-API = json.dumps({"error_codes": [{"name": "busy", "number": 3, "doc": "Full | later."}]})
+API = json.dumps({"node_statuses": [{"name": "busy", "number": 3, "doc": "Full | later."}]})
 TABLE = "| word | number | meaning |\n| --- | --- | --- |\n| `busy` | 3 | Full \\| later. |\n"
 PROGRAM = (
     "fn main() {\n    // snippet\n    go();\n    if on {\n        stop();\n    }\n    // end\n}\n"
@@ -43,7 +43,7 @@ def block(kind: str, name: str, body: str) -> str:
 @pytest.mark.parametrize(
     ("kind", "name", "right"),
     [
-        ("table", "errors", TABLE),
+        ("table", "statuses", TABLE),
         ("program", "a.rs", SHOWN),
         ("program", "whole.py", "```python\nimport seafoam\n```\n"),
     ],
@@ -62,9 +62,9 @@ def test_a_stale_block_is_seen_and_mended(check: Check, kind: str, name: str, ri
     [
         block("table", "nonsense", ""),
         block("program", "absent.rs", ""),
-        block("table", "errors", TABLE) + "[gone](gone.md)\n",
-        block("table", "errors", TABLE) + "[on two\nlines](page.md#gone)\n",
-        block("table", "errors", TABLE) + "```sh\n# comment\n```\n[no heading](#comment)\n",
+        block("table", "statuses", TABLE) + "[gone](gone.md)\n",
+        block("table", "statuses", TABLE) + "[on two\nlines](page.md#gone)\n",
+        block("table", "statuses", TABLE) + "```sh\n# comment\n```\n[no heading](#comment)\n",
         "# No block at all\n",
     ],
 )
@@ -74,7 +74,7 @@ def test_what_leads_nowhere_is_seen(check: Check, page: str) -> None:
 
 def test_links_elsewhere_and_in_code_are_left_alone(check: Check) -> None:
     links = "[a](https://example.org) [b](page.md#page) [c](#c-1) `[d](gone.md)`\n## C\n## C++\n"
-    assert check(block("table", "errors", TABLE) + links)[1] == 0
+    assert check(block("table", "statuses", TABLE) + links)[1] == 0
 
 
 @pytest.mark.parametrize(
@@ -91,7 +91,7 @@ def test_links_elsewhere_and_in_code_are_left_alone(check: Check) -> None:
 def test_a_page_that_a_source_file_names_must_exist(
     check: Check, mention: str, status: int
 ) -> None:
-    page, _ = check(block("table", "errors", TABLE))
+    page, _ = check(block("table", "statuses", TABLE))
     folder = page.with_name("docs")
     folder.mkdir()
     (folder / "here.md").write_text("# Two `words`\n")
@@ -116,3 +116,16 @@ def test_a_name_selects_one_of_several_parts(tmp_path: Path) -> None:
     assert docs.program(tmp_path, "a.rs#go") == SHOWN
     with pytest.raises(docs.UnknownBlockError, match="no comment `snippet stop`"):
         docs.program(tmp_path, "a.rs#stop")
+
+
+def test_the_table_of_errors_has_each_code_with_its_number() -> None:
+    codes = json.loads((docs.TREE / docs.MANIFEST).read_text())["error_codes"]
+    page = (docs.TREE / "docs/guide/errors.md").read_text()
+    rows = re.findall(r"(?m)^\| `(\w+)` \| (\d+) \|", page)
+    assert sorted(rows) == sorted((code["name"], str(code["number"])) for code in codes)
+
+
+def test_the_guide_can_be_read_in_an_hour() -> None:
+    pages = (docs.TREE / "docs" / "guide").glob("*.md")
+    words = [word for page in pages for word in docs.FENCED.sub("", page.read_text()).split()]
+    assert 0 < len(words) <= 12_000

@@ -84,14 +84,14 @@ class Table:
 def summary(parts: dict[str, tuple[Table, Table]], layout: str) -> str:
     """Return one table for the manual, from the unencrypted and the encrypted one of each part."""
     names = ("seafoam", "Zenoh", "NATS", "Redis")
-    ours = [name for name in OURS if any(name in plain.names() for plain, _ in parts.values())]
-    lines = [["case", "unit", *names, *(f"ratio of {name}" for name in ours), "ratio with a key"]]
+    lines = [["case", "unit", *names, "ratio", "ratio with a key"]]
     for part, (plain, secure) in parts.items():
         for row, figures in plain.rows(layout).items():
-            cells = [_medians(figures, name.lower()) for name in names]
-            ratios = [_ratios(figures, name) for name in ours]
-            ratios.append(_ratios(secure.rows(layout)[row], "seafoam"))
-            lines.append([f"{part}: {row}", "; ".join(figures), *cells, *ratios])
+            for unit, columns in figures.items():
+                with_key = {it: each for it, each in secure.rows(layout)[row].items() if it == unit}
+                cells = [_medians({unit: columns}, name.lower()) for name in names]
+                cells += [_ratios(each, "seafoam") for each in ({unit: columns}, with_key)]
+                lines.append([f"{part}: {row}", unit, *cells])
     return _markdown(lines)
 
 

@@ -1,9 +1,10 @@
-"""Logins and a rate limit that all replicas share, and that survive deployments and crashes.
+"""One-time download links and a rate limit that all replicas share.
 
-Run `PASSWORD=sesame uvicorn logins:app --port 8001`, and the same with the ports 8002 and 8003.
+Both are lost when the last replica stops, and a user then asks for a new link.
+Run `PASSWORD=sesame uvicorn downloads:app --port 8001`, and the same with the ports 8002 and 8003.
 
-    curl localhost:8001/login --json '{"user": "ada", "password": "sesame"}'
-    curl localhost:8002/me --header 'Token: ...'
+    curl localhost:8001/link --json '{"user": "ada", "password": "sesame"}'
+    curl -X POST localhost:8002/download --header 'Token: ...'
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ PASSWORD = os.environ["PASSWORD"]
 MAX_ATTEMPTS = 5
 
 cluster = seafoam.shared(cluster_name="shop").asyncio
-logins = cluster.map("logins")
+links = cluster.map("links")
 attempts = cluster.map("attempts")
 
 
@@ -33,7 +34,7 @@ attempts = cluster.map("attempts")
 async def lifespan(_: FastAPI) -> AsyncIterator[None]:
     """Load the maps before the server listens, and hand them over when it stops."""
     async with cluster:
-        await logins.ready()
+        await links.ready()
         await attempts.ready()
         yield
 
@@ -46,10 +47,8 @@ def digest(text: str) -> str:
     return hashlib.sha256(text.encode()).hexdigest()
 
 
-@app.post("/login")
-async def login(
-    user: Annotated[str, Body(max_length=100)], password: Annotated[str, Body()]
-) -> str:
+@app.post("/link")
+async def link(user: Annotated[str, Body(max_length=100)], password: Annotated[str, Body()]) -> str:
     """Return a token. Each user has five attempts in 15 minutes, on all replicas together."""
     count = await attempts.add(digest(user), ttl=timedelta(minutes=15))
     if count.value > MAX_ATTEMPTS:
@@ -57,23 +56,26 @@ async def login(
     if not secrets.compare_digest(digest(password), digest(PASSWORD)):
         raise HTTPException(401)
     token = secrets.token_urlsafe()
-    await logins.set(digest(token), user, ttl=timedelta(hours=8))
+    await links.set(digest(token), user, ttl=timedelta(hours=1))
     return token
 
 
-@app.get("/me")
-async def me(token: Annotated[str, Header()]) -> str:
-    """Return the user. Unlike `peek`, `get` never misses a logout on another replica."""
-    entry = await logins.get(digest(token))
+@app.get("/link")
+async def owner(token: Annotated[str, Header()]) -> str:
+    """Return the user of an unused link. `get` never misses a download on another replica."""
+    entry = await links.get(digest(token))
     if entry is None:
         raise HTTPException(401)
     return entry.value.decode()
 
 
-@app.post("/logout")
-async def logout(token: Annotated[str, Header()]) -> None:
-    """End the login on all replicas."""
-    await logins.delete(digest(token))
+@app.post("/download")
+async def download(token: Annotated[str, Header()]) -> str:
+    """Use the link up. Only one caller gets the entry."""
+    entry = await links.delete(digest(token))
+    if entry is None:
+        raise HTTPException(401)
+    return f"the report for {entry.value.decode()}"
 
 
 @app.get("/ready")
