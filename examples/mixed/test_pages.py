@@ -1,11 +1,13 @@
-"""The README's programs form one cluster, and the replicas of the axum service cooperate."""
+"""The programs of the README and the guide print what the pages show; axum's replicas meet."""
 
 from __future__ import annotations
 
 import os
+import re
 import signal
 import subprocess
 import sys
+import time
 import uuid
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
@@ -19,7 +21,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "testing" / "lab"))
 
 from checks.projects import LANGUAGES, TREE  # the path above makes it importable
 
-from harness import Process, clean_environment
+from harness import Process, clean_environment, free_port
 
 Start = Callable[[str, list[str], Path], Process]
 DEADLINE_S = 60
@@ -40,8 +42,9 @@ def start() -> Iterator[Start]:
 
 
 def _expect(process: Process, lines: set[str]) -> None:
+    deadline = time.monotonic() + DEADLINE_S
     while lines:
-        lines.discard(process.read_line())
+        lines.discard(process.read_line(within_s=deadline - time.monotonic()))
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="needs stdbuf")
@@ -57,6 +60,39 @@ def test_readme(start: Start, tmp_path: Path) -> None:
     members.pop("js").kill()
     for member in members.values():
         _expect(member, {"js dead"})
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs GNU env")
+@pytest.mark.parametrize("page", ["members", "broadcasts", "leader", "messages", "work", "map"])
+def test_guide(page: str) -> None:
+    """Adjacent `console` blocks are terminals, and each prints its lines. `^C` interrupts one."""
+    text = (TREE / "docs" / "guide" / f"{page}.md").read_text()
+    scenes = re.findall(r"(?:```console\n[^`]*```\s*)+", text)
+    assert scenes
+    for scene in scenes:
+        common = {**clean_environment(), "SEAFOAM_DEFAULTS": "0.3", "SEAFOAM_ARBITER": "none"}
+        common["SEAFOAM_CLUSTER_NAME"] = uuid.uuid4().hex
+        ports = {port: str(free_port()) for port in ("9999", "10000", "10001")}
+        with ExitStack() as stack:
+            terminals: dict[Process, list[str]] = {}
+            for block in re.findall(r"console\n([^`]*)", scene):
+                for port, free in ports.items():
+                    block = re.sub(rf"\b{port}\b", free, block)
+                own = {"SEAFOAM_LISTEN_PORT": "0" if terminals else ports["9999"]}
+                own |= re.findall(r"(SEAFOAM_\w+)=(\S+)", block)
+                (file,) = re.findall(r"python3 (\S+)", block)
+                command = ["env", "--default-signal=INT", sys.executable, "-u", file]
+                process = Process(command, cwd=TREE / "examples" / "python", env=common | own)
+                stack.enter_context(process)
+                lines = [line for line in block.splitlines() if not line.startswith("$")]
+                terminals[process] = lines
+                # The next terminal starts when this one has printed what it can print alone.
+                for _ in range(2 if page in ("work", "map") and len(terminals) == 1 else 1):
+                    lines.remove(process.read_line())
+            for process in sorted(terminals, key=lambda it: "^C" not in terminals[it]):
+                _expect(process, set(terminals[process]) - {"^C"})
+                if "^C" in terminals[process]:
+                    process.send_signal(signal.SIGINT)
 
 
 def _visit(url: str) -> str:
