@@ -138,11 +138,11 @@ bench-bindings: setup ## Measure how events reach C and Node, and write the tabl
 	@SEAFOAM_BUILD_PROFILE=dist npm --prefix node run --silent build
 	@$(PYTHON) tools/bench_bindings.py
 
-bench-frameworks: setup ## Measure Channels and python-socketio on seafoam beside Redis (docs/python.md; needs redis-server; a minute)
+bench-frameworks: setup ## Measure Channels and python-socketio on seafoam beside Redis (docs/reference/python.md; needs redis-server; a minute)
 	@PROFILE=dist $(PYTHON) tools/bindings.py
 	@PYTHONPATH=testing/lab $(VENV)/bin/python py/bench/frameworks.py $(ARGS)
 
-bench-locks: setup ## Measure locks in PostgreSQL beside one plain row each (docs/postgres-rows.md; root; five minutes)
+bench-locks: setup ## Measure locks in PostgreSQL beside one plain row each (docs/internals/measurements.md; root; five minutes)
 	@PROFILE=dist $(PYTHON) tools/bindings.py
 	@PYTHONPATH=testing/lab:py/python $(VENV)/bin/python testing/bench/locks/run.py $(ARGS)
 

@@ -1,6 +1,6 @@
 # make three_nodes-rust   three nodes in one process; also -c, -cpp, -python, -node, -go, -java
 # make hello              the greeting programs of all languages, as one cluster
-# make sharing            workers in all languages that share work (docs/work.md)
+# make sharing            workers in all languages that share work (docs/reference/work.md)
 # make guides             type-checks the passages of the guides in C, C++ and Node
 # PROFILE=debug takes what `make build` has built.
 

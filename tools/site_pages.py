@@ -103,8 +103,8 @@ def with_tabs(text: str) -> str:
 
 
 def with_references(text: str) -> str:
-    """Replace a marker in a page of `docs` with links to what references.py renders."""
-    links = (f'<a href="../references/{it.lower()}/index.html">{it}</a>' for it in LANGUAGES)
+    """Replace a marker in a page of the reference with links to what references.py renders."""
+    links = (f'<a href="../../references/{it.lower()}/index.html">{it}</a>' for it in LANGUAGES)
     return text.replace("<!-- references -->", f"Rendered references: {', '.join(links)}.")
 
 

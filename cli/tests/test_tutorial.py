@@ -1,4 +1,4 @@
-"""Runs the application of docs/tutorial.md. Hosts of the production rig stand in for containers."""
+"""Runs the application of docs/guide/tutorial.md. Hosts of the rig stand in for containers."""
 
 # Safety tests: never retried.
 
@@ -28,7 +28,7 @@ from stores import call
 pytestmark = pytest.mark.slow
 
 EXAMPLE = TOP / "examples" / "tutorial"
-PAGE = (TOP / "docs" / "tutorial.md").read_text()
+PAGE = (TOP / "docs/guide/tutorial.md").read_text()
 SERVICE = yaml.safe_load((EXAMPLE / "compose.yaml").read_text())["services"]["billing"]
 # Other tests build and install the package.
 PREPARATION = ("make wheels", "python3 -m venv", "cd examples/tutorial")

@@ -4,7 +4,7 @@
 //! It does not include the time for which a hypervisor paused a virtual machine. QEMU restores the
 //! guest's clock when the machine continues (`hw/i386/kvm/clock.c`), and no clock of the guest
 //! shows the pause. A leader on such a machine can believe for up to one lease that it still leads.
-//! Only the term of its lease protects against this (docs/work.md).
+//! Only the term of its lease protects against this (docs/reference/work.md).
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-/* Workers that share feeds: each feed is polled by one of them. docs/work.md explains it.
+/* Workers that share feeds: each feed is polled by one of them. docs/reference/work.md explains it.
  */
 #include <stdio.h>
 #include <string.h>

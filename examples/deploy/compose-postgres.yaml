@@ -11,7 +11,7 @@ services:
     environment:
       SEAFOAM_DEFAULTS: "0.3"
       SEAFOAM_ARBITER: postgres://postgres:${POSTGRES_PASSWORD:?is missing}@db/postgres
-      SEAFOAM_KEYS: ${SEAFOAM_KEYS:?is missing, see docs/deployment.md}
+      SEAFOAM_KEYS: ${SEAFOAM_KEYS:?is missing, see docs/reference/deployment.md}
     depends_on: [db] # so that the replicas stop first, and can release the lead
     stop_grace_period: 30s
   db:

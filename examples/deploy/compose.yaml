@@ -11,6 +11,6 @@ services:
       SEAFOAM_DEFAULTS: "0.3"
       SEAFOAM_LISTEN_IP: 0.0.0.0
       SEAFOAM_INITIAL_HOSTS: shop # the addresses of all three
-      SEAFOAM_KEYS: ${SEAFOAM_KEYS:?is missing, see docs/deployment.md}
+      SEAFOAM_KEYS: ${SEAFOAM_KEYS:?is missing, see docs/reference/deployment.md}
     stop_grace_period: 30s
 # end

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Run the workers of docs/work.md, one in each language, as one cluster.
+"""Run the workers of docs/reference/work.md, one in each language, as one cluster.
 
 Each feed must be polled by its owner, and by nobody else.
 """

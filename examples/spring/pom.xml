@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- First run `make -C java/spring install`. docs/spring.md explains the application. -->
+<!-- First run `make -C java/spring install`. docs/reference/spring.md explains the application. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <parent>

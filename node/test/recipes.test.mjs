@@ -1,4 +1,4 @@
-// The recipes of docs/python.md, each in two processes.
+// The recipes of docs/reference/python.md, each in two processes.
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

@@ -1,4 +1,4 @@
-"""The recipes of docs/python.md, run as their first lines say."""
+"""The recipes of docs/reference/python.md, run as their first lines say."""
 
 from __future__ import annotations
 

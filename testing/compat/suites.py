@@ -192,6 +192,11 @@ def _link_sources(folder: Path) -> None:
     for released in _files(folder / MOVED["cpp"], TESTS["cpp"]):
         released.unlink()
     (folder / "cpp").symlink_to(MOVED["cpp"])
+    # Released tests read pages directly below docs/.
+    (folder / "docs").unlink()
+    shutil.copytree(TREE / "docs", folder / "docs")
+    for page in (*TREE.glob("docs/reference/*.md"), TREE / "docs/guide/tutorial.md"):
+        shutil.copy(page, folder / "docs")
 
 
 def _use_old_places(folder: Path) -> None:

@@ -1,4 +1,4 @@
-"""Builds each network of docs/deployment.md, and runs replicas with the settings of its row."""
+"""Builds each network of docs/reference/deployment.md, and runs replicas with its settings."""
 
 import itertools
 import os
@@ -32,7 +32,12 @@ class Row:
 
 
 def read_rows() -> dict[str, Row]:
-    section = (TOP / "docs/deployment.md").read_text().split("## Networks\n")[1].split("\n## ")[0]
+    section = (
+        (TOP / "docs/reference/deployment.md")
+        .read_text()
+        .split("## Networks\n")[1]
+        .split("\n## ")[0]
+    )
     rows = {}
     for line in re.findall(r"(?m)^\| (.*) \|$", section)[2:]:
         name, _examples, settings, result = line.split(" | ")

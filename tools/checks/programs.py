@@ -37,7 +37,7 @@ BLOCK = re.compile(
     r"^(?P<indent> *)```(?P<language>\w+)\n(?P<code>.*?)^(?P=indent)```$", re.MULTILINE | re.DOTALL
 )
 MANUAL = re.compile(
-    r"((py|node|java|tools/packaging/c)/)?README\.md|docs/(python|node|go|c|rust|java)\.md"
+    r"((py|node|java|tools/packaging/c)/)?README\.md|docs/reference/(python|node|go|c|rust|java)\.md"
 )
 GREETING = "hello"
 

@@ -10,7 +10,7 @@ from codegen.calls import OWNERS, Call
 from codegen.promise import Function, Spelling
 from codegen.tree import Sources
 
-PAGE = "docs/reference.md"
+PAGE = "docs/reference/calls.md"
 _INTRODUCTION = """\
 # Reference of all calls
 
@@ -18,7 +18,7 @@ _INTRODUCTION = """\
 
 Each call has its arguments, its result, its errors, and its name in each language.
 [api.md](api.md) explains how the languages spell types and wait for results, and describes the
-events. The guide has the [error codes](guide/errors.md).
+events. The guide has the [error codes](../guide/errors.md).
 
 <!-- references -->
 
@@ -31,7 +31,7 @@ calls for some of these arguments, such as [`publish_to`](#grouppublish_to) and 
 [job](#job).
 """
 _PAGES_OF_ROWS = {
-    "error": "guide/errors.md",
+    "error": "../guide/errors.md",
     "event": "api.md#events",
     "key": "configuration.md",
     "stat": "#stats",

@@ -151,7 +151,7 @@ def _histories(name: str, seeds: str) -> Step:
 
 def _deployment(subject: str, *programs: str) -> Step:
     command = f"pytest testing/deployment/test_{subject}.py"
-    covers = (*_PYTHON, "examples/*", "testing/deployment/*", "docs/deployment.md")
+    covers = (*_PYTHON, "examples/*", "testing/deployment/*", "docs/reference/deployment.md")
     after, needs = (*_BINDINGS, *_PROGRAM), (ROOT, *map(tool, programs))
     return Step(f"{subject} of the guide", "network", command, pytest, covers, after, needs=needs)
 
@@ -597,7 +597,7 @@ _NIGHTLY = (
             "users",
             "pytest testing/migrations",
             pytest,
-            (*_COMMAND, "testing/migrations/*", "docs/postgres-migrations.md"),
+            (*_COMMAND, "testing/migrations/*", "docs/reference/postgres-migrations.md"),
             (*_SETUP, *_PROGRAM),
             needs=_JAVA_NEEDS,
         ),

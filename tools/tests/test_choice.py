@@ -28,7 +28,11 @@ def affected(file: str) -> set[str]:
         ("go/cluster.go", {"go", "make demo"}, {"clippy", *LANGUAGES - {"go"}}),
         ("sim/tests/world/main.rs", {"simulator", "rust format"}, LANGUAGES),
         ("testing/scenarios/scenarios.json", LANGUAGES, {"simulator"}),
-        ("docs/python.md", {"documentation", "programs of the pages"}, {"simulator", "go"}),
+        (
+            "docs/reference/python.md",
+            {"documentation", "programs of the pages"},
+            {"simulator", "go"},
+        ),
     ],
 )
 def test_a_file_chooses_its_steps(file: str, runs: set[str], does_not_run: set[str]) -> None:

@@ -79,7 +79,7 @@ def test_names_are_applied_everywhere_and_can_change_again(tree: Path) -> None:
     assert b"\nmodule example.org/team/foam\n" in after["go/go.mod"]
     assert b'\nname = "Example.Foam"\n' in after["py/pyproject.toml"]
     assert b"require('@example/win32-x64')" in after["node/native.js"]
-    assert b"`org.example:seafoam:VERSION`" in after["docs/java.md"]
+    assert b"`org.example:seafoam:VERSION`" in after["docs/reference/java.md"]
     manual = b"".join(after[name] for name in after if name.startswith(("docs/", "examples/")))
     assert set(re.findall(rb"--find-links \S+ (\S+)", manual)) == {b"Example.Foam"}
     # Import names stay.

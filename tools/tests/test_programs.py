@@ -25,12 +25,12 @@ def test_a_program_imports_seafoam(language: str, code: str, expected: bool) -> 
 
 def test_a_manual_begins_with_a_program() -> None:
     page = "```sh\npip install .\n```\n\n```python\ncluster.leave()\n```\n"
-    (complaint,) = programs.complaints("docs/python.md", page)
-    assert complaint.startswith("docs/python.md:5: the first block")
-    assert list(programs.complaints("docs/groups.md", page)) == []
+    (complaint,) = programs.complaints("docs/reference/python.md", page)
+    assert complaint.startswith("docs/reference/python.md:5: the first block")
+    assert list(programs.complaints("docs/reference/groups.md", page)) == []
 
 
 def test_signal_handlers_must_work_on_windows() -> None:
     page = "- item\n\n  ```python\n  loop.add_signal_handler(15, stop)\n  ```\n"
-    (complaint,) = programs.complaints("docs/groups.md", page)
+    (complaint,) = programs.complaints("docs/reference/groups.md", page)
     assert "Windows" in complaint

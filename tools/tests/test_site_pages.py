@@ -9,7 +9,8 @@ from site_pages import CONFIG, TREE
 def test_the_navigation_has_every_page_of_the_manual() -> None:
     listed = set(site_pages.listed(CONFIG.read_text(encoding="utf-8")))
     manual = {path.relative_to(TREE).as_posix() for path in (TREE / "docs").rglob("*.md")}
-    assert manual - listed == set()
+    # Messages of released versions name these two, which point to the reference.
+    assert manual - listed == {f"docs/{name}.md" for name in ("configuration", "deployment")}
     assert [path for path in listed if not (TREE / path).is_file()] == []
 
 
@@ -33,5 +34,7 @@ def test_marked_sections_become_tabs() -> None:
 
 
 def test_the_reference_links_to_that_of_each_language() -> None:
-    text = site_pages.with_references((TREE / "docs" / "reference.md").read_text(encoding="utf-8"))
-    assert '<a href="../references/rust/index.html">Rust</a>.' in text
+    text = site_pages.with_references(
+        (TREE / "docs/reference/calls.md").read_text(encoding="utf-8")
+    )
+    assert '<a href="../../references/rust/index.html">Rust</a>.' in text

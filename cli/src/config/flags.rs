@@ -53,7 +53,7 @@ fn argument(key: &'static ConfigKey) -> Arg {
     let argument = Arg::new(key.name)
         .long(option(key))
         .value_name("VALUE")
-        .help_heading("Configuration keys (docs/configuration.md)")
+        .help_heading("Configuration keys (docs/reference/configuration.md)")
         .hide_short_help(true)
         .help(format!("{about} [env: {}]", key.environment))
         .action(if is_list(key) { ArgAction::Append } else { ArgAction::Set });

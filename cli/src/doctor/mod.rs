@@ -1,4 +1,5 @@
-//! `seafoam doctor`: why nodes do not meet. `docs/operations.md` has the same cases as a table.
+//! `seafoam doctor`: why nodes do not meet. `docs/reference/operations.md` has the same cases as a
+//! table.
 
 mod defaults;
 mod finding;

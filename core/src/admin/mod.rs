@@ -1,5 +1,5 @@
 //! The admin endpoint: the state of a running node as JSON over HTTP, and actions on it, for people
-//! and for programs in any language. `docs/operations.md` describes it.
+//! and for programs in any language. `docs/reference/operations.md` describes it.
 //!
 //! The endpoint has a thread and a runtime of its own, so that no client can delay the engine. It uses
 //! the methods of [`Cluster`](crate::Cluster): the public ones, and those in `operator.rs`.

@@ -649,7 +649,7 @@ fn dashboards_and_alerts_use_existing_metrics() {
     }
 }
 
-/// Compares the table in `docs/operations.md` with the endpoint. `BLESS=1` rewrites it.
+/// Compares the table in `docs/reference/operations.md` with the endpoint. `BLESS=1` rewrites it.
 #[test]
 fn the_documentation_lists_every_request() {
     let cluster = start(with_endpoint(&cluster_name()));
@@ -667,7 +667,7 @@ fn the_documentation_lists_every_request() {
             table.push_str(&row);
         }
     }
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/operations.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/operations.md");
     let page = std::fs::read_to_string(path).expect("the page");
     let (before, rest) = page.split_once("<!-- requests -->\n").expect("a table");
     let (written, after) = rest.split_once("<!-- end of requests -->").expect("its end");

@@ -1,4 +1,5 @@
-//! Workers that share feeds: each feed is polled by one of them. `docs/work.md` explains it.
+//! Workers that share feeds: each feed is polled by one of them. `docs/reference/work.md` explains
+//! it.
 #![allow(clippy::print_stdout)] // as its readers would write it
 
 use std::collections::BTreeMap;

@@ -57,7 +57,7 @@ test('the newest npm', async (t) => {
 
   await t.test('installs from a git URL as the manual says, and again from the lock file', async () => {
     const project = emptyProject('git')
-    const manual = readFileSync(join(root, '..', 'docs', 'node.md'), 'utf8')
+    const manual = readFileSync(join(root, '..', 'docs/reference/node.md'), 'utf8')
     const [, setting] = manual.match(/^npm (config set \S+ allow-git=\w+)/m)
     await npm(project, ...setting.split(' '))
     await npm(project, 'install', '--no-audit', await repository())

@@ -1,5 +1,5 @@
 //! What `defaults = "0.3"` changes. A row must be safe in a cluster whose nodes switch one by one.
-//! `docs/configuration.md` describes the rows, and the options that do not qualify.
+//! `docs/reference/upgrading.md` describes the rows, and the options that do not qualify.
 
 use crate::api::arbiter::ArbiterKind;
 use crate::api::config::AllSettings;

@@ -1,4 +1,5 @@
-//! How long each kind of hold lasts, and how long its work has to stop. `docs/times.md` lists the results.
+//! How long each kind of hold lasts, and how long its work has to stop. `docs/reference/times.md`
+//! lists the results.
 //!
 //! The intervals at which one protocol polls or retries are in that protocol.
 

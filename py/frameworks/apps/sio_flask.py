@@ -1,4 +1,4 @@
-"""A chat on Flask-SocketIO, as in docs/python.md. As a script, it is a job that emits to a room."""
+"""A chat on Flask-SocketIO, as in docs/reference/python.md. As a script, it emits to a room."""
 
 from __future__ import annotations
 

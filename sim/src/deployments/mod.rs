@@ -2,7 +2,7 @@
 //! applications lead, hold jobs and exclusive keys, and make claims.
 //!
 //! Each process gets a new address, and finds the others through DNS, which can be late or stale. The
-//! checkers compare what the applications observe with the guarantees of `docs/work.md`.
+//! checkers compare what the applications observe with `docs/reference/guarantees.md`.
 //!
 //! This module is public only for the command and the tests of this crate. Any release can change it.
 

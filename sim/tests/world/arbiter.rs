@@ -218,7 +218,8 @@ fn frequent_handovers_do_not_let_the_terms_run_ahead_of_the_clocks() {
     assert!(term_millis < world.wall_millis() + 200);
 }
 
-/// The steps of `docs/arbiter.md`: the replicas are replaced first, and the voters stop last.
+/// The steps of `docs/reference/arbiter.md`: the replicas are replaced first, and the voters stop
+/// last.
 #[test]
 fn a_migration_from_voters_never_has_two_leaders() {
     let voters = Vec::from_iter((0..3).map(|node| World::address(node).to_string()));

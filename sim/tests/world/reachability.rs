@@ -36,7 +36,7 @@ pub(crate) const CUTS: [(&str, Cut, LinkFault); 6] = [
 
 type Call = fn(&mut Engine, Time, u64) -> Result<()>;
 
-/// The calls with the bounds that docs/groups.md states, in milliseconds.
+/// The calls with the bounds that docs/reference/groups.md states, in milliseconds.
 const CALLS: [(&str, u64, Call); 11] = [
     ("publish", 4000, publish),
     ("send", 12_000, send),

@@ -23,20 +23,20 @@ _PLACES = (
     ("repository", "package.json", r'^    "url": "git\+(.+)\.git"'),
     ("repository", "node/package.json", r'^    "url": "git\+(.+)\.git"'),
     ("python", "py/pyproject.toml", r'^name = "(.+)"'),
-    ("python", "docs/deployment.md", _LOCAL_WHEEL),
-    ("python", "docs/tutorial.md", _LOCAL_WHEEL),
+    ("python", "docs/reference/deployment.md", _LOCAL_WHEEL),
+    ("python", "docs/guide/tutorial.md", _LOCAL_WHEEL),
     ("python", "examples/deploy/Dockerfile", _LOCAL_WHEEL),
     ("python", "examples/tutorial/Dockerfile", _LOCAL_WHEEL),
-    ("maven_group", "docs/java.md", r"`([\w.-]+):seafoam:VERSION`"),
-    ("maven_group", "docs/spring.md", r"`([\w.-]+):seafoam-spring-boot-starter:"),
+    ("maven_group", "docs/reference/java.md", r"`([\w.-]+):seafoam:VERSION`"),
+    ("maven_group", "docs/reference/spring.md", r"`([\w.-]+):seafoam-spring-boot-starter:"),
     ("maven_group", "java/spring/pom.xml", r"^  <groupId>(.+)</groupId>"),
     ("maven_group", "examples/spring/pom.xml", r"<groupId>(.+)</groupId>\n +<artifactId>seafoam-"),
 )
 # The manuals write URL until the repository has an address.
 _MANUALS = (
-    ("docs/python.md", r'^pip install "git\+(\S+)#'),
-    ("docs/node.md", r"^npm install git\+(\S+)"),
-    ("docs/rust.md", r"^cargo add seafoam --git (\S+)"),
+    ("docs/reference/python.md", r'^pip install "git\+(\S+)#'),
+    ("docs/reference/node.md", r"^npm install git\+(\S+)"),
+    ("docs/reference/rust.md", r"^cargo add seafoam --git (\S+)"),
 )
 # Values that occur in many files: a key, the place of its current value, the files, and a pattern
 # for each occurrence. The look-behinds skip URLs, because a Go path can be a part of one.

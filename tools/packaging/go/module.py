@@ -136,8 +136,8 @@ import "{path}"
 ```
 
 `go doc -all` documents every name. A script of the project writes these files, so changes belong
-into the repository of the project. Its docs/go.md explains static programs, libraries that depend
-on this module, and how to build the engine again and compare it.
+into the repository of the project. Its docs/reference/go.md explains static programs, libraries
+that depend on this module, and how to build the engine again and compare it.
 """
 
 # `go get` would ask the module proxy for a name that no proxy knows.

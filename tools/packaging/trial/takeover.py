@@ -1,6 +1,6 @@
 """Tries the kernel lock: `unshare --net python3 takeover.py python3 -u mailer.py`.
 
-Three copies of the README's program run. The one that works is killed until none is left.
+Three copies of the guide's program run. The one that works is killed until none is left.
 """
 
 from __future__ import annotations

@@ -110,7 +110,7 @@ def test_a_vendored_copy_says_what_it_contains(program: Path) -> None:
 
 
 def test_the_dockerfile_gives_a_program_for_scratch(program: Path, tmp_path: Path) -> None:
-    (build,) = re.findall(r"^RUN (go build .*)$", (TREE / "docs" / "go.md").read_text(), re.M)
+    (build,) = re.findall(r"^RUN (go build .*)$", (TREE / "docs/reference/go.md").read_text(), re.M)
     (root := tmp_path / "root").mkdir()
     offline = {**USER, "GOFLAGS": "", "GOPROXY": "off", "CGO_ENABLED": "1"}
     run(program, "sh", "-c", build.replace(" /program", f" {root}/program"), **offline)

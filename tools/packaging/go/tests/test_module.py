@@ -139,7 +139,7 @@ def write_program(folder: Path, path: str, user: dict[str, str]) -> Path:
 
 def install(program: Path, place: str, user: dict[str, str]) -> None:
     """Run the commands of the manual, and check that Go does not look for the private name."""
-    manual = (TREE / "docs" / "go.md").read_text()
+    manual = (TREE / "docs/reference/go.md").read_text()
     (commands,) = re.findall(r"```sh\n(go mod edit .*?)```", manual, re.DOTALL)
     commands = commands.replace("PLACE", place).replace("go mod tidy", "go mod tidy -x")
     requests = re.findall(
