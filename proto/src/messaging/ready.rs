@@ -1,14 +1,13 @@
 //! The moment from which each message arrives or is reported as `lagged`.
 
-use std::collections::BTreeSet;
-
+use crate::support::paged::PagedSet;
 use crate::time::Time;
 
 /// The first return of `ready`, of the cluster or of one group.
 pub(crate) struct Ready {
     pub(crate) at: Time,
     /// The short ids of the members that had confirmed by then that they know this node.
-    pub(crate) informed: BTreeSet<u32>,
+    pub(crate) informed: PagedSet<u32>,
 }
 
 impl Ready {

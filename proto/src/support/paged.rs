@@ -345,6 +345,10 @@ impl<K: Ord> PagedSet<K> {
         self.0.remove(key).is_some()
     }
 
+    pub(crate) fn clear(&mut self) {
+        self.0.clear();
+    }
+
     pub(crate) fn take(&mut self, key: &K) -> Option<K> {
         self.0.remove_entry(key).map(|(key, ())| key)
     }

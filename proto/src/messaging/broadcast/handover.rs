@@ -3,7 +3,6 @@
 //! It offers them as in a repair, the oldest first, and sends what the member requests. Each offer also names an
 //! index that does not exist. Every version requests that one, so a request for nothing else is an acknowledgement.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,6 +13,8 @@ use crate::membership::members::{Member, MemberId};
 use crate::messaging::Undelivered;
 use crate::messaging::broadcast::Broadcasts;
 use crate::messaging::broadcast::repair::{SET_REACH, SETS, index_sets};
+use crate::support::compact_sort::CompactSort;
+use crate::support::paged::PagedMap;
 use crate::support::retransmit::Retransmit;
 use crate::time::Time;
 use crate::timers::Timer;
@@ -51,11 +52,11 @@ struct Progress {
 #[derive(Default)]
 pub(super) struct Handover {
     /// The broadcasts with their times, by index.
-    records: BTreeMap<u32, (Time, BroadcastRecord)>,
+    records: PagedMap<u32, (Time, BroadcastRecord)>,
     /// Whether gossip had not finished with all of them.
     has_unsent: bool,
     /// By short id.
-    members: BTreeMap<u32, Progress>,
+    members: PagedMap<u32, Progress>,
 }
 
 impl Handover {
@@ -76,7 +77,7 @@ impl Handover {
         let next = *indexes.first()?;
         let mark = next.wrapping_add(MARK_DISTANCE);
         let new = Progress { next, mark, offered: None, resend: RESEND, is_abandoned: false };
-        let progress = self.members.entry(member.short_id).or_insert(new);
+        let progress = self.members.get_or_insert_with(member.short_id, || new);
         indexes
             .retain(|index| *index <= progress.offered.unwrap_or(next.saturating_add(OFFERED - 1)));
         indexes.reverse();
@@ -160,7 +161,7 @@ impl Broadcasts {
             |member| handover.members.get(&member).map_or(Time::ZERO, |it| it.resend.deadline());
         let mut lacking: Vec<_> =
             lacking.map(|(id, member)| (due_at(member.short_id), id)).collect();
-        lacking.sort_unstable();
+        lacking.compact_sort();
         let due = lacking.iter().take(OFFERS).filter(|(at, _)| *at <= now).map(|(_, id)| *id);
         let silent = due.filter(|id| handover.offer(ctx, now, *id) == Some(true)).collect();
         if let Some((next, _)) = lacking.iter().find(|(at, _)| *at > now) {

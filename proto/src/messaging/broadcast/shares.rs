@@ -2,7 +2,7 @@
 //! that uses most of it makes room, so a member that broadcasts in a loop displaces only its own
 //! broadcasts.
 
-use std::collections::BTreeMap;
+use crate::support::paged::PagedMap;
 
 /// Cost of a broadcast in addition to its payload, in bytes. The stores are full with 1024
 /// broadcasts or 512 KiB, so a broadcast without a payload takes as much room as 512 bytes.
@@ -11,12 +11,12 @@ const ITEM_BYTES: usize = 512;
 /// The cost of the stored broadcasts of each origin, by its short id.
 #[derive(Debug, Default)]
 pub(super) struct Shares {
-    used: BTreeMap<u32, usize>,
+    used: PagedMap<u32, usize>,
 }
 
 impl Shares {
     pub(super) fn add(&mut self, origin: u32, payload_bytes: usize) {
-        *self.used.entry(origin).or_default() += payload_bytes + ITEM_BYTES;
+        *self.used.get_or_default(origin) += payload_bytes + ITEM_BYTES;
     }
 
     pub(super) fn remove(&mut self, origin: u32, payload_bytes: usize) {

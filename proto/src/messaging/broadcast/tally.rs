@@ -6,7 +6,7 @@
 //! The first tally for a member has an empty range. It names the last broadcast before the origin learned of the
 //! member, which decides whether it was ready by then. Versions before 0.3.0 only confirm it.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -16,6 +16,7 @@ use crate::limits;
 use crate::membership::members::{Members, SELF};
 use crate::messaging::broadcast::Broadcasts;
 use crate::messaging::ready::Ready;
+use crate::support::paged::PagedMap;
 use crate::time::Time;
 use crate::wire::{PacketWriter, Record, Tally};
 
@@ -33,9 +34,9 @@ pub(super) struct Tallies {
     settled: Option<(Time, u32)>,
     /// By short id: the last index that the member has confirmed, or that came before it joined. It is 0
     /// for other members.
-    confirmed: BTreeMap<u32, u32>,
+    confirmed: PagedMap<u32, u32>,
     /// By short id: time and index of the last broadcast before the member joined, until it has confirmed that.
-    earlier: BTreeMap<u32, (Time, u32)>,
+    earlier: PagedMap<u32, (Time, u32)>,
     ready: Option<Ready>,
 }
 
@@ -63,7 +64,7 @@ impl Tallies {
             self.earlier.retain(|member, _| members.by_short_id(*member).is_some());
             self.confirmed.retain(|member, _| members.by_short_id(*member).is_some());
         }
-        let confirmed = self.confirmed.entry(member).or_default();
+        let confirmed = self.confirmed.get_or_default(member);
         if index.wrapping_sub(*confirmed).cast_signed() > 0 {
             *confirmed = index;
         }

@@ -10,7 +10,6 @@
 //! [`Extension::Start`]: crate::messaging::transport::Extension::Start
 //! [`Extension::End`]: crate::messaging::transport::Extension::End
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::api::event::GroupEvent;
@@ -19,6 +18,7 @@ use crate::membership::members::MemberId;
 use crate::messaging::groups::group::{Group, Io};
 use crate::messaging::ready::Ready;
 use crate::messaging::transport::cost;
+use crate::support::paged::PagedSet;
 use crate::time::Time;
 use crate::timers::Timer;
 
@@ -47,7 +47,7 @@ impl Losses {
 }
 
 /// Handles the return of `ready`. `reached` has the short ids of the members that know this node or have exited.
-pub(crate) fn on_ready(group: &mut Group, io: &Io<'_>, ready: Ready, reached: &BTreeSet<u32>) {
+pub(crate) fn on_ready(group: &mut Group, io: &Io<'_>, ready: Ready, reached: &PagedSet<u32>) {
     if group.losses.ready.is_some() {
         return;
     }

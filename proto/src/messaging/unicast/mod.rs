@@ -106,9 +106,9 @@ impl Unicast {
     /// Counts the unacknowledged messages to members that were accepted until a moment.
     pub(crate) fn unacknowledged(&self, ctx: &Context, until: Time) -> Undelivered {
         let accepted = self.queues.iter().filter(|it| it.deadline - limits::MESSAGE_TIME <= until);
-        let mut counts = BTreeMap::new();
+        let mut counts = PagedMap::new();
         for member in accepted.filter_map(|it| ctx.members.get(it.receiver?.id)) {
-            *counts.entry(Arc::clone(&member.identity.name)).or_default() += 1;
+            *counts.get_or_default(Arc::clone(&member.identity.name)) += 1;
         }
         counts.into_iter().collect()
     }
