@@ -27,7 +27,7 @@ type MapOptions struct {
 	Timeout time.Duration
 }
 
-// Map is a map from text to bytes in the memory of the members, for logins, rate limits and one-time tokens.
+// Map is a map from text to bytes in the memory of the members, for caches, rate limits and one-time tokens.
 // Get and all writes are linearizable. Any goroutine can use it, and it needs no closing.
 type Map struct {
 	raw  uintptr

@@ -23,7 +23,7 @@ It exits with 1 only if there is no entry or the condition is not met, and with 
 not available.
 
 Examples:
-  seafoam map --config app.toml logins list user:
+  seafoam map --config app.toml limits list user:
   seafoam map flags set checkout off --ttl 600";
 
 /// Options of `seafoam map`.

@@ -14,7 +14,7 @@ use crate::shared::calls::Call;
 use crate::system::host::machine_id;
 use seafoam_proto::unstable::{EngineExt, MapCall, MapId, MapOperation};
 
-/// A map from text to bytes in the memory of the members, for logins, rate limits and one-time tokens.
+/// A map from text to bytes in the memory of the members, for caches, rate limits and one-time tokens.
 ///
 /// Calls that wait are linearizable. The map stays open until the cluster closes, even without a handle.
 ///

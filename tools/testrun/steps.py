@@ -151,7 +151,7 @@ def _histories(name: str, seeds: str) -> Step:
 
 def _deployment(subject: str, *programs: str) -> Step:
     command = f"pytest testing/deployment/test_{subject}.py"
-    covers = (*_PYTHON, "examples/*", "testing/deployment/*", "docs/reference/deployment.md")
+    covers = (*_PYTHON, "examples/*", "testing/deployment/*", "docs/*")
     after, needs = (*_BINDINGS, *_PROGRAM), (ROOT, *map(tool, programs))
     return Step(f"{subject} of the guide", "network", command, pytest, covers, after, needs=needs)
 
@@ -369,6 +369,7 @@ _HOSTS = (
     ),
     Step("go", "bindings", _make("go", "check"), go, _GO, _BINDINGS, needs=_GO_NEEDS),
     _page_example("one cluster of the README", "readme"),
+    replace(_page_example("output of the guide", "guide"), covers=(*_EXAMPLES, *_PAGES)),
 )
 
 _QUICK = (
@@ -605,6 +606,7 @@ _NIGHTLY = (
     *_part(
         "deployment",
         _deployment("networks"),
+        replace(_deployment("failures"), env={"PYTEST_ADDOPTS": "-n 5"}),
         _deployment("containers", "buildah", "bwrap", "micromamba"),
     ),
     *_part("go", _slow("go")),

@@ -19,7 +19,7 @@ async def poll_mailbox(run: seafoam.Run) -> None:
 @asynccontextmanager
 async def lifespan(_: FastAPI) -> AsyncIterator[None]:
     """Poll whenever this process leads the job, and leave the cluster at the end."""
-    cluster = seafoam.shared(cluster_name="shop").asyncio
+    cluster = seafoam.shared().asyncio
     async with cluster, cluster.run_as_leader(poll_mailbox, job="mailbox"):
         yield
 

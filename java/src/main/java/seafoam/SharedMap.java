@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * A map from text to bytes in the memory of the members, for logins, rate limits and one-time
+ * A map from text to bytes in the memory of the members, for caches, rate limits and one-time
  * tokens. Calls that wait are linearizable. Any thread can use the map, and it needs no closing.
  *
  * <p>A {@code ttl} of null stands for no expiry. A value that is a string is stored as UTF-8.
