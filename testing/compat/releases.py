@@ -170,6 +170,12 @@ _LOST_VOTER = {
         _STAYED
     )
 }
+_SPLIT = "nodes whose seed is a load balancer stayed in separate clusters"
+_SEED_ONCE = {
+    "proto/tests/engine/rules.rs::a_seed_that_advertises_another_address_is_contacted_only_once": (
+        _SPLIT
+    )
+}
 _PAGE_SCRIPT = {
     "cli/tests/test_output.py::test_status_agrees_with_the_live_page": (
         "it calls private functions of the admin page's script with a model of its own"
@@ -288,6 +294,7 @@ RELEASES = (
             "core/tests/engine/rules.rs::a_name_is_given_up_to_a_rival_that_speaks_and_to_no_other": (  # noqa: E501
                 "a newcomer took the name of a running node"
             ),
+            "core/tests/engine/rules.rs::a_seed_that_is_advertised_under_another_address_is_known_once_it_has_answered": _SPLIT,  # noqa: E501
             "core/tests/net/identity.rs::the_older_of_two_with_one_name_gives_way": (
                 "a newcomer took the name of a running node"
             ),
@@ -368,6 +375,7 @@ RELEASES = (
         "0.1.0",
         "4a7dfba0e35f586b102c390d77de4e7a58501d10",
         corrected={
+            **_SEED_ONCE,
             **_LOST_VOTER,
             "cli/tests/test_lead.py::test_without_voters_it_says_so": _NO_LEADER,
             "core/tests/net_admin.rs::the_documentation_lists_every_request": "the page has moved",
@@ -473,6 +481,7 @@ RELEASES = (
         "0.1.0",
         "e02a003b7a9f7f31662f1f1f978c8e3343e92903",
         corrected={
+            **_SEED_ONCE,
             **_LOST_VOTER,
             **dict.fromkeys(
                 (
@@ -523,6 +532,7 @@ RELEASES = (
         "0.2.0",
         "ea68ba843da1f64628d3050db462efec1ce76685",
         corrected={
+            **_SEED_ONCE,
             **_PAGE_SCRIPT,
             "proto/tests/engine/group_revision.rs::a_tight_loop_of_posts_is_written_when_it_pauses_or_reaches_a_limit": (  # noqa: E501
                 "posts to subjects were held for up to 30 ms"
@@ -555,7 +565,7 @@ RELEASES = (
             ),
         },
     ),
-    Release("0.3.0", "e82fdf1eba7520139625a8eec86bbf8e63a1558c"),
+    Release("0.3.0", "e82fdf1eba7520139625a8eec86bbf8e63a1558c", corrected=_SEED_ONCE),
 )
 # The releases that have groups, the admin endpoint and the command `seafoam`.
 WITH_GROUPS = RELEASES[1:]
