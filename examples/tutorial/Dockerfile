@@ -1,4 +1,4 @@
-# The image of docs/guide/tutorial.md. `make wheels` builds the package that it installs.
+# The image of docs/guide/tutorial.md, whose first step builds the package that it installs.
 
 FROM python:3.12-slim
 COPY --from=wheels . /tmp/wheels
