@@ -23,6 +23,10 @@ pub(super) struct Delivery {
     ended: BTreeSet<(Process, Process)>,
     /// When each program last learned that it has missed messages.
     lagged: BTreeMap<Process, Time>,
+    /// When each program last published.
+    published: BTreeMap<Process, Time>,
+    /// Members that a sender did not know yet when it published. One `lagged` is right for them.
+    passed_over: BTreeSet<Process>,
 }
 
 impl Delivery {
@@ -76,8 +80,15 @@ impl Promise for Delivery {
 
     fn observe(&mut self, facts: &Facts, deed: &Deed) -> Result<(), String> {
         let by = deed.by;
-        if let What::Lists(other) = deed.what {
-            self.known.entry(by).or_default().insert(other);
+        if let What::Lists(other) = deed.what
+            && self.known.entry(by).or_default().insert(other)
+            && let Some(&at) = self.published.get(&by)
+            && facts.life(other).is_some_and(|life| life.since <= at)
+        {
+            self.passed_over.insert(other);
+        }
+        if let What::Sends { to: None, .. } = deed.what {
+            self.published.insert(by, deed.at);
         }
         if let What::Sends { number, to, .. } = deed.what {
             self.senders.insert(number, by);
@@ -91,7 +102,8 @@ impl Promise for Delivery {
         }
         if let What::Lagged = deed.what {
             self.lagged.insert(by, deed.at);
-            if facts.is_calm_since(deed.at)
+            if !self.passed_over.remove(&by)
+                && facts.is_calm_since(deed.at)
                 && !facts.had_trouble(by)
                 && !self.misses_any(by, deed.at)
             {
