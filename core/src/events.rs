@@ -14,6 +14,7 @@ use crate::limits;
 use crate::pending::{Pending, Promise, pending};
 use crate::queue::{EventType, Inner, Queue};
 use crate::sync::{Mutex, MutexGuard};
+use crate::thread_mark::ThreadMark;
 
 /// Options of a subscription.
 #[derive(Clone, Copy, Debug, Default)]
@@ -110,8 +111,11 @@ impl<E: EventType> Events<E> {
                 inner = self.queue.inner.lock();
                 continue;
             }
+            let thread = ThreadMark::current();
+            inner.blocked.push(thread.clone());
             let timed_out;
             (inner, timed_out) = self.queue.arrived.wait_until(inner, deadline);
+            inner.blocked.retain(|other| *other != thread);
             if timed_out {
                 break;
             }

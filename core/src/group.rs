@@ -659,9 +659,7 @@ fn queue_of(id: u64, shared: Weak<Handle>) -> Queue<GroupEvent> {
         shared.leaving.note_reader(id);
         shared.note_read(id, cost, is_end);
     };
-    let queue = Queue::lossless(Some(Box::new(on_read)));
-    queue.probe(); // reports the first read, even if it finds no event
-    queue
+    Queue::lossless(Some(Box::new(on_read)))
 }
 
 impl Shared {

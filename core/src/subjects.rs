@@ -110,12 +110,10 @@ impl Group {
     }
 
     /// Sends all later messages to subjects to the members of version 0.1.0 too, without the subject. The
-    /// integrations need this during an upgrade. It also marks the group as theirs, so its events outlast all work.
+    /// integrations need this during an upgrade.
     #[doc(hidden)]
     pub fn include_older_members(&self) -> Result<()> {
-        self.apply(SubjectCall::IncludeOlderMembers)?;
-        self.shared.leaving.note_integration(self.id);
-        Ok(())
+        self.apply(SubjectCall::IncludeOlderMembers)
     }
 
     /// Adds a presence entry of this node under a subject, or replaces its value.

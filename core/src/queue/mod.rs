@@ -16,6 +16,7 @@ use crate::fork::Home;
 use crate::hook::{Wake, call_hook};
 use crate::limits;
 use crate::sync::{Condvar, Mutex, MutexGuard};
+use crate::thread_mark::ThreadMark;
 use crate::wakeups::wake_soon;
 pub(crate) use encoded::Batch;
 use encoded::Batches;
@@ -180,6 +181,8 @@ pub(crate) struct Inner<E = Event> {
     pub(crate) is_probed: bool,
     /// The tasks that wait for an event.
     wakers: Vec<Waker>,
+    /// The threads that block until there is an event.
+    pub(crate) blocked: Vec<ThreadMark>,
     pub(crate) wake: Option<Wake>,
     /// Whether readers were woken and have not emptied the queue since. They are woken once each
     /// time it becomes non-empty.
@@ -207,6 +210,7 @@ impl<E> Inner<E> {
             end_reported: false,
             is_probed: false,
             wakers: Vec::new(),
+            blocked: Vec::new(),
             wake: None,
             woken: false,
         }

@@ -1,7 +1,5 @@
 //! Infers from the application's calls and threads whether its work under one token is still running.
 
-use std::time::Instant;
-
 use crate::api::validity::Lease;
 use crate::limits;
 use crate::pending::Delivery;
@@ -15,8 +13,6 @@ pub(crate) struct Holders {
     /// Results with this term that the application has neither taken nor dropped.
     offers: Vec<Delivery<Lease>>,
     is_taken: bool,
-    /// When the application could first have the token.
-    pub(super) since: Option<Instant>,
     /// The threads that took the tenure or have watched it since. Empty if no work is running.
     threads: Vec<ThreadMark>,
     /// The running functions of `run_as_leader` by their ids. Each reports its own return.
@@ -25,17 +21,11 @@ pub(crate) struct Holders {
 
 impl Holders {
     pub(super) fn calling_thread() -> Self {
-        Self {
-            is_taken: true,
-            since: Some(Instant::now()),
-            threads: vec![ThreadMark::current()],
-            ..Self::default()
-        }
+        Self { is_taken: true, threads: vec![ThreadMark::current()], ..Self::default() }
     }
 
     pub(super) fn offer(&mut self, delivery: Delivery<Lease>) {
         self.collect();
-        self.since.get_or_insert_with(Instant::now);
         self.offers.push(delivery);
     }
 
@@ -80,6 +70,11 @@ impl Holders {
         let mut threads = self.threads.iter().chain(self.functions.values());
         let is_running = !self.offers.is_empty() || threads.any(|thread| thread.can_work(callers));
         if is_running { WorkState::Running } else { WorkState::Returned }
+    }
+
+    pub(super) fn runs_on(&mut self, thread: &ThreadMark) -> bool {
+        self.collect();
+        self.threads.iter().chain(self.functions.values()).any(|it| it == thread)
     }
 
     pub(super) fn note(&mut self, sign: Sign) {

@@ -2,7 +2,6 @@
 //! it what the application's threads do, and wakes them.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Instant;
 
 use super::holders::{Holders, Sign};
 use crate::api::error::{Error, ErrorCode, Result};
@@ -258,10 +257,10 @@ impl HoldCalls {
         self.stale.extend(self.users.keys().cloned());
     }
 
-    /// Returns when the oldest work began that is running while the `callers` block.
-    pub(super) fn oldest_work(&mut self, callers: &[ThreadMark]) -> Option<Instant> {
-        let all = self.users.values_mut().flat_map(|users| users.holders.values_mut());
-        all.filter_map(|it| it.since.filter(|_| it.work(callers) == WorkState::Running)).min()
+    /// Returns whether a thread takes part in a tenure, a task or a lock.
+    pub(super) fn has_work_on(&mut self, thread: &ThreadMark) -> bool {
+        let mut all = self.users.values_mut().flat_map(|users| users.holders.values_mut());
+        all.any(|holders| holders.runs_on(thread))
     }
 
     pub(super) fn set_leave_callers(&mut self, callers: Vec<ThreadMark>) {

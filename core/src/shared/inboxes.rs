@@ -6,6 +6,7 @@ use crate::api::error::Error;
 use crate::api::event::GroupEvent;
 use crate::queue::{Batch, Queue};
 use crate::sync::Mutex;
+use crate::thread_mark::ThreadMark;
 use seafoam_proto::SortedMap;
 
 struct Inbox {
@@ -32,6 +33,15 @@ impl Inboxes {
         shares_state: bool,
     ) {
         self.0.lock().insert(id, Inbox { queue, others: 0, is_current: !shares_state, reads });
+    }
+
+    /// Returns each thread that blocks until a group has an event, with that group.
+    pub(super) fn blocked_threads(&self) -> Vec<(ThreadMark, u64)> {
+        let mut all = Vec::new();
+        for (group, inbox) in self.0.lock().iter() {
+            all.extend(inbox.queue.inner.lock().blocked.iter().map(|it| (it.clone(), *group)));
+        }
+        all
     }
 
     /// Puts an event into the queue of its group.

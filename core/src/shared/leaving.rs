@@ -3,17 +3,16 @@
 //! A thread that blocks in `leave` cannot stop any work, so the node does not wait for the tenures that it
 //! holds, or for the groups that it reads. The same applies to threads that have exited.
 //!
-//! Work can also wait for the last event of a group. If the application began to read a group during work that
-//! still runs, the node therefore ends those events first. The work can send until it has stopped.
+//! Work whose thread blocks on the events of a group cannot stop before they end, so the node leaves that group
+//! first. The work can send to it until it has stopped.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::Shared;
 use crate::api::error::{Error, ErrorCode, Result};
 use crate::pending::{Pending, pending};
 use crate::sync::Mutex;
-use crate::system::executor::is_engine_thread;
 use crate::thread_mark::ThreadMark;
 use seafoam_proto::unstable::EngineExt;
 use seafoam_proto::{SortedMap, Time};
@@ -38,10 +37,8 @@ struct Reader {
     thread: Option<ThreadMark>,
     /// Whether it runs `serve`, whose handlers can have started work on other threads.
     serves: bool,
-    /// When the application first read, or last called `serve`.
-    since: Option<Instant>,
-    /// Whether no work waits for the last event: a part of this library reads, or the group is being left.
-    is_independent: bool,
+    /// Whether the node has begun to leave the group, because work blocks on it.
+    is_ending: bool,
 }
 
 impl Leaving {
@@ -56,30 +53,17 @@ impl Leaving {
     pub(crate) fn note_reader(&self, group: u64) {
         if let Some(reader) = self.readers.lock().get_mut(&group) {
             reader.thread = Some(ThreadMark::current());
-            reader.since.get_or_insert_with(Instant::now);
-            reader.is_independent |= is_engine_thread();
         }
     }
 
     pub(crate) fn note_served(&self, group: u64) {
-        if let Some(reader) = self.readers.lock().get_mut(&group) {
-            (reader.serves, reader.since) = (true, Some(Instant::now()));
-        }
+        self.readers.lock().get_mut(&group).into_iter().for_each(|reader| reader.serves = true);
     }
 
-    pub(crate) fn note_integration(&self, group: u64) {
-        self.readers.lock().get_mut(&group).into_iter().for_each(|it| it.is_independent = true);
-    }
-
-    /// Returns the groups that the application began to read at `start` or later, each only once.
-    fn take_read_since(&self, start: Instant) -> Vec<u64> {
+    /// Returns true only at the first call for a group.
+    fn begin_ending(&self, group: u64) -> bool {
         let mut readers = self.readers.lock();
-        let later = readers.iter_mut().filter(|(_, reader)| reader.since >= Some(start));
-        later
-            .filter_map(|(id, it)| {
-                (!std::mem::replace(&mut it.is_independent, true)).then_some(*id)
-            })
-            .collect()
+        readers.get_mut(&group).is_some_and(|it| !std::mem::replace(&mut it.is_ending, true))
     }
 
     /// Returns whether the last reader of a group is another thread than this one, and still runs.
@@ -148,14 +132,17 @@ impl Shared {
         {
             return;
         }
+        let blocked = self.inboxes.blocked_threads();
         self.feed(|engine, now| {
             let callers = self.waiters.leave_callers();
             for (group, has_stopped) in self.leaving.unread_groups(&callers) {
                 engine.end_work_wait(now, group, has_stopped);
             }
-            let work = self.holds.lock().oldest_work(&callers);
-            for group in work.into_iter().flat_map(|start| self.leaving.take_read_since(start)) {
-                engine.leave_group(now, group);
+            for (thread, group) in blocked {
+                let is_work = self.holds.lock().has_work_on(&thread);
+                if is_work && self.leaving.begin_ending(group) {
+                    engine.leave_group(now, group);
+                }
             }
             self.holds.lock().set_leave_callers(callers);
             let is_working = engine.awaits_work(now);

@@ -224,18 +224,20 @@ fn a_leave_ends_the_events_that_a_job_reads_and_the_job_can_still_send() {
     let (first, second) = pair_with_lease(3000);
     let (here, there) = (second.group("orders").unwrap(), first.group("orders").unwrap());
     here.ready(2, LONG).wait().unwrap();
-    let earlier = second.group("prices").unwrap();
-    assert_eq!(earlier.events().try_next(), Ok(None));
+    assert!(here.events().try_next().is_ok(), "the job is not the first reader");
+    let other = second.group("prices").unwrap();
     let (began, has_begun) = channel();
     std::thread::scope(|scope| {
         scope.spawn(|| {
             let _held = tenure(&second.job("orders").unwrap());
             began.send(()).unwrap();
             while let Ok(Some(_)) = here.events().next_timeout(LONG) {}
-            assert_eq!(earlier.events().try_next(), Ok(None), "other groups outlast the work");
+            assert_eq!(other.ready(1, LONG).wait(), Ok(()), "other groups outlast the work");
             assert!(here.publish(b"last").wait().unwrap().is_complete());
         });
         has_begun.recv_timeout(LONG).unwrap();
+        assert_eq!(other.events().try_next(), Ok(None));
+        scope.spawn(|| while let Ok(Some(_)) = other.events().next_timeout(LONG) {});
         second.leave(LONG).wait().unwrap();
     });
     let mut events = std::iter::from_fn(|| there.events().next_timeout(LONG).unwrap());
