@@ -71,7 +71,14 @@ impl Cluster {
     /// # Errors
     /// `timeout` if the search is not complete in time; `closed`, `forked`.
     pub fn settled(&self, timeout: Duration) -> Pending<()> {
-        self.shared.ready(Wanted { settled: true, ..Wanted::ANY }, timeout)
+        self.settled_with(false, timeout)
+    }
+
+    /// Like [`settled`](Self::settled), and with `valid` also waits for a quorum. A separate call of `ready` could
+    /// return before the search has ended, and all broadcasts since then would be owed to this node.
+    #[doc(hidden)]
+    pub fn settled_with(&self, valid: bool, timeout: Duration) -> Pending<()> {
+        self.shared.ready(Wanted { settled: true, valid, ..Wanted::ANY }, timeout)
     }
 
     /// Announces that this node leaves, so that members do not report it as dead.

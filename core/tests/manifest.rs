@@ -251,13 +251,14 @@ fn the_tables_list_every_public_method() {
         .and_then(|(_, methods)| methods.split_once("    #[doc(hidden)]"))
         .expect("the methods for locks that all languages have");
     // Only Rust has `settings` and `all_settings`, which return structs, `group_with`, `claim_with` and `map_with`, which take options, and
-    // `log_lines`, for the bindings. `generate_key` belongs to the process.
+    // `log_lines` and `settled_with`, for the bindings. `generate_key` belongs to the process.
     // `all_stats` is what the other languages return from `stats`.
     // Each language has its own form of `prepare` and of those after it.
     let beside = [
         "settings",
         "all_settings",
         "all_stats",
+        "settled_with",
         "group_with",
         "claim_with",
         "map_with",

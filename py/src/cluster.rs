@@ -180,18 +180,17 @@ impl ClusterBase {
     fn _ready(
         &self,
         py: Python<'_>,
-        min_members: usize,
+        min_members: Option<usize>,
         valid: bool,
         timeout: Option<f64>,
     ) -> PyResult<Pending> {
         let timeout = seconds(py, timeout)?;
-        let pending = self.cluster(py)?.ready(min_members, valid, timeout);
+        let cluster = self.cluster(py)?;
+        let pending = match min_members {
+            Some(least) => cluster.ready(least, valid, timeout),
+            None => cluster.settled_with(valid, timeout),
+        };
         Ok(Pending::nothing(pending))
-    }
-
-    fn _settled(&self, py: Python<'_>, timeout: Option<f64>) -> PyResult<Pending> {
-        let timeout = seconds(py, timeout)?;
-        Ok(Pending::nothing(self.cluster(py)?.settled(timeout)))
     }
 
     fn _leave(&self, py: Python<'_>, timeout: Option<f64>) -> PyResult<Pending> {

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import asyncio
+import socket
 from contextlib import ExitStack
 from typing import Any
 
 import pytest
 import seafoam
 from seafoam import blocking
-from support import SECONDS, joined_blocking, own, run, until
+from support import SECONDS, joined, joined_blocking, own, run, until
+
+from harness import free_port
 
 
 def test_receivers_are_names_or_nodes_one_or_several() -> None:
@@ -40,6 +44,27 @@ def test_ready_without_a_number_can_demand_a_quorum() -> None:
             cluster.ready(valid=True)
         with pytest.raises(seafoam.SeafoamError, match="not_valid"):
             run(cluster.asyncio.ready(valid=True))
+
+
+def test_ready_without_a_number_is_not_owed_the_broadcasts_before_the_join() -> None:
+    async def first_lagged(silent_seed: str) -> seafoam.Event:
+        config = own()
+        async with joined(2, **config) as (sender, _):
+            sender.broadcast("before the start")
+            await asyncio.sleep(3)  # until neither gossip nor a repair brings it to a newcomer
+            async with seafoam.Cluster(**config, initial_hosts=[silent_seed]) as newcomer:
+                events = newcomer.events(kinds=[seafoam.EventKind.BROADCAST])
+                ready = asyncio.create_task(newcomer.ready())
+                await asyncio.sleep(0.05)
+                sender.broadcast("before the join")
+                await newcomer.join([sender.local_node().address])
+                await ready
+                lagged = (it async for it in events if isinstance(it, seafoam.LaggedEvent))
+                return await asyncio.wait_for(anext(lagged), 4)
+
+    port = free_port()
+    with socket.create_server(("127.0.0.1", port)), pytest.raises(asyncio.TimeoutError):
+        run(first_lagged(f"127.0.0.1:{port}"))
 
 
 @pytest.mark.parametrize("meta", [b"\xff\x00", bytearray(b"\xff\x00"), ' "text" '])

@@ -183,12 +183,7 @@ class Cluster(OwnLogger, LiveSetters):
         allow a quorum.
         """
         timeout = to_seconds("timeout", timeout)
-        if min_members is not None:
-            await result(self._ready(min_members, valid, timeout))
-        else:
-            validity = self._ready(1, valid, timeout)
-            await result(self._settled(timeout))
-            await result(validity)
+        await result(self._ready(min_members, valid, timeout))
 
     async def leave(self, timeout: Duration | None = 5.0) -> None:
         """Announce that this node leaves, so that members do not report it as dead.

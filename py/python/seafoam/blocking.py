@@ -209,12 +209,7 @@ class Cluster(OwnLogger, LiveSetters):
         allow a quorum.
         """
         timeout = to_seconds("timeout", timeout)
-        if min_members is not None:
-            self._ready(min_members, valid, timeout).wait()
-        else:
-            validity = self._ready(1, valid, timeout)
-            self._settled(timeout).wait()
-            validity.wait()
+        self._ready(min_members, valid, timeout).wait()
 
     def leave(self, timeout: Duration | None = 5.0) -> None:
         """Announce that this node leaves, so that members do not report it as dead.
