@@ -90,7 +90,8 @@ impl Group {
         }
         // After the application's last event, the node only repeats acknowledgements and responses.
         let is_closed = self.is_closed();
-        if !is_closed {
+        // The copy of an end can follow the original, after which the sender has left.
+        if !is_closed && !copies.frames.iter().all(|frame| frame.kind.is_end(&frame.payload)) {
             self.admit_sender(io, member);
         }
         let peer = self.peers.get_mut(&member);
