@@ -186,3 +186,16 @@ fn only_progress_keeps_a_member_reachable_while_its_connections_are_replaced() {
         }
     }
 }
+
+#[test]
+fn a_member_is_reachable_while_its_own_long_message_delays_its_acknowledgements() {
+    let mut sender = Sender::new(2000);
+    let incoming = open(&mut sender.bench, ids().0, ids().1, "chat").unwrap();
+    for _ in 0..12 {
+        sender.bench.engine.group_frame_arriving(incoming);
+        sender.run(1000);
+    }
+    assert!(sender.bench.engine.link_faults().is_empty() && sender.reconnects.is_empty());
+    sender.run(6000);
+    assert!(!sender.bench.engine.link_faults().is_empty());
+}

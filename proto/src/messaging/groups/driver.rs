@@ -152,9 +152,10 @@ impl Groups {
         let Some(connection) = transport.connections.get_mut(id) else { return };
         connection.note_received();
         let Some(peer) = peer_of(&mut self.joined, connection.peer()) else { return };
-        match connection.is_incoming() {
-            true => peer.channel.acknowledge_on(transport, id),
-            false => peer.reach.note_progress(),
+        peer.reach.note_progress();
+        if connection.is_incoming() {
+            peer.channel.acknowledge_on(transport, id);
+            peer.channel.postpone_stall(transport);
         }
     }
 

@@ -102,6 +102,14 @@ impl Channel {
         }
     }
 
+    /// Restarts the wait for acknowledgements, because they queue behind a long frame of the member.
+    pub(crate) fn postpone_stall(&self, transport: &mut Transport) {
+        let id = self.sending.link.connection();
+        if let Some(connection) = id.and_then(|id| transport.connections.get_mut(id)) {
+            connection.watch.note_received();
+        }
+    }
+
     /// Accepts a connection of the member. Returns its id and the response.
     pub(crate) fn accept(
         &mut self,
